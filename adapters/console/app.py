@@ -29,6 +29,7 @@ from adapters.console.signin import (
     require_same_origin,
 )
 from adapters.console.signin_limits import SigninRateLimiter
+from adapters.console.uploads import read_form_with_files
 from adapters.gateway.identity import get_client_address
 from adapters.gateway.installation import GatewayServices
 from adapters.gateway.limits import GatewayRateLimiter
@@ -38,7 +39,7 @@ from axis.errors import AxisError, FaultCategory, Lang
 from axis.ledger.entry import EntrySealer
 from axis.services.accounts.access_log import DocumentAccess, record_access
 from axis.services.accounts.errors import SessionExpiredError
-from axis.services.accounts.sessions import authenticate_session, require_csrf_token
+from axis.services.accounts.sessions import ConsoleUser, authenticate_session, require_csrf_token
 from axis.services.installation.resources import open_sealer_if_readable
 
 log = logging.getLogger(__name__)
@@ -134,7 +135,15 @@ class ConsoleApp:
         if method == "POST":
             require_same_origin(scope)
             patience_s = self._installation.settings.gateway.body_s
-            request.form = await read_form(scope, receive, patience_s=patience_s)
+            if page.has_files:  # large requests are read only from users who may send them
+                await asyncio.get_running_loop().run_in_executor(
+                    self._threads, self._authorize, page, request
+                )
+                request.form, request.files = await read_form_with_files(
+                    scope, receive, patience_s=patience_s
+                )
+            else:
+                request.form = await read_form(scope, receive, patience_s=patience_s)
         if page.is_public:
             return await self._run_in_thread(self._handle_public_page, page, request)
         return await self._run_in_thread(self._handle_protected_page, page, request)
@@ -149,22 +158,26 @@ class ConsoleApp:
             self._signin_limiter.count_attempt(request.address, f"openid {request.address}")
         return page.make(request)
 
-    def _handle_protected_page(
-        self, page: PageRoute, request: ConsoleRequest
-    ) -> ConsoleResponse | FileDownload:
+    def _authorize(self, page: PageRoute, request: ConsoleRequest) -> ConsoleUser:
         secret = request.cookies.get(get_session_cookie_name(secure=request.secure))
         engine = self._installation.engine
         user = authenticate_session(engine, secret, terms=self._terms, now=request.now)
         request.signed_in = user
+        return request.require_role(*page.kinds) if page.kinds else user
+
+    def _handle_protected_page(
+        self, page: PageRoute, request: ConsoleRequest
+    ) -> ConsoleResponse | FileDownload:
+        user = self._authorize(page, request)
         if request.method == "POST":
             require_csrf_token(user.secret, request.text("form"))
             if request.path == "/account":  # this form checks the current password
                 self._signin_limiter.count_attempt(request.address, user.name)
-        if page.kinds:
-            request.require_role(*page.kinds)
         if user.must_change and request.path not in ("/account", "/signout"):
             return redirect(request.link("/account"))
         if user.province_id is not None:
+            if request.method == "POST":  # a change is never authorised by an outdated directory
+                self._installation.offices.expire()
             directory = get_current_directory(request)
             request.scope = build_province_scope(directory, user.province_id, request.now)
             if not page.is_scoped:

@@ -5,6 +5,7 @@ from __future__ import annotations
 import re
 from collections.abc import Callable
 from dataclasses import dataclass, field
+from functools import partial
 from typing import Final
 
 from adapters.console import (
@@ -21,6 +22,9 @@ from adapters.console import (
     stuck,
     systems,
 )
+from adapters.console.admin import accounts, approvals, quarantine
+from adapters.console.admin.index import ADMIN_FORMS, show_admin_index
+from adapters.console.admin.workflow import handle_admin_form
 from adapters.console.request import ConsoleRequest
 from adapters.console.response import ConsoleResponse, FileDownload
 from axis.services.accounts.console_accounts import ConsoleAccountKind
@@ -44,6 +48,7 @@ class PageRoute:
     kinds: tuple[ConsoleAccountKind, ...] = ()
     is_public: bool = False
     is_scoped: bool = False
+    has_files: bool = False
     _pattern: re.Pattern[str] = field(init=False, repr=False)
 
     def __post_init__(self) -> None:
@@ -89,4 +94,34 @@ PAGE_ROUTES: Final = (
     PageRoute("/certificates", certificates.show_certificates, kinds=_STAFF),
     PageRoute("/ledger", ledger.show_ledger_status, kinds=_STAFF, is_scoped=True),
     PageRoute("/reports", reports.show_traffic_reports, kinds=_STAFF),
+    PageRoute("/admin", show_admin_index, kinds=_STAFF, is_scoped=True),
+    PageRoute("/admin/accounts", accounts.show_accounts, kinds=_STAFF, is_scoped=True),
+    PageRoute("/admin/quarantine", quarantine.show_quarantine, kinds=_STAFF),
+    PageRoute(
+        "/admin/actions", partial(approvals.show_actions, ADMIN_FORMS), kinds=_STAFF, is_scoped=True
+    ),
+    PageRoute(
+        "/admin/approvals",
+        partial(approvals.show_approvals, ADMIN_FORMS),
+        kinds=_STAFF,
+        is_scoped=True,
+    ),
+    PageRoute(
+        "/admin/approvals/{request_id}",
+        approvals.handle_approval_decision,
+        _POST_METHODS,
+        kinds=(ConsoleAccountKind.OPERATOR, ConsoleAccountKind.REGISTRAR),
+        is_scoped=True,
+    ),
+    *(
+        PageRoute(
+            form.path,
+            partial(handle_admin_form, form),
+            _GET_METHODS | _POST_METHODS,
+            kinds=form.kinds,
+            is_scoped=form.is_scoped,
+            has_files=form.has_files,
+        )
+        for form in ADMIN_FORMS
+    ),
 )

@@ -38,6 +38,7 @@ MENU_ENTRIES: Final = (
     ("/certificates", "Chứng thư số", "Certificates", _STAFF),
     ("/ledger", "Sổ cái", "Ledger", _STAFF),
     ("/reports", "Báo cáo", "Reports", _STAFF),
+    ("/admin", "Quản trị", "Administration", _STAFF),
 )
 
 
@@ -45,11 +46,8 @@ def render_page(
     visit: ConsoleRequest, template: str, *, status: int = 200, **values: Any
 ) -> ConsoleResponse:
     """Render a template and return it as an HTTP response."""
-    lang = visit.lang
+    lang, say = visit.lang, visit.say
     settings = visit.installation.settings.console
-
-    def say(vi: str, en: str) -> str:
-        return vi if lang == "vi" else en
 
     user = visit.signed_in
     menu = [

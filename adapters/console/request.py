@@ -41,6 +41,14 @@ _SEARCH_CRITERIA_FIELDS: Final = (
 FormFields = Mapping[str, Sequence[str]]
 
 
+@dataclass(frozen=True, slots=True)
+class UploadedFile:
+    """A small file in memory. Its name has no folder."""
+
+    name: str
+    content: bytes
+
+
 @dataclass(slots=True)
 class ConsoleRequest:
     """An HTTP request to the web console.
@@ -58,6 +66,7 @@ class ConsoleRequest:
     cookies: Mapping[str, str]
     query: FormFields
     form: FormFields = field(default_factory=dict)
+    files: Mapping[str, UploadedFile] = field(default_factory=dict)
     names: Mapping[str, str] = field(default_factory=dict)  #: parameters in the path
     signed_in: ConsoleUser | None = None
     request_id: str = ""
@@ -76,6 +85,10 @@ class ConsoleRequest:
         if self.signed_in is None:
             raise SessionExpiredError
         return self.signed_in
+
+    def say(self, vi: str, en: str) -> str:
+        """Return the text in the user's language."""
+        return vi if self.lang == "vi" else en
 
     def require_role(self, *kinds: ConsoleAccountKind) -> ConsoleUser:
         """Return the signed-in user after checking that they have one of the given roles.
@@ -224,7 +237,7 @@ class ConsoleRequest:
             words.append(f"Max-Age={lives_s}")
         return "set-cookie", "; ".join(words)
 
-    def link(self, path: str, **changes: str | int | None) -> str:
+    def link(self, path: str, /, **changes: str | int | None) -> str:
         """Build the URL of a console page from a path and query parameters.
 
         Empty parameters are omitted.

@@ -46,6 +46,10 @@ class GatewayDirectoryCache:
         """
         return self._listed.get_value()
 
+    def expire(self) -> None:
+        """Make the next call of :meth:`current` check the database. Call this in a thread."""
+        self._listed.expire()
+
     def can_read_package(self, system_id: str, package: Package, *, at: datetime) -> bool:
         """Return whether a system may read a package as its sender. Call this in a thread.
 

@@ -70,7 +70,11 @@ def add(
       axis console account add tuan --role registrar --province H41
       axis console account add lan --role viewer --office 000.00.00.H41 --why "văn thư tỉnh"
     """
-    from axis.services.accounts.console_accounts import ConsoleAccountKind, add_account
+    from axis.services.accounts.console_accounts import (
+        MAX_NAME_LENGTH,
+        ConsoleAccountKind,
+        add_account,
+    )
     from axis.services.accounts.os_account import get_os_account
 
     if (kind == "viewer") != (office is not None):
@@ -79,7 +83,7 @@ def add(
         )
     if kind == "viewer" and province is not None:
         raise click.UsageError(translate("--province is not allowed with --role viewer"))
-    if not name.isprintable() or not 0 < len(name) <= 64 or name != name.strip():
+    if not name.isprintable() or not 0 < len(name) <= MAX_NAME_LENGTH or name != name.strip():
         raise click.UsageError(
             translate(
                 "the account name must have 1 to 64 printable characters, without leading or "

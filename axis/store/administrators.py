@@ -122,6 +122,15 @@ def list_pending_approvals(
     return [_row_to_request(row) for row in connection.execute(query)]
 
 
+def list_unused_approvals(
+    connection: sa.Connection, *, since: datetime
+) -> Sequence[ApprovalRequest]:
+    """Return the approval requests made since ``since`` that have not been used, oldest first."""
+    c = ADMIN_REQUEST.c
+    query = sa.select(ADMIN_REQUEST).where(c.used_at.is_(None), c.at >= since).order_by(c.at)
+    return [_row_to_request(row) for row in connection.execute(query)]
+
+
 def lock_approval_request(
     connection: sa.Connection, digest: bytes, *, since: datetime
 ) -> ApprovalRequest | None:

@@ -28,6 +28,7 @@ from axis.store.administrators import (
     insert_approval_request,
     list_account_roles,
     list_pending_approvals,
+    list_unused_approvals,
     lock_approval_request,
     mark_approval_used,
     save_account_roles,
@@ -173,6 +174,12 @@ def list_approval_requests(engine: sa.Engine, now: datetime) -> Sequence[Approva
         return list_pending_approvals(connection, since=now - APPROVAL_LIFETIME)
 
 
+def list_recent_approval_requests(engine: sa.Engine, now: datetime) -> Sequence[ApprovalRequest]:
+    """Return the unexpired requests that have not been used, decided or not, oldest first."""
+    with transaction(engine) as connection:
+        return list_unused_approvals(connection, since=now - APPROVAL_LIFETIME)
+
+
 def list_roles(engine: sa.Engine) -> Mapping[str, Collection[AdminRole]]:
     """Return the roles of each account.
 
@@ -215,13 +222,19 @@ def replace_roles(
 
     See :func:`set_roles` for the errors.
     """
-    before = list_account_roles(connection)
+    check_role_change(list_account_roles(connection), account, roles)
+    save_account_roles(connection, account, roles, by=by, now=now)
+
+
+def check_role_change(
+    before: Mapping[str, Collection[AdminRole]], account: str, roles: Collection[AdminRole]
+) -> None:
+    """Check that an account's roles may be replaced. See :func:`set_roles` for the errors."""
     if not roles and account not in before:
         raise AxisError("admin.unknown", account=account)
     after = {**before, account: roles}
     if not any(AdminRole.ADMINISTRATOR in have for have in after.values()):
         raise AxisError("admin.last" if before else "admin.first", account=account)
-    save_account_roles(connection, account, roles, by=by, now=now)
 
 
 def _consume_approval(

@@ -37,6 +37,7 @@ from axis.store.engine import transaction
 from axis.trust.access.sealing import decrypt_secret, encrypt_secret
 from axis.trust.roles import AdminRole
 
+MAX_NAME_LENGTH: Final = 64
 _SECRET_OWNER: Final = "console"  # noqa: S105
 
 

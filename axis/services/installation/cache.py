@@ -32,6 +32,11 @@ class CachedValue(Generic[T]):
         """Whether the cached value is recent enough to be returned without a query."""
         return time.monotonic() - self._checked_at < CACHE_TTL_S
 
+    def expire(self) -> None:
+        """Make the next call check the database, for example after a change by this process."""
+        with self._lock:
+            self._checked_at = float("-inf")
+
     def get_value(self) -> T:
         """Return the cached value, reloading it if it is stale.
 

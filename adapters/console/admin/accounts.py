@@ -1,0 +1,335 @@
+"""Administer console accounts and their roles."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING, Final
+
+from adapters.console.admin.forms import (
+    ActionPlan,
+    ActionResult,
+    AdminForm,
+    FieldKind,
+    FormField,
+    FormInput,
+)
+from adapters.console.labels import LabelPair, get_label
+from adapters.console.naming import get_current_directory, make_office_lookup_by_id
+from adapters.console.render import render_page
+from adapters.console.request import ConsoleRequest
+from adapters.console.response import ConsoleResponse
+from axis.directory.scope import require_province
+from axis.directory.values import Office
+from axis.errors import AxisError
+from axis.services.accounts.admin_actions import check_role_change, list_roles, set_roles
+from axis.services.accounts.console_accounts import (
+    MAX_NAME_LENGTH,
+    AccountCredentials,
+    ConsoleAccountKind,
+    add_account,
+    close_account,
+    list_accounts,
+    reset_account,
+)
+from axis.services.accounts.passwords import build_totp_uri
+from axis.services.installation.key_files import read_key_file
+from axis.trust.roles import AdminRole
+
+if TYPE_CHECKING:
+    from axis.store.console import AccountRecord
+
+SECTION: Final = ("Tài khoản", "Accounts")
+ROLE_LABELS: Final[dict[str, LabelPair]] = {
+    AdminRole.READER: ("tra cứu", "reader"),
+    AdminRole.OPERATOR: ("vận hành", "operator"),
+    AdminRole.REGISTRAR: ("quản lý danh mục", "registrar"),
+    AdminRole.KEEPER: ("quản lý khóa", "keeper"),
+    AdminRole.ADMINISTRATOR: ("quản lý tài khoản", "administrator"),
+}
+
+
+def list_visible_accounts(request: ConsoleRequest) -> list[AccountRecord]:
+    """Return the active accounts. A province's account sees only the accounts of its province."""
+    scope = request.scope
+    accounts = list_accounts(request.installation.engine)
+    return [account for account in accounts if scope is None or account.office_id in scope]
+
+
+def show_accounts(request: ConsoleRequest) -> ConsoleResponse:
+    """List the console accounts with their roles."""
+    return render_page(
+        request,
+        "admin/accounts.html",
+        accounts=list_visible_accounts(request),
+        roles=list_roles(request.installation.engine),
+        role_labels=ROLE_LABELS,
+        office_of=make_office_lookup_by_id(get_current_directory(request), request.now),
+    )
+
+
+def _prepare_add(request: ConsoleRequest, given: FormInput) -> ActionPlan:
+    say, engine, name = request.say, request.installation.engine, given["name"]
+    kind = ConsoleAccountKind(given["kind"])
+    is_viewer = kind is ConsoleAccountKind.VIEWER
+    office = _find_account_office(request, given["office"], is_viewer=is_viewer)
+    # Roles belong to a name, so a province must not take over the name of a role holder.
+    has_roles = request.scope is not None and name in list_roles(engine)
+    if has_roles or any(account.name == name for account in list_accounts(engine)):
+        raise AxisError("signin.account-taken", name=name)
+
+    def apply() -> ActionResult:
+        code = office.code if office else None
+        credentials = add_account(
+            engine,
+            name,
+            kind,
+            office=code if is_viewer else None,
+            province=None if is_viewer else code,
+            key=None if given["openid"] else _read_access_key(request),
+            by=request.person.name,
+            now=request.now,
+        )
+        message = say(f"Đã tạo tài khoản {name}.", f"The account {name} was created.")
+        return _build_result(request, message, credentials)
+
+    return ActionPlan(
+        apply=apply,
+        summary=say(f"Tài khoản {name} sẽ được tạo.", f"The account {name} will be created."),
+        facts=[
+            (say("Loại tài khoản", "Account type"), get_label(kind, request.lang)),
+            (say("Phạm vi", "Scope"), office.name if office else say("toàn quốc", "national")),
+        ],
+    )
+
+
+def _find_account_office(request: ConsoleRequest, code: str, *, is_viewer: bool) -> Office | None:
+    """Return the office or province of a new account, which may not exceed its creator's scope."""
+    directory, scope = get_current_directory(request), request.scope
+    if not code and is_viewer:
+        raise AxisError("console.field-required", field=request.say(*_OFFICE_FIELD.label))
+    if not code:
+        return scope.province if scope else None
+    if scope is not None:
+        scope.require_offices([directory.require_office(code, request.now).office_id])
+    if is_viewer:
+        return directory.require_office(code, request.now)
+    return require_province(directory, code, request.now)
+
+
+def _prepare_reset(request: ConsoleRequest, given: FormInput) -> ActionPlan:
+    say, name = request.say, _require_account(request, given["name"])
+
+    def apply() -> ActionResult:
+        key = _read_access_key(request)
+        credentials = reset_account(request.installation.engine, name, key=key)
+        message = say(f"Đã cấp lại mật khẩu cho {name}.", f"The account {name} was reset.")
+        return _build_result(request, message, credentials)
+
+    summary = say(
+        f"Mật khẩu, mã xác thực và các phiên hiện tại của {name} sẽ hết hiệu lực.",
+        f"The current password, authenticator and sessions of {name} will stop working.",
+    )
+    return ActionPlan(apply=apply, summary=summary)
+
+
+def _prepare_remove(request: ConsoleRequest, given: FormInput) -> ActionPlan:
+    say, name = request.say, _require_account(request, given["name"])
+
+    def apply() -> ActionResult:
+        close_account(request.installation.engine, name, by=request.person.name, now=request.now)
+        message = say(f"Đã xóa tài khoản {name}.", f"The account {name} was removed.")
+        return _build_result(request, message)
+
+    summary = say(
+        f"{name} sẽ bị đăng xuất và không đăng nhập được nữa.",
+        f"{name} will be signed out and can no longer sign in.",
+    )
+    return ActionPlan(apply=apply, summary=summary)
+
+
+def _prepare_roles(request: ConsoleRequest, given: FormInput) -> ActionPlan:
+    say, engine, name = request.say, request.installation.engine, given["account"]
+    roles = [AdminRole(role) for role in given.split("roles")]
+    before = list_roles(engine)
+    check_role_change(before, name, roles)
+
+    def apply() -> ActionResult:
+        set_roles(engine, name, roles, by=request.person.name, now=request.now)
+        message = say(f"Đã cập nhật quyền của {name}.", f"The roles of {name} were changed.")
+        return _build_result(request, message)
+
+    first_role_warning = say(
+        "Đây là lần phân quyền đầu tiên. Từ nay chỉ tài khoản đã được cấp quyền mới thay đổi được "
+        "dữ liệu, trên trang quản trị cũng như bằng dòng lệnh.",
+        "These are the first roles. From now on, only accounts with a role can make changes, in "
+        "the console and on the command line.",
+    )
+    return ActionPlan(
+        apply=apply,
+        summary=say(f"Quyền của {name} sẽ được thay thế.", f"The roles of {name} will change."),
+        facts=[
+            (label, ", ".join(say(*ROLE_LABELS[role]) for role in sorted(shown)) or "–")
+            for label, shown in (
+                (say("Quyền hiện tại", "Current roles"), before.get(name, ())),
+                (say("Quyền mới", "New roles"), roles),
+            )
+        ],
+        warnings=[] if before else [first_role_warning],
+    )
+
+
+def _prepare_role_removal(request: ConsoleRequest, given: FormInput) -> ActionPlan:
+    return _prepare_roles(request, FormInput({**given.values, "roles": ""}, {}, given.why))
+
+
+def _require_account(request: ConsoleRequest, name: str) -> str:
+    if all(account.name != name for account in list_visible_accounts(request)):
+        raise AxisError("signin.account-unknown", name=name)
+    return name
+
+
+def _read_access_key(request: ConsoleRequest) -> bytes:
+    settings = request.installation.settings
+    return read_key_file(settings.path(settings.access.key))
+
+
+def _build_result(
+    request: ConsoleRequest, message: str, credentials: AccountCredentials | None = None
+) -> ActionResult:
+    say = request.say
+    links = [(say("Danh sách tài khoản", "List of accounts"), request.link("/admin/accounts"))]
+    if credentials is None:
+        return ActionResult(message=message, links=links)
+    issuer = request.installation.settings.console.name
+    return ActionResult(
+        message=message,
+        secrets=[
+            (say("Mật khẩu ban đầu", "Initial password"), credentials.password),
+            (say("Khóa cho ứng dụng xác thực", "Key for the authenticator app"), credentials.totp),
+        ],
+        qr_code=build_totp_uri(credentials.totp, name=credentials.name, issuer=issuer),
+        links=links,
+    )
+
+
+_NAME_LABEL: Final = ("Tên đăng nhập", "Username")
+_NAME_FIELD: Final = FormField("name", _NAME_LABEL, max_length=MAX_NAME_LENGTH)
+_ACCOUNT_FIELD: Final = FormField("account", _NAME_LABEL, max_length=MAX_NAME_LENGTH)
+_OFFICE_FIELD: Final = FormField(
+    "office",
+    ("Mã tỉnh hoặc cơ quan", "Code of the province or office"),
+    required=False,
+    help=(
+        (
+            "Người tra cứu cần mã cơ quan. Với loại tài khoản khác, nhập mã tỉnh để giới hạn phạm "
+            "vi; nếu để trống, tài khoản có cùng phạm vi với bạn."
+        ),
+        (
+            "A viewer needs an office. Other accounts can be limited to a province. If you leave "
+            "this empty, the account gets the same scope as yours."
+        ),
+    ),
+    max_length=64,
+)
+
+FORMS: Final = (
+    AdminForm(
+        path="/admin/account/add",
+        command="console account add",
+        section=SECTION,
+        title=("Thêm tài khoản", "Add an account"),
+        description=(
+            (
+                "Cán bộ vận hành xử lý lượt chuyển phát, cán bộ quản trị dùng các trang quản trị, "
+                "kiểm toán viên chỉ được xem, còn người tra cứu chỉ xem văn bản của một cơ quan."
+            ),
+            (
+                "An operator acts on deliveries, a registrar uses the administration pages, an "
+                "auditor has read-only access, and a viewer sees the documents of one office."
+            ),
+        ),
+        fields=(
+            _NAME_FIELD,
+            FormField(
+                "kind",
+                ("Loại tài khoản", "Account type"),
+                FieldKind.CHOICE,
+                choices=[
+                    (kind.value, (get_label(kind, "vi"), get_label(kind, "en")))
+                    for kind in reversed(ConsoleAccountKind)
+                ],
+            ),
+            _OFFICE_FIELD,
+            FormField(
+                "openid",
+                ("Đăng nhập qua nhà cung cấp OpenID", "Sign in through the OpenID provider"),
+                FieldKind.CHECKBOX,
+                required=False,
+            ),
+        ),
+        prepare=_prepare_add,
+        is_scoped=True,
+    ),
+    AdminForm(
+        path="/admin/account/reset",
+        command="console account reset",
+        section=SECTION,
+        title=("Cấp lại mật khẩu", "Reset an account"),
+        description=(
+            "Cấp mật khẩu và khóa xác thực mới khi người dùng quên mật khẩu hoặc mất điện thoại.",
+            "Issue a new password and authenticator key to a user who has lost either of them.",
+        ),
+        fields=(_NAME_FIELD,),
+        prepare=_prepare_reset,
+        is_scoped=True,
+        is_listed=False,
+    ),
+    AdminForm(
+        path="/admin/account/remove",
+        command="console account remove",
+        section=SECTION,
+        title=("Xóa tài khoản", "Remove an account"),
+        description=(
+            "Nhật ký thao tác và các quyền đã cấp cho tên đăng nhập này vẫn được giữ lại.",
+            "The record of the account's actions and the roles of its name are kept.",
+        ),
+        fields=(_NAME_FIELD,),
+        prepare=_prepare_remove,
+        is_scoped=True,
+        is_listed=False,
+    ),
+    AdminForm(
+        path="/admin/account/roles",
+        command="admin role",
+        section=SECTION,
+        title=("Phân quyền", "Set roles"),
+        description=(
+            (
+                "Quyền được áp dụng cho tài khoản trên trang quản trị và cho tài khoản hệ điều "
+                "hành cùng tên trên máy chủ."
+            ),
+            (
+                "Roles apply to the console account, and to the server's operating system account "
+                "of the same name."
+            ),
+        ),
+        fields=(
+            _ACCOUNT_FIELD,
+            FormField(
+                "roles", ("Quyền", "Roles"), FieldKind.CHOICES, choices=list(ROLE_LABELS.items())
+            ),
+        ),
+        prepare=_prepare_roles,
+    ),
+    AdminForm(
+        path="/admin/account/revoke-roles",
+        command="admin remove",
+        section=SECTION,
+        title=("Thu hồi mọi quyền", "Revoke all roles"),
+        description=(
+            "Tài khoản sẽ không thay đổi được dữ liệu nữa.",
+            "The account will no longer be able to make changes.",
+        ),
+        fields=(_ACCOUNT_FIELD,),
+        prepare=_prepare_role_removal,
+    ),
+)

@@ -1,0 +1,94 @@
+"""Show and decide requests for a second person's approval, and list past actions."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from typing import TYPE_CHECKING, Final
+
+from adapters.console.admin.accounts import list_visible_accounts
+from adapters.console.admin.forms import AdminForm
+from adapters.console.render import render_page
+from adapters.console.request import ConsoleRequest
+from adapters.console.response import ConsoleResponse, redirect
+from axis.errors import AxisError
+from axis.services.accounts.admin_actions import (
+    decide_approval_request,
+    list_admin_actions,
+    list_recent_approval_requests,
+)
+
+if TYPE_CHECKING:
+    from axis.store.administrators import AdminAction, ApprovalRequest
+
+_ACTIONS_SHOWN: Final = 200
+
+
+def list_visible_requests(request: ConsoleRequest) -> list[ApprovalRequest]:
+    """Return the unexpired approval requests that have not been carried out."""
+    recent = list_recent_approval_requests(request.installation.engine, request.now)
+    if request.scope is None:
+        return list(recent)
+    since = {account.name: account.created_at for account in list_visible_accounts(request)}
+    return [item for item in recent if item.who in since and item.at >= since[item.who]]
+
+
+def show_approvals(forms: Sequence[AdminForm], request: ConsoleRequest) -> ConsoleResponse:
+    """List the pending requests, and the user's own requests that have been decided."""
+    shown = [
+        (item, _find_form(forms, item))
+        for item in list_visible_requests(request)
+        if item.approved is None or item.who == request.person.name
+    ]
+    request.log_access()  # arguments and reasons can name documents and people
+    return render_page(request, "admin/approvals.html", requests=shown)
+
+
+def handle_approval_decision(request: ConsoleRequest) -> ConsoleResponse:
+    """Approve or refuse another user's request."""
+    request_id, why = request.get_path_uuid("request_id"), request.text("why", most=500)
+    if all(item.id != request_id for item in list_visible_requests(request)):
+        raise AxisError("admin.request-unknown", request=str(request_id))
+    is_approved = request.get_choice("decision", ("approve", "refuse")) == "approve"
+    if not is_approved and not why:
+        raise AxisError("console.field-required", field=request.say("Lý do", "Reason"))
+    decide_approval_request(
+        request.installation.engine,
+        request.installation.sealer,
+        request_id,
+        approved=is_approved,
+        who=request.person.name,
+        why=why or None,
+        now=request.now,
+    )
+    return redirect(request.link("/admin/approvals", done="approved" if is_approved else "refused"))
+
+
+def show_actions(forms: Sequence[AdminForm], request: ConsoleRequest) -> ConsoleResponse:
+    """List the latest administrative actions. A province sees those of its own accounts."""
+    engine = request.installation.engine
+    authors = (
+        [(None, None)]
+        if request.scope is None
+        else [(account.name, account.created_at) for account in list_visible_accounts(request)]
+    )
+    actions = [
+        action
+        for who, since in authors
+        for action in list_admin_actions(
+            engine, who=who, command=None, since=since, limit=_ACTIONS_SHOWN
+        )
+    ]
+    actions.sort(key=lambda action: action.at, reverse=True)
+    shown = [(action, _find_form(forms, action)) for action in actions[:_ACTIONS_SHOWN]]
+    request.log_access()
+    return render_page(request, "admin/actions.html", actions=shown, most=_ACTIONS_SHOWN)
+
+
+def _find_form(forms: Sequence[AdminForm], item: ApprovalRequest | AdminAction) -> AdminForm | None:
+    """Return the form whose command and fields match a request or action, if there is one."""
+    for form in forms:
+        names = {field.name for field in form.fields}
+        required = {field.name for field in form.fields if field.required}
+        if form.command == item.command and required <= item.arguments.keys() <= names:
+            return form
+    return None

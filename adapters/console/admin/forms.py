@@ -1,0 +1,129 @@
+"""Declare administration forms: their fields, and the plan that a filled-in form leads to."""
+
+from __future__ import annotations
+
+import hashlib
+from collections.abc import Callable, Mapping, Sequence
+from dataclasses import dataclass
+from datetime import date
+from enum import StrEnum
+from typing import Any, Final
+
+from adapters.console.labels import LabelPair
+from adapters.console.request import ConsoleRequest, UploadedFile
+from axis.errors import Refusal
+from axis.services.accounts.console_accounts import ConsoleAccountKind
+
+REGISTRARS: Final = (ConsoleAccountKind.REGISTRAR,)
+
+
+class FieldKind(StrEnum):
+    """The kind of input control for a field."""
+
+    TEXT = "text"
+    DATE = "date"
+    CHOICE = "choice"
+    CHOICES = "choices"  #: any number of the choices; read it with ``FormInput.split``
+    CHECKBOX = "checkbox"
+    FILE = "file"
+
+
+@dataclass(frozen=True, slots=True)
+class FormField:
+    """One field of a form. Its name should be that of the equivalent command's parameter."""
+
+    name: str
+    label: LabelPair
+    kind: FieldKind = FieldKind.TEXT
+    required: bool = True
+    help: LabelPair | None = None
+    choices: Sequence[tuple[str, LabelPair]] = ()
+    #: returns (value, label) pairs that a text field suggests
+    suggest: Callable[[ConsoleRequest], Sequence[tuple[str, str]]] | None = None
+    max_length: int = 200
+    accept: str = ""  #: file name extensions that the browser offers, such as ``.csv,.xlsx``
+
+
+@dataclass(frozen=True, slots=True)
+class FormInput:
+    """The values of a submitted form. Required fields are present and choices are valid."""
+
+    values: Mapping[str, str]
+    files: Mapping[str, UploadedFile]
+    why: str
+
+    def __getitem__(self, name: str) -> str:
+        return self.values[name]
+
+    def get_date(self, name: str) -> date | None:
+        """Return a date field, or None if it is empty."""
+        return date.fromisoformat(self[name]) if self[name] else None
+
+    def split(self, name: str) -> list[str]:
+        """Return the distinct items of a field that are separated by commas or spaces."""
+        return list(dict.fromkeys(self[name].replace(",", " ").replace(";", " ").split()))
+
+    def as_arguments(self) -> dict[str, Any]:
+        """Return the arguments for the audit record. A file is represented by its digest."""
+        arguments: dict[str, Any] = {name: value for name, value in self.values.items() if value}
+        for name, file in self.files.items():
+            digest = hashlib.sha256(file.content).hexdigest()
+            arguments[name] = {"path": file.name, "sha256": digest}
+        return arguments
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class SummaryTable:
+    """A table in a preview or result. Only its first rows are shown if it is long."""
+
+    title: str
+    columns: Sequence[str]
+    rows: Sequence[Sequence[object]]
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class ActionResult:
+    """The result of an action, with texts in the user's language."""
+
+    message: str
+    secrets: Sequence[tuple[str, str]] = ()  #: labels and values that are shown only once
+    qr_code: str = ""  #: text to show as a QR code
+    download: UploadedFile | None = None  #: a small file that is offered only once
+    tables: Sequence[SummaryTable] = ()
+    links: Sequence[tuple[str, str]] = ()  #: texts and URLs of the next steps
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class ActionPlan:
+    """What a form will change, with texts in the user's language, and the function that does it."""
+
+    apply: Callable[[], ActionResult]
+    summary: str
+    facts: Sequence[tuple[str, object]] = ()
+    tables: Sequence[SummaryTable] = ()
+    warnings: Sequence[Refusal | str] = ()
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class AdminForm:
+    """An administrative action that is filled in, previewed and then confirmed.
+
+    ``prepare`` runs for the preview and again on confirmation. It validates the input and changes
+    nothing. If ``is_scoped`` is true, it must refuse everything outside ``request.scope``.
+    """
+
+    path: str  #: such as ``/admin/system/add``
+    command: str  #: the equivalent command, which determines the role and the need for approval
+    section: LabelPair  #: heading under which the administration page lists the form
+    title: LabelPair
+    description: LabelPair
+    fields: Sequence[FormField]
+    prepare: Callable[[ConsoleRequest, FormInput], ActionPlan]
+    is_scoped: bool = False
+    is_listed: bool = True  #: False if the form is only reached from the object's own page
+    kinds: tuple[ConsoleAccountKind, ...] = REGISTRARS
+
+    @property
+    def has_files(self) -> bool:
+        """Whether the form uploads a file."""
+        return any(field.kind is FieldKind.FILE for field in self.fields)

@@ -1,0 +1,38 @@
+"""The list of all administration forms, and the page that offers them."""
+
+from __future__ import annotations
+
+from typing import Final
+
+from adapters.console.admin import accounts, quarantine
+from adapters.console.admin.approvals import list_visible_requests
+from adapters.console.admin.forms import AdminForm
+from adapters.console.labels import LabelPair
+from adapters.console.render import render_page
+from adapters.console.request import ConsoleRequest
+from adapters.console.response import ConsoleResponse
+
+ADMIN_FORMS: Final[tuple[AdminForm, ...]] = (
+    *accounts.FORMS,
+    *quarantine.FORMS,
+)
+
+#: Pages that list objects, each with its section, title, and availability to province accounts.
+_LIST_PAGES: Final[tuple[tuple[str, LabelPair, LabelPair, bool], ...]] = (
+    ("/admin/accounts", accounts.SECTION, ("Danh sách tài khoản", "List of accounts"), True),
+    ("/admin/quarantine", quarantine.SECTION, ("Tệp bị chặn", "Blocked files"), False),
+)
+
+
+def show_admin_index(request: ConsoleRequest) -> ConsoleResponse:
+    """List the administration pages that the user can open, by section."""
+    is_national = request.scope is None
+    sections: dict[LabelPair, list[tuple[str, LabelPair]]] = {f.section: [] for f in ADMIN_FORMS}
+    for path, section, title, is_scoped in _LIST_PAGES:
+        if is_scoped or is_national:
+            sections[section].append((path, title))
+    for form in ADMIN_FORMS:
+        if form.is_listed and request.person.kind in form.kinds and (form.is_scoped or is_national):
+            sections[form.section].append((form.path, form.title))
+    waiting = sum(approval.approved is None for approval in list_visible_requests(request))
+    return render_page(request, "admin/index.html", sections=sections, waiting=waiting)

@@ -1,0 +1,159 @@
+"""Block and unblock harmful files."""
+
+from __future__ import annotations
+
+import hashlib
+import re
+from typing import Final
+
+from adapters.console.admin.forms import (
+    ActionPlan,
+    ActionResult,
+    AdminForm,
+    FieldKind,
+    FormField,
+    FormInput,
+    SummaryTable,
+)
+from adapters.console.labels import get_label
+from adapters.console.render import format_short_datetime, render_page
+from adapters.console.request import ConsoleRequest
+from adapters.console.response import ConsoleResponse
+from axis.delivery.quarantine import QUARANTINED_CAUSE
+from axis.errors import AxisError
+from axis.services.accounts.console_accounts import ConsoleAccountKind
+from axis.services.attachments.inspection.quarantine import (
+    block_file,
+    list_blocked_files,
+    list_file_recipients,
+    unblock_file,
+)
+
+SECTION: Final = ("Cách ly", "Quarantine")
+_KINDS: Final = (ConsoleAccountKind.OPERATOR, ConsoleAccountKind.REGISTRAR)
+_DIGEST_LABEL: Final = ("Mã băm SHA-256", "SHA-256 digest")
+
+
+def show_quarantine(request: ConsoleRequest) -> ConsoleResponse:
+    """List the blocked files."""
+    return render_page(
+        request,
+        "admin/quarantine.html",
+        blocks=list_blocked_files(request.installation.engine),
+        cause=QUARANTINED_CAUSE,
+        may_act=request.person.kind in _KINDS,
+    )
+
+
+def _prepare_block(request: ConsoleRequest, given: FormInput) -> ActionPlan:
+    say, installation = request.say, request.installation
+    file = given.files.get("file")
+    digest = hashlib.sha256(file.content).digest() if file else _parse_digest(request, given)
+    recipients = list_file_recipients(installation.engine, digest, now=request.now)
+    request.log_access(delivery_ids=[recipient.delivery.id for recipient in recipients])
+    table = SummaryTable(
+        title=say("Lượt chuyển phát có tệp này", "Deliveries that contain the file"),
+        columns=[
+            say("Văn bản", "Document"),
+            say("Nơi nhận", "Recipient"),
+            say("Trạng thái", "State"),
+            say("Đã tải về lúc", "Fetched at"),
+        ],
+        rows=[
+            [
+                recipient.package.sign,
+                recipient.office_name or recipient.delivery.address,
+                get_label(recipient.delivery.state, request.lang),
+                format_short_datetime(recipient.delivery.fetched_at),
+            ]
+            for recipient in sorted(recipients, key=lambda r: r.delivery.fetched_at is None)
+        ],
+    )
+
+    def apply() -> ActionResult:
+        who, why, now = request.person.name, given.why, request.now
+        engine, sealer = installation.engine, installation.sealer
+        stopped = len(block_file(engine, sealer, digest, who=who, why=why, now=now))
+        message = say(
+            f"Đã chặn tệp. Số lượt chuyển phát bị cách ly: {stopped}.",
+            f"The file is blocked. Deliveries quarantined: {stopped}.",
+        )
+        return _build_result(request, message)
+
+    received = sum(recipient.delivery.fetched_at is not None for recipient in recipients)
+    return ActionPlan(
+        apply=apply,
+        summary=say(
+            "Các lượt chuyển phát đang chờ và sau này có tệp này sẽ bị cách ly.",
+            "Pending and future deliveries that contain this file will be quarantined.",
+        ),
+        facts=[
+            (say(*_DIGEST_LABEL), digest.hex()),
+            (say("Số nơi đã nhận, cần được cảnh báo", "Already received; warn these"), received),
+        ],
+        tables=[table],
+    )
+
+
+def _prepare_unblock(request: ConsoleRequest, given: FormInput) -> ActionPlan:
+    say, engine, digest = request.say, request.installation.engine, _parse_digest(request, given)
+    if all(block.sha256 != digest for block in list_blocked_files(engine)):
+        raise AxisError("attachment.not-blocked", sha256=digest.hex())
+
+    def apply() -> ActionResult:
+        unblock_file(engine, digest)
+        return _build_result(request, say("Đã bỏ chặn tệp.", "The file is no longer blocked."))
+
+    summary = say(
+        "Gói tin mới có tệp này sẽ được chuyển phát bình thường.",
+        "New packages that contain this file will be delivered.",
+    )
+    return ActionPlan(apply=apply, summary=summary, facts=[(say(*_DIGEST_LABEL), digest.hex())])
+
+
+def _parse_digest(request: ConsoleRequest, given: FormInput) -> bytes:
+    found = re.fullmatch(r"(?:sha256:)?([0-9a-f]{64})", given["sha256"].lower())
+    if found is None:
+        expected = request.say("64 chữ số thập lục phân", "64 hexadecimal digits")
+        raise AxisError("console.field-invalid", field=request.say(*_DIGEST_LABEL), reason=expected)
+    return bytes.fromhex(found[1])
+
+
+def _build_result(request: ConsoleRequest, message: str) -> ActionResult:
+    text = request.say("Lượt chuyển phát đang bị cách ly", "Deliveries in quarantine")
+    url = request.link("/stuck", cause=QUARANTINED_CAUSE)
+    return ActionResult(message=message, links=[(text, url)])
+
+
+FORMS: Final = (
+    AdminForm(
+        path="/admin/file/block",
+        command="attachment block",
+        section=SECTION,
+        title=("Chặn tệp độc hại", "Block a harmful file"),
+        description=(
+            "Chọn tệp hoặc nhập mã băm của tệp. Bản sao nằm trong tệp ZIP cũng được phát hiện.",
+            "Choose the file or enter its digest. Copies inside ZIP archives are also detected.",
+        ),
+        fields=(
+            FormField("file", ("Tệp", "File"), FieldKind.FILE, required=False),
+            FormField("sha256", _DIGEST_LABEL, required=False, max_length=71),
+        ),
+        prepare=_prepare_block,
+        kinds=_KINDS,
+    ),
+    AdminForm(
+        path="/admin/file/unblock",
+        command="attachment unblock",
+        section=SECTION,
+        title=("Bỏ chặn tệp", "Unblock a file"),
+        description=(
+            "Lượt chuyển phát đã bị cách ly vẫn bị giữ cho đến khi được cho chuyển tiếp.",
+            "Deliveries that are already in quarantine stay there until an operator releases them.",
+        ),
+        fields=(FormField("sha256", _DIGEST_LABEL, max_length=71),),
+        prepare=_prepare_unblock,
+        is_listed=False,
+        kinds=_KINDS,
+    ),
+)

@@ -1,0 +1,213 @@
+"""Lead an administration form through its steps: input, preview, approval and result."""
+
+from __future__ import annotations
+
+import base64
+from collections.abc import Mapping, Sequence
+from typing import Any, Final
+
+import segno
+
+from adapters.console.admin.forms import (
+    ActionPlan,
+    ActionResult,
+    AdminForm,
+    FieldKind,
+    FormField,
+    FormInput,
+)
+from adapters.console.render import render_page
+from adapters.console.request import ConsoleRequest, UploadedFile
+from adapters.console.response import ConsoleResponse
+from adapters.console.uploads import MAX_UPLOAD_BYTES, decode_carried_file, encode_carried_file
+from adapters.gateway.refusals import get_http_status
+from axis.errors import AxisError, FaultCategory, Refusal
+from axis.formats.problems import TableRefusedError
+from axis.services.accounts.admin_actions import (
+    AdminCommand,
+    authorize_command,
+    begin_admin_action,
+)
+from axis.trust.roles import REQUIRED_ROLES, requires_second_approval
+
+REASON_FIELD: Final = FormField(
+    "why",
+    ("Lý do", "Reason"),
+    help=(
+        "Lý do được ghi vào sổ cái cùng với tên của bạn.",
+        "The reason is recorded in the ledger with your name.",
+    ),
+    max_length=500,
+)
+_MAX_ROWS_SHOWN: Final = 200
+
+
+def handle_admin_form(form: AdminForm, request: ConsoleRequest) -> ConsoleResponse:
+    """Show a form, preview its effect, or carry it out, depending on the ``step`` field.
+
+    Invalid input leads back to the form, which keeps the values that were entered.
+    """
+    authorize_command(request.installation.engine, build_command(request, form.command, {}))
+    step = request.get_choice("step", ("edit", "preview", "confirm"))
+    if request.method != "POST" or step == "edit":
+        return _render_form(request, form)
+    try:
+        given = _read_input(request, form)
+        plan = form.prepare(request, given)
+        if step != "confirm":
+            return _render_preview(request, form, given, plan)
+        if not _begin_action(request, form, given):
+            return _render_preview(request, form, given, plan, is_waiting=True)
+        result = plan.apply()
+        request.installation.offices.expire()  # the next page must show the change
+        return _render_result(request, form, result)
+    except AxisError as error:
+        if error.fault is not FaultCategory.INPUT:
+            raise
+        problems = error.problems if isinstance(error, TableRefusedError) else ()
+        return _render_form(request, form, error.refusal, problems)
+
+
+def build_command(
+    request: ConsoleRequest, command: str, arguments: Mapping[str, Any], why: str | None = None
+) -> AdminCommand:
+    """Describe an action of the signed-in user as the equivalent command."""
+    role = REQUIRED_ROLES[command]
+    return AdminCommand(
+        who=request.person.name, role=role, command=command, arguments=arguments, why=why
+    )
+
+
+def _begin_action(request: ConsoleRequest, form: AdminForm, given: FormInput) -> bool:
+    """Record the action. Return False if a second person has to approve it first."""
+    installation = request.installation
+    command = build_command(request, form.command, given.as_arguments(), given.why)
+    two_persons = _needs_approval(request, form)
+    try:
+        begin_admin_action(
+            installation.engine,
+            installation.sealer,
+            command,
+            two_persons=two_persons,
+            now=request.now,
+        )
+    except AxisError as error:
+        if error.code != "admin.approval-needed":
+            raise
+        return False
+    return True
+
+
+def _needs_approval(request: ConsoleRequest, form: AdminForm) -> bool:
+    return requires_second_approval(form.command, request.installation.settings.people.two_persons)
+
+
+def _read_input(request: ConsoleRequest, form: AdminForm) -> FormInput:
+    values: dict[str, str] = {}
+    files: dict[str, UploadedFile] = {}
+    for field in (*form.fields, REASON_FIELD):
+        if field.kind is not FieldKind.FILE:
+            values[field.name] = _read_value(request, field)
+        elif file := _find_file(request, field):
+            files[field.name] = file
+        if field.required and not (values.get(field.name) or field.name in files):
+            raise AxisError("console.field-required", field=request.say(*field.label))
+    why = values.pop(REASON_FIELD.name)
+    return FormInput(values, files, why)
+
+
+def _read_value(request: ConsoleRequest, field: FormField) -> str:
+    known = [value for value, _ in field.choices]
+    try:
+        if field.kind is FieldKind.DATE:
+            day = request.get_date(field.name)
+            return day.isoformat() if day else ""
+        if field.kind is FieldKind.CHOICE:
+            return request.get_choice(field.name, known)
+        if field.kind is FieldKind.CHOICES:
+            chosen = _get_entered_text(request, field).split(",")
+            return ",".join(value for value in known if value in chosen)
+        return request.text(field.name, most=field.max_length)
+    except AxisError as error:
+        expected = str(error.refusal.facts["reason"])
+        raise AxisError(
+            "console.field-invalid", field=request.say(*field.label), reason=expected
+        ) from error
+
+
+def _get_entered_text(request: ConsoleRequest, field: FormField) -> str:
+    """Return a field's text without validating it."""
+    return ",".join(request.form.get(field.name) or request.query.get(field.name) or ())
+
+
+def _find_file(request: ConsoleRequest, field: FormField) -> UploadedFile | None:
+    """Return the file that was uploaded now, or else the one carried from the previous step."""
+    if field.name in request.files:
+        return request.files[field.name]
+    carried = request.form.get(f"{field.name}.carried")
+    return decode_carried_file(carried[-1]) if carried else None
+
+
+def _render_form(
+    request: ConsoleRequest,
+    form: AdminForm,
+    refusal: Refusal | None = None,
+    problems: Sequence[Refusal] = (),
+) -> ConsoleResponse:
+    fields = (*form.fields, REASON_FIELD)
+    files = {f.name: _find_file(request, f) for f in fields if f.kind is FieldKind.FILE}
+    return render_page(
+        request,
+        "admin/form.html",
+        status=get_http_status(refusal) if refusal else 200,
+        form=form,
+        fields=[(field, _get_entered_text(request, field)) for field in fields],
+        files={name: (f.name, encode_carried_file(f)) for name, f in files.items() if f},
+        max_megabytes=MAX_UPLOAD_BYTES // 2**20,
+        refusal=refusal,
+        problems=problems,
+        most=_MAX_ROWS_SHOWN,
+    )
+
+
+def _render_preview(
+    request: ConsoleRequest,
+    form: AdminForm,
+    given: FormInput,
+    plan: ActionPlan,
+    *,
+    is_waiting: bool = False,
+) -> ConsoleResponse:
+    carried = {f"{name}.carried": encode_carried_file(file) for name, file in given.files.items()}
+    return render_page(
+        request,
+        "admin/preview.html",
+        status=202 if is_waiting else 200,
+        form=form,
+        plan=plan,
+        why=given.why,
+        hidden={**given.values, **carried, REASON_FIELD.name: given.why},
+        needs_approval=_needs_approval(request, form),
+        is_waiting=is_waiting,
+        most=_MAX_ROWS_SHOWN,
+    )
+
+
+def _render_result(
+    request: ConsoleRequest, form: AdminForm, result: ActionResult
+) -> ConsoleResponse:
+    download_url = qr_code_url = ""
+    if result.download is not None:
+        content = base64.b64encode(result.download.content).decode()
+        download_url = f"data:application/octet-stream;base64,{content}"
+    if result.qr_code:
+        qr_code_url = segno.make(result.qr_code, error="l").svg_data_uri(scale=5, light="white")
+    return render_page(
+        request,
+        "admin/result.html",
+        form=form,
+        result=result,
+        download_url=download_url,
+        qr_code_url=qr_code_url,
+        most=_MAX_ROWS_SHOWN,
+    )
