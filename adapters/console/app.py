@@ -119,6 +119,7 @@ class ConsoleApp:
             query={},
             request_id=scope["state"].get("request_id", ""),
             record=self._record_access,
+            is_permitted=_is_page_permitted,
         )
 
     async def _dispatch(
@@ -208,6 +209,13 @@ class ConsoleApp:
         if not isinstance(error, AxisError) or error.fault is FaultCategory.AXIS:
             log.exception("failed to serve a console page", extra={"request": request.request_id})
         return render_error_page(request, as_refusal(error))
+
+
+def _is_page_permitted(user: ConsoleUser, path: str) -> bool:
+    page = next((page for page in PAGE_ROUTES if page.match_path(path) is not None), None)
+    if page is None or (page.kinds and user.kind not in page.kinds):
+        return False
+    return page.is_scoped or user.province_id is None
 
 
 def _resolve_page(path: str) -> tuple[PageRoute, dict[str, str]]:

@@ -26,19 +26,20 @@ from axis.services.accounts.console_accounts import ConsoleAccountKind
 from axis.services.accounts.errors import SessionExpiredError
 from axis.services.accounts.sessions import derive_csrf_token
 
-#: The menu entries in order, each with its path, Vietnamese and English title, and permitted roles.
-_STAFF: Final = frozenset(ConsoleAccountKind) - {ConsoleAccountKind.VIEWER}
+#: The menu entries in order, each with its path and its Vietnamese and English title. An entry is
+#: shown only if the routing table lets the user open the page.
 MENU_ENTRIES: Final = (
-    ("/", "Tổng quan", "Overview", _STAFF),
-    ("/search", "Tìm văn bản", "Search", frozenset(ConsoleAccountKind)),
-    ("/stuck", "Văn bản tồn đọng", "Stuck", _STAFF),
-    ("/offices", "Cơ quan", "Offices", frozenset(ConsoleAccountKind)),
-    ("/reach", "Kết nối", "Connections", _STAFF),
-    ("/systems", "Hệ thống", "Systems", _STAFF),
-    ("/certificates", "Chứng thư số", "Certificates", _STAFF),
-    ("/ledger", "Sổ cái", "Ledger", _STAFF),
-    ("/reports", "Báo cáo", "Reports", _STAFF),
-    ("/admin", "Quản trị", "Administration", _STAFF),
+    ("/", "Tổng quan", "Overview"),
+    ("/search", "Tìm văn bản", "Search"),
+    ("/stuck", "Văn bản tồn đọng", "Stuck"),
+    ("/offices", "Cơ quan", "Offices"),
+    ("/reach", "Kết nối", "Connections"),
+    ("/systems", "Hệ thống", "Systems"),
+    ("/certificates", "Chứng thư số", "Certificates"),
+    ("/ledger", "Sổ cái", "Ledger"),
+    ("/reports", "Báo cáo", "Reports"),
+    ("/downloads", "Tải báo cáo", "Downloads"),
+    ("/admin", "Quản trị", "Administration"),
 )
 
 
@@ -52,8 +53,8 @@ def render_page(
     user = visit.signed_in
     menu = [
         (path, say(vi, en), _is_current_menu_entry(visit.path, path))
-        for path, vi, en, kinds in MENU_ENTRIES
-        if user is not None and user.kind in kinds and not user.must_change
+        for path, vi, en in MENU_ENTRIES
+        if _is_in_menu(visit, path)
     ]
     text = (
         _get_jinja_environment()
@@ -70,6 +71,7 @@ def render_page(
             file=lambda name: visit.root + get_static_url(name),
             menu=menu,
             site=settings.name,
+            site_operator=settings.operator,
             form_token=user.form_token if user else "",
             now=visit.now,
             **values,
@@ -204,6 +206,14 @@ def highlight_commands(text: str) -> Markup:
         marked += Markup("<code>{}</code>").format(strip_control_chars(found[1] or found[2]))
         end = found.end()
     return marked + escape(strip_control_chars(text[end:]))
+
+
+def _is_in_menu(visit: ConsoleRequest, path: str) -> bool:
+    user = visit.signed_in
+    if user is None or user.must_change:
+        return False
+    is_redirected = path == "/" and user.kind is ConsoleAccountKind.VIEWER
+    return visit.may_open(path) and not is_redirected
 
 
 def _is_current_menu_entry(path: str, entry: str) -> bool:

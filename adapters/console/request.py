@@ -74,6 +74,8 @@ class ConsoleRequest:
     recorded: Future[None] | None = None  #: completes when the entry is written
     #: the province to which the user is limited; None for a national account or a viewer
     scope: ProvinceScope | None = None
+    #: tells whether the routing table lets a user open a path
+    is_permitted: Callable[[ConsoleUser, str], bool] | None = None
 
     @property
     def person(self) -> ConsoleUser:
@@ -102,6 +104,11 @@ class ConsoleRequest:
             kind = get_label(user.kind, self.lang)
             raise AxisError("signin.forbidden", account=user.name, kind=kind)
         return user
+
+    def may_open(self, path: str) -> bool:
+        """Return whether the user may open a page, so that a link to it can be shown."""
+        user = self.signed_in
+        return user is not None and self.is_permitted is not None and self.is_permitted(user, path)
 
     def log_access(
         self, *packages: Package, delivery_ids: Sequence[UUID] = (), text: str = ""

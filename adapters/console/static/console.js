@@ -1,9 +1,6 @@
 /* Optional enhancements: the "select all" checkbox and the date slider. Pages work without them. */
 "use strict";
 
-/* On a phone the menu scrolls horizontally, so bring the current entry into view. */
-document.querySelector("nav.menu [aria-current]")?.scrollIntoView({ inline: "center", block: "nearest" });
-
 for (const all of document.querySelectorAll("input[data-marks]")) {
   const marked = () => [...all.form.elements[all.dataset.marks + ""].length === undefined
     ? [all.form.elements[all.dataset.marks]]
