@@ -14,6 +14,7 @@ import re
 import textwrap
 from collections.abc import Iterable, Iterator, Sequence
 from contextlib import contextmanager
+from datetime import datetime
 from itertools import chain, islice
 from typing import IO, TYPE_CHECKING, Any, Final, Protocol
 
@@ -83,6 +84,8 @@ def write_sheet(
     above: Sequence[str] = (),
     fixed: int = 0,
     has_total: bool = False,
+    widths: Sequence[int] = (),
+    printed: int = 0,
 ) -> Any:
     """Add a sheet with a frozen header row, filters and fitted column widths.
 
@@ -90,13 +93,16 @@ def write_sheet(
         book: a workbook from :func:`create_workbook`.
         name: the name of the sheet.
         headings: the column headings.
-        rows: text, numbers or None for an empty cell; read only once.
+        rows: text, numbers, naive times or None for an empty cell; read only once.
         above: a title and remarks to put above the table, followed by an empty row.
         fixed: the number of frozen columns.
         has_total: whether the last row is a total, which filters exclude.
+        widths: the column widths in characters; default: fitted to the first rows.
+        printed: the number of columns that are printed, on one page across; default: all.
     """
     bold = book.add_format({"bold": True, "text_wrap": True, "valign": "top"})
     number = book.add_format({"num_format": "#,##0"})
+    time = book.add_format({"num_format": "dd/mm/yyyy hh:mm:ss", "align": "center"})
     sheet = book.add_worksheet(name)
     for place, text in enumerate(above):
         title = book.add_format({"bold": True, "font_size": 14}) if place == 0 else None
@@ -104,7 +110,7 @@ def write_sheet(
     top = len(above) + 1 if above else 0
     ahead = iter(rows)
     first = list(islice(ahead, _WIDTH_SAMPLE_ROWS))
-    widths = [
+    widths = widths or [
         _compute_column_width(heading, [row[place] for row in first])
         for place, heading in enumerate(headings)
     ]
@@ -119,6 +125,8 @@ def write_sheet(
         for place, value in enumerate(row):
             if isinstance(value, int | float) and not isinstance(value, bool):
                 sheet.write_number(last, place, value, number if has_total else None)
+            elif isinstance(value, datetime):
+                sheet.write_datetime(last, place, value, time)
             elif value is not None and value != "":
                 sheet.write_string(last, place, str(value))
     sheet.freeze_panes(top + 1, fixed)
@@ -130,6 +138,9 @@ def write_sheet(
             value = row[place] if place < len(row) else None
             sheet.write(last, place, value, sums)
     _set_up_a4_printing(sheet, widths, fixed)
+    if printed:
+        sheet.print_area(0, 0, last, printed - 1)
+        sheet.fit_to_pages(1, 0)
     return sheet
 
 

@@ -344,7 +344,8 @@ def estimate_percentile(buckets: Mapping[int, int], share: float) -> float | Non
     return None
 
 
-#: The longest period of one query by level or for one office, and of one for every office.
+#: The longest period of the statistics feed, and of a result for every office that is held in
+#: memory.
 MAX_PERIOD: Final = timedelta(days=31)
 MAX_PERIOD_ALL_OFFICES: Final = timedelta(days=2)
 
@@ -381,7 +382,7 @@ def count_hourly_by_office(
     office_id: str | None = None,
     code: str | None = None,
 ) -> list[HourlyCount]:
-    """Count packages and deliveries, grouped and sorted by hour, office and type.
+    """Count packages and deliveries, grouped by hour, office and type.
 
     Args:
         connection: the transaction.
@@ -392,22 +393,26 @@ def count_hourly_by_office(
         code: the code of that office, by which its refused packages are found.
     """
     found: dict[tuple[datetime, str, str], HourlyCount] = {}
-
-    def of(row: sa.Row[Any]) -> HourlyCount:
-        key = (row.hour, row.office_id, row.type)
-        return found.setdefault(
-            key, HourlyCount(hour=row.hour, office_id=row.office_id, type=row.type)
+    # Rows are unpacked by position, because access by name takes longer than the query.
+    deliveries = _count_incoming_deliveries(connection, since, until, kind, office_id)
+    for hour, office, message_type, came, express, confirmed, waiting in deliveries:
+        found[hour, office, message_type] = HourlyCount(
+            hour=hour,
+            office_id=office,
+            type=message_type,
+            came=came,
+            express=express,
+            confirmed=confirmed,
+            ended=came - confirmed - waiting,
+            waiting=waiting,
         )
-
-    for row in _count_sent_packages(connection, since, until, kind, office_id, code):
-        count = of(row)
-        count.sent, count.refused = int(row.sent), int(row.refused)
-    for row in _count_incoming_deliveries(connection, since, until, kind, office_id):
-        count = of(row)
-        count.came, count.express = int(row.came), int(row.express)
-        count.confirmed, count.waiting = int(row.confirmed), int(row.waiting)
-        count.ended = count.came - count.confirmed - count.waiting
-    return [found[key] for key in sorted(found)]
+    packages = _count_sent_packages(connection, since, until, kind, office_id, code)
+    for hour, office, message_type, sent, refused in packages:
+        key = (hour, office, message_type)
+        if key not in found:
+            found[key] = HourlyCount(hour=hour, office_id=office, type=message_type)
+        found[key].sent, found[key].refused = sent, refused
+    return list(found.values())
 
 
 def count_hourly_by_level(

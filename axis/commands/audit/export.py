@@ -8,6 +8,7 @@ from pathlib import Path
 import click
 
 from axis.commands.support.dates import DATE_PARAM_TYPE
+from axis.commands.support.file_formats import choose_file_format
 from axis.commands.support.language import translate
 from axis.commands.support.ledger_files import (
     log_year_option,
@@ -18,16 +19,16 @@ from axis.commands.support.output import json_option, print_json_object, print_r
 from axis.commands.support.renamed_options import RenamedOption
 from axis.commands.support.session import CommandSession
 
+_FORMATS = ("csv", "jsonl", "parquet", "xlsx")
+
 
 @click.command
 @click.argument("folder", type=click.Path(file_okay=False, path_type=Path))
 @click.option(
     "--format",
     "form",
-    type=click.Choice(["csv", "jsonl", "parquet", "xlsx"]),
-    default="csv",
-    show_default=True,
-    help="Format of the exported files.",
+    type=click.Choice(_FORMATS),
+    help="Format of the exported files. Default: the extension of FOLDER, or csv.",
 )
 @click.option(
     "--office",
@@ -63,7 +64,11 @@ from axis.commands.support.session import CommandSession
 @click.option("--state", help="Export only deliveries that are currently in this state.")
 @required_reason_option
 @click.option(
-    "--part-rows", default=500_000, show_default=True, help="Maximum number of rows per file."
+    "--part-rows",
+    type=click.IntRange(min=1),
+    default=500_000,
+    show_default=True,
+    help="Maximum number of rows per file.",
 )
 @log_year_option
 @json_option
@@ -71,7 +76,7 @@ from axis.commands.support.session import CommandSession
 def export(
     session: CommandSession,
     folder: Path,
-    form: str,
+    form: str | None,
     offices: tuple[str, ...],
     branch: str | None,
     at_text: str | None,
@@ -88,7 +93,8 @@ def export(
 ) -> None:
     """Export the audit trail of documents to FOLDER.
 
-    The export includes row counts, file digests and a signature.
+    The export includes row counts, file digests and a signature. It shows office names, and
+    events, states and causes in your language. Days are in Vietnam time (UTC+7).
 
     To resume an interrupted export, run the command again. Your account and the reason for the
     export are recorded in the ledger.
@@ -108,6 +114,11 @@ def export(
     restrict_file_permissions(0o027)
     if at_text is not None and branch is None:
         raise click.UsageError(translate("--at requires --branch"))
+    if begin and end and begin > end:
+        raise click.UsageError(translate("--from must not be after --until"))
+    # FOLDER is not a file name, so a suffix such as that of 2026.07 is not an error.
+    has_extension = folder.suffix[1:].lower() in _FORMATS
+    form = choose_file_format(folder, _FORMATS, given=form) if has_extension else form or "csv"
     choice = ExportFilter(
         offices=frozenset(offices),
         begin=begin.date() if begin else None,
@@ -131,6 +142,7 @@ def export(
             branch=branch,
             branch_at=parse_time_option(at_text),
             as_of=at_text or "",
+            lang="vi" if session.lang == "vi" else "en",
             progress=progress,
         )
     row = {

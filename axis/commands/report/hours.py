@@ -2,15 +2,27 @@
 
 from __future__ import annotations
 
+import sys
 from datetime import timedelta
+from pathlib import Path
 
 import click
 
 from axis.commands.office.directory import parse_time_option, parse_until_option
-from axis.commands.support.output import add_output_format_options, print_rows
+from axis.commands.support.file_formats import choose_file_format
+from axis.commands.support.language import translate
+from axis.commands.support.ledger_files import show_progress_bar
+from axis.commands.support.output import (
+    add_output_format_options,
+    is_table_output,
+    print_line,
+    print_rows,
+)
 from axis.commands.support.renamed_options import RenamedOption
 from axis.commands.support.selection import validate_message_type_option
 from axis.commands.support.session import CommandSession
+
+_FILE_FORMATS = ("csv", "json", "xlsx")
 
 
 @click.command
@@ -39,6 +51,23 @@ from axis.commands.support.session import CommandSession
     help="Count only messages of this type.",
 )
 @click.option("--office", "code", metavar="CODE", help="Count only the messages of this office.")
+@click.option(
+    "--province",
+    metavar="CODE",
+    help="Include only this province and its subordinate offices.",
+)
+@click.option(
+    "--output",
+    "-o",
+    type=click.Path(dir_okay=False, path_type=Path),
+    help="Write the rows to this file. Its extension selects the format: .csv, .jsonl or .xlsx.",
+)
+@click.option(
+    "--format",
+    "form",
+    type=click.Choice(_FILE_FORMATS),
+    help="Format of the file. Default: the format that matches the file's extension.",
+)
 @add_output_format_options
 @click.pass_obj
 def hours(
@@ -48,12 +77,15 @@ def hours(
     by: str,
     kind: str | None,
     code: str | None,
+    province: str | None,
+    output: Path | None,
+    form: str | None,
     as_json: bool,
 ) -> None:
     """Show hourly counts of messages sent and received.
 
-    The period is extended to whole hours. The maximum period is two days, or 31 days when grouping
-    by level or selecting one office.
+    The period is extended to whole hours. The maximum period is 31 days. A table with rows for
+    every office is limited to two days; use --output, --csv or --json for a longer period.
 
     The output has the same rows as GET /v1/statistics. See docs/integrate/statistics.md for a
     description of each column.
@@ -62,28 +94,43 @@ def hours(
     Examples:
       axis report hours --by level --csv
       axis report hours --from 2026-11-20 --until 2026-11-20 --type dossier --json
+      axis report hours --from 2026-11-01 --until 2026-11-30 --output november.xlsx
     """
-    from dataclasses import asdict
+    from axis.directory.scope import build_province_scope, require_province
+    from axis.services.offices.queries import load_current_directory
+    from axis.services.reports.statistics import feed
+    from axis.services.reports.statistics.files import write_statistics_file
 
-    from axis.services.reports.statistics.feed import (
-        FEED_COLUMNS,
-        StatisticsGrouping,
-        extend_to_whole_hours,
-        load_hourly_statistics,
-    )
-
+    if output is None and form is not None:
+        message = translate("--format {form} requires an output file; add --output FILE")
+        raise click.UsageError(message.format(form=form))
+    if output is not None:
+        form = choose_file_format(output, _FILE_FORMATS, given=form, default="csv")
     end = parse_until_option(until)
-    begin, end = extend_to_whole_hours(
+    begin, end = feed.extend_to_whole_hours(
         parse_time_option(since) if since else end - timedelta(hours=1), end
     )
-    hours = load_hourly_statistics(
-        session.engine,
-        None,
-        since=begin,
-        until=end,
-        by=StatisticsGrouping(by),
-        kind=kind,
-        code=code,
-    )
-    rows: list[dict[str, object]] = [asdict(row) for row in hours]
-    print_rows(rows, as_json=as_json, columns=FEED_COLUMNS)
+    directory, grouping = load_current_directory(session.engine), feed.StatisticsGrouping(by)
+    scope = None
+    if province:
+        top = require_province(directory, province, end)
+        scope = build_province_scope(directory, top.office_id, end)
+    if output is None and is_table_output():
+        feed.require_short_period(begin, end, by=grouping, code=code)
+    # A progress bar would be mixed with rows that are printed on the terminal.
+    is_quiet = output is None and sys.stdout.isatty()
+    with show_progress_bar(translate("export"), is_hidden=is_quiet) as progress:
+        rows = feed.stream_hourly_statistics(
+            session.engine, directory, since=begin, until=end, by=grouping, kind=kind, code=code,
+            offices=scope, progress=progress,
+        )  # fmt: skip
+        if output is None or form is None:
+            columns = feed.FEED_COLUMNS
+            values = (dict(zip(columns, feed.get_row_values(row), strict=True)) for row in rows)
+            print_rows(values, as_json=as_json, columns=columns)
+            return
+        write_statistics_file(
+            session.engine, output, rows, form=form, by=grouping, period=(begin, end),
+            area=scope.province.name if scope else "", lang="vi" if session.lang == "vi" else "en",
+        )  # fmt: skip
+    print_line(str(output))

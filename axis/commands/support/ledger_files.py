@@ -133,15 +133,17 @@ def print_fields(row: dict[str, object], *, as_json: bool) -> None:
 
 
 @contextmanager
-def show_progress_bar(title: str) -> Iterator[Callable[[int, int], None]]:
+def show_progress_bar(
+    title: str, *, is_hidden: bool = False
+) -> Iterator[Callable[[int, int], None]]:
     """Show a progress bar on stderr while the block runs, if stderr is a terminal."""
     from rich.console import Console
     from rich.progress import Progress
 
     console = Console(stderr=True)
-    if not console.is_terminal:
+    if is_hidden or not console.is_terminal:
         yield lambda done, size: None
         return
-    with Progress(console=console) as bar:
+    with Progress(console=console, redirect_stdout=False) as bar:
         task = bar.add_task(title, total=None)
         yield lambda done, size: bar.update(task, completed=done, total=size)

@@ -314,6 +314,8 @@ def _format_csv_cell(value: object) -> str | float | None:
 
     Values are written as in JSON, except that strings are not quoted and None is an empty cell.
     """
+    if type(value) is str or type(value) is int:  # most cells of a long list
+        return value
     plain = msgspec.to_builtins(_to_json_value(value))
     if plain is None or (isinstance(plain, str | int | float) and not isinstance(plain, bool)):
         return plain

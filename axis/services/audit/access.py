@@ -33,15 +33,17 @@ from axis.trust.roles import AdminRole
 class AuditorIdentity:
     """The user who requests an audit export, and the stated reason."""
 
-    who: str  #: the operating system account
+    who: str  #: the operating system account, or the console account
     why: str
     user: str  #: database user; empty on SQLite
 
 
 def authorize_auditor(
-    connection: sa.Connection, settings: AuditSettings, why: str
+    connection: sa.Connection, settings: AuditSettings, why: str, *, who: str | None = None
 ) -> AuditorIdentity:
-    """Check that the current user has audit permission and return their identity.
+    """Check that a user has audit permission and return their identity.
+
+    ``who`` is a console account. The default is the operating system account.
 
     Raises:
         AxisError: ``audit.not-an-auditor``: the account or the database user is not authorised.
@@ -50,7 +52,7 @@ def authorize_auditor(
     """
     if not why.strip():
         raise AxisError("audit.no-reason")
-    who = get_os_account()
+    who = who or get_os_account()
     if settings.people and who not in settings.people:
         raise AxisError("audit.not-an-auditor", who=who, due="[audit] people")
     if not settings.role:

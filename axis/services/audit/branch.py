@@ -7,10 +7,10 @@ does not include the rows of its new office.
 from __future__ import annotations
 
 import hashlib
-from collections.abc import Mapping
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from datetime import datetime
 
+from axis.directory.scope import ProvinceScope
 from axis.directory.snapshot import Directory
 from axis.directory.values import to_micros
 from axis.ledger.canonical import encode_canonical
@@ -21,25 +21,31 @@ class DirectoryBranch:
     """The ids and codes of an office and all its subordinate offices."""
 
     code: str  #: code of the top office
+    name: str  #: name of the top office
     as_of: str  #: the time as given by the user; empty: the start of the export
     office_ids: frozenset[str]
-    #: by code: periods ``[start, end)`` in microseconds
-    codes: Mapping[str, tuple[tuple[int, int], ...]]
+    directory: Directory = field(compare=False, repr=False)
 
     def __str__(self) -> str:
-        members = encode_canonical([sorted(self.office_ids), self.codes])
-        digest = hashlib.sha256(members).hexdigest()
+        codes: dict[str, list[tuple[int, int]]] = {}
+        for office_id in self.office_ids:
+            record = self.directory.get_record(office_id)
+            for fact in record.codes if record else ():
+                codes.setdefault(fact.code, []).append((fact.start, fact.end))
+        periods = {code: sorted(spans) for code, spans in codes.items()}
+        digest = hashlib.sha256(encode_canonical([sorted(self.office_ids), periods])).hexdigest()
         named = f" as of {self.as_of}" if self.as_of else ""
         return f"{self.code}{named}: {len(self.office_ids)} offices, sha256:{digest}"
 
     def has_office(self, name: str, at: datetime) -> bool:
         """Return whether an office id or code belongs to this branch of the directory.
 
-        Codes are resolved as of the given time.
+        Codes are resolved as of the given time, in any of their equivalent forms.
         """
         t = to_micros(at)
         return name in self.office_ids or any(
-            start <= t < end for start, end in self.codes.get(name, ())
+            fact.office_id in self.office_ids and fact.start <= t < fact.end
+            for fact in self.directory.get_code_holders(name)
         )
 
 
@@ -59,9 +65,21 @@ def build_directory_branch(
             if child_id not in office_ids:
                 office_ids[child_id] = None
                 stack.append(child_id)
-    codes: dict[str, tuple[tuple[int, int], ...]] = {}
-    for office_id in office_ids:
-        record = directory.get_record(office_id)
-        for fact in record.codes if record else ():
-            codes[fact.code] = (*codes.get(fact.code, ()), (fact.start, fact.end))
-    return DirectoryBranch(code=code, as_of=as_of, office_ids=frozenset(office_ids), codes=codes)
+    return DirectoryBranch(
+        code=code,
+        name=head.name,
+        as_of=as_of,
+        office_ids=frozenset(office_ids),
+        directory=directory,
+    )
+
+
+def build_province_branch(directory: Directory, scope: ProvinceScope) -> DirectoryBranch:
+    """Return the branch of a province, including the closed offices that it succeeded."""
+    return DirectoryBranch(
+        code=scope.province.code,
+        name=scope.province.name,
+        as_of="",
+        office_ids=scope.office_ids,
+        directory=directory,
+    )

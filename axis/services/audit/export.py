@@ -6,7 +6,7 @@ Each export is recorded in the ledger.
 from __future__ import annotations
 
 import hashlib
-from collections.abc import Callable, Iterator
+from collections.abc import Iterator
 from dataclasses import dataclass, replace
 from datetime import datetime
 from itertools import islice
@@ -16,14 +16,21 @@ from typing import Final, NamedTuple
 import msgspec
 import sqlalchemy as sa
 
-from axis.errors import AxisError
+from axis.directory.snapshot import Directory
+from axis.errors import AxisError, Lang
 from axis.ledger.canonical import encode_canonical
-from axis.ledger.entry import StoredLedgerEntry
 from axis.ledger.note import VerifierKey
 from axis.services.accounts.access_log import DocumentAccess, record_access
 from axis.services.audit.access import authorize_auditor, create_export_sealer, record_audit_export
 from axis.services.audit.branch import build_directory_branch
-from axis.services.audit.formats import EXPORT_WRITERS
+from axis.services.audit.export_source import (
+    ProgressCallback,
+    iter_entry_ranges,
+    iter_matching_rows,
+)
+from axis.services.audit.export_xlsx import describe_selection
+from axis.services.audit.formats import EXPORT_WRITERS, ExportLayout
+from axis.services.audit.labels import add_readable_columns
 from axis.services.audit.manifest import (
     MANIFEST_KIND,
     ExportFile,
@@ -32,23 +39,23 @@ from axis.services.audit.manifest import (
     load_export_signer,
     sign_manifest,
 )
-from axis.services.audit.rows import ExportFilter, ExportRow, build_export_row
+from axis.services.audit.rows import ExportFilter, ExportRow
 from axis.services.ledger.checkpoints import require_latest_checkpoint, resolve_log_year
 from axis.services.ledger.tilefolder import write_durably
 from axis.settings import Settings
+from axis.store.checkpoints import find_first_checkpoint_above
 from axis.store.directory import load_directory
 from axis.store.engine import transaction
-from axis.store.ledger import select_entries_in_bulk
-from axis.store.packages import LedgerEntryContext, find_entry_contexts
 from axis.structs import prepare_struct_type
 
-_BATCH_SIZE: Final = 2_000
 _PROGRESS_FILE: Final = ".progress.json"
 
 
 class _ExportProgress(msgspec.Struct, frozen=True):
     identity: str
     files: list[ExportFile]
+    size: int | None = None  #: size of the checkpoint; None: the latest checkpoint
+    lang: Lang | None = None  #: see :class:`ExportLayout`
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -61,6 +68,8 @@ class _ExportParameters:
     choice: ExportFilter
     format: str  #: a key of ``EXPORT_WRITERS``
     part_rows: int
+    lang: Lang | None
+    max_rows: int | None
 
     @property
     def identity(self) -> str:
@@ -91,7 +100,10 @@ def export_audit_rows(
     branch: str | None = None,
     branch_at: datetime | None = None,
     as_of: str = "",
-    progress: Callable[[int, int], None] = lambda done, size: None,
+    lang: Lang = "vi",
+    who: str | None = None,
+    max_rows: int | None = None,
+    progress: ProgressCallback = lambda done, size: None,
 ) -> AuditExport:
     """Export signed ledger entries for an auditor and record the export in the ledger.
 
@@ -108,6 +120,9 @@ def export_audit_rows(
         branch: an office code, to select the rows of that office and its subordinates.
         branch_at: the time at which membership of the branch is determined; default: ``now``.
         as_of: that time as the auditor typed it.
+        lang: the language of the readable columns. A resumed export keeps its language.
+        who: the auditor's console account; default: the operating system account.
+        max_rows: the maximum number of rows.
         progress: called with the number of processed entries and the total.
 
     Raises:
@@ -116,19 +131,23 @@ def export_audit_rows(
         AxisError: ``ledger.no-checkpoint``: nothing is signed yet.
         OfficeUnknownError: no office has the code of the branch.
         AxisError: ``audit.other-export``: the folder holds another export.
+        AxisError: ``export.too-large``: more than ``max_rows`` rows match.
         AxisError: ``ledger.entry-malformed``: a stored entry was modified.
         AxisError: a key cannot be used.
     """
     # 1. Authorise the auditor and log the access before reading anything, and select the rows.
     with transaction(engine) as connection:
-        auditor = authorize_auditor(connection, settings.audit, why)
+        auditor = authorize_auditor(connection, settings.audit, why, who=who)
         year = resolve_log_year(connection, log)
-        if branch is not None:
-            offices = build_directory_branch(
-                load_directory(connection), branch, branch_at or now, as_of=as_of
-            )
-            choice = replace(choice, branch=offices)
+        directory = load_directory(connection)
+        earlier = _read_progress(folder)
         checkpoint = require_latest_checkpoint(connection, year)
+        if earlier and earlier.size:  # the ledger may have grown since the interruption
+            begun_at = find_first_checkpoint_above(connection, year, earlier.size - 1)
+            checkpoint = begun_at or checkpoint
+    if branch is not None:
+        offices = build_directory_branch(directory, branch, branch_at or now, as_of=as_of)
+        choice = replace(choice, branch=offices)
     access = DocumentAccess(
         who=auditor.who,
         action="audit export",
@@ -144,13 +163,18 @@ def export_audit_rows(
         choice=choice,
         format=form,
         part_rows=part_rows,
+        lang=earlier.lang if earlier else lang,
+        max_rows=max_rows,
     )
     signer, sealer = load_export_signer(settings, year), create_export_sealer(settings)
     # 2. Resume an interrupted run of the same export; complete parts are kept.
+    if earlier and earlier.identity != parameters.identity:
+        raise AxisError("audit.other-export", folder=str(folder))
     folder.mkdir(parents=True, exist_ok=True)
-    files = _resume_export(folder, parameters)
+    files = earlier.files if earlier else []
     # 3. Write the parts; after a crash, the last, incomplete part is written again.
-    _write_part_files(engine, parameters, folder, files, progress)
+    rows = _iter_rows(engine, directory, parameters, files[-1].until if files else 0, progress)
+    _write_part_files(rows, parameters, folder, files)
     # 4. Write and sign the manifest.
     manifest = ExportManifest(
         kind=MANIFEST_KIND,
@@ -173,22 +197,25 @@ def export_audit_rows(
 
 
 def _write_part_files(
-    engine: sa.Engine,
+    source: Iterator[ExportRow],
     parameters: _ExportParameters,
     folder: Path,
     files: list[ExportFile],
-    progress: Callable[[int, int], None],
 ) -> None:
     """Write the remaining files of a multi-part export.
 
     Each file is appended to ``files`` as soon as it is complete.
     """
     start = files[-1].until if files else 0
-    source = _iter_matching_rows(engine, parameters, start, progress)
+    lang = parameters.lang
+    notes = describe_selection(
+        parameters.choice, log=parameters.log, size=parameters.size, lang=lang or "vi"
+    )
+    layout = ExportLayout(lang=lang, notes=notes)
     while start < parameters.size:
         name = f"part-{len(files):05}.{parameters.format}"
         counter = _RowCounter(islice(source, parameters.part_rows))
-        EXPORT_WRITERS[parameters.format](folder / f".{name}", counter)
+        EXPORT_WRITERS[parameters.format](folder / f".{name}", counter, layout)
         if not counter.count and files:
             (folder / f".{name}").unlink()
             return
@@ -196,7 +223,9 @@ def _write_part_files(
         (folder / f".{name}").replace(folder / name)
         digest = hash_file(folder / name)
         files.append(ExportFile(name=name, rows=counter.count, sha256=digest, until=start))
-        state = _ExportProgress(identity=parameters.identity, files=files)
+        state = _ExportProgress(
+            identity=parameters.identity, files=files, size=parameters.size, lang=lang
+        )
         write_durably(folder / _PROGRESS_FILE, msgspec.json.encode(state))
 
 
@@ -215,41 +244,37 @@ class _RowCounter:
             yield row
 
 
-def _iter_matching_rows(
+def _iter_rows(
     engine: sa.Engine,
+    directory: Directory,
     parameters: _ExportParameters,
     start: int,
-    progress: Callable[[int, int], None],
+    progress: ProgressCallback,
 ) -> Iterator[ExportRow]:
-    for low in range(start, parameters.size, _BATCH_SIZE):
-        stop = min(low + _BATCH_SIZE, parameters.size)
-        with transaction(engine) as connection:
-            entries = select_entries_in_bulk(connection, parameters.log, low, stop)
-            contexts = find_entry_contexts(connection, {entry.package_id for entry in entries})
-        for entry in entries:
-            row = build_export_row(entry, _get_entry_context(contexts, entry))
-            if parameters.choice.matches(row):
-                yield row
-        progress(stop, parameters.size)
+    """Yield the rows of an export from the ledger index ``start``."""
+    choice, lang, limit = parameters.choice, parameters.lang, parameters.max_rows
+    ranges, matches = [], 0
+    for found in iter_entry_ranges(engine, parameters.log, start, parameters.size, choice):
+        ranges.append(found)
+        matches += found.matches
+        progress(0, max(matches, 1))
+        if limit is not None and matches > limit and choice.is_period_only:
+            raise AxisError("export.too-large", limit=limit)
+    rows = iter_matching_rows(engine, parameters.log, ranges, choice, progress)
+    for count, row in enumerate(rows, start=1):
+        if limit is not None and count > limit:
+            raise AxisError("export.too-large", limit=limit)
+        yield add_readable_columns(row, directory, lang) if lang else row
 
 
-def _get_entry_context(
-    contexts: dict[object, LedgerEntryContext], entry: StoredLedgerEntry
-) -> LedgerEntryContext:
-    context = contexts.get(entry.delivery_id) or contexts.get(entry.package_id)
-    return context or LedgerEntryContext()
-
-
-def _resume_export(folder: Path, parameters: _ExportParameters) -> list[ExportFile]:
+def _read_progress(folder: Path) -> _ExportProgress | None:
+    """Return the state of the interrupted export in a folder, or None if there is none."""
     path = folder / _PROGRESS_FILE
-    if not path.exists():
-        if any(folder.glob("part-*")):
-            raise AxisError("audit.other-export", folder=str(folder))
-        return []
-    progress = msgspec.json.decode(path.read_bytes(), type=prepare_struct_type(_ExportProgress))
-    if progress.identity != parameters.identity:
+    if path.exists():
+        return msgspec.json.decode(path.read_bytes(), type=prepare_struct_type(_ExportProgress))
+    if any(folder.glob("part-*")):
         raise AxisError("audit.other-export", folder=str(folder))
-    return progress.files
+    return None
 
 
 def _describe_filter(choice: ExportFilter) -> dict[str, str]:

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Mapping
 from dataclasses import dataclass
-from datetime import date, datetime
+from datetime import UTC, date, datetime, time, timedelta
 from typing import Final
 
 import msgspec
@@ -14,7 +14,7 @@ from axis.ledger.entry import StoredLedgerEntry, parse_leaf
 from axis.services.audit.branch import DirectoryBranch
 from axis.store.packages import LedgerEntryContext
 
-#: The columns of every export, with their headings.
+#: The columns with the recorded values, and their headings.
 EXPORT_COLUMNS: Final[Mapping[str, str]] = {
     "log": "Sổ cái (năm)",
     "index": "Số thứ tự",
@@ -37,8 +37,25 @@ EXPORT_COLUMNS: Final[Mapping[str, str]] = {
     "leaf_hash": "Mã băm mục sổ cái",
     "proof": "Tham chiếu chứng minh",
 }
+#: The columns that follow them. Labels are in the reader's language; the headings never change.
+READABLE_COLUMNS: Final[Mapping[str, str]] = {
+    "local_time": "Thời điểm (giờ Việt Nam)",
+    "event_label": "Diễn giải sự kiện",
+    "kind_label": "Tên loại gói tin",
+    "sender_name": "Tên đơn vị gửi",
+    "recipient_name": "Tên đơn vị nhận (như ghi)",
+    "served_code": "Mã đơn vị được phục vụ",
+    "served_name": "Tên đơn vị được phục vụ",
+    "state_label": "Diễn giải trạng thái gửi nhận",
+    "status_label": "Diễn giải trạng thái xử lý",
+    "reason_label": "Diễn giải lý do",
+    "weak_label": "Diễn giải chữ ký yếu",
+}
 
 ExportRow = dict[str, str | int | None]
+
+#: No entry is outside these days, and date arithmetic cannot overflow within them.
+_FIRST_DAY, _LAST_DAY = date(1970, 1, 1), date(9998, 12, 31)
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -57,6 +74,24 @@ class ExportFilter:
     kind: str | None = None  #: the message type
     event: str | None = None  #: last word of the event's URI
     state: str | None = None
+
+    @property
+    def utc_bounds(self) -> tuple[datetime, datetime]:
+        """The start and the exclusive end of the period, in UTC."""
+        first, last = (
+            min(max(day, _FIRST_DAY), _LAST_DAY)
+            for day in (self.begin or _FIRST_DAY, self.end or _LAST_DAY)
+        )
+        since, until = (
+            datetime.combine(day, time(), VIETNAM_TIMEZONE).astimezone(UTC)
+            for day in (first, last + timedelta(days=1))
+        )
+        return since, until
+
+    @property
+    def is_period_only(self) -> bool:
+        """Whether every entry of the period matches."""
+        return self == ExportFilter(begin=self.begin, end=self.end)
 
     def matches(self, row: ExportRow) -> bool:
         """Return whether a row matches the filter."""
@@ -94,7 +129,7 @@ def build_export_row(entry: StoredLedgerEntry, context: LedgerEntryContext) -> E
         "log": entry.log,
         "index": entry.leaf_index,
         "time": leaf.time,
-        "event": leaf.event.rsplit("/", 1)[-1].rsplit(":", 1)[-1],
+        "event": get_event_name(leaf.event),
         "kind": context.kind,
         "document_id": context.document_id or opened.get("doc"),
         "sign": context.sign,
@@ -112,6 +147,11 @@ def build_export_row(entry: StoredLedgerEntry, context: LedgerEntryContext) -> E
         "leaf_hash": entry.leaf_hash.hex(),
         "proof": f"{entry.log}/{entry.leaf_index}",
     }
+
+
+def get_event_name(uri: str) -> str:
+    """Return the last word of an event's URI, such as ``ContentHandover``."""
+    return uri.rsplit("/", 1)[-1].rsplit(":", 1)[-1]
 
 
 def _get_row_offices(row: ExportRow) -> set[str]:

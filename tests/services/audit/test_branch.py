@@ -76,6 +76,7 @@ def test_a_branch_is_all_below_an_office_at_the_instant() -> None:
     ("sender", "at", "wanted"),
     [
         ("H41", BEFORE, True),
+        ("000.00.00.H41", BEFORE, True),  # the equivalent form of its code
         ("commune", BEFORE, True),  # by its key, as it was served
         ("02.H41", BEFORE, True),
         ("02.H41", AFTER, False),  # the code is another office's by then

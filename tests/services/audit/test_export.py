@@ -5,7 +5,7 @@ from __future__ import annotations
 import csv
 import json
 import tracemalloc
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator
 from concurrent.futures import ProcessPoolExecutor
 from datetime import UTC, date, datetime
 from multiprocessing import get_context
@@ -17,17 +17,23 @@ import pytest
 import sqlalchemy as sa
 from click.testing import CliRunner
 
+from axis import VIETNAM_TIMEZONE
 from axis.delivery.values import Package
 from axis.errors import AxisError
+from axis.ledger.canonical import encode_canonical
 from axis.ledger.entry import EntrySealer, parse_leaf
 from axis.ledger.events import LedgerEvent
 from axis.ledger.opening import verify_entry_opening
 from axis.services.accounts.os_account import get_os_account
 from axis.services.audit import export
 from axis.services.audit.export import export_audit_rows
+from axis.services.audit.export_xlsx import XLSX_COLUMNS
+from axis.services.audit.formats import ExportLayout
+from axis.services.audit.labels import EVENT_LABELS
 from axis.services.audit.manifest import ExportManifest, load_export_signer, verify_export
-from axis.services.audit.rows import EXPORT_COLUMNS, ExportFilter, ExportRow
+from axis.services.audit.rows import EXPORT_COLUMNS, READABLE_COLUMNS, ExportFilter, ExportRow
 from axis.services.installation.key_files import create_notary_key, create_salt_key
+from axis.services.ledger.checkpoints import get_latest_checkpoint
 from axis.settings import Settings
 from axis.store import ledger
 from axis.store.engine import open_engine, transaction
@@ -40,6 +46,7 @@ from tests.support.ledger import entry, package, sealed
 AT = datetime(2026, 11, 21, 20, 0, tzinfo=UTC)
 SIZE = 500
 SEALER = EntrySealer(b"k" * 32)
+COLUMNS = {**EXPORT_COLUMNS, **READABLE_COLUMNS}
 WHY = ("--why", "12/QĐ-TTr")
 
 
@@ -101,30 +108,30 @@ def make(
 
 
 def read(folder: Path, form: str) -> Iterator[list[str]]:
-    """Yield the rows of an export as texts, by code that did not write them."""
+    """Yield the rows of CSV, JSONL or Parquet files as texts, by code that did not write them."""
     for path in sorted(folder.glob(f"part-*.{form}")):
         match form:
             case "csv":
                 with path.open(encoding="utf-8-sig", newline="") as file:
                     heading, *rows = csv.reader(file)
-                assert heading == list(EXPORT_COLUMNS.values())
+                assert heading == list(COLUMNS.values())
                 yield from ([cell.removeprefix("'") for cell in row] for row in rows)
             case "jsonl":
                 for line in path.read_text(encoding="utf-8").splitlines():
                     row = json.loads(line)
-                    yield [_text(row[name]) for name in EXPORT_COLUMNS]
-            case "parquet":
-                table = pq.read_table(path)
-                assert table.schema.field("sign").metadata == {b"title": "Số, ký hiệu".encode()}
-                yield from (
-                    [_text(row[name]) for name in EXPORT_COLUMNS] for row in table.to_pylist()
-                )
+                    assert list(row) == [*sorted(EXPORT_COLUMNS), *READABLE_COLUMNS]
+                    yield [_text(row[name]) for name in COLUMNS]
             case _:
-                book = openpyxl.load_workbook(path, read_only=True)
-                heading, *rows = book.active.iter_rows(values_only=True)  # type: ignore[union-attr]
-                assert list(heading) == list(EXPORT_COLUMNS.values())
-                yield from ([_text(cell) for cell in row] for row in rows)
-                book.close()
+                table = pq.read_table(path)
+                assert table.schema.names == list(COLUMNS)
+                assert table.schema.field("sign").metadata == {b"title": "Số, ký hiệu".encode()}
+                yield from ([_text(row[name]) for name in COLUMNS] for row in table.to_pylist())
+
+
+def read_workbook(path: Path) -> list[dict[str, object]]:
+    """Return the rows below the headings of a workbook."""
+    rows = openpyxl.load_workbook(path).worksheets[0].iter_rows(values_only=True)
+    return [dict(zip(XLSX_COLUMNS, row, strict=True)) for row in rows if isinstance(row[0], int)]
 
 
 def _text(value: object) -> str:
@@ -133,27 +140,35 @@ def _text(value: object) -> str:
 
 def test_every_form_says_the_same(filled: sa.Engine, settings: Settings, tmp_path: Path) -> None:
     exported = {}
-    for form in ("csv", "jsonl", "parquet", "xlsx"):
+    for form in ("csv", "jsonl", "parquet"):
         assert make(filled, settings, tmp_path / form, form).rows == SIZE
         exported[form] = list(read(tmp_path / form, form))
-    assert exported["csv"] == exported["jsonl"] == exported["parquet"] == exported["xlsx"]
-    row = dict(zip(EXPORT_COLUMNS, exported["csv"][7], strict=True))
-    assert row["sign"] == "7/VPCP-TTĐT"
-    assert row["sender"] == "000.00.00.G22"
-    assert row["proof"] == "2026/7"
-    assert (
-        dict(zip(EXPORT_COLUMNS, exported["csv"][-1], strict=True))["reason"] == "signature.missing"
-    )
+    assert exported["csv"] == exported["jsonl"] == exported["parquet"]
+    rows = [dict(zip(COLUMNS, row, strict=True)) for row in exported["csv"]]
+    assert rows[7]["sign"] == "7/VPCP-TTĐT"
+    assert rows[7]["sender"] == "000.00.00.G22"
+    assert rows[7]["proof"] == "2026/7"
+    assert rows[-1]["reason"] == "signature.missing"
+    assert make(filled, settings, tmp_path / "xlsx", "xlsx").rows == SIZE
+    shared = [name for name in XLSX_COLUMNS if name != "sender_name"]
+    assert [
+        [_text(row[name]) for name in shared]
+        for row in read_workbook(tmp_path / "xlsx" / "part-00000.xlsx")
+    ] == [[row[name] for name in shared] for row in rows]
+
+
+def test_every_event_has_a_label() -> None:
+    assert set(EVENT_LABELS) == set(LedgerEvent)
 
 
 @pytest.mark.parametrize("form", export.EXPORT_WRITERS)
 def test_what_ends_the_rows_reaches_the_caller(tmp_path: Path, form: str) -> None:
     def rows() -> Iterator[ExportRow]:
-        yield dict.fromkeys(EXPORT_COLUMNS)
+        yield dict.fromkeys(COLUMNS)
         raise DatabaseUnavailableError(reason="gone")
 
     with pytest.raises(DatabaseUnavailableError):
-        export.EXPORT_WRITERS[form](tmp_path / "part", rows())
+        export.EXPORT_WRITERS[form](tmp_path / "part", rows(), ExportLayout(lang="vi"))
 
 
 def test_a_cell_is_never_a_formula(filled: sa.Engine, settings: Settings, tmp_path: Path) -> None:
@@ -162,7 +177,7 @@ def test_a_cell_is_never_a_formula(filled: sa.Engine, settings: Settings, tmp_pa
     assert ",'=1+1," in last
     make(filled, settings, tmp_path / "xlsx", "xlsx")
     book = openpyxl.load_workbook(tmp_path / "xlsx" / "part-00000.xlsx")
-    assert {cell.data_type for row in book.active.iter_rows() for cell in row} <= {"s", "n"}  # type: ignore[union-attr]
+    assert {cell.data_type for row in book.active.iter_rows() for cell in row} <= {"s", "n", "d"}  # type: ignore[union-attr]
 
 
 @pytest.mark.parametrize(
@@ -176,6 +191,7 @@ def test_a_cell_is_never_a_formula(filled: sa.Engine, settings: Settings, tmp_pa
         ({"begin": date(2026, 11, 22), "end": date(2026, 11, 22)}, 500),
         ({"begin": date(2026, 11, 23)}, 0),
         ({"end": date(2026, 11, 21)}, 0),
+        ({"begin": date.min, "end": date.max}, 500),
         ({"state": "routed"}, 0),
         ({"kind": "document"}, 1),
         ({"kind": "status"}, 0),
@@ -199,24 +215,66 @@ def test_parts_together_are_the_whole(
         assert [row[1] for row in read(folder, "jsonl")] == [str(n) for n in range(SIZE)]
 
 
-def test_an_interrupted_export_goes_on_and_ends_as_if_nothing_had_been(
+def interrupt(
+    engine: sa.Engine, settings: Settings, folder: Path, form: str, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    """Begin an export with parts of 120 rows, and interrupt it in the third part."""
+    real = export.EXPORT_WRITERS[form]
+
+    def write(path: Path, rows: Iterable[ExportRow], layout: ExportLayout) -> None:
+        real(path, rows, layout)
+        if path.name.startswith(".part-00002"):
+            raise KeyboardInterrupt
+
+    with monkeypatch.context() as patch:
+        patch.setattr(export, "EXPORT_WRITERS", {form: write})
+        with pytest.raises(KeyboardInterrupt):
+            make(engine, settings, folder, form, 120)
+
+
+def test_an_interrupted_export_resumes_although_the_ledger_has_grown(
     filled: sa.Engine, settings: Settings, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     whole = make(filled, settings, tmp_path / "whole", "csv", 120)
-    written = []
-    real = export.EXPORT_WRITERS["csv"]
-
-    def interrupted(path: Path, rows: object) -> None:
-        written.append(path.name)
-        real(path, rows)  # type: ignore[arg-type]
-        if len(written) == 3:
-            raise KeyboardInterrupt
-
-    monkeypatch.setattr(export, "EXPORT_WRITERS", {"csv": interrupted})
-    with pytest.raises(KeyboardInterrupt):
-        make(filled, settings, tmp_path / "out", "csv", 120)
+    interrupt(filled, settings, tmp_path / "out", "csv", monkeypatch)
+    kept = (tmp_path / "out" / "part-00001.csv").stat().st_ino
+    sequence_pending_entries(filled, settings, now=lambda: AT, elapsed=lambda: 0.0)
+    assert get_latest_checkpoint(filled).size > whole.size
+    with pytest.raises(AxisError, match=r"^audit\.other-export"):
+        make(filled, settings, tmp_path / "out", "csv", 100)
     assert make(filled, settings, tmp_path / "out", "csv", 120) == whole
-    assert written == [f".part-0000{n}.csv" for n in (0, 1, 2, 2, 3, 4)]
+    assert (tmp_path / "out" / "part-00001.csv").stat().st_ino == kept
+
+
+def test_an_export_that_was_begun_without_readable_columns_ends_without_them(
+    filled: sa.Engine, settings: Settings, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    interrupt(filled, settings, tmp_path / "out", "jsonl", monkeypatch)
+    path = tmp_path / "out" / ".progress.json"
+    state = json.loads(path.read_bytes())
+    path.write_text(json.dumps({name: state[name] for name in ("identity", "files")}))
+    assert make(filled, settings, tmp_path / "out", "jsonl", 120).rows == SIZE
+    last = (tmp_path / "out" / "part-00004.jsonl").read_bytes().splitlines()[-1]
+    assert list(json.loads(last)) == sorted(EXPORT_COLUMNS)
+    assert encode_canonical(json.loads(last)) == last
+
+
+def test_a_period_includes_entries_that_were_appended_late(
+    filled: sa.Engine, settings: Settings, tmp_path: Path
+) -> None:
+    times = ("01T16:59:59.999", "01T17:00:00", "05T12:00:00", "02T16:59:59.999", "02T17:00:00")
+    late = [
+        SEALER.seal(entry(2_000 + number, at=datetime.fromisoformat(f"2026-10-{time}Z")))
+        for number, time in enumerate(times)
+    ]
+    with transaction(filled) as connection:
+        ledger.append_ledger_entries(connection, late)
+    sequence_pending_entries(filled, settings, now=lambda: AT, elapsed=lambda: 0.0)
+    day = date(2026, 10, 2)
+    make(filled, settings, tmp_path / "out", "csv", begin=day, end=day)
+    column = list(COLUMNS).index("local_time")
+    found = [row[column] for row in read(tmp_path / "out", "csv")]
+    assert found == ["2026-10-02 00:00:00", "2026-10-02 23:59:59"]
 
 
 def test_another_export_is_not_mixed_into_the_folder(
@@ -279,7 +337,7 @@ def test_the_commands_write_and_verify(
     assert json.loads(good.stdout)["good"] is True
 
 
-def test_the_export_command_takes_a_branch(
+def test_the_export_command_takes_a_branch_and_names_offices(
     sqlite_engine: sa.Engine, settings: Settings, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     with transaction(sqlite_engine) as connection:
@@ -306,6 +364,14 @@ def test_the_export_command_takes_a_branch(
         assert manifest["choice"]["branch"].startswith(f"{code}: 1 offices, sha256:")
         rows[code] = manifest["rows"]
     assert rows == {"000.00.00.G22": 20, "H44": 0}
+    for lang, event in zip(("en", "vi"), EVENT_LABELS[entry(0).event], strict=True):
+        assert run("--lang", lang, "audit", "export", str(tmp_path / f"{lang}.xlsx"), *WHY) == 0
+        row = read_workbook(tmp_path / f"{lang}.xlsx" / "part-00000.xlsx")[0]
+        local_time = entry(0).at.astimezone(VIETNAM_TIMEZONE).replace(tzinfo=None, microsecond=0)
+        assert (row["local_time"], row["event_label"]) == (local_time, event)
+        assert row["sender_name"] == "Văn phòng Chính phủ"
+    reversed_days = ("--from", "2026-11-02", "--until", "2026-11-01")
+    assert run("audit", "export", str(tmp_path / "none"), *reversed_days, *WHY) == 2
     assert run("audit", "export", str(tmp_path / "none"), "--branch", "H99", *WHY) == 1
     assert run("audit", "export", str(tmp_path / "none"), "--at", "2026-01-01", *WHY) == 2
 

@@ -3,11 +3,12 @@
 from __future__ import annotations
 
 import io
-from collections.abc import Iterable
+from collections.abc import Callable, Container, Iterable, Iterator
 from dataclasses import dataclass
 from datetime import UTC, datetime, timedelta
 from enum import StrEnum
-from itertools import chain
+from itertools import chain, groupby
+from operator import add, attrgetter
 from typing import Final
 
 import sqlalchemy as sa
@@ -28,6 +29,8 @@ from axis.store.statistics import (
 )
 
 HOUR: Final = timedelta(hours=1)
+#: The period whose counts are held in memory if they are counted for every office.
+OFFICE_WINDOW: Final = timedelta(hours=3)
 
 
 class StatisticsGrouping(StrEnum):
@@ -60,6 +63,8 @@ class Row:
 
 _COUNT_FIELDS: Final = ("sent", "refused", "came", "express", "confirmed", "ended", "waiting")
 FEED_COLUMNS: Final = ("hour", "level", "office", "name", "type", *_COUNT_FIELDS)
+get_row_values: Final = attrgetter(*FEED_COLUMNS)
+_get_counts: Final = attrgetter(*_COUNT_FIELDS)
 
 
 def load_hourly_statistics(
@@ -73,7 +78,48 @@ def load_hourly_statistics(
     code: str | None = None,
     at: datetime | None = None,
 ) -> list[Row]:
-    """Return the rows of the hourly statistics feed for a range of whole hours.
+    """Return the rows of :func:`stream_hourly_statistics` as a list.
+
+    Raises:
+        AxisError: as :func:`require_short_period` and :func:`stream_hourly_statistics`.
+    """
+    require_short_period(since, until, by=by, code=code)
+    return list(
+        stream_hourly_statistics(
+            engine, directory, since=since, until=until, by=by, kind=kind, code=code, at=at
+        )
+    )
+
+
+def require_short_period(
+    since: datetime, until: datetime, *, by: StatisticsGrouping, code: str | None
+) -> None:
+    """Check that the rows of a period are few enough to be held in memory.
+
+    Raises:
+        AxisError: ``statistics.period``: more than two days with rows for every office.
+    """
+    if by is StatisticsGrouping.OFFICE and not code:
+        _require_period(since, until, MAX_PERIOD_ALL_OFFICES)
+
+
+def stream_hourly_statistics(
+    engine: sa.Engine,
+    directory: Directory | None,
+    *,
+    since: datetime,
+    until: datetime,
+    by: StatisticsGrouping,
+    kind: str | None = None,
+    code: str | None = None,
+    at: datetime | None = None,
+    offices: Container[str] | None = None,
+    progress: Callable[[int, int], None] = lambda done, total: None,
+) -> Iterator[Row]:
+    """Return the rows of the hourly statistics feed for a range of whole hours, sorted by hour.
+
+    The arguments are checked at once. The rows are counted while they are read, a few hours in each
+    transaction, so memory use does not depend on the length of the period.
 
     Args:
         engine: the database.
@@ -84,36 +130,48 @@ def load_hourly_statistics(
         kind: one message type only.
         code: only the office that has this code.
         at: the time at which ``code`` is looked up; by default the end of the last hour.
+        offices: only the offices with these ids.
+        progress: called with the number of counted hours and the total.
 
     Raises:
         OfficeUnknownError: no office has the code then.
-        AxisError: ``statistics.period``: more than 31 days, or more than two with rows for every
-            office.
+        AxisError: ``statistics.period``: more than 31 days.
         DatabaseUnavailableError: the database cannot be reached.
     """
     if directory is None:
         with transaction(engine) as connection:
             directory = load_directory(connection)
-    at = at or until
-    office = directory.require_office(code, at) if code else None
-    is_summed = by is StatisticsGrouping.LEVEL or office is not None
-    longest = MAX_PERIOD if is_summed else MAX_PERIOD_ALL_OFFICES
+    office = directory.require_office(code, at or until) if code else None
+    _require_period(since, until, MAX_PERIOD)
+    is_by_level = by is StatisticsGrouping.LEVEL and office is None and offices is None
+    window = MAX_PERIOD_ALL_OFFICES if is_by_level or office else OFFICE_WINDOW
+
+    def count(connection: sa.Connection, begin: datetime, end: datetime) -> list[HourlyCount]:
+        if is_by_level:
+            spans = _split_by_directory_changes(directory, begin, end)
+            return count_hourly_by_level(connection, spans=spans, kind=kind)
+        office_id = office.office_id if office else None
+        # Refused packages are stored with the code only.
+        return count_hourly_by_office(
+            connection, since=begin, until=end, kind=kind, office_id=office_id, code=code
+        )
+
+    def iter_rows() -> Iterator[Row]:
+        lookup, begin = _OfficeLookup(directory), since
+        while begin < until:
+            end = begin + min(window, until - begin)
+            with transaction(engine) as connection:
+                counts = count(connection, begin, end)
+            yield from _sum_counts(counts, lookup, by, offices)
+            progress((end - since) // HOUR, (until - since) // HOUR)
+            begin = end
+
+    return iter_rows()
+
+
+def _require_period(since: datetime, until: datetime, longest: timedelta) -> None:
     if not timedelta(0) < until - since <= longest + HOUR:
         raise AxisError("statistics.period", days=longest.days)
-    with transaction(engine) as connection:
-        if by is StatisticsGrouping.LEVEL and office is None:
-            spans = _split_by_directory_changes(directory, since, until)
-            hourly_counts = count_hourly_by_level(connection, spans=spans, kind=kind)
-        else:
-            hourly_counts = count_hourly_by_office(
-                connection,
-                since=since,
-                until=until,
-                kind=kind,
-                office_id=office.office_id if office else None,
-                code=code,  # refused packages are stored with the code only
-            )
-    return build_statistics_rows(hourly_counts, directory, by=by)
 
 
 def _split_by_directory_changes(
@@ -130,50 +188,67 @@ def _split_by_directory_changes(
     return spans
 
 
-def build_statistics_rows(
-    counts: Iterable[HourlyCount], directory: Directory, *, by: StatisticsGrouping
-) -> list[Row]:
-    """Convert hourly counts to rows of the statistics feed.
+class _OfficeLookup:
+    """Finds the office of a count, and remembers it while the directory does not change."""
 
-    Each row shows the code, name and level that the office had in that hour.
-    """
-    sums: dict[tuple[str, str, str, str, str], dict[str, int]] = {}
-    offices: dict[tuple[str, int], Office | None] = {}  # cached while the directory does not change
-    hours: dict[datetime, tuple[str, int]] = {}
-    for count in counts:
-        at = count.hour + HOUR
-        if count.hour not in hours:
-            text = f"{count.hour.astimezone(UTC):%Y-%m-%dT%H:%M:%SZ}"
-            hours[count.hour] = (text, directory.get_period_index(at))
-        hour, period = hours[count.hour]
-        known = (count.office_id, period)
-        if count.level is None and known not in offices:
-            # A refused package is stored without office, only with the code in it.
-            office_found = directory.get_office(count.office_id, at) or directory.find(
-                count.office_id, at
-            )
-            offices[known] = office_found
-        office = offices.get(known)
-        level = count.level if count.level is not None else (office.level.value if office else "")
-        code, name = (office.code, office.name) if office else (count.office_id, "")
-        if by is StatisticsGrouping.LEVEL:
-            code = name = ""
-        key = (hour, level, code, name, count.type)
-        numbers = sums.setdefault(key, dict.fromkeys(_COUNT_FIELDS, 0))
-        for number in _COUNT_FIELDS:
-            numbers[number] += getattr(count, number)
-    return [
-        Row(hour=hour, level=level, office=code, name=name, type=kind, **numbers)
-        for (hour, level, code, name, kind), numbers in sorted(sums.items())
-    ]
+    def __init__(self, directory: Directory) -> None:
+        self._directory = directory
+        self._period = -1
+        self._at = datetime.min.replace(tzinfo=UTC)
+        self._offices: dict[str, Office | None] = {}
+
+    def move_to(self, at: datetime) -> None:
+        """Set the time as of which offices are found."""
+        period = self._directory.get_period_index(at)
+        if period != self._period:
+            self._offices.clear()
+        self._period, self._at = period, at
+
+    def find(self, id_or_code: str) -> Office | None:
+        """Return an office by its id, or by the code that a refused package names."""
+        if id_or_code not in self._offices:
+            directory, at = self._directory, self._at
+            found = directory.get_office(id_or_code, at) or directory.find(id_or_code, at)
+            self._offices[id_or_code] = found
+        return self._offices[id_or_code]
+
+
+def _sum_counts(
+    counts: Iterable[HourlyCount],
+    lookup: _OfficeLookup,
+    by: StatisticsGrouping,
+    offices: Container[str] | None,
+) -> Iterator[Row]:
+    """Convert counts to rows, with the code, name and level that each office had in the hour."""
+    get_hour = attrgetter("hour")
+    for start, of_hour in groupby(sorted(counts, key=get_hour), get_hour):
+        lookup.move_to(start + HOUR)
+        sums: dict[tuple[str, str, str, str], tuple[int, ...]] = {}
+        for count in of_hour:
+            office = lookup.find(count.office_id) if count.level is None else None
+            if offices is not None and (office is None or office.office_id not in offices):
+                continue
+            level = office.level.value if office else count.level or ""
+            code, name = (office.code, office.name) if office else (count.office_id, "")
+            if by is StatisticsGrouping.LEVEL:
+                code = name = ""
+            key, numbers = (level, code, name, count.type), _get_counts(count)
+            sums[key] = tuple(map(add, sums[key], numbers)) if key in sums else numbers
+        hour = f"{start.astimezone(UTC):%Y-%m-%dT%H:%M:%SZ}"
+        for key in sorted(sums):
+            level, code, name, kind = key
+            sent, refused, came, express, confirmed, ended, waiting = sums[key]
+            yield Row(
+                hour=hour, level=level, office=code, name=name, type=kind, sent=sent,
+                refused=refused, came=came, express=express, confirmed=confirmed, ended=ended,
+                waiting=waiting,
+            )  # fmt: skip
 
 
 def format_statistics_csv(rows: Iterable[Row]) -> bytes:
     """Return statistics rows as UTF-8 CSV with a header line."""
     file = io.StringIO()
-    write_csv(
-        file, chain([FEED_COLUMNS], ([getattr(row, name) for name in FEED_COLUMNS] for row in rows))
-    )
+    write_csv(file, chain([FEED_COLUMNS], map(get_row_values, rows)))
     return file.getvalue().encode()
 
 

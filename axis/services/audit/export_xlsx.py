@@ -1,0 +1,105 @@
+"""Write export rows as a workbook for human readers."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Iterator, Mapping, Sequence
+from datetime import datetime
+from pathlib import Path
+from typing import Final
+
+from axis.errors import Lang
+from axis.formats.writing import create_workbook, write_sheet
+from axis.services.audit.labels import describe_value
+from axis.services.audit.rows import ExportFilter, ExportRow
+
+#: The columns that are printed, with their English and Vietnamese headings and their widths.
+_PRINTED_COLUMNS: Final[Mapping[str, tuple[str, str, int]]] = {
+    "index": ("Ledger index", "Số thứ tự", 10),
+    "local_time": ("Time (Vietnam)", "Thời điểm (giờ Việt Nam)", 20),
+    "sign": ("Document number", "Số, ký hiệu", 20),
+    "kind_label": ("Message type", "Loại thông điệp", 17),
+    "event_label": ("Event", "Sự kiện", 30),
+    "sender_name": ("Sender", "Cơ quan gửi", 36),
+    "served_name": ("Receiving office", "Cơ quan nhận", 36),
+    "state_label": ("Delivery state at export", "Trạng thái chuyển phát khi xuất dữ liệu", 26),
+    "status_label": ("Status", "Trạng thái xử lý", 24),
+    "reason_label": ("Cause", "Nguyên nhân", 40),
+}
+#: The columns that follow them, for filtering and for finding a row's proof.
+_REFERENCE_COLUMNS: Final[Mapping[str, tuple[str, str, int]]] = {
+    "weak_label": ("Weak signature", "Chữ ký số yếu", 22),
+    "sender": ("Sender's code", "Mã cơ quan gửi", 16),
+    "served_code": ("Receiving office's code", "Mã cơ quan nhận", 16),
+    "recipient": ("Code as addressed", "Mã nơi nhận ghi trong gói tin", 16),
+    "recipient_name": ("Office as addressed", "Nơi nhận ghi trong gói tin", 36),
+    "document_id": ("Document ID", "Mã định danh văn bản", 44),
+    "package_id": ("Package ID", "Mã gói tin", 38),
+    "delivery_id": ("Delivery ID", "Mã lượt chuyển phát", 38),
+    "body": ("Package hash", "Mã băm gói tin", 68),
+    "entry_id": ("Entry ID", "Mã bản ghi", 38),
+    "leaf_hash": ("Entry hash", "Mã băm bản ghi", 68),
+    "proof": ("Ledger year and index", "Năm và số thứ tự trong sổ cái", 16),
+}
+XLSX_COLUMNS: Final = {**_PRINTED_COLUMNS, **_REFERENCE_COLUMNS}
+_TIME_COLUMN: Final = list(XLSX_COLUMNS).index("local_time")
+
+
+def write_readable_xlsx(
+    path: Path, rows: Iterable[ExportRow], *, lang: Lang, notes: Sequence[str]
+) -> None:
+    """Write rows that have readable columns to a workbook, below a title and ``notes``."""
+    title = "Nhật ký gửi, nhận văn bản" if lang == "vi" else "Audit trail of documents"
+    with create_workbook(str(path), constant_memory=True) as book:
+        write_sheet(
+            book,
+            "Sổ cái" if lang == "vi" else "Ledger",
+            [vi if lang == "vi" else en for en, vi, _ in XLSX_COLUMNS.values()],
+            _iter_cells(rows),
+            above=[title, *notes],
+            widths=[width for _, _, width in XLSX_COLUMNS.values()],
+            printed=len(_PRINTED_COLUMNS),
+        )
+
+
+def _iter_cells(rows: Iterable[ExportRow]) -> Iterator[list[object]]:
+    for row in rows:
+        named = row | {  # an office that is not in the directory is shown by its code
+            "sender_name": row["sender_name"] or row["sender"],
+            "served_name": row["served_name"] or row["recipient_name"] or row["recipient"],
+        }
+        cells: list[object] = [named[name] for name in XLSX_COLUMNS]
+        if row["local_time"]:
+            cells[_TIME_COLUMN] = datetime.fromisoformat(str(row["local_time"]))
+        yield cells
+
+
+def describe_selection(choice: ExportFilter, *, log: int, size: int, lang: Lang) -> list[str]:
+    """Return the lines that tell a reader which rows an export contains."""
+
+    def say(vi: str, en: str) -> str:
+        return vi if lang == "vi" else en
+
+    period = []
+    if choice.begin:
+        period.append(say("từ 00:00 ngày ", "from 00:00 on ") + f"{choice.begin:%d/%m/%Y}")
+    if choice.end:
+        period.append(say("đến hết ngày ", "to the end of ") + f"{choice.end:%d/%m/%Y}")
+    days = " ".join(period) or say("không giới hạn", "not limited")
+    criteria = {
+        say("Cơ quan và các đơn vị trực thuộc", "Office and its subordinates"): (
+            choice.branch and f"{choice.branch.name} ({choice.branch.code})"
+        ),
+        say("Cơ quan", "Offices"): ", ".join(sorted(choice.offices)),
+        say("Văn bản", "Document"): choice.document,
+        say("Loại thông điệp", "Message type"): describe_value("kind", choice.kind, lang),
+        say("Sự kiện", "Event"): describe_value("event", choice.event, lang),
+        say("Trạng thái", "State"): describe_value("state", choice.state, lang),
+    }
+    return [
+        say(f"Thời gian: {days} (giờ Việt Nam, UTC+7)", f"Period: {days} (Vietnam time, UTC+7)"),
+        *(f"{name}: {value}" for name, value in criteria.items() if value),
+        say(
+            f"Nguồn: sổ cái năm {log}, điểm kiểm tra số {size}",
+            f"Source: the ledger of {log}, checkpoint {size}",
+        ),
+    ]

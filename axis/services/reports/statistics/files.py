@@ -1,0 +1,146 @@
+"""Write the hourly statistics to a CSV, JSON Lines or XLSX file with bounded memory."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Iterator, Mapping, Sequence
+from contextlib import suppress
+from datetime import datetime
+from functools import cache
+from itertools import chain, count, islice
+from pathlib import Path
+from typing import Final
+
+import msgspec
+import sqlalchemy as sa
+
+from axis import VIETNAM_TIMEZONE
+from axis.errors import AxisError, Lang
+from axis.formats.writing import create_workbook, write_csv, write_sheet
+from axis.services.reports.columns import LEVEL_NAMES
+from axis.services.reports.statistics.feed import (
+    FEED_COLUMNS,
+    Row,
+    StatisticsGrouping,
+    get_row_values,
+)
+from axis.store.engine import transaction
+from axis.store.types import load_type_registry
+
+#: Further rows continue on another sheet, because a sheet has at most 1,048,576 rows.
+MAX_SHEET_ROWS: Final = 1_000_000
+#: The Vietnamese and English heading and the width of each column, in the order of the feed.
+_SHEET_COLUMNS: Final[Mapping[str, tuple[str, str, int]]] = {
+    "hour": ("Giờ bắt đầu (giờ Việt Nam)", "Start of hour (Vietnam time)", 20),
+    "level": ("Cấp", "Level", 14),
+    "office": ("Mã định danh", "Office code", 16),
+    "name": ("Cơ quan", "Office", 48),
+    "type": ("Loại thông điệp", "Message type", 26),
+    "sent": ("Gói tin được tiếp nhận", "Packages accepted", 13),
+    "refused": ("Gói tin bị từ chối", "Packages refused", 13),
+    "came": ("Lượt chuyển phát đến", "Incoming deliveries", 14),
+    "express": ("Trong đó khẩn", "Of which urgent", 12),
+    "confirmed": ("Đã xác nhận", "Confirmed", 14),
+    "ended": ("Kết thúc, không xác nhận", "Ended unconfirmed", 16),
+    "waiting": ("Đang chờ", "Pending", 12),
+}
+
+
+def write_statistics_file(
+    engine: sa.Engine,
+    path: Path,
+    rows: Iterable[Row],
+    *,
+    form: str,
+    by: StatisticsGrouping,
+    period: tuple[datetime, datetime],
+    area: str = "",
+    lang: Lang,
+) -> None:
+    """Write statistics rows to a file, which is replaced only when it is complete.
+
+    Args:
+        engine: the database, for the names of the message types.
+        path: the file.
+        rows: the rows; read only once.
+        form: ``csv`` or ``json`` for the values of the feed, or ``xlsx`` for human readers.
+        by: the grouping of the rows.
+        period: the start and the exclusive end, for the title.
+        area: the name of the selected office or province, for the title.
+        lang: the language of a workbook.
+
+    Raises:
+        AxisError: ``report.file-unwritable``: no disk space or no permission.
+    """
+    partial = path.with_name(f".{path.name}.partial")
+    try:
+        partial.touch()  # fail before the rows are counted
+        if form == "xlsx":
+            above = _describe_statistics(period, area, lang)
+            _write_workbook(partial, _iter_cells(engine, rows, lang), by, above, lang)
+        elif form == "csv":
+            with partial.open("w", encoding="utf-8-sig", newline="") as text:
+                write_csv(text, chain([FEED_COLUMNS], map(get_row_values, rows)))
+        else:
+            with partial.open("wb") as file:
+                file.writelines(msgspec.json.encode(row) + b"\n" for row in rows)
+        partial.replace(path)
+    except OSError as error:
+        reason = error.strerror or str(error)
+        raise AxisError("report.file-unwritable", path=str(path), reason=reason) from error
+    finally:
+        with suppress(OSError):
+            partial.unlink()
+
+
+def _describe_statistics(period: tuple[datetime, datetime], area: str, lang: Lang) -> list[str]:
+    since, until = (f"{at.astimezone(VIETNAM_TIMEZONE):%H:%M %d/%m/%Y}" for at in period)
+    if lang == "vi":
+        title, times = "Số liệu thống kê theo giờ", f"Từ {since} đến {until} (giờ Việt Nam, UTC+7)"
+    else:
+        title, times = "Hourly statistics", f"From {since} to {until} (Vietnam time, UTC+7)"
+    return [title, times, *([area] if area else [])]
+
+
+def _iter_cells(engine: sa.Engine, rows: Iterable[Row], lang: Lang) -> Iterator[dict[str, object]]:
+    with transaction(engine) as connection:
+        types = load_type_registry(connection)
+
+    @cache
+    def name_type(name: str) -> str:
+        known = types.named(name)
+        return getattr(known[0].name, lang) if known else name
+
+    for row in rows:
+        hour = datetime.fromisoformat(row.hour).astimezone(VIETNAM_TIMEZONE)
+        yield dict(zip(FEED_COLUMNS, get_row_values(row), strict=True)) | {
+            "hour": hour.replace(tzinfo=None),
+            "level": LEVEL_NAMES.get(row.level, ("", ""))[lang == "en"],
+            "type": name_type(row.type),
+        }
+
+
+def _write_workbook(
+    path: Path,
+    rows: Iterator[dict[str, object]],
+    by: StatisticsGrouping,
+    above: Sequence[str],
+    lang: Lang,
+) -> None:
+    omitted = ("office", "name") if by is StatisticsGrouping.LEVEL else ()
+    columns = {name: column for name, column in _SHEET_COLUMNS.items() if name not in omitted}
+    cells = ([row[name] for name in columns] for row in rows)
+    title = "Số liệu" if lang == "vi" else "Statistics"
+    with create_workbook(str(path), constant_memory=True) as book:
+        for number in count(1):
+            first = list(islice(cells, 1))
+            if not first and number > 1:
+                break
+            write_sheet(
+                book,
+                title if number == 1 else f"{title} {number}",
+                [vi if lang == "vi" else en for vi, en, _ in columns.values()],
+                chain(first, islice(cells, MAX_SHEET_ROWS - 1)),
+                above=above,
+                widths=[width for _, _, width in columns.values()],
+                printed=len(columns),
+            )
