@@ -36,7 +36,26 @@ _SHOW_CERTIFICATES_STEP: Final = _NextStepTemplate(
     "Xem thời hạn chứng thư số", "View certificate expiry dates", "/certificates"
 )
 
+_REVOKE_CHANGE_TEXTS: Final = (
+    "Mở trang của cơ quan để xem lịch sử và hủy thay đổi trước đó",
+    "Open the office to see its history and revoke the other change",
+)
+
 _STEPS_BY_ERROR_CODE: Final[Mapping[str, _NextStepTemplate]] = {
+    "directory.already-closed": _NextStepTemplate(*_REVOKE_CHANGE_TEXTS, "/offices", "q", "code"),
+    "directory.change-unknown": _NextStepTemplate(
+        "Tìm số của thay đổi trong lịch sử của cơ quan",
+        "Find the number of the change in the office's history",
+        "/offices",
+    ),
+    "directory.differs": _NextStepTemplate(
+        "Sửa dòng này, hoặc mở trang của cơ quan để cập nhật",
+        "Correct the row, or open the office to change it",
+        "/offices",
+        "q",
+        "code",
+    ),
+    "directory.later-facts": _NextStepTemplate(*_REVOKE_CHANGE_TEXTS, "/offices", "q", "office"),
     "doctor.certificate-ends": _SHOW_CERTIFICATES_STEP,
     "doctor.certificate-urgent": _SHOW_CERTIFICATES_STEP,
     "doctor.parked-deliveries": _NextStepTemplate(

@@ -24,6 +24,7 @@ from adapters.console import (
 )
 from adapters.console.admin import accounts, approvals, quarantine
 from adapters.console.admin.index import ADMIN_FORMS, show_admin_index
+from adapters.console.admin.office_fields import OFFICE_LOOKUP, suggest_offices
 from adapters.console.admin.workflow import handle_admin_form
 from adapters.console.request import ConsoleRequest
 from adapters.console.response import ConsoleResponse, FileDownload
@@ -96,6 +97,7 @@ PAGE_ROUTES: Final = (
     PageRoute("/reports", reports.show_traffic_reports, kinds=_STAFF),
     PageRoute("/admin", show_admin_index, kinds=_STAFF, is_scoped=True),
     PageRoute("/admin/accounts", accounts.show_accounts, kinds=_STAFF, is_scoped=True),
+    PageRoute(OFFICE_LOOKUP, suggest_offices, kinds=_STAFF, is_scoped=True),
     PageRoute("/admin/quarantine", quarantine.show_quarantine, kinds=_STAFF),
     PageRoute(
         "/admin/actions", partial(approvals.show_actions, ADMIN_FORMS), kinds=_STAFF, is_scoped=True

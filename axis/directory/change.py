@@ -2,15 +2,18 @@
 
 from __future__ import annotations
 
+import hashlib
 from collections.abc import Iterable
 
-from msgspec import Struct
+from msgspec import Struct, structs
 
 from axis.directory.records import StoredFact
 from axis.directory.values import (
     ActingFact,
     CodeFact,
     ContactFact,
+    GroupFact,
+    MemberFact,
     NameFact,
     OfficeFact,
     ParentFact,
@@ -50,6 +53,35 @@ class DirectoryChange(Struct, frozen=True, kw_only=True):
 
     def __bool__(self) -> bool:
         return bool(self.added or self.retired)
+
+    def list_office_ids(self) -> list[str]:
+        """Return the ids of the offices whose own facts change, in order of appearance."""
+        facts = (*self.added, *self.retired)
+        own = (fact for fact in facts if not isinstance(fact, (SystemFact, GroupFact, MemberFact)))
+        return list(dict.fromkeys(fact.office_id for fact in own))
+
+
+def compute_change_digest(change: DirectoryChange, now: int) -> str:
+    """Return a digest that identifies the effect of a change, whatever the order of its facts.
+
+    Changes that take effect at the moment of planning, ``now``, have the same digest at any time.
+    """
+    lines = sorted(
+        repr(
+            (
+                is_added,
+                type(fact).__name__,
+                [_normalize_value(v, now) for v in structs.astuple(fact)],
+            )
+        )
+        for is_added, facts in ((True, change.added), (False, change.retired))
+        for fact in facts
+    )
+    return hashlib.sha256("\n".join(lines).encode()).hexdigest()
+
+
+def _normalize_value(value: object, now: int) -> str | None:
+    return None if value == now else str(value)
 
 
 def collect_change_times(facts: Iterable[StoredFact]) -> set[int]:

@@ -134,7 +134,8 @@ def plan_group_change(
         for code in codes:
             office_id = _resolve_office_id(directory, code, at)
             added.append(MemberFact(office_id, group_id, included, start, MAX_TIMESTAMP))
-    change = DirectoryChange(added=tuple(added), retired=tuple(retired))
+    # Two codes of one office must not add the same member twice.
+    change = DirectoryChange(added=tuple(dict.fromkeys(added)), retired=tuple(retired))
     return GroupChangePlan(change=change, group_id=group_id)
 
 

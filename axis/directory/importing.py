@@ -23,6 +23,7 @@ from axis.directory.office_rows import (
     OfficeRow,
     check_duplicate_codes,
     derive_office_id,
+    parse_office_rows,
     read_office_rows,
 )
 from axis.directory.records import (
@@ -48,7 +49,7 @@ from axis.directory.values import (
     to_micros,
 )
 from axis.errors import AxisError, Refusal
-from axis.formats.problems import TableErrorCollector
+from axis.formats.problems import TableErrorCollector, TableLine
 from axis.formats.reading import ParsedTable
 from axis.formats.spelling import is_same_name
 
@@ -95,6 +96,37 @@ def plan_office_import(
     """
     problems = TableErrorCollector()
     rows, table = read_office_rows(data, problems)
+    return _plan_rows(directory, rows, table, problems, now, source=source)
+
+
+def plan_office_addition(
+    directory: Directory, cells: Mapping[str, str], now: datetime
+) -> OfficeImportPlan:
+    """Return the directory change that adds one office, given as the cells of a list's row.
+
+    Raises:
+        AxisError: ``directory.code-taken``: an office has or had the code.
+        DirectoryRefusedError: a value is invalid or contradicts the directory.
+    """
+    for fact in directory.get_code_holders(cells["code"]):
+        record = directory.get_record(fact.office_id)
+        name = get_name_at(record, fact.start) if record else ""
+        raise AxisError("directory.code-taken", code=fact.code, name=name, office_id=fact.office_id)
+    problems = TableErrorCollector()
+    table = ParsedTable(lines=[TableLine(number=0, cells=dict(cells), positions={})])
+    rows = parse_office_rows(table, problems)
+    return _plan_rows(directory, rows, table, problems, now, source="the change")
+
+
+def _plan_rows(
+    directory: Directory,
+    rows: Sequence[OfficeRow],
+    table: ParsedTable,
+    problems: TableErrorCollector,
+    now: datetime,
+    *,
+    source: str,
+) -> OfficeImportPlan:
     rows, remarks = normalize_codes(rows, directory)
     rows, folded = merge_duplicate_code_forms(resolve_parent_codes(rows, directory, now))
     check_duplicate_codes(rows, problems)
@@ -181,7 +213,10 @@ class _ImportPlanner:
                 return (
                     known.office_id if known else derive_office_id(candidate.code, candidate.start)
                 )
-        for t in (row.start, self.now):
+        # A new office without dates exists now, so a reused code means its current holder.
+        is_undated = (row.start, row.end) == (MIN_TIMESTAMP, MAX_TIMESTAMP)
+        prefers_now = is_undated and self._find_existing(row) is None
+        for t in (self.now, row.start) if prefers_now else (row.start, self.now):
             fact = find_valid_fact(self.directory.get_code_holders(row.parent_code), t)
             if fact:
                 return fact.office_id

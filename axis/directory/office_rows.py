@@ -99,7 +99,12 @@ def read_office_rows(
         names=OFFICE_COLUMNS,
         days=("valid_from", "valid_to"),
     )
-    return [row for line in table.lines if (row := _parse_row(line, problems)) is not None], table
+    return parse_office_rows(table, problems), table
+
+
+def parse_office_rows(table: ParsedTable, problems: TableErrorCollector) -> list[OfficeRow]:
+    """Return the valid rows of a table of offices. Errors are added to ``problems``."""
+    return [row for line in table.lines if (row := _parse_row(line, problems)) is not None]
 
 
 def _parse_row(line: TableLine, problems: TableErrorCollector) -> OfficeRow | None:

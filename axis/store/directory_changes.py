@@ -36,6 +36,7 @@ from axis.store.directory import (
     FACT_TABLES,
     GROUP_TABLES,
     load_directory,
+    refresh_directory,
     select_directory_changes,
     select_facts,
 )
@@ -66,6 +67,19 @@ P = TypeVar("P", bound=PlannedChange)
 
 #: Called with the number of recorded facts and their total.
 ProgressCallback = Callable[[int, int], None]
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class ChangeGuard:
+    """A caller's snapshot of the directory, and its veto over the planned change.
+
+    A dry run is planned on ``snapshot`` without a lock. Otherwise the snapshot is brought up to
+    date under the lock, which is much faster than loading the directory.
+    """
+
+    snapshot: Directory
+    #: receives the directory and the change that was planned on it, and raises to refuse it
+    check: Callable[[Directory, DirectoryChange], None]
 
 
 def lock_directory(connection: sa.Connection) -> int:
@@ -134,6 +148,18 @@ def insert_directory_change(
     return version
 
 
+def open_directory_for_change(
+    connection: sa.Connection, guard: ChangeGuard | None, *, dry_run: bool
+) -> Directory:
+    """Return the directory on which to plan a change, locking it as :class:`ChangeGuard` says."""
+    if guard is None:
+        return load_directory(connection, version=lock_directory(connection))
+    if dry_run:
+        return guard.snapshot
+    lock_directory(connection)
+    return refresh_directory(connection, guard.snapshot)
+
+
 def update_directory(
     engine: sa.Engine,
     plan: Callable[[Directory], P],
@@ -143,6 +169,7 @@ def update_directory(
     at: datetime,
     legal_basis: str = "",
     dry_run: bool = False,
+    guard: ChangeGuard | None = None,
     progress: ProgressCallback = ignore_progress,
 ) -> tuple[P, int]:
     """Plan and record a change to the current directory in one transaction.
@@ -155,8 +182,10 @@ def update_directory(
         DatabaseUnavailableError: the database cannot be reached.
     """
     with transaction(engine) as connection:
-        version = lock_directory(connection)
-        planned = plan(load_directory(connection, version=version))
+        directory = open_directory_for_change(connection, guard, dry_run=dry_run)
+        planned, version = plan(directory), directory.version
+        if guard is not None:
+            guard.check(directory, planned.change)
         if planned.change and not dry_run:
             version = insert_directory_change(
                 connection,
@@ -260,38 +289,68 @@ def list_office_history(connection: sa.Connection, office_id: str) -> list[FactH
     ]
 
 
+@dataclass(frozen=True, slots=True, kw_only=True)
+class ReversalPlan:
+    """The inverse of a recorded directory change."""
+
+    change: DirectoryChange
+    original: RecordedChange
+
+    def summary(self) -> Mapping[str, Any]:
+        """Return the summary that is stored with the reversal."""
+        return {"revokes": self.original.version}
+
+
 def revert_directory_change(
     engine: sa.Engine, version: int, *, by: str, at: datetime, basis: str
 ) -> int:
-    """Revert a directory change by recording its inverse, and return the new version.
+    """Revert a directory change as :func:`record_reversal` does, and return the new version."""
+    return record_reversal(engine, version, by=by, at=at, basis=basis)[1]
+
+
+def record_reversal(
+    engine: sa.Engine,
+    version: int,
+    *,
+    by: str,
+    at: datetime,
+    basis: str,
+    dry_run: bool = False,
+    guard: ChangeGuard | None = None,
+) -> tuple[ReversalPlan, int]:
+    """Record the inverse of a directory change, and return it with the new version.
 
     Raises:
         AxisError: ``directory.change-unknown``: there is no such change.
         AxisError: ``directory.built-upon``: a later change depends on it.
     """
     with transaction(engine) as connection:
-        current = lock_directory(connection)
-        if not 0 < version <= current:
+        directory = open_directory_for_change(connection, guard, dry_run=dry_run)
+        if not 0 < version <= directory.version:
             raise AxisError("directory.change-unknown", version=version)
         original = select_directory_changes(connection, version - 1, version, groups=True)
-        directory = load_directory(connection, version=current)
         change = DirectoryChange(added=original.retired, retired=original.added)
+        if guard is not None:
+            guard.check(directory, change)
         _require_no_dependent_changes(directory, change, version)
+        plan = ReversalPlan(change=change, original=_select_changes(connection, {version})[0])
+        if dry_run:
+            return plan, directory.version
         # Also delete the lines of an imported file, so that it can be imported again.
         connection.execute(
             sa.delete(DIRECTORY_SOURCE).where(DIRECTORY_SOURCE.c.since_version == version)
         )
         try:
-            return insert_directory_change(
+            return plan, insert_directory_change(
                 connection,
                 change,
                 kind="revoke",
                 by=by,
                 at=at,
                 legal_basis=basis,
-                facts={"revokes": version},
+                facts=plan.summary(),
             )
-        except LookupError as error:  # a system that was changed again
+        except LookupError as error:  # a system or group that was changed again
             raise AxisError(
                 "directory.built-upon", problem="directory.changed-again", version=version
             ) from error

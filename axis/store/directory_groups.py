@@ -9,8 +9,12 @@ import sqlalchemy as sa
 
 from axis.directory.groups import GroupChangePlan, OfficeGroups, plan_group_change
 from axis.directory.values import GroupFact, MemberFact, to_micros
-from axis.store.directory import load_directory, select_facts
-from axis.store.directory_changes import insert_directory_change, lock_directory
+from axis.store.directory import select_facts
+from axis.store.directory_changes import (
+    ChangeGuard,
+    insert_directory_change,
+    open_directory_for_change,
+)
 from axis.store.engine import transaction
 from axis.store.tables.directory import OFFICE_GROUP, OFFICE_GROUP_MEMBER
 
@@ -26,7 +30,15 @@ def load_office_groups(connection: sa.Connection) -> OfficeGroups:
 
 
 def save_office_group(
-    engine: sa.Engine, group_id: str, *, start: datetime, by: str, at: datetime, **wanted: Any
+    engine: sa.Engine,
+    group_id: str,
+    *,
+    start: datetime,
+    by: str,
+    at: datetime,
+    dry_run: bool = False,
+    guard: ChangeGuard | None = None,
+    **wanted: Any,
 ) -> tuple[GroupChangePlan, int]:
     """Create or change an office group, and return the plan and the new directory version.
 
@@ -38,15 +50,19 @@ def save_office_group(
         OfficeUnknownError: a member or the rule names an unknown office.
     """
     with transaction(engine) as connection:
-        version = lock_directory(connection)
+        directory = open_directory_for_change(connection, guard, dry_run=dry_run)
         plan = plan_group_change(
-            load_directory(connection, version=version),
+            directory,
             load_office_groups(connection),
             group_id,
             start=to_micros(start),
             at=at,
             **wanted,
         )
+        if guard is not None:
+            guard.check(directory, plan.change)
+        if dry_run:
+            return plan, directory.version
         version = insert_directory_change(
             connection, plan.change, kind="group", by=by, at=at, facts=plan.summary()
         )

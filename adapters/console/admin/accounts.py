@@ -12,6 +12,7 @@ from adapters.console.admin.forms import (
     FormField,
     FormInput,
 )
+from adapters.console.admin.office_fields import OFFICE_LOOKUP
 from adapters.console.labels import LabelPair, get_label
 from adapters.console.naming import get_current_directory, make_office_lookup_by_id
 from adapters.console.render import render_page
@@ -228,6 +229,7 @@ _OFFICE_FIELD: Final = FormField(
             "this empty, the account gets the same scope as yours."
         ),
     ),
+    lookup=OFFICE_LOOKUP,
     max_length=64,
 )
 

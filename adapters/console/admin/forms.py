@@ -40,6 +40,9 @@ class FormField:
     choices: Sequence[tuple[str, LabelPair]] = ()
     #: returns (value, label) pairs that a text field suggests
     suggest: Callable[[ConsoleRequest], Sequence[tuple[str, str]]] | None = None
+    #: console URL that answers the parameter ``q`` with a JSON list of [value, label] pairs
+    lookup: str = ""
+    is_list: bool = False  #: whether ``lookup`` completes the last of several values
     max_length: int = 200
     accept: str = ""  #: file name extensions that the browser offers, such as ``.csv,.xlsx``
 
@@ -102,6 +105,8 @@ class ActionPlan:
     facts: Sequence[tuple[str, object]] = ()
     tables: Sequence[SummaryTable] = ()
     warnings: Sequence[Refusal | str] = ()
+    #: identifies the effect; if it differs from the preview's, the user has to confirm again
+    fingerprint: str = ""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -119,6 +124,9 @@ class AdminForm:
     description: LabelPair
     fields: Sequence[FormField]
     prepare: Callable[[ConsoleRequest, FormInput], ActionPlan]
+    #: returns the initial values of the fields that the URL does not set
+    prefill: Callable[[ConsoleRequest], Mapping[str, str]] | None = None
+    links: Sequence[tuple[LabelPair, str]] = ()  #: texts and console URLs to show above the fields
     is_scoped: bool = False
     is_listed: bool = True  #: False if the form is only reached from the object's own page
     kinds: tuple[ConsoleAccountKind, ...] = REGISTRARS

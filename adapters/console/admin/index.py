@@ -6,6 +6,7 @@ from typing import Final
 
 from adapters.console.admin import accounts, quarantine
 from adapters.console.admin.approvals import list_visible_requests
+from adapters.console.admin.directory import offices
 from adapters.console.admin.forms import AdminForm
 from adapters.console.labels import LabelPair
 from adapters.console.render import render_page
@@ -13,6 +14,7 @@ from adapters.console.request import ConsoleRequest
 from adapters.console.response import ConsoleResponse
 
 ADMIN_FORMS: Final[tuple[AdminForm, ...]] = (
+    *offices.FORMS,
     *accounts.FORMS,
     *quarantine.FORMS,
 )

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import base64
 from collections.abc import Mapping, Sequence
+from functools import partial
 from typing import Any, Final
 
 import segno
@@ -16,6 +17,7 @@ from adapters.console.admin.forms import (
     FormField,
     FormInput,
 )
+from adapters.console.next_steps import find_next_step
 from adapters.console.render import render_page
 from adapters.console.request import ConsoleRequest, UploadedFile
 from adapters.console.response import ConsoleResponse
@@ -56,6 +58,8 @@ def handle_admin_form(form: AdminForm, request: ConsoleRequest) -> ConsoleRespon
         plan = form.prepare(request, given)
         if step != "confirm":
             return _render_preview(request, form, given, plan)
+        if plan.fingerprint != request.text("fingerprint"):
+            return _render_preview(request, form, given, plan, is_outdated=True)
         if not _begin_action(request, form, given):
             return _render_preview(request, form, given, plan, is_waiting=True)
         result = plan.apply()
@@ -156,16 +160,20 @@ def _render_form(
 ) -> ConsoleResponse:
     fields = (*form.fields, REASON_FIELD)
     files = {f.name: _find_file(request, f) for f in fields if f.kind is FieldKind.FILE}
+    # A link with a reason repeats an approved request, whose empty fields must stay empty.
+    is_new = request.method != "POST" and REASON_FIELD.name not in request.query
+    initial = form.prefill(request) if form.prefill and is_new else {}
     return render_page(
         request,
         "admin/form.html",
         status=get_http_status(refusal) if refusal else 200,
         form=form,
-        fields=[(field, _get_entered_text(request, field)) for field in fields],
+        fields=[(f, _get_entered_text(request, f) or initial.get(f.name, "")) for f in fields],
         files={name: (f.name, encode_carried_file(f)) for name, f in files.items() if f},
         max_megabytes=MAX_UPLOAD_BYTES // 2**20,
         refusal=refusal,
         problems=problems,
+        find_step=partial(find_next_step, request),
         most=_MAX_ROWS_SHOWN,
     )
 
@@ -177,18 +185,25 @@ def _render_preview(
     plan: ActionPlan,
     *,
     is_waiting: bool = False,
+    is_outdated: bool = False,
 ) -> ConsoleResponse:
     carried = {f"{name}.carried": encode_carried_file(file) for name, file in given.files.items()}
     return render_page(
         request,
         "admin/preview.html",
-        status=202 if is_waiting else 200,
+        status=202 if is_waiting else 409 if is_outdated else 200,
         form=form,
         plan=plan,
         why=given.why,
-        hidden={**given.values, **carried, REASON_FIELD.name: given.why},
+        hidden={
+            **given.values,
+            **carried,
+            REASON_FIELD.name: given.why,
+            "fingerprint": plan.fingerprint,
+        },
         needs_approval=_needs_approval(request, form),
         is_waiting=is_waiting,
+        is_outdated=is_outdated,
         most=_MAX_ROWS_SHOWN,
     )
 

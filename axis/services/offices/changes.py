@@ -3,7 +3,8 @@
 Each change is planned on the current directory and recorded in the same transaction, in the name of
 ``by``. The functions return the plan and the version of the directory, which stays the same if
 there is nothing to change, or with ``dry_run``. If a change is impossible, they raise
-DirectoryRefusedError with every reason, and nothing is recorded.
+DirectoryRefusedError with every reason, and nothing is recorded. A ``guard`` lets the caller refuse
+the planned change while the directory is locked.
 """
 
 from __future__ import annotations
@@ -15,7 +16,7 @@ from datetime import datetime, timedelta
 import sqlalchemy as sa
 
 from axis.directory.dry_run import ReorganisationPreview, preview_reorganisation
-from axis.directory.importing import OfficeImportPlan, plan_office_import
+from axis.directory.importing import OfficeImportPlan, plan_office_addition, plan_office_import
 from axis.directory.maintenance import OfficeUpdatePlan, plan_contact_change, plan_state_change
 from axis.directory.reorganisations import OfficeReorganisation, read_reorganisation_plan
 from axis.directory.rules import SplitRulePlan, plan_split_rules
@@ -28,8 +29,10 @@ from axis.directory.values import OfficeState, from_micros, to_micros
 from axis.formats.problems import TableErrorCollector
 from axis.store.directory import list_bound_certificates, list_unfinished_deliveries, load_directory
 from axis.store.directory_changes import (
+    ChangeGuard,
     ProgressCallback,
     ignore_progress,
+    record_reversal,
     revert_directory_change,
     update_directory,
 )
@@ -37,10 +40,13 @@ from axis.store.directory_source import import_vn2025_files
 from axis.store.engine import transaction
 
 __all__ = [
+    "ChangeGuard",
     "PlanSimulation",
+    "add_office",
     "apply_reorganisation_plan",
     "import_offices",
     "import_vn2025_files",
+    "record_reversal",
     "reorganise_offices",
     "revert_directory_change",
     "set_office_contact",
@@ -58,6 +64,7 @@ def import_offices(
     by: str,
     now: datetime,
     dry_run: bool = False,
+    guard: ChangeGuard | None = None,
     progress: ProgressCallback = ignore_progress,
 ) -> tuple[OfficeImportPlan, int]:
     """Import new offices from a CSV file.
@@ -71,7 +78,29 @@ def import_offices(
         by=by,
         at=now,
         dry_run=dry_run,
+        guard=guard,
         progress=progress,
+    )
+
+
+def add_office(
+    engine: sa.Engine,
+    cells: Mapping[str, str],
+    *,
+    by: str,
+    now: datetime,
+    dry_run: bool = False,
+    guard: ChangeGuard | None = None,
+) -> tuple[OfficeImportPlan, int]:
+    """Import one new office, which ``cells`` describes with the columns of an office list."""
+    return update_directory(
+        engine,
+        lambda directory: plan_office_addition(directory, cells, now),
+        kind="import",
+        by=by,
+        at=now,
+        dry_run=dry_run,
+        guard=guard,
     )
 
 
@@ -84,6 +113,8 @@ def set_office_state(
     basis: str,
     by: str,
     now: datetime,
+    dry_run: bool = False,
+    guard: ChangeGuard | None = None,
 ) -> tuple[OfficeUpdatePlan, int]:
     """Suspend or reactivate an office, effective from ``start``.
 
@@ -96,6 +127,8 @@ def set_office_state(
         by=by,
         at=now,
         legal_basis=basis,
+        dry_run=dry_run,
+        guard=guard,
     )
 
 
@@ -109,6 +142,8 @@ def set_office_contact(
     start: datetime,
     by: str,
     now: datetime,
+    dry_run: bool = False,
+    guard: ChangeGuard | None = None,
 ) -> tuple[OfficeUpdatePlan, int]:
     """Replace an office's contact details, effective from ``start``."""
     return update_directory(
@@ -119,11 +154,19 @@ def set_office_contact(
         kind="contact",
         by=by,
         at=now,
+        dry_run=dry_run,
+        guard=guard,
     )
 
 
 def reorganise_offices(
-    engine: sa.Engine, act: OfficeReorganisation, *, by: str, now: datetime, dry_run: bool = False
+    engine: sa.Engine,
+    act: OfficeReorganisation,
+    *,
+    by: str,
+    now: datetime,
+    dry_run: bool = False,
+    guard: ChangeGuard | None = None,
 ) -> tuple[ReorganisationPlan, int]:
     """Record a reorganisation that merges, splits, renames, recodes, moves or closes offices."""
     return update_directory(
@@ -134,11 +177,19 @@ def reorganise_offices(
         at=now,
         legal_basis=act.legal_basis,
         dry_run=dry_run,
+        guard=guard,
     )
 
 
 def apply_reorganisation_plan(
-    engine: sa.Engine, data: bytes, *, source: str, by: str, now: datetime, dry_run: bool = False
+    engine: sa.Engine,
+    data: bytes,
+    *,
+    source: str,
+    by: str,
+    now: datetime,
+    dry_run: bool = False,
+    guard: ChangeGuard | None = None,
 ) -> tuple[ReorganisationPlan, int]:
     """Record the reorganisations listed in a plan file, in file order."""
     return update_directory(
@@ -148,6 +199,7 @@ def apply_reorganisation_plan(
         by=by,
         at=now,
         dry_run=dry_run,
+        guard=guard,
     )
 
 
@@ -162,6 +214,8 @@ def set_successor_rules(
     document_types: Mapping[str, str],
     by: str,
     now: datetime,
+    dry_run: bool = False,
+    guard: ChangeGuard | None = None,
 ) -> tuple[SplitRulePlan, int]:
     """Set the rules that route a split office's documents to its successors.
 
@@ -182,6 +236,8 @@ def set_successor_rules(
         kind="rule",
         by=by,
         at=now,
+        dry_run=dry_run,
+        guard=guard,
     )
 
 

@@ -7,7 +7,7 @@ from datetime import datetime
 import sqlalchemy as sa
 
 from axis.directory.column_names import OFFICE_COLUMNS
-from axis.directory.groups import expand_group
+from axis.directory.groups import OfficeGroups, expand_group
 from axis.directory.values import GroupFact, Office
 from axis.errors import AxisError
 from axis.formats.problems import TableErrorCollector, TableRefusedError
@@ -16,7 +16,13 @@ from axis.store.directory import load_directory
 from axis.store.directory_groups import load_office_groups, save_office_group
 from axis.store.engine import transaction
 
-__all__ = ["list_group_members", "list_groups", "read_group_members", "save_office_group"]
+__all__ = [
+    "list_group_members",
+    "list_groups",
+    "load_groups",
+    "read_group_members",
+    "save_office_group",
+]
 
 
 def read_group_members(data: bytes, *, source: str) -> ParsedTable:
@@ -35,15 +41,23 @@ def read_group_members(data: bytes, *, source: str) -> ParsedTable:
     return table
 
 
+def load_groups(engine: sa.Engine) -> OfficeGroups:
+    """Return all group definitions with their added and excluded members.
+
+    Raises:
+        DatabaseUnavailableError: the database cannot be reached.
+    """
+    with transaction(engine) as connection:
+        return load_office_groups(connection)
+
+
 def list_groups(engine: sa.Engine) -> list[GroupFact]:
     """Return all past, current and future group definitions, ordered by id and time.
 
     Raises:
         DatabaseUnavailableError: the database cannot be reached.
     """
-    with transaction(engine) as connection:
-        groups = load_office_groups(connection).groups
-    return sorted(groups, key=lambda group: (group.group_id, group.start))
+    return sorted(load_groups(engine).groups, key=lambda group: (group.group_id, group.start))
 
 
 def list_group_members(engine: sa.Engine, group_id: str, at: datetime) -> list[Office]:

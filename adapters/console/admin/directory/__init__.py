@@ -1,0 +1,1 @@
+"""Administration forms that change the directory of offices."""

@@ -1,0 +1,81 @@
+"""The fields that several directory forms share, and the functions that read them."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Iterable
+from datetime import datetime
+from enum import StrEnum
+from typing import Final
+
+from adapters.console.admin.forms import FieldKind, FormField, FormInput
+from adapters.console.admin.office_fields import build_office_field
+from adapters.console.labels import LabelPair, get_label
+from adapters.console.request import ConsoleRequest
+from axis.directory.codes import guess_code_scheme
+from axis.directory.values import CodeScheme, Office, parse_timestamp
+from axis.errors import AxisError
+from axis.formats.spelling import clean_up_text
+
+SECTION: Final = ("Cơ quan", "Offices")
+OFFICE_LABEL: Final = ("Cơ quan", "Office")
+PARENT_LABEL: Final = ("Cơ quan cấp trên", "Parent office")
+LEVEL_LABEL: Final = ("Cấp", "Level")
+CODE_LABEL: Final = ("Mã định danh", "Office code")
+NAME_LABEL: Final = ("Tên cơ quan", "Name")
+DATE_LABEL: Final = ("Ngày có hiệu lực", "Effective date")
+BASIS_LABEL: Final = ("Căn cứ pháp lý", "Legal basis")
+
+OFFICE_FIELD: Final = build_office_field("code", OFFICE_LABEL)
+START_FIELD: Final = FormField(
+    "on",
+    DATE_LABEL,
+    FieldKind.DATE,
+    required=False,
+    help=(
+        "Nếu để trống, thay đổi có hiệu lực ngay.",
+        "If you leave this empty, the change takes effect immediately.",
+    ),
+)
+
+_NEW_CODE_PATTERN: Final = re.compile(r"[0-9A-Za-z][0-9A-Za-z._-]{0,63}")
+
+
+def list_choices(values: Iterable[StrEnum]) -> list[tuple[str, LabelPair]]:
+    """Return the choices of a field for the labelled members of an enumeration."""
+    return [(value.value, (get_label(value, "vi"), get_label(value, "en"))) for value in values]
+
+
+def read_start(request: ConsoleRequest, given: FormInput) -> datetime:
+    """Return the start of the day in the field ``on``, or the current time if it is empty."""
+    return parse_timestamp(given["on"]) if given["on"] else request.now
+
+
+def read_new_code(request: ConsoleRequest, text: str, label: LabelPair) -> str:
+    """Return a code for a new office or group, in upper case if it has a standard format."""
+    if not _NEW_CODE_PATTERN.fullmatch(text):
+        reason = request.say(
+            "chỉ dùng tối đa 64 chữ cái không dấu, chữ số và các dấu . _ -",
+            "use at most 64 ASCII letters, digits and the characters . _ -",
+        )
+        raise AxisError("console.field-invalid", field=request.say(*label), reason=reason)
+    return text if guess_code_scheme(text.upper()) == CodeScheme.OTHER else text.upper()
+
+
+def read_name(request: ConsoleRequest, text: str, label: LabelPair) -> str:
+    """Return a required name, normalised like the names in an imported list."""
+    name = clean_up_text(text)
+    if not name:
+        raise AxisError("console.field-required", field=request.say(*label))
+    return name
+
+
+def format_office(office: Office) -> str:
+    """Return an office's name with its code."""
+    return f"{office.name} ({office.code})"
+
+
+def link_office(request: ConsoleRequest, office: Office) -> tuple[str, str]:
+    """Return the text and URL of a link to an office's page."""
+    text = request.say(f"Xem trang của {office.name}", f"View {office.name}")
+    return text, request.link(f"/offices/{office.office_id}")
