@@ -1,0 +1,1 @@
+"""Describe an administrative report, and render it as HTML, PDF or XLSX."""

@@ -1,0 +1,208 @@
+"""The content of an administrative report, independent of the file format.
+
+The heading follows Decree 30/2020/NĐ-CP. The number of the report is left blank, because the
+clerk of the issuing body assigns it.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from dataclasses import dataclass
+from datetime import datetime
+from typing import Final, NamedTuple
+
+from axis import VIETNAM_TIMEZONE
+from axis.errors import Lang
+
+TableValue = str | int | float | None
+
+#: The colours of the first and second series of a chart, as in the console.
+SERIES_COLOURS: Final = ("#2F6FAB", "#B3261E")
+_BLANK: Final = "…………"
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class Letterhead:
+    """The body that issues a report, and the people who sign it."""
+
+    issuer: str = ""
+    place: str = ""  #: the place of issue, such as Hà Nội
+    author: str = ""
+    signer: str = ""
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class TableRow:
+    """A labelled row of figures."""
+
+    label: str
+    values: Sequence[TableValue]
+    code: str = ""
+    remark: str = ""  #: printed below the row
+    group: str = ""  #: consecutive rows of a group are printed below its name
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class Table:
+    """A table whose first column has the rows' codes, or else their numbers."""
+
+    label_heading: str
+    headings: Sequence[str]
+    rows: Sequence[TableRow]
+    total: Sequence[TableValue] = ()
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class BarChart:
+    """A chart with one horizontal bar for each label."""
+
+    title: str
+    bars: Sequence[tuple[str, int]]
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class ColumnChart:
+    """A chart with one stacked column for each label, such as a day."""
+
+    title: str
+    series: tuple[str, str]
+    columns: Sequence[tuple[str, tuple[int, int]]]
+
+
+@dataclass(frozen=True, slots=True)
+class Paragraph:
+    """Running text, or a note in small type."""
+
+    text: str
+    is_note: bool = False
+
+
+Block = Table | BarChart | ColumnChart | Paragraph
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class Section:
+    """A numbered section of a report."""
+
+    title: str
+    blocks: Sequence[Block]
+    is_detail: bool = False  #: a workbook omits the section, because its data sheets cover it
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class DataSheet:
+    """A flat table for sorting and filtering, which only a workbook contains."""
+
+    name: str
+    headings: Sequence[str]
+    rows: Sequence[Sequence[TableValue]]
+    fixed: int = 0  #: the number of frozen columns
+    has_total: bool = False
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class ReportDocument:
+    """A report with its heading, sections and signature block."""
+
+    lang: Lang
+    letterhead: Letterhead
+    issued_at: datetime
+    title: str  #: a short name for the footer and the file's properties
+    subject: str
+    subtitles: Sequence[str]  #: the period, the scope and the time of the figures
+    sections: Sequence[Section]
+    data_sheets: Sequence[DataSheet] = ()
+
+    def translate(self, vi: str, en: str) -> str:
+        """Return the text in the language of the report."""
+        return vi if self.lang == "vi" else en
+
+
+class ReportHeading(NamedTuple):
+    """The texts above the subject of a report."""
+
+    issuer: str
+    number: str
+    country: str
+    motto: str
+    place_and_date: str
+    kind: str
+
+
+class SignatureField(NamedTuple):
+    """The texts above and below the space for one signature."""
+
+    role: str
+    instruction: str
+    name: str
+
+
+def build_heading(document: ReportDocument) -> ReportHeading:
+    """Return the heading of a report, dated in Vietnam time."""
+    translate, letterhead = document.translate, document.letterhead
+    day = document.issued_at.astimezone(VIETNAM_TIMEZONE)
+    month = f"{day.month:02}" if day.month < 3 else day.month  # as Decree 30/2020 prescribes
+    date = translate(f"ngày {day:%d} tháng {month} năm {day.year}", f"{day:%d/%m/%Y}")
+    issuer = letterhead.issuer or translate("Đơn vị vận hành Trục", "Operator of the axis")
+    return ReportHeading(
+        issuer=issuer.upper(),
+        number=f"{translate('Số:', 'No.')} {_BLANK}/BC-{_BLANK}",
+        country=translate("CỘNG HÒA XÃ HỘI CHỦ NGHĨA VIỆT NAM", "SOCIALIST REPUBLIC OF VIET NAM"),
+        motto=translate("Độc lập - Tự do - Hạnh phúc", "Independence - Freedom - Happiness"),
+        place_and_date=f"{letterhead.place or _BLANK}, {date}",
+        kind=translate("BÁO CÁO", "REPORT"),
+    )
+
+
+def build_signature_fields(document: ReportDocument) -> tuple[SignatureField, SignatureField]:
+    """Return the fields for the signatures of the author and of the head of the issuing body."""
+    translate = document.translate
+    return (
+        SignatureField(
+            translate("NGƯỜI LẬP BÁO CÁO", "PREPARED BY"),
+            translate("(Ký, ghi rõ họ tên)", "(Signature and full name)"),
+            document.letterhead.author,
+        ),
+        SignatureField(
+            translate("THỦ TRƯỞNG CƠ QUAN", "HEAD OF THE ISSUING BODY"),
+            translate("(Ký, ghi rõ họ tên, đóng dấu)", "(Signature, full name and seal)"),
+            document.letterhead.signer,
+        ),
+    )
+
+
+class TableLine(NamedTuple):
+    """A row of a table as it is printed."""
+
+    cells: Sequence[TableValue]  #: the code or number, the label and the values
+    remark: str = ""
+    group: str = ""  #: set in the first row of a group
+    is_total: bool = False
+
+
+def list_table_headings(table: Table, document: ReportDocument) -> list[str]:
+    """Return the headings of all columns of a table."""
+    has_codes = any(row.code for row in table.rows)
+    first = ("Mã định danh", "Office code") if has_codes else ("STT", "No.")
+    return [document.translate(*first), table.label_heading, *table.headings]
+
+
+def list_table_lines(table: Table, document: ReportDocument) -> list[TableLine]:
+    """Return the rows of a table, followed by the total if there are several rows."""
+    has_codes = any(row.code for row in table.rows)
+    lines, group = [], ""
+    for number, row in enumerate(table.rows, start=1):
+        cells = [row.code if has_codes else number, row.label, *row.values]
+        lines.append(TableLine(cells, row.remark, row.group if row.group != group else ""))
+        group = row.group
+    if table.total and len(lines) > 1:
+        label = document.translate("Tổng cộng", "Total")
+        lines.append(TableLine(["", label, *table.total], is_total=True))
+    return lines
+
+
+def format_value(value: TableValue, lang: Lang) -> str:
+    """Format a value for display, with the language's thousands separator."""
+    if isinstance(value, int):
+        return f"{value:,}".replace(",", "." if lang == "vi" else ",")
+    return "" if value is None else str(value)
