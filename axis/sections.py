@@ -119,10 +119,11 @@ class ScheduledReport(SettingsSection, frozen=True):
 
 
 class ReportSettings(SettingsSection, frozen=True):
-    """Settings for scheduled reports."""
+    """Settings for reports and their schedule."""
 
     schedule: tuple[ScheduledReport, ...] = ()  #: see ``docs/operate/reports.md``
     every_s: float = 20.0  #: how often the scheduler closes periods and writes due reports
+    place: str = ""  #: place of issue in the heading of reports, such as ``Hà Nội``
 
 
 class LogSettings(SettingsSection, frozen=True):

@@ -165,66 +165,6 @@ def _set_up_a4_printing(sheet: Any, widths: Sequence[int], fixed: int) -> None:
     sheet.set_footer("&L&F&R&P/&N")
 
 
-def add_bar_chart(
-    book: Workbook,
-    sheet: Any,
-    name: str,
-    title: str,
-    bars: Sequence[tuple[str, int]],
-    *,
-    below: int,
-) -> None:
-    """Add a table of labelled numbers and a matching bar chart to a sheet.
-
-    They are placed two rows after the row given by ``below``.
-    """
-    first, last = below + 3, below + 2 + len(bars)
-    sheet.set_column(0, 0, min(_MAX_COLUMN_WIDTH, 2 + max(len(label) for label, _ in bars)))
-    sheet.write_string(first - 1, 0, title, book.add_format({"bold": True}))
-    for place, (label, number) in enumerate(bars, start=first):
-        sheet.write_string(place, 0, label)
-        sheet.write_number(place, 1, number)
-    chart = book.add_chart({"type": "bar"})
-    chart.add_series(
-        {
-            "name": title,
-            "categories": [name, first, 0, last, 0],
-            "values": [name, first, 1, last, 1],
-            "data_labels": {"value": True},
-            "fill": {"color": "#2F6FAB"},
-            "gap": 40,
-        }
-    )
-    chart.set_y_axis({"reverse": True})
-    chart.set_x_axis({"visible": False, "major_gridlines": {"visible": False}})
-    chart.set_legend({"none": True})
-    chart.set_size({"width": 900, "height": 90 + 30 * len(bars)})
-    sheet.insert_chart(last + 2, 0, chart)
-
-
-def add_columns_chart(
-    book: Workbook, sheet: Any, name: str, *, rows: int, colours: Sequence[str]
-) -> None:
-    """Add a stacked column chart next to a sheet's data.
-
-    The first column of the sheet provides the labels.
-    """
-    chart = book.add_chart({"type": "column", "subtype": "stacked"})
-    for column, colour in enumerate(colours, start=1):
-        chart.add_series(
-            {
-                "name": [name, 0, column],
-                "categories": [name, 1, 0, rows, 0],
-                "values": [name, 1, column, rows, column],
-                "fill": {"color": colour},
-                "gap": 30,
-            }
-        )
-    chart.set_legend({"position": "bottom"})
-    chart.set_size({"width": 900, "height": 400})
-    sheet.insert_chart(1, len(colours) + 2, chart)
-
-
 def unescape_csv_cell(text: str) -> str:
     """Remove the formula escaping from a CSV cell."""
     text = _ESCAPED_FORMULA.sub(r"\1", text)

@@ -2,9 +2,9 @@
 
 from __future__ import annotations
 
-from collections import Counter
-from collections.abc import Mapping
-from dataclasses import dataclass
+from collections import Counter, defaultdict
+from collections.abc import Callable, Mapping
+from dataclasses import dataclass, field
 from datetime import date, datetime, time
 
 import sqlalchemy as sa
@@ -13,6 +13,15 @@ from axis import VIETNAM_TIMEZONE
 from axis.store.tables.delivery import DELIVERY, PACKAGE
 
 COMPLETED_STATUS = "06"
+
+
+@dataclass(slots=True, kw_only=True)
+class OfficeAuditCounts:
+    """The packages that one office sent, and the deliveries to that office."""
+
+    accepted: int = 0
+    refused: int = 0
+    deliveries: Counter[str] = field(default_factory=Counter)  #: by state
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -26,16 +35,34 @@ class AuditStatistics:
     held: Mapping[str, int]  #: held deliveries, by reason
     due_kept: int  #: documents with a deadline that were finished in time
     due_missed: int  #: documents that were finished late, or are unfinished and overdue
+    #: by office id, which is empty for unidentified senders
+    offices: Mapping[str, OfficeAuditCounts] = field(default_factory=dict)
 
 
 def select_audit_statistics(
-    connection: sa.Connection, begin: datetime, end: datetime, now: datetime
+    connection: sa.Connection,
+    begin: datetime,
+    end: datetime,
+    now: datetime,
+    *,
+    includes: Callable[[str], bool] = lambda _office_id: True,
+    find_office_id: Callable[[str, datetime], str] = lambda _code, _at: "",
 ) -> AuditStatistics:
-    """Return statistics on the packages validated in a period (``end`` is exclusive)."""
+    """Return statistics on the packages validated in a period.
+
+    Args:
+        connection: the database.
+        begin: the start of the period.
+        end: the exclusive end of the period.
+        now: the current time.
+        includes: selects the offices whose sent packages and incoming deliveries are counted.
+        find_office_id: identifies the sender of a refused package by its code.
+    """
     period = sa.and_(PACKAGE.c.decided_at >= begin, PACKAGE.c.decided_at < end)
     days: dict[date, tuple[int, int]] = {}
     refusals: Counter[str] = Counter()
     weak: Counter[str] = Counter()
+    offices: defaultdict[str, OfficeAuditCounts] = defaultdict(OfficeAuditCounts)
     due: dict[str, date] = {}
     finished: dict[str, date] = {}
     columns = (
@@ -46,36 +73,38 @@ def select_audit_statistics(
         PACKAGE.c.document_id,
         PACKAGE.c.due_on,
         PACKAGE.c.status_code,
+        PACKAGE.c.sender,
+        PACKAGE.c.sender_office,
     )
     rows = connection.execution_options(yield_per=2_000).execute(sa.select(*columns).where(period))
     for row in rows:
         day = row.decided_at.astimezone(VIETNAM_TIMEZONE).date()
+        if row.accepted and row.document_id and row.status_code == COMPLETED_STATUS:
+            finished[row.document_id] = max(day, finished.get(row.document_id, day))
+        office_id = row.sender_office or find_office_id(row.sender or "", row.decided_at)
+        if not includes(office_id):
+            continue
+        offices[office_id].accepted += row.accepted
+        offices[office_id].refused += not row.accepted
         accepted, refused = days.get(day, (0, 0))
         days[day] = (accepted + row.accepted, refused + (not row.accepted))
         if not row.accepted:
             refusals[(row.refusal or {}).get("code", "?")] += 1
         elif row.weak:
             weak[row.weak] += 1
-        if row.accepted and row.document_id:
-            if row.due_on is not None:
-                due[row.document_id] = row.due_on
-            if row.status_code == COMPLETED_STATUS:
-                finished[row.document_id] = max(day, finished.get(row.document_id, day))
+        if row.accepted and row.document_id and row.due_on is not None:
+            due[row.document_id] = row.due_on
     today = now.astimezone(VIETNAM_TIMEZONE).date()
     missed = sum(finished.get(document, today) > limit for document, limit in due.items())
     kept = sum(document in finished and finished[document] <= due[document] for document in due)
-    states = connection.execute(
-        sa.select(DELIVERY.c.state, DELIVERY.c.held_reason, sa.func.count())
-        .join(PACKAGE, PACKAGE.c.id == DELIVERY.c.package_id)
-        .where(period)
-        .group_by(DELIVERY.c.state, DELIVERY.c.held_reason)
-    ).all()
     deliveries: Counter[str] = Counter()
     held: Counter[str] = Counter()
-    for state, reason, count in states:
-        deliveries[str(state)] += count
-        if reason is not None:
-            held[reason] += count
+    for office_id, state, reason, count in connection.execute(_build_delivery_query(period)):
+        if includes(office_id):
+            offices[office_id].deliveries[str(state)] += count
+            deliveries[str(state)] += count
+            if reason is not None:
+                held[reason] += count
     return AuditStatistics(
         days=dict(sorted(days.items())),
         refusals=dict(refusals.most_common()),
@@ -84,6 +113,17 @@ def select_audit_statistics(
         held=dict(held.most_common()),
         due_kept=kept,
         due_missed=missed,
+        offices=dict(offices),
+    )
+
+
+def _build_delivery_query(period: sa.ColumnElement[bool]) -> sa.Executable:
+    groups = (DELIVERY.c.office_id, DELIVERY.c.state, DELIVERY.c.held_reason)
+    return (
+        sa.select(*groups, sa.func.count())
+        .join(PACKAGE, PACKAGE.c.id == DELIVERY.c.package_id)
+        .where(period)
+        .group_by(*groups)
     )
 
 

@@ -10,6 +10,7 @@ import click
 from axis.commands.support.dates import DATE_PARAM_TYPE
 from axis.commands.support.file_formats import choose_file_format
 from axis.commands.support.ledger_files import log_year_option, required_reason_option
+from axis.commands.support.letterhead import add_letterhead_options
 from axis.commands.support.session import CommandSession
 
 _FORMATS = ("html", "pdf", "xlsx")
@@ -33,6 +34,13 @@ _FORMATS = ("html", "pdf", "xlsx")
     type=click.Choice(_FORMATS),
     help="Format of the file. Default: the format that matches the file's extension.",
 )
+@click.option(
+    "--province",
+    metavar="CODE",
+    default="",
+    help="Include only this province and its subordinate offices.",
+)
+@add_letterhead_options
 @required_reason_option
 @log_year_option
 @click.pass_obj
@@ -42,12 +50,14 @@ def report(
     begin: datetime,
     end: datetime,
     form: str | None,
+    province: str,
     why: str,
     log: int | None,
+    **letterhead: str,
 ) -> None:
     """Generate an audit report for a period.
 
-    The report covers totals, refused packages, deadlines and weak signatures.
+    The report covers totals by province, refused packages, deadlines and weak signatures.
 
     Your account, the reason for the report and the digest of the file are recorded in the ledger.
 
@@ -58,6 +68,7 @@ def report(
     """
     from datetime import UTC
 
+    from axis.formats.reports.document import Letterhead
     from axis.services.audit.period_report import create_audit_report
 
     content = create_audit_report(
@@ -69,6 +80,8 @@ def report(
         why=why,
         now=datetime.now(UTC),
         log=log,
+        province=province,
+        letterhead=Letterhead(**letterhead),
         lang="vi" if session.lang == "vi" else "en",
     )
     file.write_bytes(content)

@@ -11,16 +11,18 @@ import click
 
 from axis.commands.support.file_formats import choose_file_format
 from axis.commands.support.language import translate
+from axis.commands.support.letterhead import add_letterhead_options
 from axis.commands.support.output import print_json_object, print_line, print_message, print_table
 from axis.commands.support.renamed_options import RenamedOption
 from axis.commands.support.selection import OFFICE_LEVEL_TYPE
 from axis.commands.support.session import CommandSession
 
 if TYPE_CHECKING:
+    from datetime import datetime
+
     from axis.services.reports.figures import PeriodReport
     from axis.services.reports.locations import OfficeSnapshot
     from axis.services.reports.periods import PeriodKind, ReportingPeriod
-    from axis.services.reports.scope import ReportScope
     from axis.services.reports.sheets import ReportSheet
 
 _OUTPUT_FORMATS = ("table", "json", "csv", "html", "pdf", "xlsx")
@@ -43,6 +45,7 @@ def _add_report_options(
     """Return a decorator that adds the options shared by all report commands."""
 
     def wrap(command: Callable[..., Any]) -> Callable[..., Any]:
+        command = add_letterhead_options(command)
         for option in reversed(
             (
                 click.option(
@@ -123,20 +126,13 @@ def daily(session: CommandSession, /, day: str | None, **chosen: Any) -> None:
     from datetime import UTC, datetime
 
     from axis import VIETNAM_TIMEZONE
-    from axis.services.reports.days import get_daily_report
     from axis.services.reports.periods import PeriodKind, get_period_containing, parse_period
-    from axis.services.reports.scope import ReportGrouping
-    from axis.services.reports.sheets import build_daily_sheet
 
     now = datetime.now(UTC)
     today = get_period_containing(PeriodKind.DAILY, now.astimezone(VIETNAM_TIMEZONE).date())
     period = parse_period(PeriodKind.DAILY, day) if day else today
-    report = get_daily_report(session.engine, period, now=now)
-    scope = _resolve_report_scope(session, period, chosen)
-    sheet = build_daily_sheet(
-        report, period, scope=scope, by=ReportGrouping(chosen["by"]), lang=session.lang
-    )
-    _output_report(sheet, [column.key for column in sheet.columns], chosen)
+    sheet = _load_sheet(session, period, chosen, now)
+    _output_report(session, sheet, [column.key for column in sheet.columns], chosen)
 
 
 @click.command
@@ -158,7 +154,7 @@ def weekly(session: CommandSession, /, at: str | None, **chosen: Any) -> None:
     \b
     Examples:
       axis report weekly
-      axis report weekly --at 2026-W46 --province 000.00.00.H41 --format pdf -o nghe-an.pdf
+      axis report weekly --at 2026-W46 --province 000.00.00.H41 -o nghe-an.pdf
     """
     from axis.services.reports.periods import PeriodKind
 
@@ -184,7 +180,7 @@ def monthly(session: CommandSession, /, at: str | None, **chosen: Any) -> None:
     \b
     Examples:
       axis report monthly --by level
-      axis report monthly --at 2026-10 --format xlsx -o 2026-10.xlsx
+      axis report monthly --at 2026-10 -o 2026-10.xlsx --issuer "Văn phòng Chính phủ"
     """
     from axis.services.reports.periods import PeriodKind
 
@@ -247,52 +243,50 @@ def _print_period_report(
     from datetime import UTC, datetime
 
     from axis.delivery.workdays import WorkdayCalendar
-    from axis.services.reports.closing import get_period_report
     from axis.services.reports.periods import get_last_closable_period, parse_period
-    from axis.services.reports.scope import ReportGrouping
-    from axis.services.reports.sheets import build_period_sheet
 
     now = datetime.now(UTC)
     days = WorkdayCalendar.from_settings(session.settings.workdays)
     period = parse_period(kind, at) if at else get_last_closable_period(kind, now, days)
-    report = get_period_report(
-        session.engine, period, now=now, express=_get_express_deadline(session), days=days
-    )
-    scope = _resolve_report_scope(session, period, options)
-    is_narrowed = scope.office_id or scope.province_id or scope.level
-    by = ReportGrouping(options["by"] or ("office" if is_narrowed else "province"))
-    _output_report(
-        build_period_sheet(report, period, scope=scope, by=by, lang=session.lang),
-        _TERMINAL_COLUMNS,
-        options,
-    )
+    _output_report(session, _load_sheet(session, period, options, now), _TERMINAL_COLUMNS, options)
 
 
-def _resolve_report_scope(
-    session: CommandSession, period: ReportingPeriod, options: dict[str, Any]
-) -> ReportScope:
-    from datetime import UTC, datetime, timedelta
+def _load_sheet(
+    session: CommandSession, period: ReportingPeriod, options: dict[str, Any], now: datetime
+) -> ReportSheet:
+    from datetime import timedelta
 
-    from axis.services.reports.scope import load_report_scope
+    from axis.services.reports.creation import load_report_sheet
+    from axis.services.reports.scope import ReportGrouping, load_report_scope
 
     named = [name for name in ("office", "province", "level") if options[name]]
     if len(named) > 1:
         raise click.UsageError(translate("--office, --province and --level are mutually exclusive"))
-    at = min(period.end, datetime.now(UTC)) - timedelta(microseconds=1)
-    return load_report_scope(session.engine, at=at, **{name: options[name] for name in named})
+    at = min(period.end, now) - timedelta(microseconds=1)
+    scope = load_report_scope(session.engine, at=at, **{name: options[name] for name in named})
+    by = ReportGrouping(options["by"]) if options["by"] else None
+    return load_report_sheet(
+        session.engine, session.settings, period, scope=scope, by=by, lang=session.lang, now=now
+    )
 
 
-def _output_report(sheet: ReportSheet, short: list[str], options: dict[str, Any]) -> None:
+def _output_report(
+    session: CommandSession, sheet: ReportSheet, short: list[str], options: dict[str, Any]
+) -> None:
+    from axis.formats.reports.document import Letterhead
     from axis.services.reports.files import write_report_file
+    from axis.services.reports.presentation import complete_letterhead
     from axis.services.reports.rendering import ReportFormat, render_report, sheet_to_dicts
     from axis.services.reports.sheets import format_cell
 
+    names = {name: options[name] for name in ("issuer", "place", "author", "signer")}
+    letterhead = complete_letterhead(session.settings, Letterhead(**names))
     form = "json" if options["as_json"] else options["form"]
     output: Path | None = options["output"]
     if output is not None:
         given = None if form == "table" else form
         form = choose_file_format(output, _OUTPUT_FORMATS[1:], given=given)
-        write_report_file(output, render_report(sheet, ReportFormat(form)))
+        write_report_file(output, render_report(sheet, ReportFormat(form), letterhead))
         print_line(str(output))
         return
     if form in ("pdf", "xlsx"):
@@ -319,7 +313,7 @@ def _output_report(sheet: ReportSheet, short: list[str], options: dict[str, Any]
             spare=[keys.index(key) for key in _OPTIONAL_COLUMNS if key in keys[1:]],
         )
     else:
-        sys.stdout.buffer.write(render_report(sheet, ReportFormat(form)))
+        sys.stdout.buffer.write(render_report(sheet, ReportFormat(form), letterhead))
 
 
 def _diff_reports(before: PeriodReport, after: PeriodReport) -> dict[str, tuple[object, object]]:

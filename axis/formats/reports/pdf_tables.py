@@ -21,6 +21,7 @@ _FONT_SIZES_PT: Final = (8.5, 8, 7.5, 7, 6.5, 6, 5.5, 5)
 _MIN_LABEL_MM: Final = 44.0
 _PREFERRED_LABEL_MM: Final = 62.0
 _PREFERRED_VALUE_MM: Final = 24.0
+_MIN_ROWS_ON_PAGE: Final = 4
 _MAX_CODE_MM: Final = 26.0
 _PADDING_X_MM, _PADDING_Y_MM = 0.9, 0.45
 _HEADER_FILL, _GROUP_FILL = "#E4E9EF", "#F3F5F8"
@@ -51,8 +52,7 @@ def lay_out_table(canvas: ReportCanvas, table: Table, document: ReportDocument) 
         if line.remark:
             remark = (line.remark, WIDTH_MM - widths[0], TextStyle(size, "I"))
             parts.append(_lay_out_row(canvas, [("", widths[0], style), remark]))
-        # Neither the first nor the last row is separated from its neighbour.
-        is_kept = number < len(lines) and number in (1, len(lines) - 1)
+        is_kept = number < len(lines) and min(number, len(lines) - number) < _MIN_ROWS_ON_PAGE
         strips += [*keep_with_next(parts[:-1]), replace(parts[-1], keeps_with_next=is_kept)]
     return [*keep_with_next([header]), *(replace(strip, header=header) for strip in strips)]
 

@@ -3,18 +3,26 @@
 from __future__ import annotations
 
 import hashlib
-from collections.abc import Mapping, Sequence
+from collections.abc import Collection
 from datetime import date, datetime, timedelta
-from typing import Final
+from functools import cache
 
 import sqlalchemy as sa
 
-from axis.errors import Lang
+from axis.errors import AxisError, Lang
+from axis.formats.reports.document import Letterhead
+from axis.formats.reports.rendering import render_document
 from axis.services.audit.access import authorize_auditor, create_export_sealer, record_audit_export
-from axis.services.audit.report import render_html_report
-from axis.services.audit.report_pdf import render_pdf_report
-from axis.services.audit.report_xlsx import render_xlsx_report
+from axis.services.audit.report import (
+    AuditReport,
+    AuditReportLine,
+    LedgerSummary,
+    build_audit_document,
+)
 from axis.services.ledger.checkpoints import resolve_log_year
+from axis.services.reports.locations import OfficeSnapshot, get_office_snapshot
+from axis.services.reports.presentation import complete_letterhead
+from axis.services.reports.scope import limit_report_scope, resolve_report_scope
 from axis.settings import Settings
 from axis.store.audit_statistics import get_local_midnight, select_audit_statistics
 from axis.store.checkpoints import (
@@ -22,19 +30,8 @@ from axis.store.checkpoints import (
     find_last_cosigned_checkpoint,
     find_last_timestamp,
 )
+from axis.store.directory import load_directory
 from axis.store.engine import transaction
-
-#: The labels of the ledger statistics, in the order of their values.
-_LEDGER_LABELS: Final[Mapping[Lang, Sequence[str]]] = {
-    "vi": (
-        "Năm",
-        "Số bản ghi đã ký",
-        "Mã băm gốc",
-        "Số bản ghi đã được chứng kiến",
-        "Số bản ghi có dấu thời gian",
-    ),
-    "en": ("Year", "Signed entries", "Root hash", "Witnessed entries", "Timestamped entries"),
-}
 
 
 def create_audit_report(
@@ -48,45 +45,48 @@ def create_audit_report(
     now: datetime,
     log: int | None = None,
     lang: Lang = "vi",
+    province: str = "",
+    office_ids: Collection[str] | None = None,
+    letterhead: Letterhead | None = None,
+    who: str | None = None,
 ) -> bytes:
-    """Return the audit report from ``begin`` to ``end`` as HTML, PDF or XLSX.
+    """Return the file of an audit report.
 
-    The report also states how much of a log is signed. The default is the newest log.
+    A limited report counts the packages that its offices sent, and the deliveries to them.
+
+    Args:
+        engine: the database.
+        settings: the installation's settings.
+        begin: the first day.
+        end: the last day.
+        form: ``html``, ``pdf`` or ``xlsx``.
+        why: the reason, which is recorded in the ledger.
+        now: the current time.
+        log: the year of the log whose signed size is stated; default: the newest log.
+        lang: the reader's language.
+        province: limits the report to the province with this code.
+        office_ids: limits the report to these offices.
+        letterhead: overrides the issuing body and the place in the settings.
+        who: the console account that asks; default: the operating system account.
 
     Raises:
         AxisError: ``audit.not-an-auditor``: the account or the database user is not authorised.
         AxisError: ``audit.no-reason``: no reason is given.
         AxisError: ``ledger.no-checkpoint``: there is no log yet.
+        AxisError: ``report.period-reversed``, ``report.office-unknown`` or
+            ``report.not-a-province``.
         AxisError: the key for ledger entries cannot be used.
     """
+    if end < begin:
+        raise AxisError("report.period-reversed", begin=f"{begin:%d/%m/%Y}", end=f"{end:%d/%m/%Y}")
     with transaction(engine) as connection:
-        auditor, sealer = (
-            authorize_auditor(connection, settings.audit, why),
-            create_export_sealer(settings),
+        auditor = authorize_auditor(connection, settings.audit, why, who=who)
+        sealer = create_export_sealer(settings)
+        report = _load_audit_report(
+            connection, begin, end, now=now, log=log, province=province, office_ids=office_ids
         )
-        year = resolve_log_year(connection, log)
-        counts = select_audit_statistics(
-            connection, get_local_midnight(begin), get_local_midnight(end + timedelta(days=1)), now
-        )
-        signed = find_last_checkpoint(connection, year)
-        cosigned = find_last_cosigned_checkpoint(connection, year, at_least=1)
-        stamped = find_last_timestamp(connection, year, only_tokens=True)
-    names = _LEDGER_LABELS[lang]
-    values = (
-        year,
-        signed.size if signed else 0,
-        signed.root.hex() if signed else None,
-        cosigned.size if cosigned else 0,
-        stamped.size if stamped else 0,
-    )
-    ledger = dict(zip(names, values, strict=True))
-    if form == "html":
-        content = render_html_report(
-            counts, begin=begin, end=end, ledger=ledger, lang=lang
-        ).encode()
-    else:
-        write = render_pdf_report if form == "pdf" else render_xlsx_report
-        content = write(counts, begin=begin, end=end, ledger=ledger, made_at=now, lang=lang)
+    document = build_audit_document(report, complete_letterhead(settings, letterhead), lang)
+    content = render_document(document, form)
     # Recorded before it is handed out, so that the ledger has an entry for every report.
     digest = hashlib.sha256(content).digest()
     with transaction(engine) as connection:
@@ -94,3 +94,65 @@ def create_audit_report(
             connection, sealer, auditor, digest=digest, facts={"form": form}, now=now
         )
     return content
+
+
+def _load_audit_report(
+    connection: sa.Connection,
+    begin: date,
+    end: date,
+    *,
+    now: datetime,
+    log: int | None,
+    province: str,
+    office_ids: Collection[str] | None,
+) -> AuditReport:
+    """Load the figures. Offices have the names and provinces of the end of the period."""
+    ledger = _load_ledger_summary(connection, resolve_log_year(connection, log))
+    until = get_local_midnight(end + timedelta(days=1))
+    at = min(until, now) - timedelta(microseconds=1)
+    directory = load_directory(connection)
+    scope = resolve_report_scope(directory, at=at, province=province)
+    scope = limit_report_scope(scope, directory, office_ids, at=at)
+
+    @cache
+    def locate(office_id: str) -> OfficeSnapshot:
+        return get_office_snapshot(directory, office_id, at=at)
+
+    def find_office_id(code: str, sent_at: datetime) -> str:
+        office = directory.find(code, sent_at)
+        return office.office_id if office else ""
+
+    statistics = select_audit_statistics(
+        connection,
+        get_local_midnight(begin),
+        until,
+        now,
+        includes=lambda office_id: scope.includes(locate(office_id)),
+        find_office_id=find_office_id,
+    )
+    lines = [
+        AuditReportLine(place=locate(office_id), counts=counts)
+        for office_id, counts in statistics.offices.items()
+    ]
+    return AuditReport(
+        begin=begin,
+        end=end,
+        made_at=now,
+        scope=scope,
+        statistics=statistics,
+        lines=lines,
+        ledger=ledger,
+    )
+
+
+def _load_ledger_summary(connection: sa.Connection, year: int) -> LedgerSummary:
+    signed = find_last_checkpoint(connection, year)
+    cosigned = find_last_cosigned_checkpoint(connection, year, at_least=1)
+    stamped = find_last_timestamp(connection, year, only_tokens=True)
+    return LedgerSummary(
+        year=year,
+        signed=signed.size if signed else 0,
+        witnessed=cosigned.size if cosigned else 0,
+        timestamped=stamped.size if stamped else 0,
+        root=signed.root if signed else None,
+    )

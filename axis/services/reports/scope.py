@@ -2,8 +2,8 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterable
-from dataclasses import dataclass
+from collections.abc import Callable, Collection, Iterable
+from dataclasses import dataclass, replace
 from datetime import datetime
 from enum import StrEnum
 from typing import Protocol, TypeVar
@@ -46,10 +46,13 @@ class ReportScope:
     province_id: str = ""
     level: str = ""
     name: str = ""  #: name for titles and file names
-    place: OfficeSnapshot | None = None  #: set if the scope is a single office
+    place: OfficeSnapshot | None = None  #: set if the scope is a single office or a province
+    office_ids: frozenset[str] | None = None  #: if set, all other offices are excluded
 
     def includes(self, place: OfficeSnapshot) -> bool:
         """Return whether an office is included in the report scope."""
+        if self.office_ids is not None and place.office_id not in self.office_ids:
+            return False
         if self.office_id:
             return place.office_id == self.office_id
         if self.province_id:
@@ -58,7 +61,13 @@ class ReportScope:
 
 
 def load_report_scope(
-    engine: sa.Engine, *, at: datetime, office: str = "", province: str = "", level: str = ""
+    engine: sa.Engine,
+    *,
+    at: datetime,
+    office: str = "",
+    province: str = "",
+    level: str = "",
+    office_ids: Collection[str] | None = None,
 ) -> ReportScope:
     """Return the report scope for an office, province or level, using the current directory.
 
@@ -67,10 +76,36 @@ def load_report_scope(
         DatabaseUnavailableError: the database cannot be reached.
     """
     directory = None
-    if office or province:
+    if office or province or office_ids:
         with transaction(engine) as connection:
             directory = load_directory(connection)
-    return resolve_report_scope(directory, at=at, office=office, province=province, level=level)
+    scope = resolve_report_scope(directory, at=at, office=office, province=province, level=level)
+    return limit_report_scope(scope, directory, office_ids, at=at)
+
+
+def limit_report_scope(
+    scope: ReportScope,
+    directory: Directory | None,
+    office_ids: Collection[str] | None,
+    *,
+    at: datetime,
+) -> ReportScope:
+    """Limit a scope to the given offices, or return it unchanged if ``office_ids`` is None.
+
+    If the offices include exactly one existing province, the scope is named after it.
+    """
+    if office_ids is None:
+        return scope
+    limited = replace(scope, office_ids=frozenset(office_ids))
+    if directory is None or scope != ReportScope():
+        return limited
+    places = (get_office_snapshot(directory, office_id, at=at) for office_id in office_ids)
+    provinces = [
+        place for place in places if place.province_id == place.office_id and not place.ended_on
+    ]
+    if len(provinces) != 1:
+        return limited
+    return replace(limited, name=provinces[0].code, place=provinces[0])
 
 
 def resolve_report_scope(

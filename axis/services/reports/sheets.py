@@ -11,6 +11,7 @@ from axis import VIETNAM_TIMEZONE
 from axis.delivery.causes import DELIVERY_CAUSES
 from axis.delivery.lanes import PriorityLane
 from axis.errors import FaultCategory, Lang, Refusal
+from axis.formats.reports.document import format_value
 from axis.services.reports.columns import (
     COLUMN_GROUPS,
     DAILY_COLUMNS,
@@ -26,12 +27,14 @@ from axis.services.reports.daily import (
     DAILY_COUNT_FIELDS,
     UNANSWERED_CAUSE,
     DailyReport,
+    DailyReportLine,
     DailyTally,
 )
 from axis.services.reports.figures import PeriodReport
 from axis.services.reports.locations import OfficeSnapshot
 from axis.services.reports.periods import PeriodKind, ReportingPeriod
-from axis.services.reports.scope import ReportGrouping, ReportScope, group_report_lines
+from axis.services.reports.presentation import describe_scope, name_province_group
+from axis.services.reports.scope import LineT, ReportGrouping, ReportScope, group_report_lines
 from axis.services.reports.tally import REPORTED_PERCENTILES, PeriodTally
 
 ReportCell = str | int | float | None
@@ -68,6 +71,7 @@ class ReportRow:
     labels: dict[str, str]
     values: dict[str, ReportCell]
     facts: dict[str, object] = field(default_factory=dict)  #: machine-readable values
+    province_id: str = ""  #: set in the rows of offices and provinces
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -84,13 +88,18 @@ class ReportSheet:
 
     lang: Lang
     title: str
-    under: list[str]  #: lines below the title: period, scope and date of the data
+    period: ReportingPeriod
+    by: ReportGrouping
+    subtitles: list[str]  #: the period, the scope and the time of the figures
+    under: list[str]  #: the lines below the title on a terminal
     facts: dict[str, str | int | bool]  #: the same values in machine-readable form
-    as_of: datetime
+    made_at: datetime
     labels: Sequence[ReportColumn]
     parts: Sequence[ColumnGroup]
     rows: list[ReportRow]
     total: ReportRow
+    provinces: Sequence[ReportRow] = ()  #: the totals of each province
+    types: Sequence[ReportRow] = ()  #: the totals of each message type, in daily reports
     notes: list[str] = field(default_factory=list)
     chart: ReportChart = field(default_factory=ReportChart)
 
@@ -98,6 +107,11 @@ class ReportSheet:
     def columns(self) -> list[ReportColumn]:
         """All data columns of the report, without the label columns."""
         return [column for part in self.parts for column in part.columns]
+
+    def list_cells(self, row: ReportRow) -> list[ReportCell]:
+        """Return the labels and values of a row, in the order of the columns."""
+        labels: list[ReportCell] = [row.labels.get(column.key, "") for column in self.labels]
+        return labels + [row.values.get(column.key) for column in self.columns]
 
 
 def build_period_sheet(
@@ -124,6 +138,7 @@ def build_period_sheet(
                 labels=_build_row_labels(place, by, lang),
                 values=get_tally_values(tally),
                 facts=_build_row_facts(place, by),
+                province_id=place.province_id,
             )
             for place, tally in groups
         ],
@@ -143,7 +158,13 @@ def build_period_sheet(
         if lang == "vi"
         else "Incoming deliveries by outcome"
     )
-    return replace(sheet, chart=ReportChart(title=title, bars=bars))
+    provinces = _sum_provinces(
+        report.lines,
+        scope,
+        lambda lines: get_tally_values(PeriodTally.sum(line.tally for line in lines)),
+        lang,
+    )
+    return replace(sheet, provinces=provinces, chart=ReportChart(title=title, bars=bars))
 
 
 def build_daily_sheet(
@@ -171,7 +192,10 @@ def build_daily_sheet(
                 "why": day.why,
                 "owners": day.owners,
             }
-            rows.append(ReportRow(labels=labels, values=_get_daily_values(day, lang), facts=facts))
+            values = _get_daily_values(day, lang)
+            rows.append(
+                ReportRow(labels=labels, values=values, facts=facts, province_id=place.province_id)
+            )
     sheet = _build_sheet(
         report,
         period,
@@ -194,7 +218,43 @@ def build_daily_sheet(
         else "Outstanding items by cause",
         bars=[(describe_open_cause(name, lang), count) for name, count in causes],
     )
-    return replace(sheet, labels=(*sheet.labels, MESSAGE_TYPE_COLUMN), under=under, chart=chart)
+    types = [
+        ReportRow(
+            labels={MESSAGE_TYPE_COLUMN.key: get_report_type_name(report, name, lang)},
+            values=_get_daily_values(day, lang),
+            facts={"type": name},
+        )
+        for name, day in sorted(by_type.items())
+    ]
+    provinces = _sum_provinces(
+        report.lines, scope, lambda lines: _get_daily_values(_sum_days(lines), lang), lang
+    )
+    columns = (*sheet.labels, MESSAGE_TYPE_COLUMN)
+    return replace(
+        sheet, labels=columns, under=under, chart=chart, provinces=provinces, types=types
+    )
+
+
+def _sum_days(lines: Sequence[DailyReportLine]) -> DailyTally:
+    total = DailyTally()
+    for line in lines:
+        total.add(line.tally)
+    return total
+
+
+def _sum_provinces(
+    lines: Sequence[LineT],
+    scope: ReportScope,
+    add_up: Callable[[list[LineT]], dict[str, ReportCell]],
+    lang: Lang,
+) -> list[ReportRow]:
+    """Return one row for each province. A report on one office has that office's name instead."""
+    rows = []
+    for place, group in group_report_lines(lines, scope, ReportGrouping.PROVINCE):
+        name = name_province_group([line.place for line in group], lang)
+        labels = {"name": place.name if scope.office_id else name}
+        rows.append(ReportRow(labels=labels, values=add_up(group), province_id=place.province_id))
+    return rows
 
 
 def _drop_not_due_column(part: ColumnGroup) -> ColumnGroup:
@@ -259,9 +319,7 @@ def format_cell(column: ReportColumn, value: ReportCell, lang: Lang) -> str:
     """Format a cell value for display, with thousands separators or as a duration."""
     if column.key in _DURATION_COLUMNS:
         return format_report_duration(value if isinstance(value, int | float) else None, lang)
-    if isinstance(value, int):
-        return f"{value:,}".replace(",", "." if lang == "vi" else ",")
-    return "" if value is None else str(value)
+    return format_value(value, lang)
 
 
 def _build_subtitle_lines(
@@ -269,11 +327,7 @@ def _build_subtitle_lines(
 ) -> list[str]:
     """Return the subtitle lines that state a report's dates, its scope and whether it is final."""
     translate = _make_translator(lang)
-    lines = [_format_date_range(period, lang)]
-    if scope.place is not None:
-        lines.append(f"{scope.place.code} {scope.place.name}".strip())
-    elif scope.level:
-        lines.append(translate(LEVEL_NAMES[scope.level]))
+    lines = [_format_date_range(period, lang), *describe_scope(scope, lang)]
     as_of = f"{report.as_of.astimezone(VIETNAM_TIMEZONE):%H:%M %d/%m/%Y}"
     final = (
         f"Số liệu tính đến {as_of} (giờ Việt Nam).",
@@ -319,17 +373,21 @@ def _build_sheet(
         )
     first = (*LABEL_COLUMNS[by.value], MESSAGE_TYPE_COLUMN)[0].key
     as_of_utc = report.as_of.astimezone(UTC).isoformat(timespec="milliseconds")
+    subtitles = _build_subtitle_lines(report, period, scope, lang)
     return ReportSheet(
         lang=lang,
         title=f"{translate(_REPORT_TITLES[period.kind])} {_format_period_name(period)}",
-        under=_build_subtitle_lines(report, period, scope, lang),
+        period=period,
+        by=by,
+        subtitles=subtitles,
+        under=subtitles,
         facts={
             "period": period.key,
             "as_of": as_of_utc.replace("+00:00", "Z"),
             "closed": report.closed,
             "revision": report.revision,
         },
-        as_of=report.as_of,
+        made_at=report.made_at,
         labels=LABEL_COLUMNS[by.value],
         parts=parts,
         rows=rows,
@@ -424,7 +482,9 @@ def _format_date_range(period: ReportingPeriod, lang: Lang) -> str:
     first, last = _format_date(period.first), _format_date(period.last)
     if period.kind is PeriodKind.DAILY:
         before = _format_date(period.begin.date())
-        return f"17:00 {before} – 17:00 {first}"
+        if lang == "vi":
+            return f"Từ 17:00 ngày {before} đến 17:00 ngày {first}"
+        return f"From 17:00 on {before} to 17:00 on {first}"
     return f"Từ ngày {first} đến ngày {last}" if lang == "vi" else f"From {first} to {last}"
 
 

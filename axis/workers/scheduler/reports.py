@@ -19,8 +19,9 @@ from axis import VIETNAM_TIMEZONE
 from axis.delivery.workdays import WorkdayCalendar
 from axis.errors import AxisError
 from axis.operations.alerts.send import build_recipient_error, parse_mail_addresses
-from axis.services.reports.closing import close_period, get_period_report
-from axis.services.reports.days import close_daily_report, get_daily_report
+from axis.services.reports.closing import close_period
+from axis.services.reports.creation import load_report_sheet
+from axis.services.reports.days import close_daily_report
 from axis.services.reports.errors import InvalidScheduleError
 from axis.services.reports.files import write_report_file
 from axis.services.reports.periods import (
@@ -30,10 +31,11 @@ from axis.services.reports.periods import (
     get_period_containing,
     parse_period,
 )
+from axis.services.reports.presentation import complete_letterhead
 from axis.services.reports.rendering import ReportFormat, render_report
 from axis.services.reports.schedule import CLOSING_DELAY, ReportScheduleEntry, parse_schedule_entry
 from axis.services.reports.scope import ReportScope, resolve_report_scope
-from axis.services.reports.sheets import ReportSheet, build_daily_sheet, build_period_sheet
+from axis.services.reports.sheets import ReportSheet
 from axis.settings import Settings
 from axis.store.alarms import mark_alarms_ended, save_alarm
 from axis.store.directory import load_directory
@@ -149,7 +151,7 @@ class ReportScheduler:
         try:
             sheet = self._build_sheet(entry, period, now)
             path = self.settings.path(entry.folder) / entry.get_file_name(period, form)
-            content = render_report(sheet, form)
+            content = render_report(sheet, form, complete_letterhead(self.settings))
             write_report_file(path, content)
         except DatabaseUnavailableError:
             raise
@@ -215,13 +217,9 @@ class ReportScheduler:
         self, entry: ReportScheduleEntry, period: ReportingPeriod, now: datetime
     ) -> ReportSheet:
         scope = self._resolve_scope(entry, period)
-        if entry.kind is PeriodKind.DAILY:
-            day = get_daily_report(self.engine, period, now=now)
-            return build_daily_sheet(day, period, scope=scope, by=entry.by, lang=entry.lang)
-        report = get_period_report(
-            self.engine, period, now=now, express=self._express, days=self.days
+        return load_report_sheet(
+            self.engine, self.settings, period, scope=scope, by=entry.by, lang=entry.lang, now=now
         )
-        return build_period_sheet(report, period, scope=scope, by=entry.by, lang=entry.lang)
 
     def _resolve_scope(self, entry: ReportScheduleEntry, period: ReportingPeriod) -> ReportScope:
         directory = None

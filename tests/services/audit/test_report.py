@@ -1,44 +1,44 @@
-"""The auditor's report has the right counts, and escapes all text."""
+"""The auditor's report has the right counts for all offices and for one province."""
 
 from __future__ import annotations
 
 from datetime import UTC, date, datetime, timedelta
 from io import BytesIO
 from pathlib import Path
-from unicodedata import normalize
+from typing import Any
 from uuid import UUID
-from xml.etree import ElementTree as ET
 
 import pytest
 import sqlalchemy as sa
 from click.testing import CliRunner
+from lxml import html
 from openpyxl import load_workbook
 from pypdf import PdfReader
 
 from axis.delivery.states import DeliveryState
 from axis.delivery.values import Package
-from axis.errors import FaultCategory, Refusal
+from axis.directory.importing import plan_office_import
+from axis.directory.scope import build_province_scope
+from axis.directory.snapshot import Directory
+from axis.errors import AxisError, FaultCategory, Refusal
 from axis.ledger.entry import EntrySealer
-from axis.services.audit.report import (
-    build_report_sections,
-    format_chart_legend,
-    format_report_period,
-    get_report_heading,
-    render_html_report,
-)
-from axis.services.audit.report_pdf import render_pdf_report
-from axis.services.audit.report_xlsx import render_xlsx_report
+from axis.services.audit.period_report import create_audit_report
 from axis.services.installation.key_files import create_notary_key, create_salt_key
-from axis.settings import Settings
+from axis.settings import ConsoleSettings, Settings
 from axis.store import ledger
 from axis.store.audit_statistics import AuditStatistics, get_local_midnight, select_audit_statistics
+from axis.store.directory import load_directory
+from axis.store.directory_changes import update_directory
 from axis.store.engine import transaction
 from axis.store.packages import insert_packages
-from axis.trust.values import SignatureWeakness
 from axis.workers.notary.process import sequence_pending_entries
 from cli import axis
+from tests.support.documents import G22, H41
+from tests.support.installation import OFFICES
 from tests.support.ledger import sealed
+from tests.support.report_rows import delivery, keep
 
+COMMUNE = "000.09.09.H41"
 AT = datetime(2026, 7, 1, 18, 0, tzinfo=UTC)  # already 2 July in Vietnam
 
 
@@ -95,126 +95,121 @@ def test_the_figures_are_those_of_the_period_by_the_clock_of_vietnam(engine: sa.
     assert (figures.due_kept, figures.due_missed) == (1, 2)
 
 
-def test_the_report_is_well_formed_and_shows_markup_as_text() -> None:
-    page = render_html_report(
-        AuditStatistics(
-            days={date(2026, 7, 1): (3, 1)},
-            refusals={"<script>alert(1)</script>": 1},
-            weak={},
-            deliveries={},
-            held={},
-            due_kept=0,
-            due_missed=0,
-        ),
-        begin=date(2026, 7, 1),
-        end=date(2026, 7, 1),
-        ledger={"Năm": 2026},
-    )
-    assert "<script>" not in page
-    body = page[page.index("<body>") : page.index("</html>")]
-    assert "3 / 1" in "".join(ET.fromstring(body).itertext())
-
-
-def test_the_pdf_says_the_same_in_vietnamese_letters() -> None:
-    figures = AuditStatistics(
-        days={date(2026, 7, 1) + timedelta(days=n): (n, n % 3) for n in range(92)},
-        refusals={"signature.missing": 31},
-        weak={"rsa-sha1": 7},
-        deliveries={"Đã nhận": 12},
-        held={},
-        due_kept=5,
-        due_missed=2,
-    )
-    ledger: dict[str, str | int | None] = {"Số mục đã ký": 4567, "Mã băm gốc": "ab" * 32}
-    begin, end = date(2026, 7, 1), date(2026, 9, 30)
-    pdf = render_pdf_report(figures, begin=begin, end=end, ledger=ledger, made_at=AT)
-    reader = PdfReader(BytesIO(pdf))
-    text = " ".join(word for page in reader.pages for word in page.extract_text().split())
-    for section in build_report_sections(figures, ledger):
-        assert section.title in text
-        for name, value in section.rows:
-            assert name in text
-            assert str(value) in text
-    for said in (
-        get_report_heading(),
-        format_report_period(begin, end),
-        format_chart_legend(figures.days),
-        "Không có.",
-    ):
-        assert said in text
-    assert render_pdf_report(figures, begin=begin, end=end, ledger=ledger, made_at=AT) == pdf
-
-
-def test_the_reader_sees_words_and_only_the_plot_is_coloured() -> None:
-    day = date(2026, 7, 1)
-    figures = AuditStatistics(
-        days={day: (3, 1), day + timedelta(days=1): (2, 0)},
-        refusals={"signature.missing": 1},
-        weak={SignatureWeakness.SHA1: 1},
-        deliveries={DeliveryState.HELD.value: 2},
-        held={"no-system": 2},
-        due_kept=0,
-        due_missed=0,
-    )
-    for lang, said in (
-        ("vi", ("đang tạm giữ", "hệ thống của nơi nhận chưa kết nối")),
-        ("en", ("held", "the recipient's system is not connected yet")),
-    ):
-        options = {"begin": day, "end": day, "ledger": {}, "made_at": AT, "lang": lang}
-        (page,) = PdfReader(BytesIO(render_pdf_report(figures, **options))).pages
-        content = page.get_contents()
-        assert content is not None
-        assert content.get_data().count(b" re f") == 3  # two days, one of them with refusals
-        book = load_workbook(BytesIO(render_xlsx_report(figures, **options)))
-        cells = [cell.value for row in book.worksheets[0] for cell in row]
-        for words in said:
-            assert words in page.extract_text()
-            assert words in cells
-        assert not {"held", "no-system", "legacy-sha1"} & set(cells) - set(said)
-
-
-def test_the_font_of_the_pdf_has_every_vietnamese_letter() -> None:
-    bases = "aăâeêioôơuưy"
-    tones = ("", "\u0300", "\u0301", "\u0303", "\u0309", "\u0323")
-    letters = "đ" + "".join(normalize("NFC", base + tone) for base in bases for tone in tones)
-    ledger: dict[str, str | int | None] = {"chữ": letters, "CHỮ": letters.upper()}
-    nothing = AuditStatistics(
-        days={}, refusals={}, weak={}, deliveries={}, held={}, due_kept=0, due_missed=0
-    )
-    day = date(2026, 7, 1)
-    pdf = render_pdf_report(nothing, begin=day, end=day, ledger=ledger, made_at=AT)
-    text = "".join("".join(page.extract_text() for page in PdfReader(BytesIO(pdf)).pages).split())
-    assert letters in text
-    assert letters.upper() in text
-
-
-def test_the_command_writes_a_file(
-    sqlite_engine: sa.Engine, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
-) -> None:
-    settings = Settings(home=str(tmp_path))
+@pytest.fixture
+def settings(sqlite_engine: sa.Engine, tmp_path: Path) -> Settings:
+    """A central office sent a circular to a province, which completed it and had one refusal."""
+    settings = Settings(home=str(tmp_path), console=ConsoleSettings(operator="Cục Vận hành"))
     create_notary_key(settings.path(settings.notary.key))
     create_salt_key(settings.path(settings.notary.salt_key))
+    long_ago = AT - timedelta(days=100)
+    update_directory(
+        sqlite_engine,
+        lambda known: plan_office_import(known, OFFICES.encode(), long_ago, source="test"),
+        kind="import",
+        by="test",
+        at=long_ago,
+    )
+    central, province, commune = (
+        load(sqlite_engine).require_office(code, AT).office_id for code in (G22, H41, COMMUNE)
+    )
+    circular = record(1, sender_office=central, due_on=date(2026, 7, 3))
+    refusal = Refusal(code="signature.missing", fault=FaultCategory.INPUT)
+    keep(
+        sqlite_engine,
+        circular,
+        delivery(circular, province, 0, state=DeliveryState.CONFIRMED, confirmed_at=AT),
+        delivery(circular, commune, 1, state=DeliveryState.HELD, held_reason="no-system"),
+    )
+    others = [
+        record(2, sender_office=province, kind="status", document_id="doc 1", status_code="06"),
+        record(3, sender=COMMUNE, accepted=False, refusal=refusal),
+        record(4, sender="no such code", accepted=False, refusal=refusal),
+    ]
     with transaction(sqlite_engine) as connection:
-        insert_packages(connection, RECORDS)
+        insert_packages(connection, others)
         ledger.append_ledger_entries(connection, sealed(EntrySealer(b"k" * 32), 5))
     sequence_pending_entries(sqlite_engine, settings)
+    return settings
+
+
+def load(engine: sa.Engine) -> Directory:
+    with transaction(engine) as connection:
+        return load_directory(connection)
+
+
+def create(engine: sa.Engine, settings: Settings, form: str, **options: Any) -> bytes:
+    options = {"begin": date(2026, 7, 1), "end": date(2026, 7, 31), "lang": "en"} | options
+    now = AT + timedelta(days=40)
+    return create_audit_report(engine, settings, form=form, why="monthly", now=now, **options)
+
+
+def read_summary(page: bytes) -> list[list[int]]:
+    rows = html.fromstring(page).xpath("(//table)[1]/tbody/tr")
+    return [[int(cell.text) for cell in row[2:]] for row in rows]
+
+
+def test_summary_counts_packages_for_senders_and_deliveries_for_recipients(
+    sqlite_engine: sa.Engine, settings: Settings
+) -> None:
+    page = create(sqlite_engine, settings, "html")
+    central, province, unidentified, total = read_summary(page)
+    assert central == [1, 0, 0, 0, 0, 0]
+    assert province == [1, 1, 2, 1, 1, 0]
+    assert unidentified == [0, 1, 0, 0, 0, 0]
+    assert total == [2, 2, 2, 1, 1, 0]
+    assert "CỤC VẬN HÀNH" in page.decode()
+    assert "no-system" not in page.decode()
+
+
+def test_limited_report_contains_nothing_of_other_offices(
+    sqlite_engine: sa.Engine, settings: Settings
+) -> None:
+    directory = load(sqlite_engine)
+    scope = build_province_scope(directory, directory.require_office(H41, AT).office_id, AT)
+    page = create(sqlite_engine, settings, "html", province=H41)
+    assert read_summary(page) == [[1, 1, 2, 1, 1, 0]]
+    assert create(sqlite_engine, settings, "html", office_ids=scope.office_ids) == page
+    book = load_workbook(BytesIO(create(sqlite_engine, settings, "xlsx", province=H41)))
+    codes = {row[0].value for row in book["Offices"]}
+    assert codes & {G22, H41, COMMUNE} == {H41, COMMUNE}
+    assert [cell.value for cell in list(book["Days"])[-1]] == ["02/07/2026", 1, 1]
+    nothing = html.fromstring(create(sqlite_engine, settings, "html", office_ids=()))
+    assert len(nothing.xpath("//table")) == 1  # only the ledger
+
+
+def test_due_date_is_met_by_a_status_from_outside_the_scope(
+    sqlite_engine: sa.Engine, settings: Settings
+) -> None:
+    central = load(sqlite_engine).require_office(G22, AT).office_id
+    with transaction(sqlite_engine) as connection:
+        later = AT + timedelta(days=9)
+        figures = select_audit_statistics(connection, AT, later, later, includes=central.__eq__)
+    assert (figures.due_kept, figures.due_missed, figures.deliveries) == (1, 0, {})
+
+
+def test_reversed_period_is_refused(sqlite_engine: sa.Engine, settings: Settings) -> None:
+    with pytest.raises(AxisError) as caught:
+        create(sqlite_engine, settings, "html", end=date(2026, 6, 30))
+    assert caught.value.code == "report.period-reversed"
+
+
+def test_command_writes_the_format_of_the_extension(
+    sqlite_engine: sa.Engine, settings: Settings, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
     monkeypatch.setenv("AXIS_HOME", settings.home)
     monkeypatch.setenv("AXIS_DATABASE_URL", str(sqlite_engine.url))
-    out = tmp_path / "july.html"
-    words = [
-        "audit",
-        "report",
-        str(out),
-        "--from",
-        "2026-07-01",
-        "--until",
-        "2026-07-31",
-        "--why",
-        "monthly",
-    ]
-    made = CliRunner().invoke(axis, words)
-    assert made.exit_code == 0, made.output
-    assert "signature.missing" in out.read_text(encoding="utf-8")
-    made = CliRunner().invoke(axis, [*words, "--format", "pdf"])
-    assert made.exit_code == 0, made.output
-    assert "signature.missing" in PdfReader(out).pages[0].extract_text()
+
+    def run(name: str, *options: str) -> int:
+        period = ("--from", "2026-07-01", "--until", "9999-12-31", "--why", "monthly")
+        words = ["audit", "report", str(tmp_path / name), *period, *options]
+        return CliRunner().invoke(axis, words).exit_code
+
+    assert run("july.html") == 0
+    assert "signature.missing" in (tmp_path / "july.html").read_text(encoding="utf-8")
+    assert run("july.pdf", "--issuer", "Thanh tra tỉnh", "--signer", "Lê Văn C") == 0
+    text = "".join(page.extract_text() for page in PdfReader(tmp_path / "july.pdf").pages)
+    assert all(words in text for words in ("signature.missing", "THANH TRA TỈNH", "Lê Văn C"))
+    assert run("july.html", "--format", "xlsx") == 0
+    assert (tmp_path / "july.html").read_bytes().startswith(b"PK")
+    assert run("july.docx") == run("long.pdf", "--issuer", "x" * 201) == 2
+    assert not (tmp_path / "july.docx").exists()

@@ -5,23 +5,30 @@ from __future__ import annotations
 import json
 from datetime import UTC, datetime, timedelta
 from pathlib import Path
+from typing import Any
 
 import msgspec
 import openpyxl
 import pytest
 import sqlalchemy as sa
 from click.testing import CliRunner, Result
+from lxml import html
 
 from axis import VIETNAM_TIMEZONE
 from axis.delivery.workdays import WorkdayCalendar
+from axis.directory.scope import build_province_scope
 from axis.errors import AxisError
+from axis.sections import ReportSettings
 from axis.services.reports.closing import close_period
+from axis.services.reports.creation import create_period_report
 from axis.services.reports.periods import (
     PeriodKind,
     get_last_closable_period,
     get_period_containing,
 )
-from axis.settings import DatabaseSettings, Settings
+from axis.services.reports.rendering import ReportFormat
+from axis.services.reports.scope import ReportGrouping
+from axis.settings import ConsoleSettings, DatabaseSettings, Settings
 from axis.store.directory import load_directory
 from axis.store.engine import transaction
 from cli import axis
@@ -101,7 +108,7 @@ def test_a_week_is_told_of_an_office_a_level_a_province_and_all(
     assert call(config, "weekly", "--format", "csv").stdout_bytes.startswith(b"\xef\xbb\xbf")
     file = tmp_path / "out" / "week.xlsx"
     assert call(config, "weekly", "-O", str(file)).exit_code == 0
-    assert openpyxl.load_workbook(file).sheetnames == ["Figures", "Columns"]
+    assert openpyxl.load_workbook(file).sheetnames == ["Report", "Figures", "Columns", "Chart data"]
     month = rows(call(config, "monthly", "--at", week.key[:4] + "-01", "--json"))
     assert month == []
     assert "There were no documents" in call(config, "monthly", "--at", "2026-01").stderr
@@ -179,3 +186,37 @@ def test_a_file_that_cannot_be_written_is_said(config: Path, tmp_path: Path) -> 
         assert call(config, "weekly", *words).exit_code == 2
     day = get_period_containing(PeriodKind.DAILY, datetime.now(VIETNAM_TIMEZONE).date())
     assert call(config, "daily", "--day", day.key).exit_code == 0
+
+
+@pytest.mark.parametrize("kind", [PeriodKind.DAILY, PeriodKind.WEEKLY])
+def test_report_file_starts_with_provinces_and_can_be_limited_to_one(
+    config: Path, sqlite_engine: sa.Engine, kind: PeriodKind
+) -> None:
+    now = datetime(2026, 11, 20, 3, tzinfo=UTC)
+    with transaction(sqlite_engine) as connection:
+        directory = load_directory(connection)
+    sender, receiver, below = (
+        directory.require_office(code, now).office_id for code in (G22, H41, "000.09.09.H41")
+    )
+    paper = package(sender, now - timedelta(hours=1))
+    keep(sqlite_engine, paper, delivery(paper, receiver, 0), delivery(paper, below, 1))
+    settings = Settings(
+        console=ConsoleSettings(operator="Cục Vận hành"), reports=ReportSettings(place="Hà Nội")
+    )
+
+    def create(**options: Any) -> str:
+        period, form = get_period_containing(kind, now.date()), ReportFormat.HTML
+        return create_period_report(
+            sqlite_engine, settings, period, form=form, now=now, **options
+        ).decode()
+
+    page = create(by=ReportGrouping.OFFICE)
+    summary = html.fromstring(page).xpath("(//table)[1]/tbody/tr")
+    assert [row[4].text for row in summary] == ["0", "2", "2"]  # incoming deliveries
+    assert "Nghệ An" in summary[1][1].text
+    assert all(words in page for words in (G22, "CỤC VẬN HÀNH", "Hà Nội, ngày 20 tháng 11"))
+    limited = create(province=H41)
+    assert (G22 in limited, "000.09.09.H41" in limited) == (False, True)
+    assert create(office_ids=build_province_scope(directory, receiver, now).office_ids) == limited
+    assert "<table" not in create(office_ids=())
+    assert "<table" not in create(province=H41, office_ids=[sender])

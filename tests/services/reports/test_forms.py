@@ -14,6 +14,7 @@ from lxml import html
 
 from axis.delivery.workdays import WorkdayCalendar
 from axis.errors import AxisError, Lang
+from axis.services.reports.columns import COLUMN_GROUPS
 from axis.services.reports.daily import DailyReport, DailyReportLine, DailyTally
 from axis.services.reports.figures import PeriodReport, PeriodReportLine
 from axis.services.reports.locations import OfficeSnapshot
@@ -64,9 +65,9 @@ def test_a_page_loads_nothing_and_shows_hostile_names_as_they_are() -> None:
     tree = html.fromstring(page)
     assert tree.get("lang") == "vi"
     assert not tree.xpath("//script | //link | //img | //@src | //@href | //@onclick")
-    texts = [cell.text_content() for cell in tree.xpath("(//table)[1]/tbody/tr/td[1]")]
-    assert texts == ["UBND xã Hòa Sơn", TAG]
-    assert tree.xpath("(//table)[1]/tfoot//td[text()='3.000']")
+    texts = [cell.text_content() for cell in tree.xpath("(//table)[2]/tbody/tr/th")]
+    assert texts == ["UBND xã Hòa Sơn", TAG, "Tổng cộng"]
+    assert tree.xpath("(//table)[1]/tbody//td[text()='3.000']")
     assert "Từ ngày 09/11/2026 đến ngày 15/11/2026" in tree.text_content()
     english = render_report(sheet("x", lang="en"), ReportFormat.HTML).decode()
     assert "Weekly report 2026-W46" in english
@@ -81,7 +82,7 @@ def test_no_cell_is_a_formula() -> None:
         assert rows[1][5] == "1000"
         assert rows[-1][0] == "Tổng cộng"
         book = openpyxl.load_workbook(io.BytesIO(render_report(sheet(name), ReportFormat.XLSX)))
-        assert book.sheetnames == ["Số liệu", "Giải thích"]
+        assert book.sheetnames == ["Báo cáo", "Số liệu", "Giải thích"]
         cells = [cell for row in book["Số liệu"] for cell in row if cell.value == name]
         assert [cell.data_type for cell in cells] == ["s"]
         assert not [cell for row in book["Số liệu"] for cell in row if cell.data_type == "f"]
@@ -91,8 +92,9 @@ def test_a_pdf_has_vietnamese_letters_and_every_table() -> None:
     content = render_report(sheet("UBND xã Hòa Sơn", "Thượng tọa Ữ ỹ"), ReportFormat.PDF)
     pages = pypdf.PdfReader(io.BytesIO(content)).pages
     text = "\n".join(page.extract_text() for page in pages)
-    for words in ("Báo cáo tuần 2026-W46", "Thượng tọa Ữ ỹ", "Thời hạn trả lời", "Tổng cộng"):
+    for words in ("Báo cáo tuần 2026-W46", "Thượng tọa Ữ ỹ", "Tổng cộng"):
         assert words in text
+    assert all(part.vi in text for part in COLUMN_GROUPS)
 
 
 def test_a_pdf_that_nobody_would_print_is_refused() -> None:
@@ -158,7 +160,7 @@ def test_a_day_tells_causes_and_owners_in_words() -> None:
     ]
     short = "Hồ sơ: phát sinh 3, đã nhận 3, còn lại 0; đến hạn 3, đúng hạn 3, quá hạn 0."
     assert short in told.under
-    assert "17:00 19/11/2026 – 17:00 20/11/2026" in told.under
+    assert "Từ 17:00 ngày 19/11/2026 đến 17:00 ngày 20/11/2026" in told.under
     by_type = build_daily_sheet(report, day, scope=ReportScope(), by=ReportGrouping.TYPE, lang="en")
     assert [(row.facts["type"], row.values["in_time"]) for row in by_type.rows] == [
         ("document", 0),

@@ -1,0 +1,217 @@
+"""Arrange a daily, weekly or monthly report for readers: the summary first, then the details."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Sequence
+from typing import Final
+
+from axis.formats.reports.document import (
+    Block,
+    DataSheet,
+    Letterhead,
+    Paragraph,
+    ReportDocument,
+    Section,
+    Table,
+    TableRow,
+    TableValue,
+)
+from axis.services.reports.columns import DELIVERY_TIME_COLUMNS, ReportColumn
+from axis.services.reports.periods import PeriodKind
+from axis.services.reports.presentation import (
+    PROVINCE_HEADING,
+    PROVINCE_SUMMARY_TITLE,
+    build_bar_chart,
+    capitalize_first,
+    choose_text,
+)
+from axis.services.reports.scope import ReportGrouping
+from axis.services.reports.sheets import ReportRow, ReportSheet, format_cell
+
+#: The columns of the summary by province.
+_DAILY_SUMMARY: Final = (
+    *("sent", "refused", "arose", "delivered", "ended", "left", "backlog", "overdue"),
+)
+_PERIOD_SUMMARY: Final = (
+    *("documents", "sent_late", "came", "in_time", "late", "not_taken", "asked", "unanswered"),
+)
+#: Columns with text, which is printed below the row.
+_TEXT_COLUMNS: Final = ("why", "owners")
+#: The key and the heading of the label that names a row, for each kind of grouping.
+_NAME_COLUMNS: Final = {
+    ReportGrouping.OFFICE: ("name", ("Cơ quan", "Office")),
+    ReportGrouping.PROVINCE: ("name", PROVINCE_HEADING),
+    ReportGrouping.LEVEL: ("level", ("Cấp", "Level")),
+    ReportGrouping.TYPE: ("type", ("Loại thông điệp", "Type")),
+}
+
+
+def build_report_document(sheet: ReportSheet, letterhead: Letterhead) -> ReportDocument:
+    """Return the document from which the HTML, PDF and XLSX files of a report are rendered."""
+    is_daily = sheet.period.kind is PeriodKind.DAILY
+    sections = [_build_summary(sheet, _DAILY_SUMMARY if is_daily else _PERIOD_SUMMARY)]
+    if not sheet.notes:
+        sections += _build_daily_details(sheet) if is_daily else _build_period_details(sheet)
+    return ReportDocument(
+        lang=sheet.lang,
+        letterhead=letterhead,
+        issued_at=sheet.made_at,
+        title=sheet.title,
+        subject=_format_subject(sheet),
+        subtitles=sheet.subtitles,
+        sections=sections,
+        data_sheets=_build_data_sheets(sheet),
+    )
+
+
+def _format_subject(sheet: ReportSheet) -> str:
+    first = sheet.period.first
+    year, week, _ = first.isocalendar()
+    vi, en = {
+        PeriodKind.DAILY: (f"ngày {first:%d/%m/%Y}", f"on {first:%d/%m/%Y}"),
+        PeriodKind.WEEKLY: (f"tuần {week} năm {year}", f"in week {week} of {year}"),
+        PeriodKind.MONTHLY: (f"tháng {first:%m/%Y}", f"in {first:%m/%Y}"),
+    }[sheet.period.kind]
+    texts = (
+        f"Tình hình gửi, nhận văn bản điện tử {vi}",
+        f"Electronic documents sent and received {en}",
+    )
+    return choose_text(texts, sheet.lang)
+
+
+def _build_summary(sheet: ReportSheet, keys: Sequence[str]) -> Section:
+    title = choose_text(PROVINCE_SUMMARY_TITLE, sheet.lang)
+    if sheet.notes:
+        return Section(title=title, blocks=[Paragraph(note) for note in sheet.notes])
+    columns = [column for column in sheet.columns if column.key in keys]
+    table = Table(
+        label_heading=choose_text(PROVINCE_HEADING, sheet.lang),
+        headings=[column.title(sheet.lang) for column in columns],
+        rows=[
+            TableRow(label=row.labels["name"], values=_list_values(sheet, row, columns))
+            for row in sheet.provinces
+        ],
+        total=_list_values(sheet, sheet.total, columns),
+    )
+    chart = build_bar_chart(sheet.chart.title, sheet.chart.bars, sheet.lang)
+    return Section(title=title, blocks=[table, *chart])
+
+
+def _build_period_details(sheet: ReportSheet) -> list[Section]:
+    """Return one section for each group of columns, without the rows that have no figures."""
+    sections = []
+    for part in sheet.parts:
+        rows = [row for row in sheet.rows if _has_figures(row, part.columns)]
+        blocks: list[Block] = [Paragraph(choose_text(("Không phát sinh.", "None."), sheet.lang))]
+        if rows:
+            table = _build_table(sheet, sheet.by, rows, sheet.total, part.columns)
+            blocks = [table, *_explain_columns(sheet, part.columns)]
+        sections.append(Section(title=part.title(sheet.lang), blocks=blocks, is_detail=True))
+    return sections
+
+
+def _build_daily_details(sheet: ReportSheet) -> list[Section]:
+    """Return the totals of the message types, followed by one section for each type."""
+    columns = [column for column in sheet.columns if column.key not in _TEXT_COLUMNS]
+    by_type = _build_table(sheet, ReportGrouping.TYPE, sheet.types, sheet.total, columns)
+    sections = [
+        Section(
+            title=choose_text(("Tổng hợp theo loại thông điệp", "Summary by type"), sheet.lang),
+            blocks=[by_type, *_explain_columns(sheet, columns)],
+        )
+    ]
+    for total in sheet.types if sheet.by is not ReportGrouping.TYPE else ():
+        rows = [row for row in sheet.rows if row.facts["type"] == total.facts["type"]]
+        title = f"{choose_text(('Chi tiết', 'Details'), sheet.lang)}: {total.labels['type']}"
+        table = _build_table(sheet, sheet.by, rows, total, columns)
+        sections.append(Section(title=title, blocks=[table], is_detail=True))
+    return sections
+
+
+def _build_table(
+    sheet: ReportSheet,
+    by: ReportGrouping,
+    rows: Iterable[ReportRow],
+    total: ReportRow,
+    columns: Sequence[ReportColumn],
+) -> Table:
+    """Return a table in which offices are grouped by province."""
+    provinces = {row.province_id: row.labels["name"] for row in sheet.provinces}
+    is_by_office, is_by_province = by is ReportGrouping.OFFICE, by is ReportGrouping.PROVINCE
+    if is_by_office:
+        order = {province_id: number for number, province_id in enumerate(provinces)}
+        rows = sorted(rows, key=lambda row: order[row.province_id])
+    name, heading = _NAME_COLUMNS[by]
+    return Table(
+        label_heading=choose_text(heading, sheet.lang),
+        headings=[column.title(sheet.lang) for column in columns],
+        rows=[
+            TableRow(
+                label=provinces[row.province_id] if is_by_province else row.labels[name],
+                code=row.labels["code"] if is_by_office else "",
+                values=_list_values(sheet, row, columns),
+                remark=_format_remark(sheet, row),
+                group=provinces[row.province_id] if is_by_office and len(provinces) > 1 else "",
+            )
+            for row in rows
+        ],
+        total=_list_values(sheet, total, columns),
+    )
+
+
+def _has_figures(row: ReportRow, columns: Sequence[ReportColumn]) -> bool:
+    # A delivery time of 0.0 seconds is a figure, but a count of 0 is not.
+    values = (row.values[column.key] for column in columns)
+    return any(value or isinstance(value, float) for value in values)
+
+
+def _list_values(
+    sheet: ReportSheet, row: ReportRow, columns: Sequence[ReportColumn]
+) -> list[TableValue]:
+    return [
+        format_cell(column, row.values[column.key], sheet.lang)
+        if column in DELIVERY_TIME_COLUMNS.columns
+        else row.values[column.key]
+        for column in columns
+    ]
+
+
+def _format_remark(sheet: ReportSheet, row: ReportRow) -> str:
+    """Return whether an office has closed, and why its deliveries are outstanding."""
+    parts = [capitalize_first(row.labels.get("remark", ""))] + [
+        f"{column.title(sheet.lang)} – {text}"
+        for column in sheet.columns
+        if column.key in _TEXT_COLUMNS and (text := row.values[column.key])
+    ]
+    return " ".join(f"{part}." for part in parts if part)
+
+
+def _explain_columns(sheet: ReportSheet, columns: Sequence[ReportColumn]) -> list[Paragraph]:
+    return [
+        Paragraph(f"{column.title(sheet.lang)}: {column.about(sheet.lang)}.", is_note=True)
+        for column in columns
+    ]
+
+
+def _build_data_sheets(sheet: ReportSheet) -> list[DataSheet]:
+    """Return a sheet with all rows and columns, and a sheet that explains the columns."""
+    lang = sheet.lang
+    seconds = choose_text((" (giây)", " (seconds)"), lang)
+    headings = [
+        column.title(lang) + (seconds if column in DELIVERY_TIME_COLUMNS.columns else "")
+        for column in (*sheet.labels, *sheet.columns)
+    ]
+    return [
+        DataSheet(
+            name=choose_text(("Số liệu", "Figures"), lang),
+            headings=headings,
+            rows=[sheet.list_cells(row) for row in (*sheet.rows, sheet.total)],
+            fixed=min(2, len(sheet.labels)),
+            has_total=True,
+        ),
+        DataSheet(
+            name=choose_text(("Giải thích", "Columns"), lang),
+            headings=["Cột", "Ý nghĩa"] if lang == "vi" else ["Column", "Meaning"],
+            rows=[(column.title(lang), column.about(lang)) for column in sheet.columns],
+        ),
+    ]
