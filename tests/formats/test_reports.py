@@ -66,7 +66,7 @@ def test_scale_runs_from_zero_in_round_steps(largest: int, ticks: list[int]) -> 
 
 @pytest.mark.parametrize("is_one_table", [False, True])
 def test_signature_shares_its_page_with_text_at_any_length(is_one_table: bool) -> None:
-    line, signature = Strip[int](5, str, keeps_with_next=is_one_table), Strip[int](30, repr)
+    line, signature = Strip(5, str, keeps_with_next=is_one_table), Strip(30, repr)
     for lines in range(3, 70):
         pages = list(paginate(append_signature([line] * lines, [signature]), 100))
         assert [strip.draw for strip in pages[-1][-4:]] == [str, str, str, repr]
@@ -97,6 +97,7 @@ def test_wrapped_text_stays_within_its_column() -> None:
     lines = canvas.wrap(text, 30, style)
     assert max(canvas.measure(line, style) for line in lines) <= 30
     assert "".join(lines).replace(" ", "") == text.replace(" ", "")
+    canvas.output()  # closes the font files
 
 
 def test_workbook_charts_start_at_zero() -> None:
