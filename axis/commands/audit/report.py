@@ -46,6 +46,7 @@ _FORMATS = ("html", "pdf", "xlsx")
 @click.pass_obj
 def report(
     session: CommandSession,
+    /,
     file: Path,
     begin: datetime,
     end: datetime,
