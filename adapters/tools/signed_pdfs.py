@@ -27,11 +27,22 @@ with warnings.catch_warnings():
 logging.getLogger("pyhanko.pdf_utils.writer").setLevel(logging.ERROR)
 
 
-def create_pdf(text: str) -> bytes:
+def create_pdf(text: str, *, made_at: datetime | None = None) -> bytes:
     """Return a PDF file with one page of text."""
-    pdf = ReportPdf(text, lang="vi", made_at=datetime.now(UTC))
+    pdf = ReportPdf(text.partition("\n")[0], lang="vi", made_at=made_at or datetime.now(UTC))
     pdf.add_paragraph(text, 14)
     return bytes(pdf.output())
+
+
+class _DatedPdfSigner(signers.PdfSigner):
+    """A PDF signer that can state another signing time than the current one."""
+
+    signed_at: datetime | None = None
+
+    def init_signing_session(self, *arguments: Any, **options: Any) -> Any:
+        session = super().init_signing_session(*arguments, **options)
+        session.system_time = self.signed_at or session.system_time
+        return session
 
 
 def sign_pdf(
@@ -41,6 +52,7 @@ def sign_pdf(
     *,
     timestamper: timestamps.TimeStamper | None = None,
     password: str | None = None,
+    signed_at: datetime | None = None,
     **options: Any,
 ) -> bytes:
     """Add a visible signature to a PDF file as an incremental update.
@@ -58,8 +70,7 @@ def sign_pdf(
         signing_key=keys.PrivateKeyInfo.load(private),
         cert_registry=SimpleCertificateStore(),  # type: ignore[no-untyped-call]
     )
-    signed = signers.sign_pdf(
-        writer,
+    pdf_signer = _DatedPdfSigner(
         signers.PdfSignatureMetadata(field_name=name, **options),
         signer=signer,
         timestamper=timestamper,
@@ -67,7 +78,8 @@ def sign_pdf(
             name, box=(340, 640 - 60 * number, 560, 690 - 60 * number)
         ),
     )
-    return bytes(signed.getvalue())
+    pdf_signer.signed_at = signed_at
+    return bytes(pdf_signer.sign_pdf(writer).getvalue())
 
 
 def resave_pdf(pdf: bytes) -> bytes:

@@ -13,6 +13,8 @@ from axis.commands.support.session import CommandSession
 EXAMPLES_FOLDER = Path(__file__).parents[3] / "examples"
 #: Folder of the test data next to a checkout.
 SHARED_SAMPLES_FOLDER = Path("..", "shared", "data", "edxml")
+#: The showcase does not use the configured home folder, which may belong to a real installation.
+SHOWCASE_FOLDER = Path("var", "showcase")
 
 
 @click.command
@@ -41,6 +43,12 @@ SHARED_SAMPLES_FOLDER = Path("..", "shared", "data", "edxml")
     help="Demonstrate three example systems that exchange dossiers, a report and a task. "
     "Requires a source checkout.",
 )
+@click.option(
+    "--showcase",
+    is_flag=True,
+    help="Run a separate trial installation with simulated offices, history, traffic and problems "
+    "until Ctrl-C, and print links that sign in to its console. Its files are in var/showcase.",
+)
 @click.option("--keep", is_flag=True, help="Keep the demo folder for later inspection.")
 @click.pass_context
 def demo(
@@ -49,6 +57,7 @@ def demo(
     door: str | None,
     two_axes: bool,
     types: bool,
+    showcase: bool,
     keep: bool,
 ) -> None:
     """Run a demonstration with sample offices and check every step.
@@ -64,7 +73,17 @@ def demo(
       axis demo --door vxp
       axis demo --two-axes
       axis demo --types
+      axis demo --showcase
     """
+    session: CommandSession = context.obj
+    if showcase:
+        if packages or door or two_axes or types or keep:
+            raise click.UsageError(translate("--showcase cannot be used with other options"))
+        from adapters.tools.demo.showcase.command import run_showcase
+
+        run_showcase(SHOWCASE_FOLDER, session.lang)
+        return
+
     import shutil
     import time
 
@@ -86,7 +105,6 @@ def demo(
         )
     if two_axes and types:
         raise click.UsageError(translate("--two-axes and --types cannot be used together"))
-    session: CommandSession = context.obj
     home = session.settings.path("demo")
     if packages is None and SHARED_SAMPLES_FOLDER.is_dir():
         packages = SHARED_SAMPLES_FOLDER
@@ -127,6 +145,10 @@ def _format_next_steps(*, vietnamese: bool) -> str:
     serve = "./run serve" if is_checkout else "axis serve --private-broker"
     demo = "./run demo" if is_checkout else "axis demo"
     steps = {
+        f"{demo} --showcase": (
+            "explore the console with simulated data of the whole country",
+            "dùng thử trang quản trị với dữ liệu mô phỏng của cả nước",
+        ),
         serve: (
             "start the axis and its console, and leave them running",
             "khởi động và duy trì Trục cùng trang quản trị",

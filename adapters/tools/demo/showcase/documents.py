@@ -1,0 +1,205 @@
+"""Compose and sign the showcase's documents and statuses."""
+
+from __future__ import annotations
+
+from collections import Counter
+from collections.abc import Collection, Mapping, Sequence
+from dataclasses import dataclass
+from datetime import datetime
+from random import Random
+from typing import Final, NamedTuple
+
+from adapters.client.statuses import build_status_package
+from adapters.tools.demo.showcase import country
+from adapters.tools.demo.showcase.country import OFFICES, get_system_id
+from adapters.tools.demo.showcase.subjects import (
+    CENTRAL_TOPICS,
+    PROVINCIAL_TOPICS,
+    TYPE_ABBREVIATIONS,
+    UPWARD_TOPICS,
+    DocumentTopic,
+)
+from axis import VIETNAM_TIMEZONE
+from axis.directory.values import OfficeLevel
+from axis.envelope.dates import format_edxml_date
+from axis.envelope.values import (
+    DocumentEnvelope,
+    DocumentNumber,
+    DocumentType,
+    EnvelopeOrganization,
+    ManifestReference,
+    OrganId,
+    OtherInfo,
+    PromulgationInfo,
+    SignerInfo,
+    StatusCode,
+    compose_document_id,
+)
+from axis.envelope.writer import encode_package
+from axis.trust.certificates import Certificate
+from axis.trust.keys import PrivateKey
+from axis.trust.sign import create_signer, sign_package
+
+#: The official who signs every document. "Mẫu" means "sample".
+SIGNER_NAME: Final = "Nguyễn Văn Mẫu"
+_DISCLAIMER: Final = "Văn bản mô phỏng, không có giá trị pháp lý."
+_STATUS_TEXTS: Final = {
+    StatusCode.REGISTERED: "Đã vào sổ văn bản đến",
+    StatusCode.ASSIGNED: "Đã phân công đơn vị chủ trì",
+    StatusCode.COMPLETED: "Đã hoàn thành xử lý",
+}
+#: These offices take part only in the scenes of :mod:`adapters.tools.demo.showcase.problems`.
+_SPECIAL_OFFICES: Final = frozenset(
+    {country.UNCONNECTED_OFFICE, country.NEVER_CONNECTED_OFFICE, country.DIVIDED_OFFICE}
+)
+_SUBORDINATES: Final = {
+    province: [c for c, o in OFFICES.items() if o.parent == province and c not in _SPECIAL_OFFICES]
+    for province in country.PROVINCES
+}
+#: The number of documents that an office of each level has issued before the showcase begins.
+_FIRST_NUMBERS: Final = {
+    OfficeLevel.CENTRAL: 8000,
+    OfficeLevel.PROVINCIAL: 3000,
+    OfficeLevel.COMMUNE: 400,
+}
+
+
+class SigningKey(NamedTuple):
+    """A private key and its certificate."""
+
+    key: PrivateKey
+    certificate: Certificate
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class OutgoingPackage:
+    """A signed package and the system that submits it."""
+
+    system_id: str
+    content: bytes
+    document: DocumentEnvelope | None = None  #: None for a status
+
+
+class DocumentWriter:
+    """A writer of numbered and signed documents for all offices."""
+
+    def __init__(self, seals: Mapping[str, SigningKey], official: SigningKey) -> None:
+        """Sign packages with the ``seals`` of the offices, and PDF files also as ``official``."""
+        self._seals = seals
+        self._official = official
+        self._signers = {code: create_signer(*seal) for code, seal in seals.items()}
+        self._issued: Counter[str] = Counter()
+
+    def can_sign(self, code: str, now: datetime) -> bool:
+        """Return whether an office has a certificate that has not expired."""
+        return code in self._seals and now < self._seals[code].certificate.x509.not_valid_after_utc
+
+    def write_random(
+        self, random: Random, now: datetime, *, offline: Collection[str], as_pdf: bool = False
+    ) -> OutgoingPackage:
+        """Write a typical document from an office whose system is not in ``offline``."""
+        while True:
+            sender, recipients, topics = _choose_route(random)
+            if get_system_id(sender) not in offline and self.can_sign(sender, now):
+                return self.write(sender, recipients, random.choice(topics), now, as_pdf=as_pdf)
+
+    def write(
+        self,
+        sender: str,
+        recipients: Sequence[str],
+        topic: DocumentTopic,
+        now: datetime,
+        *,
+        as_pdf: bool = False,
+        file_name: str = "noi-dung.txt",
+    ) -> OutgoingPackage:
+        """Write a document whose attachment is a text file or, more slowly, a signed PDF file."""
+        attachment = ManifestReference(
+            content_id="1",
+            attachment_name="van-ban.pdf" if as_pdf else file_name,
+            content_type="application/pdf" if as_pdf else "text/plain",
+        )
+        envelope = self._build_envelope(sender, recipients, topic, attachment, now)
+        lines = OFFICES[sender].name.upper(), f"Số: {envelope.sign}", envelope.subject, _DISCLAIMER
+        text = "\n\n".join(lines)
+        content = self._sign_pdf(sender, text, now) if as_pdf else text.encode()
+        return OutgoingPackage(
+            system_id=get_system_id(sender),
+            content=sign_package(encode_package(envelope, {"1": content}), self._signers[sender]),
+            document=envelope,
+        )
+
+    def write_status(
+        self, about: DocumentEnvelope, reporter: str, code: StatusCode, now: datetime
+    ) -> OutgoingPackage:
+        """Write the status with which a recipient reports its progress on a document."""
+        content = build_status_package(
+            about,
+            code,
+            reporter=reporter,
+            signer=self._signers[reporter],
+            now=now.astimezone(VIETNAM_TIMEZONE),
+            description=_STATUS_TEXTS[code],
+        )
+        return OutgoingPackage(system_id=get_system_id(reporter), content=content)
+
+    def _build_envelope(
+        self,
+        sender: str,
+        recipients: Sequence[str],
+        topic: DocumentTopic,
+        attachment: ManifestReference,
+        now: datetime,
+    ) -> DocumentEnvelope:
+        office, day = OFFICES[sender], now.astimezone(VIETNAM_TIMEZONE).date()
+        self._issued[sender] += 1
+        kind = TYPE_ABBREVIATIONS.get(topic.type_name)
+        number = DocumentNumber(
+            number=str(
+                _FIRST_NUMBERS[office.level]
+                + 7 * list(OFFICES).index(sender)
+                + self._issued[sender]
+            ),
+            notation=f"{kind}-{office.abbreviation}" if kind else f"{office.abbreviation}-TH",
+        )
+        return DocumentEnvelope(
+            sender=_build_organization(sender),
+            recipients=tuple(map(_build_organization, recipients)),
+            document_id=compose_document_id(sender, day, number),
+            code=number,
+            promulgation_info=PromulgationInfo(
+                place=office.place, promulgation_date=format_edxml_date(day)
+            ),
+            document_type=DocumentType(type=2, type_name=topic.type_name),
+            subject=topic.subject.format(month=day.month, year=day.year),
+            signer_info=SignerInfo(full_name=SIGNER_NAME),
+            other_info=OtherInfo(priority=topic.priority),
+            manifest=(attachment,),
+        )
+
+    def _sign_pdf(self, sender: str, text: str, now: datetime) -> bytes:
+        from adapters.tools.signed_pdfs import create_pdf, sign_pdf  # slow to import
+
+        signed = sign_pdf(create_pdf(text, made_at=now), *self._official, signed_at=now)
+        return sign_pdf(signed, *self._seals[sender], signed_at=now)
+
+
+def _build_organization(code: str) -> EnvelopeOrganization:
+    name = OFFICES[code].name if code in OFFICES else None
+    return EnvelopeOrganization(organ_id=OrganId(code), organ_name=name)
+
+
+def _choose_route(random: Random) -> tuple[str, Sequence[str], Sequence[DocumentTopic]]:
+    """Return a sender, its recipients and the topics that suit them."""
+    ministry = random.choice(country.MINISTRIES)
+    weights = [len(offices) for offices in _SUBORDINATES.values()]
+    (province,) = random.choices(country.PROVINCES, weights)
+    below = _SUBORDINATES[province]
+    routes = {
+        3: (ministry, country.PROVINCES, CENTRAL_TOPICS),
+        12: (ministry, random.sample(country.PROVINCES, random.randint(1, 3)), CENTRAL_TOPICS),
+        30: (province, random.sample(below, random.randint(1, len(below))), PROVINCIAL_TOPICS),
+        38: (random.choice(below), [province], UPWARD_TOPICS),
+        17: (province, [ministry], UPWARD_TOPICS),
+    }  # by percentage of all documents
+    return routes[random.choices(list(routes), list(routes))[0]]

@@ -1,0 +1,233 @@
+"""Create, start and stop the showcase."""
+
+from __future__ import annotations
+
+import fcntl
+import logging
+import multiprocessing
+import os
+import shutil
+import sqlite3
+import threading
+from collections.abc import Callable, Iterator, Mapping
+from concurrent.futures import ThreadPoolExecutor
+from contextlib import ExitStack, closing, contextmanager
+from dataclasses import dataclass
+from datetime import UTC, datetime, timedelta
+from functools import partial
+from pathlib import Path
+from typing import Final
+
+import sqlalchemy as sa
+from msgspec.structs import replace
+
+from adapters import processes as adapter_processes
+from adapters.tools.country import issue_tokens
+from adapters.tools.demo.showcase.country import SYSTEM_OFFICES
+from adapters.tools.demo.showcase.documents import DocumentWriter
+from adapters.tools.demo.showcase.history import HistorySimulation
+from adapters.tools.demo.showcase.problems import APPROVED_COMMAND, schedule_problems
+from adapters.tools.demo.showcase.registration import AUTHORITY_FOLDER, register_country
+from adapters.tools.demo.showcase.replay import ReplayedAxis
+from adapters.tools.demo.showcase.signin import (
+    SESSION_COOKIE,
+    issue_signin_links,
+    open_session,
+    serve_signin_links,
+)
+from adapters.tools.demo.showcase.traffic import LiveTraffic
+from axis.errors import AxisError
+from axis.operations.embedded.ports import find_free_ports
+from axis.operations.embedded.rabbitmq import PrivateRabbitMQ
+from axis.sections import ApprovalSettings, MetricSettings
+from axis.services.installation.resources import get_console_url, open_database
+from axis.settings import AmqpSettings, ConsoleSettings, HubSettings, Settings, TrustSettings
+from axis.workers.serve.prepare import prepare_installation, write_running_settings
+from axis.workers.serve.processes import get_on_demand_targets, get_process_targets
+from axis.workers.serve.startup import initialize_process
+from axis.workers.serve.supervise import ProcessSupervisor
+
+HISTORY_DAYS: Final = 14
+LOG_FILE: Final = "axis.log"
+#: This file marks a folder as a showcase's, and is locked while the showcase runs.
+_LOCK_FILE: Final = "showcase.lock"
+_START_TIMEOUT_S: Final = 300.0
+_CONSOLE_SETTINGS: Final = ConsoleSettings(
+    operator="Trung tâm vận hành Trục (dữ liệu mô phỏng – simulated data)",
+    notice="Dữ liệu mô phỏng, không có giá trị pháp lý · Simulated data",
+    idle_minutes=12 * 60,
+    session_hours=12,
+)
+
+#: Receives the number of days of history that are complete.
+ProgressCallback = Callable[[int], None]
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class Showcase:
+    """A running showcase."""
+
+    settings: Settings
+    engine: sa.Engine
+    links: Mapping[str, str]  #: the sign-in link of each account, by name
+
+    @property
+    def url(self) -> str:
+        """The URL of the console, without a final slash."""
+        return get_console_url(self.settings)
+
+    def sign_in(self, account: str) -> dict[str, str]:
+        """Start a session for an account, such as ``operator``, and return its cookies."""
+        return {SESSION_COOKIE: open_session(self.engine, self.settings, account)}
+
+
+@contextmanager
+def open_showcase(
+    home: Path,
+    *,
+    days: int = HISTORY_DAYS,
+    broker_url: str | None = None,
+    progress: ProgressCallback = lambda _days: None,
+) -> Iterator[Showcase]:
+    """Run a new showcase until the context ends.
+
+    It starts processes with ``multiprocessing``, so a calling script needs a ``__main__`` guard.
+
+    Args:
+        home: its folder. The files of an earlier showcase are deleted.
+        days: the length of the history; at least 1.
+        broker_url: an empty virtual host; by default, the showcase starts its own RabbitMQ.
+        progress: called after each day of the history.
+
+    Raises:
+        AxisError: ``showcase.running``: another showcase is running in the folder.
+        AxisError: ``showcase.foreign-folder``: the folder contains other files.
+        AxisError: ``sandbox.not-started``: a server did not start.
+        NoRabbitMQError: there is no RabbitMQ on this machine.
+    """
+    with ExitStack() as stack:
+        stack.enter_context(_claim_folder(home))
+        settings = build_settings(home)
+        if broker_url is None:
+            # RabbitMQ starts on another core while the history is written.
+            broker = PrivateRabbitMQ(home / "rabbitmq", disposable=True, management=True)
+            stack.callback(broker.remove)
+            started = stack.enter_context(ThreadPoolExecutor(1)).submit(broker.start)
+        writer = create_showcase_data(settings, days=days, progress=progress)
+        if broker_url is None:
+            started.result()
+            broker_url = broker.url
+            settings = replace(settings, hub=HubSettings(management=broker.management_url))
+        gateway = replace(settings.gateway, port=find_free_ports(1)[0])
+        settings = replace(settings, amqp=AmqpSettings(url=broker_url), gateway=gateway)
+        write_running_settings(settings)
+        engine = open_database(settings.database_url)
+        stack.callback(engine.dispose)
+        tokens = issue_tokens(engine, settings, SYSTEM_OFFICES)
+        stack.enter_context(_run_processes(engine, settings))
+        stack.enter_context(LiveTraffic(settings, writer, tokens).run_in_thread())
+        stack.enter_context(serve_signin_links(engine, settings))
+        links = issue_signin_links(settings.path(""), datetime.now(UTC))
+        yield Showcase(settings=settings, engine=engine, links=links)
+
+
+def build_settings(home: Path) -> Settings:
+    """Return the showcase's settings, which ignore all settings files and environment variables."""
+    return Settings(
+        home=str(home.absolute()),
+        console=_CONSOLE_SETTINGS,
+        metrics=MetricSettings(port=0),
+        people=ApprovalSettings(two_persons=(APPROVED_COMMAND,)),
+        trust=TrustSettings(authority=AUTHORITY_FOLDER),
+    )
+
+
+def create_showcase_data(
+    settings: Settings, *, days: int = HISTORY_DAYS, progress: ProgressCallback = lambda _days: None
+) -> DocumentWriter:
+    """Create an installation with a history that ends now. This needs no server.
+
+    The result can write further documents for the offices.
+    """
+    end = datetime.now(UTC).replace(microsecond=0)
+    start = end - timedelta(days=days)
+    prepare_installation(settings)
+    engine = open_database(settings.database_url)
+    sa.event.listen(engine, "connect", _disable_sync)
+    with ExitStack() as stack:
+        stack.callback(engine.dispose)
+        # The scheduler would log a warning for each reminder of the past.
+        stack.callback(logging.disable, logging.root.manager.disable)
+        logging.disable(logging.WARNING)
+        writer = register_country(engine, settings, at=start, history_days=days)
+        axis = stack.enter_context(closing(ReplayedAxis(engine, settings, start)))
+        history, complete = HistorySimulation(axis, writer, end), 0
+        schedule_problems(history)
+        for at in history.run():
+            if (at - start).days > complete:
+                progress(complete := (at - start).days)
+    progress(days)
+    return writer
+
+
+def _disable_sync(connection: sqlite3.Connection, _record: object) -> None:
+    """Commit without waiting for the disk. After a crash, the next showcase starts afresh."""
+    connection.execute("pragma synchronous = off")
+
+
+@contextmanager
+def _claim_folder(home: Path) -> Iterator[None]:
+    """Lock the showcase's folder and delete the files of an earlier showcase."""
+    lock_path = home / _LOCK_FILE
+    if home.exists() and not lock_path.exists() and (home.is_file() or any(home.iterdir())):
+        raise AxisError("showcase.foreign-folder", folder=str(home))
+    home.mkdir(mode=0o700, parents=True, exist_ok=True)
+    with lock_path.open("a", encoding="utf-8") as lock:
+        try:
+            fcntl.flock(lock, fcntl.LOCK_EX | fcntl.LOCK_NB)
+        except BlockingIOError as error:
+            raise AxisError("showcase.running", folder=str(home)) from error
+        PrivateRabbitMQ(home / "rabbitmq").remove()  # after a crash, it may still be stopping
+        for path in set(home.iterdir()) - {lock_path}:
+            if path.is_dir() and not path.is_symlink():
+                shutil.rmtree(path)
+            else:
+                path.unlink()
+        yield
+
+
+@contextmanager
+def _run_processes(engine: sa.Engine, settings: Settings) -> Iterator[None]:
+    """Run the processes of ``axis serve``, and wait until the gateway accepts connections."""
+    listening = multiprocessing.get_context("spawn").Event()
+    supervisor = ProcessSupervisor(
+        settings,
+        get_process_targets(settings, adapter_processes, listening=listening),
+        before=_initialize_process,
+        on_demand=partial(get_on_demand_targets, adapters=adapter_processes, engine=engine),
+    )
+    with ExitStack() as stack:
+        stack.callback(supervisor.stop)
+        supervisor.start()
+        stop = threading.Event()
+        watcher = threading.Thread(target=supervisor.watch, args=(stop,), name="supervisor")
+        watcher.start()
+        stack.callback(watcher.join)
+        stack.callback(stop.set)
+        if not listening.wait(_START_TIMEOUT_S):
+            raise AxisError(
+                "sandbox.not-started",
+                server="gateway",
+                folder=settings.home,
+                reason=f"the server was not ready after {_START_TIMEOUT_S:.0f} s",
+                log=settings.path(LOG_FILE).read_text(encoding="utf-8")[-4000:],
+            )
+        yield
+
+
+def _initialize_process(settings: Settings, process: str) -> None:
+    """Detach a process from the terminal, so that its log does not hide the sign-in links."""
+    os.setsid()  # Ctrl-C then reaches only the showcase, which stops its systems before the axis
+    with settings.path(LOG_FILE).open("ab") as log:
+        os.dup2(log.fileno(), 2)
+    initialize_process(settings, process)

@@ -1,0 +1,113 @@
+"""Play the systems of the running showcase, which send and receive through the HTTP API."""
+
+from __future__ import annotations
+
+import asyncio
+import logging
+import threading
+from collections.abc import Iterator, Mapping
+from contextlib import AsyncExitStack, contextmanager
+from datetime import UTC, datetime
+from random import Random
+from typing import Final
+
+from adapters.client.asynchronous import AsyncClient
+from adapters.client.trust import Trust
+from adapters.client.values import Delivery
+from adapters.tools.demo.showcase.country import LATE_OFFICE, OFFLINE_SYSTEMS
+from adapters.tools.demo.showcase.documents import DocumentWriter
+from adapters.tools.demo.showcase.registration import AUTHORITY_FOLDER
+from axis.envelope.values import DocumentEnvelope, StatusCode
+from axis.errors import AxisError
+from axis.services.ledger.signing import load_log_signer
+from axis.settings import Settings
+
+log = logging.getLogger(__name__)
+
+#: The average interval between two documents. More traffic would dwarf the history in charts.
+_DOCUMENT_INTERVAL_S: Final = 40.0
+_PDF_SHARE: Final = 0.2
+_RETRY_DELAY_S: Final = 10.0
+_STOP_POLL_S: Final = 0.1
+
+
+class LiveTraffic:
+    """The connected systems of the showcase."""
+
+    def __init__(
+        self, settings: Settings, writer: DocumentWriter, tokens: Mapping[str, str]
+    ) -> None:
+        self._settings, self._writer, self._tokens = settings, writer, tokens
+        self._random = Random()  # noqa: S311  it only chooses documents
+        self._clients: dict[str, AsyncClient] = {}
+
+    @contextmanager
+    def run_in_thread(self) -> Iterator[None]:
+        """Exchange documents in the background until the context ends."""
+        stop = threading.Event()
+        thread = threading.Thread(target=lambda: asyncio.run(self._run(stop)), name="traffic")
+        thread.start()
+        try:
+            yield
+        finally:
+            stop.set()
+            thread.join()
+
+    async def _run(self, stop: threading.Event) -> None:
+        settings = self._settings
+        url = f"http://{settings.gateway.host}:{settings.gateway.port}"
+        trust = Trust(anchors=settings.path(AUTHORITY_FOLDER))
+        log_key = str(load_log_signer(settings, datetime.now(UTC).year).verifier)
+        async with AsyncExitStack() as stack:
+            for system_id in self._tokens.keys() - OFFLINE_SYSTEMS:
+                client = AsyncClient(
+                    url, token=self._tokens[system_id], trust=trust, log_key=log_key
+                )
+                self._clients[system_id] = await stack.enter_async_context(client)
+            async with asyncio.TaskGroup() as group:
+                tasks = [group.create_task(self._receive_forever(name)) for name in self._clients]
+                tasks.append(group.create_task(self._send_forever()))
+                while not stop.is_set():  # noqa: ASYNC110  another thread sets the event
+                    await asyncio.sleep(_STOP_POLL_S)
+                # The HTTP client can swallow a cancellation that arrives while it connects.
+                while any([task.cancel() for task in tasks]):  # noqa: ASYNC110, C419
+                    await asyncio.sleep(_STOP_POLL_S)
+
+    async def _send_forever(self) -> None:
+        random, as_pdf = self._random, False
+        while True:
+            package = self._writer.write_random(
+                random, datetime.now(UTC), offline=OFFLINE_SYSTEMS, as_pdf=as_pdf
+            )
+            with _log_refusal(package.system_id):
+                await self._clients[package.system_id].submit(package.content)
+            await asyncio.sleep(_DOCUMENT_INTERVAL_S * random.uniform(0.3, 1.7))
+            as_pdf = random.random() < _PDF_SHARE
+
+    async def _receive_forever(self, system_id: str) -> None:
+        client = self._clients[system_id]
+        while True:
+            with _log_refusal(system_id):
+                async for delivery in client.mailbox():
+                    if delivery.address != LATE_OFFICE:
+                        with _log_refusal(system_id):
+                            await self._receive(client, delivery)
+            await asyncio.sleep(_RETRY_DELAY_S)
+
+    async def _receive(self, client: AsyncClient, delivery: Delivery) -> None:
+        """Fetch, verify and confirm a delivery, and report a document as registered."""
+        envelope = (await client.fetch(delivery)).envelope
+        await client.confirm(delivery)
+        office, now = delivery.office or delivery.address, datetime.now(UTC)
+        if isinstance(envelope, DocumentEnvelope) and self._writer.can_sign(office, now):
+            status = self._writer.write_status(envelope, office, StatusCode.REGISTERED, now)
+            await client.submit(status.content)
+
+
+@contextmanager
+def _log_refusal(system_id: str) -> Iterator[None]:
+    """Log an error and continue, because a visitor may have revoked a token or closed an office."""
+    try:
+        yield
+    except AxisError as error:
+        log.info("a simulated system was refused", extra={"system": system_id, "code": error.code})
