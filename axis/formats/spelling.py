@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import re
 import unicodedata
+from collections.abc import Iterable
 from itertools import product
 from typing import Final
 
@@ -118,3 +119,8 @@ def _split_syllables(text: str) -> list[tuple[str, str]]:
 
 def _is_base_character(char: str) -> bool:
     return not unicodedata.combining(char)
+
+
+def contains_all_words(text: str, words: Iterable[str]) -> bool:
+    """Return whether a text contains all the given words, which must have no diacritics."""
+    return set(words) <= set(fold_diacritics(text).split())

@@ -7,6 +7,7 @@ from __future__ import annotations
 
 import click
 
+from axis.commands.support.language import translate
 from axis.commands.support.output import add_output_format_options, print_message, print_rows
 from axis.commands.support.session import CommandSession
 
@@ -15,6 +16,12 @@ from axis.commands.support.session import CommandSession
 @click.argument("words", metavar="NAME…", nargs=-1, required=True)
 @click.option("--account", help="Include this account's details and actions.")
 @click.option("--email", help="Include records that list this email address as a contact.")
+@click.option(
+    "--skip-contents",
+    is_flag=True,
+    help="Do not read the stored packages. This is faster, but omits the signers and officials "
+    "that they name.",
+)
 @add_output_format_options
 @click.pass_obj
 def personal_data(
@@ -22,11 +29,13 @@ def personal_data(
     words: tuple[str, ...],
     account: str | None,
     email: str | None,
+    skip_contents: bool,
     as_json: bool,
 ) -> None:
     """Report the personal data stored about a person.
 
-    The report gives the purpose and retention period of each kind of data.
+    The report gives the purpose and retention period of each kind of data. To find signers and
+    responsible officials, the command reads every stored package.
 
     Use it to answer data subject requests under Law 91/2025/QH15 and Decree 356/2025/NĐ-CP. Add
     --lang vi for a report in Vietnamese. Several people may have the same name, so check the
@@ -48,6 +57,7 @@ def personal_data(
         account=account,
         email=email,
         lang=session.lang,
+        in_contents=None if skip_contents else _search_contents(session, " ".join(words)),
     )
     rows = [
         {"what": held.what, "records": held.records, "purpose": held.why, "kept": held.kept}
@@ -58,3 +68,20 @@ def personal_data(
         "the text of documents was not searched; contact the issuing offices about "
         "personal data in it"
     )
+
+
+def _search_contents(session: CommandSession, name: str) -> dict[str, int]:
+    from axis.commands.support.ledger_files import show_progress_bar
+    from axis.envelope.limits import PackageLimits
+    from axis.services.accounts.named_officials import count_named_officials
+    from axis.services.installation.resources import open_body_store
+    from axis.store.search import extract_search_words
+
+    words, settings = extract_search_words(name), session.settings
+    if not words:
+        return {}
+    limits = PackageLimits(package_bytes=settings.limits.package_bytes)
+    with show_progress_bar(translate("Reading packages")) as progress:
+        return count_named_officials(
+            session.engine, open_body_store(settings), words, limits=limits, progress=progress
+        )

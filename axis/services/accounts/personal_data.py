@@ -33,13 +33,22 @@ class PersonalDataCategory:
     kept: str  #: the retention period
 
 
-_UNLIMITED_RETENTION: Final = ("no time limit", "không giới hạn thời gian")
+_UNLIMITED_RETENTION: Final[BilingualText] = ("no time limit", "không giới hạn thời gian")
 _ACCOUNTABILITY_PURPOSE: Final = (
     "to prove who made each change; the ledger contains a cryptographic commitment to this data",
     (
         "để chứng minh người đã thực hiện từng thay đổi; sổ cái lưu giá trị cam kết mật mã của "
         "dữ liệu này"
     ),
+)
+_SIGNER_PURPOSE: Final = ("to prove who signed", "để chứng minh người đã ký")
+_CONTENT_PURPOSE: Final = (
+    "to deliver each package unchanged",
+    "để chuyển phát nguyên vẹn từng gói tin",
+)
+_CONTENT_RETENTION: Final = (
+    "until the content's retention period ends",
+    "đến hết thời hạn lưu trữ nội dung gói tin",
 )
 
 #: The description and the purpose of each category of data.
@@ -78,6 +87,31 @@ DATA_CATEGORIES: Final[Mapping[str, tuple[BilingualText, BilingualText]]] = {
          "văn bản và kết quả tìm kiếm mà tài khoản đã xem"),
         ("to keep an audit trail of document access", "để truy vết việc xem văn bản"),
     ),
+    "signed-packages": (
+        ("packages signed with a certificate in the person's name",
+         "gói tin được ký bằng chứng thư số mang họ tên này"),
+        _SIGNER_PURPOSE,
+    ),
+    "signed-files": (
+        ("PDF attachments with the person's digital signature",
+         "tệp PDF đính kèm có chữ ký số của cá nhân"),
+        _SIGNER_PURPOSE,
+    ),
+    "signers": (
+        ("stored documents that name the person as their signer",
+         "văn bản đang lưu trữ ghi cá nhân là người ký"),
+        _CONTENT_PURPOSE,
+    ),
+    "officials": (
+        ("stored documents and statuses that name the person as the responsible official",
+         "văn bản và trạng thái xử lý đang lưu trữ ghi cá nhân là cán bộ xử lý"),
+        _CONTENT_PURPOSE,
+    ),
+    "unread": (
+        ("stored packages that could not be read and may also name the person",
+         "gói tin đang lưu trữ nhưng không đọc được, có thể cũng ghi họ tên này"),
+        _CONTENT_PURPOSE,
+    ),
 }  # fmt: skip
 
 
@@ -90,10 +124,12 @@ def summarize_personal_data(
     account: str | None,
     email: str | None,
     lang: Lang,
+    in_contents: Mapping[str, int] | None = None,
 ) -> list[PersonalDataCategory]:
     """Summarise the personal data that is stored about a person, by category.
 
-    The contents of documents are not read, because they belong to the offices that wrote them.
+    ``in_contents`` adds the result of ``count_named_officials``. The text of attachments is never
+    read, because it belongs to the offices that wrote it.
 
     Raises:
         DatabaseUnavailableError: the database cannot be reached.
@@ -117,17 +153,23 @@ def summarize_personal_data(
             found["account"] = personal_data_store.count_account_rows(connection, account)
             found["acts"] = personal_data_store.count_account_actions(connection, account)
             found["readings"] = personal_data_store.count_account_accesses(connection, account)
+        if words:
+            found["signed-packages"] = personal_data_store.count_packages_by_certificate_name(
+                connection, words
+            )
+            found["signed-files"] = personal_data_store.count_pdf_files_by_signer(connection, words)
+    found |= in_contents or {}
     language_index = lang == "vi"
     days = retention.readings_days
     limited = (f"{days} days", f"{days} ngày") if days else _UNLIMITED_RETENTION
+    kept = {"searches": limited, "readings": limited}
+    kept |= dict.fromkeys(in_contents or (), _CONTENT_RETENTION)
     return [
         PersonalDataCategory(
             what=DATA_CATEGORIES[kind][0][language_index],
             records=records,
             why=DATA_CATEGORIES[kind][1][language_index],
-            kept=(limited if kind in ("searches", "readings") else _UNLIMITED_RETENTION)[
-                language_index
-            ],
+            kept=kept.get(kind, _UNLIMITED_RETENTION)[language_index],
         )
         for kind, records in found.items()
     ]
