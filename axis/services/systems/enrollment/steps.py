@@ -264,7 +264,7 @@ def approve_enrollment(
             engine,
             enrollment.system_id,
             [enrollment.office_code],
-            name=f"agent of {enrollment.office_code}",
+            name=office.name,
             receives_by=ReceiveMethod.POLL,
             by=by,
             at=now,
