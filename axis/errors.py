@@ -101,6 +101,18 @@ class Refusal:
         text = entry.text(lang) if entry else self.code
         return _PLACEHOLDER.sub("…", _DETAILS_SEPARATOR.split(text, maxsplit=1)[0])
 
+    def summary(self, lang: Lang = "en") -> str:
+        """Return the first clause of the error message, which precedes any technical details."""
+        entry = self._find_entry()
+        if entry is None:
+            return self.code
+        clause = _DETAILS_SEPARATOR.split(entry.text(lang), maxsplit=1)[0]
+        return clause.format_map(_DisplayFacts(self, lang))
+
+    def details(self, lang: Lang = "en") -> str:
+        """Return the part of the error message that follows its summary."""
+        return self.text(lang).removeprefix(self.summary(lang)).lstrip(":; ")
+
     def _find_entry(self) -> ErrorEntry | None:
         """Return the catalogue entry for this error.
 
@@ -319,8 +331,8 @@ def _match_pattern(pattern: str, text: str) -> list[str] | None:
 
 _EMPTY_LABELS: Final = {"en": "(empty)", "vi": "(trống)"}
 _ABSENT_LABELS: Final = {"en": "(none)", "vi": "(không có)"}
-#: Facts that are shown as nothing when empty: a server's log after a message, and a quoted URI.
-_OPTIONAL_FACTS: Final = frozenset({"log", "uri"})
+#: Facts that are shown as nothing when empty: a server's log after a message.
+_OPTIONAL_FACTS: Final = frozenset({"log"})
 #: Facts that hold timestamps. The axis writes them itself; they never come from a document.
 _TIMESTAMP_FACTS: Final = frozenset(
     {"at", "now", "seen", "since", "until", "closed_at", "signed_at", "start"}

@@ -18,14 +18,14 @@ from adapters.console.naming import (
 from adapters.console.render import render_page
 from adapters.console.request import ConsoleRequest
 from adapters.console.response import ConsoleResponse, build_download_response
-from axis.delivery.progress import DocumentProgress, summarize_progress
+from adapters.console.visibility import build_document_scope
 from axis.delivery.states import FINAL_STATES, DeliveryState
 from axis.delivery.values import Delivery
 from axis.formats.spelling import fold_diacritics
 from axis.services.accounts.access_log import list_document_accesses
 from axis.services.accounts.console_accounts import ConsoleAccountKind
 from axis.services.ledger.checkpoints import get_latest_signature_status
-from axis.services.ledger.receipts import get_entry_receipt
+from axis.services.ledger.receipts import get_entry_receipt, get_visible_receipt
 from axis.services.packages.repair import list_possible_repairs
 from axis.services.search.trace.history import filter_history_for_office, load_document_history
 from axis.services.search.trace.timeline import (
@@ -91,7 +91,6 @@ class PackageSection:
 
     chapter: PackageTimeline
     sender: OfficeLabel | None
-    sum: DocumentProgress
     counts: Sequence[tuple[DeliveryState, int]]
     addressees: Sequence[AddresseeRow]
     hidden: int  #: number of addressees that are not shown
@@ -100,7 +99,7 @@ class PackageSection:
     confirmed: int
     #: addressees that may still confirm, grouped by reason, the most frequent first
     behind: Sequence[UnconfirmedGroup]
-    not_yet: int  #: number of addressees that may still confirm
+    manageable: int  #: number of pending deliveries that the user may act on
     lateness: DeliveryLateness | None
 
 
@@ -109,8 +108,8 @@ def show_document(visit: ConsoleRequest) -> ConsoleResponse:
     package_id = visit.get_path_uuid("package_id")
     user, engine = visit.person, visit.installation.engine
     history = load_document_history(engine, str(package_id))
-    if user.kind is ConsoleAccountKind.VIEWER:
-        history = filter_history_for_office(user.office_id, history, name=str(package_id))
+    if scope := build_document_scope(visit):
+        history = filter_history_for_office(scope, history, name=str(package_id))
     visit.log_access(*history.packages)
     name = make_office_lookup_by_code(get_current_directory(visit), visit.now)
     why = explain_unconfirmed_deliveries(engine, history.deliveries, now=visit.now, lang=visit.lang)
@@ -125,8 +124,11 @@ def show_document(visit: ConsoleRequest) -> ConsoleResponse:
             why=why.get(delivery.id),
         )
 
+    timelines = build_timelines(
+        history, lang=visit.lang, name_of=lambda code: str(name(code)), with_error_details=False
+    )
     sections = []
-    for chapter in build_timelines(history, lang=visit.lang, name_of=lambda code: str(name(code))):
+    for chapter in timelines:
         chosen = [
             delivery
             for delivery in chapter.deliveries
@@ -150,7 +152,6 @@ def show_document(visit: ConsoleRequest) -> ConsoleResponse:
             PackageSection(
                 chapter=chapter,
                 sender=name(chapter.package.sender) if chapter.package.sender else None,
-                sum=summarize_progress(delivery.state for delivery in chapter.deliveries),
                 counts=[(state, counts[state]) for state in _STATE_SORT_ORDER if counts[state]],
                 addressees=addressees,
                 hidden=len(chosen) - len(shown),
@@ -158,7 +159,9 @@ def show_document(visit: ConsoleRequest) -> ConsoleResponse:
                 hidden_lines=len(chapter.lines) - len(lines),
                 confirmed=counts[DeliveryState.CONFIRMED],
                 behind=_group_by_reason(pending, why, name),
-                not_yet=len(pending),
+                manageable=sum(
+                    visit.scope is None or delivery.office_id in visit.scope for delivery in pending
+                ),
                 lateness=compute_lateness(pending, visit.installation.settings, now=visit.now),
             )
         )
@@ -191,7 +194,8 @@ def show_document(visit: ConsoleRequest) -> ConsoleResponse:
         may_act=user.kind is ConsoleAccountKind.OPERATOR,
         may_prove=user.kind is not ConsoleAccountKind.VIEWER,
         looks=list_document_accesses(engine, str(package_id), limit=MAX_ACCESS_LOG_ENTRIES)
-        if user.kind is ConsoleAccountKind.AUDITOR
+        # The access log names the accounts of all provinces.
+        if user.kind is ConsoleAccountKind.AUDITOR and scope is None
         else None,
     )
 
@@ -221,7 +225,13 @@ def download_proof(visit: ConsoleRequest) -> ConsoleResponse:
 
     The file contains the entry's data, its inclusion path and the signed checkpoint.
     """
-    receipt = get_entry_receipt(visit.installation.receipts, visit.get_path_uuid("entry_id"))
+    source, entry_id = visit.installation.receipts, visit.get_path_uuid("entry_id")
+    scope = build_document_scope(visit)
+    receipt = (
+        get_visible_receipt(source, entry_id, scope)
+        if scope
+        else get_entry_receipt(source, entry_id)
+    )
     visit.log_access(text=str(receipt.entry.package_id))
     return build_download_response(str(receipt.proof), receipt.name)
 

@@ -15,6 +15,7 @@ _STATIC_FILES: Final = {
     "pico.css": (("vendor", "pico.min.css"), "text/css; charset=utf-8"),
     "console.css": (("console.css",), "text/css; charset=utf-8"),
     "reach.css": (("reach.css",), "text/css; charset=utf-8"),
+    "stuck.css": (("stuck.css",), "text/css; charset=utf-8"),
     "admin.css": (("admin.css",), "text/css; charset=utf-8"),
     "admin.js": (("admin.js",), "text/javascript; charset=utf-8"),
     "chart.js": (("vendor", "chart.umd.min.js"), "text/javascript; charset=utf-8"),

@@ -34,8 +34,8 @@ _UUID_PATTERN: Final = re.compile(r"[0-9a-fA-F]{8}(-[0-9a-fA-F]{4}){3}-[0-9a-fA-
 
 #: Fields that select documents. Only their names are written to the access log.
 _SEARCH_CRITERIA_FIELDS: Final = (
-    *("cause", "document", "from", "need", "office", "older", "package", "province", "q"),
-    *("receiver", "state", "system", "to"),
+    *("cause", "document", "from", "need", "office", "older", "overdue", "package", "province"),
+    *("q", "receiver", "state", "system", "to"),
 )
 
 FormFields = Mapping[str, Sequence[str]]

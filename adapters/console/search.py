@@ -16,8 +16,8 @@ from adapters.console.naming import (
 from adapters.console.render import render_page
 from adapters.console.request import ConsoleRequest
 from adapters.console.response import ConsoleResponse, redirect
+from adapters.console.visibility import build_document_scope
 from axis.errors import AxisError
-from axis.services.accounts.console_accounts import ConsoleAccountKind
 from axis.services.search.queries import (
     DocumentStatusFilter,
     SearchCursor,
@@ -34,7 +34,7 @@ def show_search_page(visit: ConsoleRequest) -> ConsoleResponse:
     """Show the search form and the documents that match."""
     text, office = visit.text("q"), visit.text("office")
     status = visit.get_choice("state", [state.value for state in DocumentStatusFilter])
-    user = visit.person
+    scope = build_document_scope(visit)
     snapshot = visit.installation.offices.current()
     office_ids = match_office_ids(snapshot.names, office, visit.now) if office else ()
     query = SearchQuery(
@@ -43,14 +43,12 @@ def show_search_page(visit: ConsoleRequest) -> ConsoleResponse:
         since=visit.get_day_boundary("from"),
         until=visit.get_day_boundary("to", after=True),
         standing=DocumentStatusFilter(status) if status else None,
-        only_of=user.office_id if user.kind is ConsoleAccountKind.VIEWER else None,
+        only_of=scope,
     )
     has_criteria = not query.is_empty or bool(office)
     found: SearchResultPage | None = None
     # Without this check, an unknown office name would match the documents of all offices.
-    if (has_criteria and (office_ids or not office)) or (
-        not has_criteria and user.kind is ConsoleAccountKind.VIEWER
-    ):
+    if (has_criteria and (office_ids or not office)) or (not has_criteria and scope is not None):
         visit.log_access(text=text)
         found = search_documents(
             visit.installation.engine,

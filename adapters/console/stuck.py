@@ -7,14 +7,14 @@ the same records and ledger entries, under the name of the signed-in user.
 from __future__ import annotations
 
 import io
-from collections.abc import Collection, Mapping, Sequence
+from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, replace
 from datetime import timedelta
 from typing import Final
 from uuid import UUID, uuid4
 
 from adapters.console.document import AddresseeRow
-from adapters.console.labels import get_action_description
+from adapters.console.labels import get_action_description, get_label
 from adapters.console.naming import (
     OfficeLabel,
     get_current_directory,
@@ -22,16 +22,21 @@ from adapters.console.naming import (
     make_office_lookup_by_id,
 )
 from adapters.console.render import format_short_datetime, render_page
-from adapters.console.request import ConsoleRequest, parse_uuid_parameter
+from adapters.console.request import ConsoleRequest
 from adapters.console.response import ConsoleResponse, build_download_response
+from adapters.console.stuck_filter import (
+    AGE_FILTER_HOURS,
+    FILTERABLE_STATES,
+    find_code_holders,
+    parse_delivery_filter,
+)
 from adapters.console.totals import build_stuck_totals, get_filter_fields
+from adapters.console.visibility import get_recipient_limit
 from axis import VIETNAM_TIMEZONE
 from axis.delivery.causes import DELIVERY_CAUSES, WAITING_CAUSES
 from axis.delivery.operator_actions import ActionRequest, OperatorAction
 from axis.delivery.states import DeliveryState
-from axis.directory.errors import OfficeUnknownError
-from axis.errors import AxisError
-from axis.formats.spelling import fold_diacritics
+from axis.errors import AxisError, Refusal
 from axis.formats.writing import BYTE_ORDER_MARK, write_csv
 from axis.services.accounts.admin_actions import AdminCommand, authorize_command, begin_admin_action
 from axis.services.accounts.console_accounts import ConsoleAccountKind
@@ -40,18 +45,15 @@ from axis.services.deliveries.contacts import OfficeBacklog, list_office_backlog
 from axis.services.deliveries.stuck import (
     DeliveryFilter,
     DeliveryMatch,
-    compute_late_thresholds,
     filter_polling_systems,
     find_deliveries,
     list_stuck_deliveries,
-    require_document,
     require_known_address,
 )
-from axis.services.deliveries.totals import DeliveryGrouping, expand_with_subordinates
-from axis.services.search.queries import match_office_ids
+from axis.services.deliveries.summary import summarize_all_deliveries
+from axis.services.deliveries.totals import DeliveryGrouping
 from axis.services.search.trace.timeline import BUSINESS_STATUS_LABELS
 from axis.services.search.trace.waiting import DeliveryExplanation
-from axis.services.systems.registry import resolve_system_id
 from axis.trust.roles import REQUIRED_ROLES, requires_second_approval
 
 #: The default page size, the maximum that can be selected on a page, and the maximum per action.
@@ -65,15 +67,20 @@ CONTACT_COLUMNS: Final = (
         *("Telephone", "E-mail", "Contact of"),
     ),
     (
-        *("Tỉnh, thành phố", "Mã", "Cơ quan", "Lượt giao", "Khẩn", "Lâu nhất (giờ Việt Nam)"),
+        *(
+            "Tỉnh, thành phố",
+            "Mã",
+            "Cơ quan",
+            "Lượt chuyển phát",
+            "Khẩn",
+            "Lâu nhất (giờ Việt Nam)",
+        ),
         *("Điện thoại", "Thư điện tử", "Đầu mối thuộc"),
     ),
 )
 #: Number of deliveries listed below the totals before a group is opened, or for each error.
 _MAX_SAMPLE_DELIVERIES: Final = 10
 _MAX_GROUPS: Final = 20
-_AGE_FILTER_HOURS: Final = {"1h": 1, "4h": 4, "1d": 24, "3d": 72, "7d": 168}
-_FILTERABLE_STATES: Final = ("held", "parked", "routed", "offered", "fetched")
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -92,13 +99,13 @@ def show_stuck_deliveries(visit: ConsoleRequest) -> ConsoleResponse:
     With a filter, the matching deliveries are listed, oldest first.
     """
     by = DeliveryGrouping(visit.get_choice("by", list(DeliveryGrouping)) or DeliveryGrouping.CAUSE)
-    engine, scheduler_settings = visit.installation.engine, visit.installation.settings.clock
-    chosen = _parse_filter(visit)
+    engine, settings = visit.installation.engine, visit.installation.settings
+    chosen = parse_delivery_filter(visit)
     is_filtered = bool(chosen.to_facts())
     default_limit = DELIVERIES_PER_PAGE if is_filtered else _MAX_SAMPLE_DELIVERIES
     limit = visit.get_integer("limit", default_limit, most=MAX_SELECTED_DELIVERIES) or default_limit
     found = list_stuck_deliveries(
-        engine, chosen, scheduler_settings, now=visit.now, lang=visit.lang, limit=limit + 1
+        engine, chosen, settings, now=visit.now, lang=visit.lang, limit=limit + 1
     )
     visit.log_access()
     rows = _build_delivery_rows(visit, found.deliveries[:limit], found.why)
@@ -110,13 +117,16 @@ def show_stuck_deliveries(visit: ConsoleRequest) -> ConsoleResponse:
         more=len(found.deliveries) > limit,
         most=limit,
         totals=build_stuck_totals(visit, chosen, by, most=_MAX_GROUPS),
+        summary=None
+        if is_filtered
+        else summarize_all_deliveries(engine, settings, now=visit.now, within=chosen.within),
         ways=list(DeliveryGrouping),
         is_filtered=is_filtered,
         scope=_list_hidden_filters(visit),
         contacts=visit.link("/stuck/contacts", **get_filter_fields(visit)),
         causes={**DELIVERY_CAUSES, **WAITING_CAUSES},
-        states=[DeliveryState(state) for state in _FILTERABLE_STATES],
-        ages=list(_AGE_FILTER_HOURS),
+        states=[DeliveryState(state) for state in FILTERABLE_STATES],
+        ages=list(AGE_FILTER_HOURS),
         acts=list(OperatorAction),
         wanted=visit.get_choice("act", list(OperatorAction)),
         act_word=lambda act: get_action_description(act, visit.lang),
@@ -124,41 +134,6 @@ def show_stuck_deliveries(visit: ConsoleRequest) -> ConsoleResponse:
         under_way=found.under_way,
         may_act=visit.person.kind is ConsoleAccountKind.OPERATOR,
     )
-
-
-def _parse_filter(request: ConsoleRequest) -> DeliveryFilter:
-    """Build a delivery filter from the fields of a request.
-
-    Raises:
-        OfficeUnknownError: the filter names an office that does not exist.
-        AxisError: ``system.unknown``, ``document.unknown``: the system or document does not exist.
-            An empty list would wrongly suggest that nothing is pending. ``http.parameter``: a field
-            is invalid.
-    """
-    state = request.get_choice("state", _FILTERABLE_STATES)
-    package = request.text("package", most=36)
-    age = request.get_choice("older", tuple(_AGE_FILTER_HOURS))
-    document = request.text("document", most=255)
-    if document:
-        require_document(request.installation.engine, document)
-    office = request.text("office", most=64)
-    is_code = bool(get_current_directory(request).get_code_holders(office))
-    chosen = DeliveryFilter(
-        system_id=_resolve_system_id(request),
-        address=office if is_code else None,
-        states=(DeliveryState(state),) if state else (),
-        office_ids=_resolve_office_ids(request, "" if is_code else office),
-        cause=request.get_choice("cause", (*DELIVERY_CAUSES, *WAITING_CAUSES)) or None,
-        document=document or None,
-        package_id=parse_uuid_parameter("package", package) if package else None,
-        before=request.now - timedelta(hours=_AGE_FILTER_HOURS[age]) if age else None,
-    )
-    if chosen.to_facts() and request.get_choice("need", ("yes",)):
-        return replace(
-            chosen,
-            in_need=compute_late_thresholds(request.installation.settings.clock, request.now),
-        )
-    return chosen
 
 
 def _list_hidden_filters(request: ConsoleRequest) -> list[tuple[str, str, str]]:
@@ -189,8 +164,8 @@ def download_contacts(visit: ConsoleRequest) -> ConsoleResponse:
     installation = visit.installation
     offices = list_office_backlogs(
         installation.engine,
-        _parse_filter(visit),
-        installation.settings.clock,
+        parse_delivery_filter(visit),
+        installation.settings,
         directory=get_current_directory(visit),
         now=visit.now,
     )
@@ -218,54 +193,6 @@ def _build_contact_row(office: OfficeBacklog) -> Sequence[object]:
         contact.email if contact else "",
         office.contact_of,
     )
-
-
-def _resolve_system_id(request: ConsoleRequest) -> str | None:
-    """Resolve the request's system filter (an id or part of a name) to a system id.
-
-    Raises:
-        AxisError: ``system.unknown``: there is no such system, or several.
-    """
-    text = request.text("system", most=64)
-    systems = get_current_directory(request).get_systems()
-    if not text or text in systems:
-        return text or None
-    found = [
-        key
-        for key, system in systems.items()
-        if fold_diacritics(text) in fold_diacritics(system.name)
-    ]
-    if len(found) == 1:
-        return found[0]
-    return resolve_system_id(
-        request.installation.engine, text
-    )  # it may be newer than the cached directory
-
-
-def _resolve_office_ids(request: ConsoleRequest, name: str) -> tuple[str, ...]:
-    """Resolve the request's office filters (code, province or name) to office ids.
-
-    Raises:
-        OfficeUnknownError: there is no such office.
-    """
-    snapshot = request.installation.offices.current()
-    wanted: list[Collection[str]] = []
-    for field in ("receiver", "province"):
-        if code := request.text(field, most=64):
-            holders = {holder.office_id for holder in snapshot.directory.get_code_holders(code)}
-            is_province = field == "province" and holders
-            wanted.append(
-                expand_with_subordinates(snapshot.directory, holders) if is_province else holders
-            )
-    if name:
-        wanted.append(match_office_ids(snapshot.names, name, request.now))
-    if not wanted:
-        return ()
-    if not all(wanted):
-        unknown = name or request.text("receiver", most=64) or request.text("province", most=64)
-        raise OfficeUnknownError(code=unknown, at=request.now.isoformat())
-    # The empty id matches no office, whereas an empty tuple would match every office.
-    return tuple(sorted(set(wanted[0]).intersection(*wanted[1:]))) or ("",)
 
 
 def show_action_preview(visit: ConsoleRequest) -> ConsoleResponse:
@@ -316,7 +243,8 @@ def _list_successors(request: ConsoleRequest, selection: DeliverySelection) -> l
         if fact.successor_id not in (None, record.office_id)
     }
     name = make_office_lookup_by_id(directory, request.now)
-    return sorted(name(office_id) for office_id in found if office_id)
+    within = get_recipient_limit(request)
+    return sorted(name(key) for key in found if key and (within is None or key in within))
 
 
 def _list_polling_system_names(
@@ -361,7 +289,7 @@ def handle_operator_action(visit: ConsoleRequest) -> ConsoleResponse:
     matches = {match.delivery.id: match for match in selection.deliveries}
     refused: dict[tuple[str, str], list[DeliveryMatch | None]] = {}
     for key, refusal in result.refused:
-        reason = refusal.text(visit.lang), refusal.hint(visit.lang)
+        reason = _describe_action_error(visit, refusal), refusal.hint(visit.lang)
         refused.setdefault(reason, []).append(matches.get(key))
     return render_page(
         visit,
@@ -373,6 +301,16 @@ def handle_operator_action(visit: ConsoleRequest) -> ConsoleResponse:
     )
 
 
+def _describe_action_error(request: ConsoleRequest, refusal: Refusal) -> str:
+    """Return an error message with the labels of the action and state instead of their codes."""
+    facts = dict(refusal.facts)
+    if facts.get("state") in list(DeliveryState):
+        action = OperatorAction(request.text("act"))
+        facts["state"] = f"“{get_label(DeliveryState(str(facts['state'])), request.lang)}”"
+        facts["event"] = f"“{get_label(action, request.lang)}”"
+    return replace(refusal, facts=facts).text(request.lang)
+
+
 def _parse_action_request(request: ConsoleRequest, *, is_draft: bool = False) -> ActionRequest:
     """Parse the requested operator action from the fields of a request.
 
@@ -381,6 +319,7 @@ def _parse_action_request(request: ConsoleRequest, *, is_draft: bool = False) ->
     Raises:
         AxisError: ``http.parameter``: a field is absent or invalid.
         RecipientUnknownError: no office has or ever had the code to redirect to.
+        AxisError: ``signin.other-province``: that office is outside the user's province.
     """
     which = request.get_choice("act", [action.value for action in OperatorAction])
     reason = request.text("why", most=500)
@@ -397,8 +336,13 @@ def _parse_action_request(request: ConsoleRequest, *, is_draft: bool = False) ->
         )
     if to:
         require_known_address(request.installation.engine, to)
+        find_code_holders(request, to)  # the service also checks where the code leads now
     return ActionRequest(
-        act=OperatorAction(which), who=request.person.name, why=reason, to=to or None
+        act=OperatorAction(which),
+        who=request.person.name,
+        why=reason,
+        to=to or None,
+        scope=request.scope,
     )
 
 
@@ -418,21 +362,26 @@ def _select_deliveries(request: ConsoleRequest) -> DeliverySelection:
 
     Raises:
         AxisError: ``http.parameter``: the request has neither checked deliveries nor a filter, or
-            they are invalid.
+            they are invalid. ``signin.other-province``: a checked delivery is not to an office of
+            the user's province.
     """
     engine = request.installation.engine
     ids = request.get_uuids("id", most=MAX_SELECTED_DELIVERIES)
     if ids:
-        found = find_deliveries(engine, DeliveryFilter(ids=ids), limit=MAX_SELECTED_DELIVERIES)
+        checked = DeliveryFilter(ids=ids, within=get_recipient_limit(request))
+        found = find_deliveries(engine, checked, limit=MAX_SELECTED_DELIVERIES)
+        # An id can be derived from an address, so unknown and foreign ids get the same answer.
+        if request.scope is not None and len(found) < len(ids):
+            raise AxisError("signin.other-province", province=request.scope.province.name)
         return DeliverySelection(
             ids=ids,
             deliveries=found,
             asked=len(ids),
-            arguments=DeliveryFilter(ids=ids).to_facts(),
+            arguments=checked.to_facts(),
             fields=[("id", str(delivery_id)) for delivery_id in ids],
         )
     fields = get_filter_fields(request)
-    chosen = _parse_filter(request)
+    chosen = parse_delivery_filter(request)
     if not chosen.to_facts():
         raise AxisError("http.parameter", name="id", reason="≥ 1")
     found = find_deliveries(engine, chosen, limit=MAX_DELIVERIES_PER_ACTION)
@@ -440,7 +389,7 @@ def _select_deliveries(request: ConsoleRequest) -> DeliverySelection:
         ids=[match.delivery.id for match in found],
         deliveries=found,
         asked=len(found),
-        arguments=fields,
+        arguments=fields | ({"within": request.scope.province.code} if request.scope else {}),
         fields=list(fields.items()),
     )
 

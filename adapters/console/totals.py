@@ -3,10 +3,11 @@
 from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 
 from adapters.console.naming import get_current_directory
 from adapters.console.request import ConsoleRequest
+from adapters.console.visibility import get_recipient_limit
 from axis.delivery.causes import ResponsibleParty
 from axis.delivery.operator_actions import OperatorAction
 from axis.services.deliveries.stuck import DeliveryFilter
@@ -56,13 +57,14 @@ def build_stuck_totals(
 ) -> StuckTotalsTable:
     """Build the summary table for the deliveries that match a filter.
 
-    By default, it counts the deliveries that need an operator's attention.
+    By default, it counts the deliveries that need an operator's attention. For a province account,
+    it counts only the deliveries to the province's offices.
     """
     installation = visit.installation
     found = count_stuck_deliveries(
         installation.engine,
-        chosen,
-        installation.settings.clock,
+        replace(chosen, within=get_recipient_limit(visit)),
+        installation.settings,
         by,
         now=visit.now,
         directory=get_current_directory(visit),
@@ -88,7 +90,7 @@ def get_filter_fields(visit: ConsoleRequest) -> dict[str, str]:
 #: The query fields of the stuck page that restrict which deliveries it lists.
 _FILTER_FIELDS = (
     *("document", "office", "receiver", "province", "system"),
-    *("state", "cause", "older", "package", "need"),
+    *("state", "cause", "older", "overdue", "package", "need"),
 )
 
 #: For each grouping, the query field that restricts the page to one group.
@@ -117,7 +119,7 @@ def _build_group_row(
     if group.code == SET_ASIDE_KEY or (group.code is None and by is not DeliveryGrouping.SYSTEM):
         return StuckGroupRow(group=group, link=None, act=None, act_link=None)
     if group.code is None:
-        chosen = {**filter_fields, "cause": "no-system"}
+        chosen = {**filter_fields, "cause": group.count.cause or ""}
     else:
         chosen = {**filter_fields, _FIELD_BY_GROUPING[by]: group.code}
     act_link = request.link("/stuck/preview", **chosen, act=group.act) if group.act else None

@@ -13,8 +13,10 @@ from axis.commands.support.output import (
     add_output_format_options,
     format_timedelta,
     is_table_on_terminal,
+    is_table_output,
     json_option,
     print_json_object,
+    print_line,
     print_message,
     print_rows,
 )
@@ -25,11 +27,18 @@ from axis.commands.support.selection import (
     validate_office_option,
 )
 from axis.commands.support.session import CommandSession
+from axis.delivery.causes import (
+    DELIVERY_CAUSES,
+    QUEUE_REJECTS_CAUSE,
+    RESPONSIBLE_PARTY_NAMES,
+    ResponsibleParty,
+)
 from axis.errors import AxisError
 
 if TYPE_CHECKING:
     from axis.errors import Lang
     from axis.services.deliveries.stuck import DeliveryFilter, DeliveryMatch, StuckDeliveryReport
+    from axis.store.pending_packages import PendingPackage
 
 #: Maximum number of deliveries listed individually on a terminal when no option is given.
 _MAX_LISTED_DELIVERIES: Final = 20
@@ -41,18 +50,29 @@ _MAX_LISTED_DELIVERIES: Final = 20
     type=click.Choice(["cause", "system", "office", "province"]),
     help="Show totals grouped by this field, largest first, instead of individual deliveries.",
 )
+@click.option(
+    "--summary",
+    is_flag=True,
+    help="Show only the numbers of pending, held, parked, overdue and failed deliveries.",
+)
 @add_delivery_filter_options
 @add_output_format_options
 @click.pass_obj
 def stuck(
-    session: CommandSession, /, as_json: bool, limit: int, by: str | None, **words: Any
+    session: CommandSession,
+    /,
+    as_json: bool,
+    limit: int,
+    by: str | None,
+    summary: bool,
+    **words: Any,
 ) -> None:
     """List stuck deliveries with their cause, responsible party and next step.
 
     Without filters, the command lists deliveries that are held or parked, were rejected by a
-    system's queue, or have been pending too long. The time limits are late_express_minutes and
-    escalate_hours in the [clock] settings. With a filter, the command lists all matching
-    unconfirmed deliveries. On a terminal, a long list is summarised by cause.
+    system's queue, or are overdue. An urgent delivery is overdue after late_express_minutes in the
+    [clock] settings, and a normal one at noon on the next working day. With a filter, the command
+    lists all matching unconfirmed deliveries. On a terminal, a long list is summarised by cause.
 
     Refused and expired deliveries are listed for 7 days, unless the sender resends or recalls the
     document. Cancelled deliveries are listed only with --cause given-up or --document.
@@ -64,13 +84,16 @@ def stuck(
       axis stuck --document 7816/VPCP-TTĐT
       axis stuck --older 2h --system vpubnd-h49 --json
     """
-    from axis.delivery.causes import RESPONSIBLE_PARTY_NAMES, ResponsibleParty
     from axis.services.deliveries.stuck import list_stuck_deliveries
 
     now = datetime.now(UTC)
     lang: Lang = "vi" if session.lang == "vi" else "en"
     chosen = build_delivery_filter(session, words)
-    clock = session.settings.clock
+    if summary:
+        if by or chosen.to_facts():
+            raise click.UsageError(translate("--summary cannot be combined with --by or a filter"))
+        _print_summary(session, now=now, as_json=as_json)
+        return
     # packages without a verdict can only be grouped by cause
     for group in (by, "cause") if by else ():
         if _print_totals(session, chosen, group, now=now, limit=limit, as_json=as_json):
@@ -90,56 +113,87 @@ def stuck(
             "the offices to contact, run `axis stuck --by office`"
         )
         return
-    found = list_stuck_deliveries(session.engine, chosen, clock, now=now, lang=lang, limit=limit)
+    found = list_stuck_deliveries(
+        session.engine, chosen, session.settings, now=now, lang=lang, limit=limit
+    )
     if not (found.deliveries or found.packages or chosen.to_facts()):
         _print_in_transit_summary(found, now)
         return
-    rows: list[dict[str, object]] = [
-        {
-            "delivery_id": None,
-            "to": None,
-            "name": None,
-            "sign": None,
-            "state": "set-aside",
-            "cause": package.cause,
-            "why": (refusal := AxisError("intake.set-aside", cause=package.cause).refusal).text(
-                lang
-            ),
-            "owner": ResponsibleParty.OPERATOR.value,
-            "who_acts": RESPONSIBLE_PARTY_NAMES[ResponsibleParty.OPERATOR][lang == "vi"],
-            "next": refusal.hint(lang),
-            "next_try_at": None,
-            "waits": now - package.notice.received_at,
-            "system": package.notice.system_id,
-            "tries": package.times_set_aside,
-            "package_id": package.notice.package_id,
-        }
-        for package in found.packages
-    ]
-    for match in found.deliveries:
-        delivery, reason = match.delivery, found.why.get(match.delivery.id)
-        health = found.health.get(delivery.system_id or "")
-        rows.append(
-            {
-                "delivery_id": delivery.id,
-                "to": delivery.address,
-                "name": found.names.get(delivery.address),
-                "sign": match.sign,
-                "state": delivery.state.value,
-                "cause": delivery.held_reason or ("queue-takes-nothing" if health else None),
-                "why": reason.text if reason else None,
-                "owner": reason.owner.value if reason else None,
-                "who_acts": RESPONSIBLE_PARTY_NAMES[reason.owner][lang == "vi"] if reason else None,
-                "next": reason.next if reason else None,
-                "next_try_at": health.next_try_at if health else None,
-                "waits": now - delivery.routed_at,
-                "system": delivery.system_id,
-                "tries": delivery.tries,
-                "package_id": delivery.package_id,
-            }
-        )
+    rows = [_build_package_row(package, now, lang) for package in found.packages]
+    rows += [_build_delivery_row(match, found, now, lang) for match in found.deliveries]
+    if rows and is_table_output() and not as_json:
+        _print_rows_by_cause(rows)
+        return
     columns = ["to", "name", "sign", "why", "who_acts", "next", "waits"]
     print_rows(rows, as_json=as_json, columns=["package_id"] * bool(found.packages) + columns)
+
+
+def _print_summary(session: CommandSession, *, now: datetime, as_json: bool) -> None:
+    from dataclasses import asdict
+
+    from axis.services.deliveries.summary import summarize_all_deliveries
+
+    row = asdict(summarize_all_deliveries(session.engine, session.settings, now=now))
+    print_rows([row], as_json=as_json, columns=list(row))
+
+
+def _build_package_row(package: PendingPackage, now: datetime, lang: Lang) -> dict[str, object]:
+    refusal = AxisError("intake.set-aside", cause=package.cause).refusal
+    return {
+        "delivery_id": None,
+        "to": None,
+        "name": None,
+        "sign": None,
+        "state": "set-aside",
+        "cause": package.cause,
+        "why": refusal.text(lang),
+        "owner": ResponsibleParty.OPERATOR.value,
+        "who_acts": RESPONSIBLE_PARTY_NAMES[ResponsibleParty.OPERATOR][lang == "vi"],
+        "next": refusal.hint(lang),
+        "next_try_at": None,
+        "waits": now - package.notice.received_at,
+        "system": package.notice.system_id,
+        "tries": package.times_set_aside,
+        "package_id": package.notice.package_id,
+    }
+
+
+def _build_delivery_row(
+    match: DeliveryMatch, found: StuckDeliveryReport, now: datetime, lang: Lang
+) -> dict[str, object]:
+    delivery, reason = match.delivery, found.why.get(match.delivery.id)
+    health = found.health.get(delivery.system_id or "")
+    return {
+        "delivery_id": delivery.id,
+        "to": delivery.address,
+        "name": found.names.get(delivery.address),
+        "sign": match.sign,
+        "state": delivery.state.value,
+        "cause": delivery.held_reason or (QUEUE_REJECTS_CAUSE if health else None),
+        "why": reason.text if reason else None,
+        "owner": reason.owner.value if reason else None,
+        "who_acts": RESPONSIBLE_PARTY_NAMES[reason.owner][lang == "vi"] if reason else None,
+        "next": reason.next if reason else None,
+        "next_try_at": health.next_try_at if health else None,
+        "waits": now - delivery.routed_at,
+        "system": delivery.system_id,
+        "tries": delivery.tries,
+        "package_id": delivery.package_id,
+    }
+
+
+def _print_rows_by_cause(rows: list[dict[str, object]]) -> None:
+    """Print one table for each cause, so that the cause and its next step appear only once."""
+    groups: dict[tuple[object, ...], list[dict[str, object]]] = {}
+    for row in rows:
+        groups.setdefault((row["why"], row["who_acts"], row["next"]), []).append(row)
+    for number, ((why, party, next_step), group) in enumerate(groups.items()):
+        if number:
+            click.echo()
+        print_line(f"{why} ({len(group)})")
+        print_line(f"→ {party}: {next_step}")
+        names = ("to", "name", "sign") if group[0]["delivery_id"] else ("package_id", "system")
+        print_rows(group, as_json=False, columns=(*names, "waits"))
 
 
 def _print_totals(
@@ -158,11 +212,10 @@ def _print_totals(
 
     Nothing is printed unless there are more than ``more_than`` deliveries.
     """
-    from axis.delivery.causes import RESPONSIBLE_PARTY_NAMES
     from axis.services.deliveries.totals import DeliveryGrouping, count_stuck_deliveries
 
     totals = count_stuck_deliveries(
-        session.engine, chosen, session.settings.clock, DeliveryGrouping(by), now=now
+        session.engine, chosen, session.settings, DeliveryGrouping(by), now=now
     )
     if totals.all.deliveries <= more_than:
         return False
@@ -170,10 +223,8 @@ def _print_totals(
     rows: list[dict[str, object]] = []
     for group in totals.groups[:limit]:
         cause, name = group.cause, group.name
-        if by == DeliveryGrouping.CAUSE and cause is not None:
+        if cause is not None and (by == DeliveryGrouping.CAUSE or group.code is None):
             name = cause.vi if vi else cause.en
-        elif group.code is None and by == DeliveryGrouping.SYSTEM:
-            name = translate("offices without a system")
         elif group.code is None:
             name = translate("central offices")
         rows.append(
@@ -331,8 +382,6 @@ def _run_operator_action(
 def _print_action_preview(
     session: CommandSession, matches: list[DeliveryMatch], act: str, *, as_json: bool
 ) -> None:
-    from axis.delivery.causes import DELIVERY_CAUSES
-
     lang: Lang = "vi" if session.lang == "vi" else "en"
     print_rows(
         [

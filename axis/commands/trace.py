@@ -145,14 +145,19 @@ def _print_unconfirmed_reasons(
 
     The addressees of a circular are grouped by reason.
     """
+    from axis.delivery.states import DeliveryState
     from axis.services.search.trace.summary import has_many_receivers
     from axis.services.search.trace.unconfirmed import compute_lateness
 
-    unconfirmed = [delivery for delivery in chapter.deliveries if delivery.id in why]
+    unconfirmed = [
+        delivery
+        for delivery in chapter.deliveries
+        if delivery.id in why and delivery.state is not DeliveryState.REDIRECTED
+    ]
     if not unconfirmed:
         return
     template = translate("{count} of {all} recipients have not confirmed receipt:")
-    print_line(f"  {template.format(count=len(unconfirmed), all=len(chapter.deliveries))}", out=out)
+    print_line(f"  {template.format(count=len(unconfirmed), all=chapter.recipient_count)}", out=out)
     due = compute_lateness(chapter.deliveries, session.settings, now=datetime.now(UTC))
     if due is not None:
         template = translate("{count} overdue; confirmation was due at {at}")
@@ -186,8 +191,6 @@ def _print_unconfirmed_reasons(
 def _serialize_timeline(
     chapter: PackageTimeline, why: Mapping[UUID, DeliveryExplanation]
 ) -> dict[str, object]:
-    from axis.delivery.progress import summarize_progress
-
     package = chapter.package
     return {
         "package_id": package.id,
@@ -215,7 +218,7 @@ def _serialize_timeline(
             for part in chapter.parts
         ],
         "attachments": chapter.attachments,
-        "sum": summarize_progress(delivery.state for delivery in chapter.deliveries).value,
+        "sum": chapter.progress.value,
         "deliveries": [
             {
                 "delivery_id": delivery.id,

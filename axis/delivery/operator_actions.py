@@ -17,6 +17,7 @@ from axis.delivery.routing import RoutingFacts, RoutingResult, route_delivery
 from axis.delivery.states import ENDED_STATES, DeliveryEvent, DeliveryState, build_transition_error
 from axis.delivery.transitions import DeliveryTransition, apply_event
 from axis.delivery.values import Delivery
+from axis.directory.scope import ProvinceScope
 from axis.directory.snapshot import Directory
 from axis.errors import AxisError
 from axis.ledger.entry import EntrySealer, LedgerEntry
@@ -44,6 +45,16 @@ class ActionRequest:
     who: str
     why: str
     to: str | None = None  #: for REDIRECT: the code of the other office
+    scope: ProvinceScope | None = None  #: the province to which the operator is limited
+
+    def require_office(self, office_id: str) -> None:
+        """Check that the operator may act on deliveries to an office.
+
+        Raises:
+            AxisError: ``signin.other-province``: the office is outside the operator's province.
+        """
+        if self.scope is not None:
+            self.scope.require_offices([office_id])
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -177,6 +188,7 @@ def check_redirection(
     target = route.delivery
     if route.held_reason is not None:
         raise AxisError("dispatch.no-way", address=target.address)
+    context.request.require_office(target.office_id)
     if target.id == delivery.id or any(
         target.office_id == sibling.office_id or sibling == existing
         for sibling in siblings

@@ -11,7 +11,9 @@ from axis.delivery.states import FINAL_STATES, DeliveryState
 class DocumentProgress(StrEnum):
     """The overall delivery progress of a document across all its receivers."""
 
-    NOWHERE = "nowhere"  #: no deliveries: the package was refused, or is a status
+    REFUSED = "refused"  #: the axis refused the package
+    NOWHERE = "nowhere"  #: accepted, but without deliveries
+    STUCK = "stuck"  #: at least one delivery is held or parked
     UNDER_WAY = "under-way"  #: no receiver has confirmed it yet, some still can
     PARTLY = "partly-delivered"  #: some receivers have confirmed it, others still can
     DELIVERED = "delivered"  #: all receivers have confirmed it
@@ -20,14 +22,20 @@ class DocumentProgress(StrEnum):
     RECALLED = "recalled"  #: recalled before any receiver fetched it
 
 
-def summarize_progress(states: Iterable[DeliveryState]) -> DocumentProgress:
+def summarize_progress(
+    states: Iterable[DeliveryState], *, accepted: bool = True
+) -> DocumentProgress:
     """Return the overall progress of a document from the states of its deliveries.
 
     A redirected delivery is ignored, because its replacement is counted.
     """
+    if not accepted:
+        return DocumentProgress.REFUSED
     counted = [state for state in states if state is not DeliveryState.REDIRECTED]
     if not counted:
         return DocumentProgress.NOWHERE
+    if DeliveryState.HELD in counted or DeliveryState.PARKED in counted:
+        return DocumentProgress.STUCK
     confirmed = counted.count(DeliveryState.CONFIRMED)
     if confirmed == len(counted):
         return DocumentProgress.DELIVERED

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import json
 from collections.abc import Collection, Mapping
-from dataclasses import asdict, dataclass
+from dataclasses import asdict, dataclass, replace
 from datetime import UTC, datetime, timedelta
 from typing import Any
 from uuid import UUID
@@ -13,6 +13,7 @@ import sqlalchemy as sa
 from sqlalchemy.dialects import postgresql
 
 from axis.delivery.causes import QUEUE_REJECTS_CAUSE
+from axis.delivery.deadlines import LateThresholds
 from axis.delivery.lanes import PriorityLane
 from axis.delivery.states import DeliveryState
 from axis.delivery.status_rules import STOPPING_CHANGE_KINDS
@@ -24,21 +25,13 @@ from axis.store.systems import build_unconnected_filter
 from axis.store.tables.delivery import DELIVERY, PACKAGE
 from axis.store.tables.delivery_tracking import CHANGE_REQUEST, OPERATOR_ACT, SYSTEM_HEALTH
 from axis.store.tables.directory import OFFICE_CODE, SYSTEM_OFFICE
+from axis.store.visibility import build_membership_filter
 
+#: Distinguishes a cause from a system id, which cannot contain a colon.
+_CAUSE_KEY_PREFIX = "cause:"
 _HELD_OR_PARKED = (DeliveryState.HELD.value, DeliveryState.PARKED.value)
 #: In the same order as in the predicate of ``ix_delivery_failed``, which SQLite compares literally.
 _FAILED_STATE_VALUES = (DeliveryState.REFUSED.value, DeliveryState.EXPIRED.value)
-
-
-@dataclass(frozen=True, slots=True, kw_only=True)
-class LateThresholds:
-    """The cutoff times that determine which unconfirmed deliveries are late.
-
-    Each priority lane has its own cutoff. A delivery is late if it was routed before it.
-    """
-
-    express: datetime
-    normal: datetime
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -70,16 +63,18 @@ class DeliveryFilter:
     package_id: UUID | None = None
     document: str | None = None  #: DocumentId or number/notation
     before: datetime | None = None  #: routed before this time
-    in_need: LateThresholds | None = (
-        None  #: held, parked, for a queue that rejects notices, or late
-    )
+    #: held, parked, for a queue that rejects notices, or overdue and not registered
+    in_need: LateThresholds | None = None
+    overdue: LateThresholds | None = None
     failures: FailureScope | None = None  #: for reports only; actions never set it
+    #: the receiving offices to which the account is limited; this is not a user's criterion
+    within: frozenset[str] | None = None
 
     def to_facts(self) -> dict[str, Any]:
         """Return the non-empty criteria as JSON values for the operator action log."""
         return {
             name: [str(item) for item in value] if isinstance(value, tuple) else str(value)
-            for name, value in asdict(self).items()
+            for name, value in asdict(replace(self, within=None)).items()
             if value
         }
 
@@ -110,12 +105,12 @@ def select_deliveries(
         .limit(limit)
     )
     c = DELIVERY.c
-    queries = [query.where(*_build_conditions(chosen)).order_by(c.routed_at, c.id)]
+    queries = [query.where(*build_delivery_conditions(chosen)).order_by(c.routed_at, c.id)]
     # Sorting by an expression keeps SQLite from walking the index on routed_at to save the sort.
     routed_at = sa.func.coalesce(c.routed_at, c.ended_at)
     queries += [
         query.where(*conditions).order_by(routed_at, c.id)
-        for conditions in _build_failure_conditions(chosen)
+        for conditions in build_failure_conditions(chosen)
     ]
     matches = [
         DeliveryMatch(
@@ -152,7 +147,7 @@ def _build_state_filter(states: Collection[str]) -> sa.ColumnElement[bool]:
     return DELIVERY.c.state.in_([sa.literal_column(f"'{state}'") for state in states])
 
 
-def _build_conditions(chosen: DeliveryFilter) -> list[sa.ColumnElement[bool]]:
+def build_delivery_conditions(chosen: DeliveryFilter) -> list[sa.ColumnElement[bool]]:
     """Build the SQL conditions for a filter, apart from the failures that it adds."""
     conditions = _build_shared_conditions(chosen)
     if chosen.ids:
@@ -173,27 +168,28 @@ def _build_conditions(chosen: DeliveryFilter) -> list[sa.ColumnElement[bool]]:
                 )
             )
     if chosen.in_need is not None:
-        late = chosen.in_need
         conditions.append(
             sa.or_(
                 DELIVERY.c.state.in_(_HELD_OR_PARKED),
                 DELIVERY.c.system_id.in_(sa.select(SYSTEM_HEALTH.c.system_id)),
-                sa.and_(
-                    ~build_registered_filter(),
-                    sa.or_(
-                        DELIVERY.c.routed_at < late.normal,
-                        sa.and_(
-                            DELIVERY.c.lane == PriorityLane.EXPRESS.value,
-                            DELIVERY.c.routed_at < late.express,
-                        ),
-                    ),
-                ),
+                sa.and_(~build_registered_filter(), build_overdue_filter(chosen.in_need)),
             )
         )
+    if chosen.overdue is not None:
+        conditions.append(build_overdue_filter(chosen.overdue))
     return conditions
 
 
-def _build_failure_conditions(chosen: DeliveryFilter) -> list[list[sa.ColumnElement[bool]]]:
+def build_overdue_filter(late: LateThresholds) -> sa.ColumnElement[bool]:
+    """Build an SQL condition for deliveries whose deadline has passed, in any state."""
+    is_urgent = DELIVERY.c.lane == PriorityLane.EXPRESS.value
+    return sa.or_(
+        sa.and_(is_urgent, DELIVERY.c.routed_at <= late.express),
+        sa.and_(~is_urgent, DELIVERY.c.routed_at < late.normal),
+    )
+
+
+def build_failure_conditions(chosen: DeliveryFilter) -> list[list[sa.ColumnElement[bool]]]:
     """Build one list of SQL conditions for each kind of failure that a filter selects.
 
     Each list needs its own SELECT. Joined with OR, they would cause a scan of the whole table.
@@ -227,7 +223,9 @@ def _build_shared_conditions(chosen: DeliveryFilter) -> list[sa.ColumnElement[bo
     if chosen.address is not None:
         conditions.append(_build_address_filter(chosen.address))
     if chosen.office_ids:
-        conditions.append(DELIVERY.c.office_id.in_(chosen.office_ids))
+        conditions.append(build_membership_filter(DELIVERY.c.office_id, chosen.office_ids))
+    if chosen.within is not None:
+        conditions.append(build_membership_filter(DELIVERY.c.office_id, chosen.within))
     if chosen.cause is not None:
         conditions.append(_build_cause_expression() == chosen.cause)
     if chosen.before is not None:
@@ -261,6 +259,7 @@ class DeliveryCount:
     urgent: int  #: deliveries of urgent documents
     oldest: datetime | None  #: when the oldest was routed
     new: int = 0  #: deliveries that began to match in the last 24 hours
+    cause: str | None = None  #: set only for the deliveries without a system, if counted by system
 
 
 def count_matching_deliveries(connection: sa.Connection, chosen: DeliveryFilter) -> DeliveryCount:
@@ -279,7 +278,10 @@ def count_by_office(connection: sa.Connection, chosen: DeliveryFilter) -> list[D
 
 
 def count_by_system(connection: sa.Connection, chosen: DeliveryFilter) -> list[DeliveryCount]:
-    """Count the matching deliveries by system, including systems not yet connected."""
+    """Count the matching deliveries by system, including systems not yet connected.
+
+    Deliveries without a system have no key, and are counted separately for each cause.
+    """
     acting = (
         sa.select(sa.func.min(SYSTEM_OFFICE.c.system_id))
         .where(SYSTEM_OFFICE.c.office_id == DELIVERY.c.office_id)
@@ -287,7 +289,14 @@ def count_by_system(connection: sa.Connection, chosen: DeliveryFilter) -> list[D
         .scalar_subquery()
     )
     awaited = sa.case((build_unconnected_filter(), acting), else_=None)
-    return _count_grouped(connection, chosen, sa.func.coalesce(DELIVERY.c.system_id, awaited))
+    cause = sa.literal(_CAUSE_KEY_PREFIX) + _build_cause_expression()
+    key = sa.func.coalesce(DELIVERY.c.system_id, awaited, cause)
+    return [
+        replace(count, key=None, cause=count.key.removeprefix(_CAUSE_KEY_PREFIX))
+        if count.key and count.key.startswith(_CAUSE_KEY_PREFIX)
+        else count
+        for count in _count_grouped(connection, chosen, key)
+    ]
 
 
 def count_by_group(
@@ -329,10 +338,10 @@ def _count_grouped(
         deliveries = deliveries.outerjoin(pairs, pairs.c.key == DELIVERY.c.office_id)
     is_new = _build_recent_filter(chosen).label("is_new")
     has_just_failed = (DELIVERY.c.ended_at > datetime.now(UTC) - timedelta(days=1)).label("is_new")
-    parts = [deliveries.add_columns(is_new).where(*_build_conditions(chosen))]
+    parts = [deliveries.add_columns(is_new).where(*build_delivery_conditions(chosen))]
     parts += [
         deliveries.add_columns(has_just_failed).where(*conditions)
-        for conditions in _build_failure_conditions(chosen)
+        for conditions in build_failure_conditions(chosen)
     ]
     c = sa.union_all(*parts).subquery("chosen").c
     query = sa.select(
@@ -379,7 +388,7 @@ def _build_recent_filter(chosen: DeliveryFilter) -> sa.ColumnElement[bool]:
             DELIVERY.c.lane == PriorityLane.EXPRESS.value,
             sa.literal(late.express - day, DELIVERY.c.routed_at.type),
         ),
-        else_=sa.literal(late.normal - day, DELIVERY.c.routed_at.type),
+        else_=sa.literal(late.normal_day_before, DELIVERY.c.routed_at.type),
     )
 
 
@@ -406,11 +415,13 @@ def _build_address_filter(code: str) -> sa.ColumnElement[bool]:
     return sa.or_(DELIVERY.c.address == code, DELIVERY.c.office_id.in_(offices))
 
 
-def count_unfinished_deliveries(connection: sa.Connection) -> tuple[int, datetime | None]:
+def count_unfinished_deliveries(
+    connection: sa.Connection, within: frozenset[str] | None = None
+) -> tuple[int, datetime | None]:
     """Return the number of unfinished deliveries, and when the oldest was routed."""
     oldest = sa.func.min(DELIVERY.c.routed_at, type_=DELIVERY.c.routed_at.type)
-    query = sa.select(sa.func.count(), oldest).where(DELIVERY.c.state.in_(UNFINISHED_STATE_VALUES))
-    count, since = connection.execute(query).one()
+    conditions = build_delivery_conditions(DeliveryFilter(within=within))
+    count, since = connection.execute(sa.select(sa.func.count(), oldest).where(*conditions)).one()
     return int(count), since
 
 

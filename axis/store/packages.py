@@ -14,6 +14,7 @@ from zlib import crc32
 import sqlalchemy as sa
 
 from axis.delivery.values import Package
+from axis.delivery.visibility import DocumentScope
 from axis.errors import ErrorLocation, FaultCategory, Refusal
 from axis.formats.spelling import list_number_spellings
 from axis.store.bulk import (
@@ -29,6 +30,7 @@ from axis.store.deliveries import UNFINISHED_STATE_VALUES
 from axis.store.tables.delivery import DELIVERY, PACKAGE
 from axis.store.tables.delivery_tracking import BODY_PURGE
 from axis.store.tables.reports import DOCUMENT_ANSWER
+from axis.store.visibility import build_visible_package_filter
 
 #: The columns of a new row; the others have their defaults.
 _INSERT_COLUMNS: Final = tuple(name for name in Package.__slots__ if name != "refusal")
@@ -270,16 +272,23 @@ def select_sent_packages(
 
 
 def find_packages_by_reference(
-    connection: sa.Connection, name: str, *, party: str | None = None, limit: int = 200
+    connection: sa.Connection,
+    name: str,
+    *,
+    party: str | None = None,
+    scope: DocumentScope | None = None,
+    limit: int = 200,
 ) -> list[Package]:
     """Return the packages that match a DocumentId or document number, oldest first.
 
     The name may have any spelling from :func:`list_number_spellings`. With ``party``, return only
-    packages that this office sent or received under any of its codes.
+    packages that this office sent or received under any of its codes. With ``scope``, return only
+    packages that are visible in it.
     """
     query = (
         sa.select(PACKAGE)
         .where(build_reference_filter(name))
+        .where(*([] if scope is None else [build_visible_package_filter(scope)]))
         .where(*([] if party is None else [_build_party_filter(party)]))
         .order_by(PACKAGE.c.decided_at, PACKAGE.c.received_at, PACKAGE.c.id)
         .limit(limit)

@@ -19,11 +19,18 @@ import sqlalchemy as sa
 from sqlalchemy.dialects import postgresql
 
 from axis.delivery.states import DeliveryState
+from axis.delivery.visibility import DocumentScope
 from axis.formats.spelling import fold_diacritics, list_spelling_variants
 from axis.store.deliveries import UNFINISHED_STATE_VALUES
 from axis.store.tables.console import DOCUMENT_SEARCH
 from axis.store.tables.delivery import DELIVERY, PACKAGE
 from axis.store.types import select_type_roles
+from axis.store.visibility import (
+    build_membership_filter,
+    build_refused_filter,
+    build_visible_delivery_filter,
+    build_visible_package_filter,
+)
 
 #: How many of the newest documents are scanned before the index is used.
 INITIAL_SCAN_DEPTH: Final = 10_000
@@ -37,6 +44,8 @@ UNFILTERED_SCAN_DEPTH: Final = 20_000
 #: Time-out of each statement in milliseconds.
 STATEMENT_TIMEOUT_MS: Final = 4000
 
+_LAST_UUID: Final = UUID(int=2**128 - 1)
+_HELD_OR_PARKED: Final = (DeliveryState.HELD.value, DeliveryState.PARKED.value)
 _SEARCH_COLUMNS: Final = DOCUMENT_SEARCH.c
 SearchCursor = tuple[datetime, UUID]
 
@@ -63,7 +72,7 @@ def find_matching_documents(
         sqlalchemy.exc.OperationalError: the search exceeded its time-out.
     """
     within = _build_time_conditions(wanted, after)
-    narrowed = bool(wanted.words or wanted.office_ids or wanted.only_of)
+    narrowed = bool(wanted.words or wanted.office_ids or _is_single_office(wanted.only_of))
     depth = INITIAL_SCAN_DEPTH if narrowed else UNFILTERED_SCAN_DEPTH
     if connection.dialect.name == "postgresql":
         connection.execute(sa.text(f"set local statement_timeout = {STATEMENT_TIMEOUT_MS}"))
@@ -96,9 +105,11 @@ def find_matching_documents(
         return SearchHits(ids=tuple(row.package_id for row in found), after=None)
     if not narrowed or (wanted.standing is not None and not few):
         # Very many documents contain these words, and the index does not contain their states.
+        # The last scanned document may be outside the scope, so its id must not be the cursor.
+        after = (edge.at, edge.package_id if wanted.only_of is None else _LAST_UUID)
         return SearchHits(
-            ids=tuple(row.package_id for row in found),
-            after=(edge.at, edge.package_id),
+            ids=tuple(row.package_id for row in found if (row.at, row.package_id) >= after),
+            after=after,
             looked_back_to=edge.at,
         )
     return _search_by_index(connection, wanted, within, limit)
@@ -159,13 +170,9 @@ def _search_stuck_documents(
     The query starts from those deliveries, because there are few of them.
     """
     plain = replace(wanted, standing=None)
-    stuck = sa.select(DELIVERY.c.package_id).where(
-        DELIVERY.c.state.in_((DeliveryState.HELD.value, DeliveryState.PARKED.value))
-    )
+    stuck = sa.select(DELIVERY.c.package_id).where(DELIVERY.c.state.in_(_HELD_OR_PARKED))
     if wanted.only_of is not None:
-        stuck = stuck.where(
-            _build_visibility_filter(wanted.only_of, PACKAGE.c.id == DELIVERY.c.package_id)
-        )
+        stuck = stuck.where(build_visible_delivery_filter(wanted.only_of))
     query = (
         sa.select(_SEARCH_COLUMNS.package_id, _SEARCH_COLUMNS.at)
         .where(
@@ -181,7 +188,8 @@ def _search_stuck_documents(
 
 def _estimate_matches(connection: sa.Connection, wanted: SearchQuery) -> int:
     """Return the query planner's estimate of the number of matching documents."""
-    plain = replace(wanted, standing=None)
+    scope = wanted.only_of if _is_single_office(wanted.only_of) else None
+    plain = replace(wanted, standing=None, only_of=scope)
     query = sa.select(_SEARCH_COLUMNS.package_id).where(
         *_build_match_conditions(connection, _SEARCH_COLUMNS, plain)
     )
@@ -263,11 +271,7 @@ def _build_match_conditions(
     if wanted.office_ids:
         matching.append(_build_offices_filter(connection, columns["offices"], wanted.office_ids))
     if wanted.only_of is not None:
-        matching.append(_build_offices_filter(connection, columns["offices"], [wanted.only_of]))
-        if wanted.office_ids and wanted.only_of not in wanted.office_ids:
-            # Only the sender of a document may see its other receivers.
-            known = PACKAGE.c.sender_office.in_((wanted.only_of, *wanted.office_ids))
-            matching.append(sa.exists().where(PACKAGE.c.id == columns["package_id"], known))
+        matching += _build_scope_conditions(connection, columns, wanted.only_of, wanted.office_ids)
     if wanted.standing is not None:
         matching.append(
             _build_status_filter(columns["package_id"], wanted.standing, only_of=wanted.only_of)
@@ -301,41 +305,78 @@ def _build_offices_filter(
     return sa.or_(*(column.contains(f" {office_id} ", autoescape=True) for office_id in office_ids))
 
 
-def _build_status_filter(
-    package_id: sa.ColumnElement[Any], standing: DocumentStatusFilter, *, only_of: str | None
-) -> sa.ColumnElement[bool]:
-    def some(*conditions: sa.ColumnElement[bool]) -> sa.ColumnElement[bool]:
-        if only_of is not None:
-            conditions += (_build_visibility_filter(only_of, PACKAGE.c.id == package_id),)
-        return sa.exists().where(DELIVERY.c.package_id == package_id, *conditions)
+def _build_scope_conditions(
+    connection: sa.Connection,
+    columns: sa.ColumnCollection[str, sa.ColumnElement[Any]],
+    scope: DocumentScope,
+    office_ids: Sequence[str],
+) -> list[sa.ColumnElement[bool]]:
+    """Build the SQL conditions that limit a search, and its office filter, to a scope."""
 
-    unfinished = some(DELIVERY.c.state.in_(UNFINISHED_STATE_VALUES))
+    def package_is(condition: sa.ColumnElement[bool]) -> sa.ColumnElement[bool]:
+        # As a scalar subquery, this stays one index lookup for each candidate.
+        query = sa.select(sa.true()).where(PACKAGE.c.id == columns["package_id"], condition)
+        return query.correlate_except(PACKAGE).scalar_subquery().is_not(None)
+
+    offices = columns["offices"]
+    if _is_single_office(scope):
+        conditions = [_build_offices_filter(connection, offices, list(scope.office_ids))]
+    elif connection.dialect.name == "postgresql":
+        office = sa.func.unnest(offices).column_valued("office")
+        is_party = sa.select(office).where(build_membership_filter(office, scope.office_ids))
+        is_refused = sa.and_(
+            sa.func.cardinality(offices) == 0, package_is(build_refused_filter(scope))
+        )
+        conditions = [sa.or_(is_party.exists(), is_refused)]
+    else:
+        conditions = [package_is(build_visible_package_filter(scope))]
+    if not scope.office_ids.issuperset(office_ids):
+        # Only the sender of a document may see its other recipients.
+        senders = scope.office_ids.union(office_ids)
+        known = [package_is(build_membership_filter(PACKAGE.c.sender_office, senders))]
+        if own := sorted(scope.office_ids.intersection(office_ids)):
+            known.append(_build_offices_filter(connection, offices, own))
+        conditions.append(sa.or_(*known))
+    return conditions
+
+
+def _is_single_office(scope: DocumentScope | None) -> bool:
+    """Return whether a scope is narrow enough to be looked up in the index."""
+    return scope is not None and len(scope.office_ids) == 1 and not scope.system_ids
+
+
+def _build_status_filter(
+    package_id: sa.ColumnElement[Any],
+    standing: DocumentStatusFilter,
+    *,
+    only_of: DocumentScope | None,
+) -> sa.ColumnElement[bool]:
+    """Build an SQL condition that agrees with :func:`axis.delivery.progress.summarize_progress`."""
+
+    def some(states: Collection[str]) -> sa.ColumnElement[bool]:
+        visible = [] if only_of is None else [build_visible_delivery_filter(only_of)]
+        return sa.exists().where(
+            DELIVERY.c.package_id == package_id, DELIVERY.c.state.in_(states), *visible
+        )
+
+    unfinished, confirmed = some(UNFINISHED_STATE_VALUES), some([DeliveryState.CONFIRMED.value])
     if standing is DocumentStatusFilter.UNDER_WAY:
-        return unfinished
+        return sa.and_(unfinished, ~some(_HELD_OR_PARKED))
     if standing is DocumentStatusFilter.DELIVERED:
-        return sa.and_(some(DELIVERY.c.state == DeliveryState.CONFIRMED.value), ~unfinished)
+        return sa.and_(confirmed, ~unfinished)
     return sa.exists().where(PACKAGE.c.id == package_id, PACKAGE.c.accepted.is_(False))
 
 
-def _build_visibility_filter(
-    office_id: str, among: sa.ColumnElement[bool]
-) -> sa.ColumnElement[bool]:
-    """Build an SQL condition that matches deliveries from or to an office.
-
-    ``among`` restricts the packages that are looked up.
-    """
-    sent = sa.select(PACKAGE.c.id).where(among, PACKAGE.c.sender_office == office_id)
-    return sa.or_(DELIVERY.c.office_id == office_id, DELIVERY.c.package_id.in_(sent))
-
-
 def count_delivery_states(
-    connection: sa.Connection, package_ids: Collection[UUID], *, only_of: str | None = None
+    connection: sa.Connection,
+    package_ids: Collection[UUID],
+    *,
+    only_of: DocumentScope | None = None,
 ) -> Mapping[UUID, Mapping[DeliveryState, int]]:
     """Count each package's deliveries by state.
 
-    Deliveries in the state ``offered`` are counted as ``routed``. If ``only_of`` names an office,
-    only the deliveries that it may see are counted. For a package that it did not send, these are
-    its own deliveries.
+    Deliveries in the state ``offered`` are counted as ``routed``. With ``only_of``, only the
+    deliveries that are visible in that scope are counted.
     """
     found: dict[UUID, dict[DeliveryState, int]] = {}
     query = (
@@ -344,23 +385,20 @@ def count_delivery_states(
         .group_by(DELIVERY.c.package_id, DELIVERY.c.state)
     )
     if only_of is not None:
-        query = query.where(_build_visibility_filter(only_of, PACKAGE.c.id.in_(package_ids)))
+        query = query.where(build_visible_delivery_filter(only_of))
     for package_id, state, count in connection.execute(query):
         found.setdefault(package_id, {})[DeliveryState(state)] = count
     return found
 
 
 def filter_office_packages(
-    connection: sa.Connection, package_ids: Collection[UUID], office_id: str
+    connection: sa.Connection, package_ids: Collection[UUID], scope: DocumentScope
 ) -> set[UUID]:
-    """Filter package IDs to those that were sent by or addressed to a given office."""
-    sent = sa.select(PACKAGE.c.id).where(
-        PACKAGE.c.id.in_(package_ids), PACKAGE.c.sender_office == office_id
+    """Filter package IDs to those that are visible in a scope."""
+    query = sa.select(PACKAGE.c.id).where(
+        PACKAGE.c.id.in_(package_ids), build_visible_package_filter(scope)
     )
-    got = sa.select(DELIVERY.c.package_id).where(
-        DELIVERY.c.package_id.in_(package_ids), DELIVERY.c.office_id == office_id
-    )
-    return set(connection.scalars(sa.union(sent, got)))
+    return set(connection.scalars(query))
 
 
 _INDEX_COLUMNS: Final = DOCUMENT_SEARCH.c
@@ -499,8 +537,8 @@ MAX_WORD_LENGTH: Final = 40
 class DocumentStatusFilter(StrEnum):
     """A search filter on the delivery status of a document."""
 
-    UNDER_WAY = "under-way"  #: some receivers still have to fetch it
-    STUCK = "stuck"  #: held or parked until an operator acts
+    UNDER_WAY = "under-way"  #: some deliveries are pending, and none is held or parked
+    STUCK = "stuck"  #: some deliveries are held or parked
     DELIVERED = "delivered"  #: finished, and at least one receiver has it
     REFUSED = "refused"  #: refused by the axis
 
@@ -517,7 +555,7 @@ class SearchQuery:
     since: datetime | None = None
     until: datetime | None = None
     standing: DocumentStatusFilter | None = None
-    only_of: str | None = None  #: restricts results to documents that this office sent or receives
+    only_of: DocumentScope | None = None  #: limits the results to what an account may see
 
     @property
     def words(self) -> tuple[str, ...]:

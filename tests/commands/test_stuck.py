@@ -121,8 +121,9 @@ def test_stuck_deliveries_are_counted_by_cause_system_office_and_province(
         ("waits-routed", (2, 2, 2)),
         ("by-operator", (1, 1, 0)),
     ]
-    # A normal delivery that came 36 hours ago needs somebody since 12 hours.
-    put(axis, 1, at=now - timedelta(hours=36), system="khac", address=H14, first=20)
+    # An urgent delivery that came 24.5 hours ago has been overdue for 23.5 hours.
+    yesterday = now - timedelta(hours=24.5)
+    put(axis, 1, at=yesterday, system="khac", address=H14, lane=PriorityLane.EXPRESS, first=20)
     rows = map(json.loads, call(axis, "stuck", "--by", "cause", "--json").stdout.splitlines())
     new = {row["cause"]: row["new_in_24_h"] for row in rows}
     assert new == {"no-system": 3, "waits-routed": 1, "by-operator": 1}
@@ -164,7 +165,7 @@ def test_a_person_sees_the_causes_first_and_a_program_every_delivery(
 ) -> None:
     from axis.commands import deliveries
 
-    old = datetime.now(UTC) - timedelta(days=3)
+    old = datetime.now(UTC) - timedelta(days=14)
     put(axis, 3, at=old, system="khac", address=H14)
     put(axis, 1, at=old, system="nghean", address=H41, first=3)
     assert len(call(axis, "stuck", "--json").stdout.splitlines()) == 4
@@ -179,7 +180,7 @@ def test_a_person_sees_the_causes_first_and_a_program_every_delivery(
 
 
 def test_an_unknown_cause_gives_a_warning_and_no_deliveries(axis: Installation) -> None:
-    put(axis, 1, at=datetime.now(UTC) - timedelta(days=3), system="khac", address=H14)
+    put(axis, 1, at=datetime.now(UTC) - timedelta(days=14), system="khac", address=H14)
     result = call(axis, "stuck", "--cause", "no-sytem", "--json")
     assert (result.exit_code, result.stdout) == (0, "")
     assert "no-system" in result.stderr

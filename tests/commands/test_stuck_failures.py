@@ -107,7 +107,7 @@ def test_actions_select_only_unfinished_deliveries(axis: Installation) -> None:
 def test_the_unfiltered_report_uses_the_partial_indexes(axis: Installation) -> None:
     now = datetime.now(UTC)
     put(axis, 3000, at=now, state=DeliveryState.CONFIRMED)
-    chosen = build_report_filter(DeliveryFilter(), axis.settings.clock, now)
+    chosen = build_report_filter(DeliveryFilter(), axis.settings, now)
     statements = []
 
     def record(_connection, _cursor, statement, parameters, *_rest) -> None:

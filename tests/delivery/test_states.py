@@ -88,10 +88,10 @@ def test_what_is_not_delivered_can_be_recalled_and_what_was_given_out_cannot() -
     [
         ("", DocumentProgress.NOWHERE),
         ("routed", DocumentProgress.UNDER_WAY),
-        ("held parked", DocumentProgress.UNDER_WAY),
+        ("held parked", DocumentProgress.STUCK),
         ("fetched recalled", DocumentProgress.UNDER_WAY),
         ("confirmed routed", DocumentProgress.PARTLY),
-        ("confirmed parked expired", DocumentProgress.PARTLY),
+        ("confirmed parked expired", DocumentProgress.STUCK),
         ("confirmed", DocumentProgress.DELIVERED),
         ("confirmed redirected confirmed", DocumentProgress.DELIVERED),
         ("confirmed expired", DocumentProgress.ENDED),
@@ -101,7 +101,7 @@ def test_what_is_not_delivered_can_be_recalled_and_what_was_given_out_cannot() -
         ("recalled expired", DocumentProgress.FAILED),
         ("recalled recalled", DocumentProgress.RECALLED),
         ("redirected", DocumentProgress.NOWHERE),
-        ("redirected held", DocumentProgress.UNDER_WAY),
+        ("redirected held", DocumentProgress.STUCK),
     ],
 )
 def test_a_document_is_the_sum_of_its_deliveries(states: str, expected: DocumentProgress) -> None:

@@ -7,6 +7,7 @@ from datetime import date, datetime, timedelta
 import pytest
 
 from axis import VIETNAM_TIMEZONE
+from axis.delivery.deadlines import DeliveryDeadlines
 from axis.delivery.lanes import PriorityLane
 from axis.delivery.workdays import WorkdayCalendar, compute_delivery_deadline, is_sent_late
 from axis.settings import parse_settings
@@ -115,3 +116,14 @@ def test_a_deadline_counts_from_the_date_in_vietnam() -> None:
         PriorityLane.NORMAL, tuesday_morning, express=timedelta(0), days=WorkdayCalendar()
     )
     assert due == datetime(2026, 3, 4, 12, tzinfo=VIETNAM_TIMEZONE)
+
+
+def test_the_cutoff_times_select_exactly_the_overdue_deliveries() -> None:
+    deadlines = DeliveryDeadlines(express=timedelta(hours=1), days=DAYS)
+    start = datetime.fromisoformat("2026-02-09T00:00+07:00")  # three weeks around Tết
+    times = [start + timedelta(hours=6 * step) for step in range(84)]
+    for now in times:
+        cutoff = deadlines.compute_thresholds(now).normal
+        for routed_at in times:
+            is_overdue = deadlines.compute_deadline(PriorityLane.NORMAL, routed_at) <= now
+            assert (routed_at < cutoff) == is_overdue

@@ -248,6 +248,11 @@ def add_delivery_filter_options(function: _F) -> _F:
                 "duration, such as 30m, 2h or 3d.",
             ),
             click.option(
+                "--overdue",
+                is_flag=True,
+                help="Select only pending deliveries that are past their deadline.",
+            ),
+            click.option(
                 "--limit",
                 default=10_000,
                 show_default=True,
@@ -274,11 +279,15 @@ def build_delivery_filter(
     from datetime import UTC, datetime
 
     from axis.delivery.states import DeliveryState
-    from axis.services.deliveries.stuck import DeliveryFilter, require_document
+    from axis.services.deliveries.stuck import (
+        DeliveryFilter,
+        compute_late_thresholds,
+        require_document,
+    )
 
     if words["document"]:
         require_document(session.engine, words["document"])
-    older = words["older"]
+    older, now = words["older"], datetime.now(UTC)
     return DeliveryFilter(
         ids=ids,
         system_id=words["system_id"],
@@ -286,5 +295,6 @@ def build_delivery_filter(
         states=tuple(DeliveryState(state) for state in words["states"]),
         cause=words["cause"],
         document=words["document"],
-        before=datetime.now(UTC) - older if older is not None else None,
+        before=now - older if older is not None else None,
+        overdue=compute_late_thresholds(session.settings, now) if words["overdue"] else None,
     )

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections import Counter
 from collections.abc import Sequence
+from dataclasses import asdict
 from datetime import datetime, time, timedelta
 from itertools import pairwise
 from typing import Any, Final
@@ -12,12 +13,12 @@ from axis import VIETNAM_TIMEZONE
 from axis.broker.errors import BusUnavailableError
 from axis.broker.topology import get_amqp_account_name
 from axis.delivery.lanes import PriorityLane
-from axis.delivery.states import DeliveryState
 from axis.delivery.workdays import WorkdayCalendar
 from axis.directory.values import ReceiveMethod
 from axis.errors import AxisError
 from axis.operations.doctor.values import CheckContext, CheckFindings
 from axis.services.attachments.inspection.clamd import ClamdScanner
+from axis.services.deliveries.summary import summarize_all_deliveries
 from axis.services.systems.reachability import list_silent_systems
 from axis.store.attachments import find_oldest_check_due_time, find_upgrade_time
 from axis.store.checks import (
@@ -62,13 +63,9 @@ def check_deliveries(context: CheckContext, findings: CheckFindings) -> None:
     now, limits = context.now(), context.settings.doctor
     with transaction(context.engine) as connection:
         parked_groups = count_parked_by_reason(connection)
-        held = count_parked_by_reason(connection, DeliveryState.HELD)
         systems = sorted(list_queued_systems(connection))
         unnotified = find_oldest_unnotified(connection, systems) if systems else {}
-    findings.note(
-        parked=sum(group.deliveries for group in parked_groups),
-        held=sum(group.deliveries for group in held),
-    )
+    findings.note(**asdict(summarize_all_deliveries(context.engine, context.settings, now=now)))
     for group in parked_groups:
         hours = int((now - group.oldest).total_seconds() // 3600)
         findings.add(

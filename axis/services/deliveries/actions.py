@@ -98,6 +98,7 @@ def apply_operator_action(
                     facts=facts[delivery.package_id],
                 )
                 try:
+                    order.require_office(delivery.office_id)
                     if order.act is OperatorAction.REDIRECT:
                         redirect_delivery(documents, delivery, context)
                     else:

@@ -12,7 +12,7 @@ from axis.directory.snapshot import Directory
 from axis.directory.values import ContactFact, to_micros
 from axis.services.deliveries.stuck import DeliveryFilter, build_report_filter
 from axis.services.reports.locations import OfficeSnapshot, get_office_snapshot
-from axis.settings import SchedulerSettings
+from axis.settings import Settings
 from axis.store.delivery_search import DeliveryCount, count_by_office
 from axis.store.engine import transaction
 
@@ -30,7 +30,7 @@ class OfficeBacklog:
 def list_office_backlogs(
     engine: sa.Engine,
     chosen: DeliveryFilter,
-    clock: SchedulerSettings,
+    settings: Settings,
     *,
     directory: Directory,
     now: datetime,
@@ -43,7 +43,7 @@ def list_office_backlogs(
     Raises:
         DatabaseUnavailableError: the database cannot be reached.
     """
-    chosen = build_report_filter(chosen, clock, now)
+    chosen = build_report_filter(chosen, settings, now)
     with transaction(engine) as connection:
         counts = count_by_office(connection, chosen)
     offices = [_build_office_backlog(directory, count, now) for count in counts]

@@ -15,18 +15,19 @@ import sqlalchemy as sa
 
 from axis.delivery.backoff import NotificationHealth
 from axis.delivery.causes import FAILURE_CAUSES
+from axis.delivery.deadlines import DeliveryDeadlines, LateThresholds
+from axis.delivery.visibility import DocumentScope
 from axis.directory.errors import RecipientUnknownError
 from axis.directory.values import QUEUED_RECEIVE_METHODS
 from axis.errors import AxisError, Lang
 from axis.services.search.trace.history import find_packages_by_id_or_name
 from axis.services.search.trace.unconfirmed import explain_unconfirmed_deliveries
 from axis.services.search.trace.waiting import DeliveryExplanation
-from axis.settings import SchedulerSettings
+from axis.settings import Settings
 from axis.store.delivery_search import (
     DeliveryFilter,
     DeliveryMatch,
     FailureScope,
-    LateThresholds,
     count_unfinished_deliveries,
     find_unknown_delivery_ids,
     is_known_address,
@@ -75,7 +76,7 @@ class StuckDeliveryReport:
 def list_stuck_deliveries(
     engine: sa.Engine,
     chosen: DeliveryFilter,
-    clock: SchedulerSettings,
+    settings: Settings,
     *,
     now: datetime,
     lang: Lang,
@@ -85,11 +86,13 @@ def list_stuck_deliveries(
 
     See :func:`build_report_filter` for the deliveries that are selected.
     """
-    is_default = not chosen.to_facts()
-    chosen = build_report_filter(chosen, clock, now)
+    is_default = chosen == DeliveryFilter()
+    chosen = build_report_filter(chosen, settings, now)
     with transaction(engine) as connection:
         found = select_deliveries(connection, chosen, limit=limit)
-        count, oldest = (0, None) if found else count_unfinished_deliveries(connection)
+        count, oldest = (
+            (0, None) if found else count_unfinished_deliveries(connection, chosen.within)
+        )
         health = list_queue_health(connection)
         names = find_office_names(connection, {match.delivery.address for match in found}, at=now)
         packages = list_pending_packages(connection) if is_default else []
@@ -107,25 +110,24 @@ def list_stuck_deliveries(
 
 
 def build_report_filter(
-    chosen: DeliveryFilter, clock: SchedulerSettings, now: datetime
+    chosen: DeliveryFilter, settings: Settings, now: datetime
 ) -> DeliveryFilter:
     """Complete an operator's filter for listing or counting stuck deliveries.
 
-    An empty filter selects the deliveries that are held, parked or late, or whose system's queue
-    rejects notices. Express deliveries are late after ``late_express_minutes``, others after
-    ``escalate_hours``.
+    An empty filter selects the deliveries that are held, parked or overdue, or whose system's queue
+    rejects notices. An overdue delivery is omitted if its office has registered the document.
 
     Deliveries that were refused or expired within ``FAILURE_REPORT_PERIOD`` are added. Cancelled
     deliveries are added only for the cause ``given-up``. A filter for one document selects all its
     failures, regardless of their age. Do not use the result to select deliveries for an action.
     """
     if not chosen.to_facts():
-        chosen = DeliveryFilter(in_need=compute_late_thresholds(clock, now))
-    if chosen.ids or chosen.states or chosen.cause not in (None, *FAILURE_CAUSES):
+        chosen = replace(chosen, in_need=compute_late_thresholds(settings, now))
+    if chosen.ids or chosen.states or chosen.overdue or chosen.cause not in (None, *FAILURE_CAUSES):
         return chosen
     if chosen.document is not None or chosen.package_id is not None:
         return replace(chosen, failures=FailureScope(with_cancelled=True))
-    since = now - FAILURE_REPORT_PERIOD
+    since, clock = now - FAILURE_REPORT_PERIOD, settings.clock
     lifetime = timedelta(days=max(clock.expire_express_days, clock.expire_normal_days))
     failures = FailureScope(
         ended_after=since,
@@ -136,15 +138,9 @@ def build_report_filter(
     return replace(chosen, failures=failures)
 
 
-def compute_late_thresholds(clock: SchedulerSettings, now: datetime) -> LateThresholds:
-    """Return the cut-off time for late deliveries in each priority lane.
-
-    An open delivery is late if it was routed before the cut-off time.
-    """
-    return LateThresholds(
-        express=now - timedelta(minutes=clock.late_express_minutes),
-        normal=now - timedelta(hours=clock.escalate_hours),
-    )
+def compute_late_thresholds(settings: Settings, now: datetime) -> LateThresholds:
+    """Return the cutoff times before which a pending delivery must be routed to be overdue."""
+    return DeliveryDeadlines.from_settings(settings).compute_thresholds(now)
 
 
 def find_deliveries(
@@ -177,14 +173,14 @@ def require_known_address(engine: sa.Engine, code: str) -> None:
             raise RecipientUnknownError(code=code)
 
 
-def require_document(engine: sa.Engine, name: str) -> None:
+def require_document(engine: sa.Engine, name: str, scope: DocumentScope | None = None) -> None:
     """Raise an error if no document has the given DocumentId, number or package id.
 
     Raises:
-        AxisError: ``document.unknown``: no document has this name.
+        AxisError: ``document.unknown``: no document in the scope has this name.
     """
     with transaction(engine) as connection:
-        if not find_packages_by_id_or_name(connection, name.strip()):
+        if not find_packages_by_id_or_name(connection, name.strip(), scope=scope):
             raise AxisError("document.unknown", name=name)
 
 

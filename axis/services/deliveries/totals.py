@@ -6,7 +6,7 @@ Every function raises ``DatabaseUnavailableError`` if the database cannot be rea
 from __future__ import annotations
 
 from collections.abc import Collection, Mapping, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from datetime import datetime
 from enum import StrEnum
 from typing import Final
@@ -20,7 +20,7 @@ from axis.directory.values import ContactFact
 from axis.services.deliveries.contacts import find_office_contact
 from axis.services.deliveries.stuck import DeliveryFilter, build_report_filter
 from axis.services.reports.locations import get_office_snapshot
-from axis.settings import SchedulerSettings
+from axis.settings import Settings
 from axis.store.delivery_search import (
     DeliveryCount,
     count_by_cause,
@@ -104,7 +104,7 @@ class StuckDeliveryTotals:
 def count_stuck_deliveries(
     engine: sa.Engine,
     chosen: DeliveryFilter,
-    clock: SchedulerSettings,
+    settings: Settings,
     by: DeliveryGrouping,
     *,
     now: datetime,
@@ -118,8 +118,8 @@ def count_stuck_deliveries(
     The directory is loaded if it is needed and the caller passes none. With ``is_brief``, a
     document in several groups counts several times in the total, which saves a query.
     """
-    is_default = not chosen.to_facts()
-    chosen = build_report_filter(chosen, clock, now)
+    is_default = chosen == DeliveryFilter()
+    chosen = build_report_filter(chosen, settings, now)
     with transaction(engine) as connection:
         total = None if is_brief else count_matching_deliveries(connection, chosen)
         if by is DeliveryGrouping.CAUSE:
@@ -231,11 +231,12 @@ def _build_directory_groups(
 
 
 def _build_system_group(count: DeliveryCount, directory: Directory) -> StuckDeliveryGroup:
-    system = directory.get_system(count.key) if count.key else None
-    is_disconnected = count.key is None or (system is not None and not system.connected)
+    if count.cause is not None:
+        return replace(_build_cause_group(replace(count, key=count.cause)), count=count, code=None)
+    system = directory.get_system(count.key or "")
     return StuckDeliveryGroup(
         count=count,
         code=count.key,
         name=system.name if system else None,
-        cause=DELIVERY_CAUSES["no-system"] if is_disconnected else None,
+        cause=DELIVERY_CAUSES["no-system"] if system and not system.connected else None,
     )

@@ -14,6 +14,7 @@ from uuid import UUID
 import sqlalchemy as sa
 
 from axis.delivery.values import Delivery, Package
+from axis.delivery.visibility import DocumentScope
 from axis.errors import AxisError
 from axis.ledger.entry import StoredLedgerEntry, parse_leaf
 from axis.ledger.events import LedgerEvent
@@ -186,6 +187,35 @@ def get_entry_receipt(
         if receipt.proof is not None:
             return receipt
     raise AxisError("ledger.unknown", name=str(entry_id))
+
+
+def get_visible_receipt(
+    source: ReceiptSource, entry_id: UUID, scope: DocumentScope
+) -> LedgerReceipt:
+    """Return the receipt for a ledger entry that is in a history that the scope may see.
+
+    Raises:
+        AxisError: ``ledger.unknown``: there is no such entry in the scope, or no checkpoint covers
+            it yet.
+        DatabaseUnavailableError: the database cannot be reached.
+        AxisError: ``ledger.tile-missing``: this machine does not have the log's tiles.
+    """
+    with transaction(source.engine) as connection:
+        entry = find_entry_by_id(connection, entry_id)
+        is_visible = entry is not None and _is_in_scope(connection, entry, scope)
+    if not is_visible:
+        raise AxisError("ledger.unknown", name=str(entry_id))
+    return get_entry_receipt(source, entry_id)
+
+
+def _is_in_scope(connection: sa.Connection, entry: StoredLedgerEntry, scope: DocumentScope) -> bool:
+    package = find_package(connection, entry.package_id)
+    if package is None or entry.is_confidential:
+        return False
+    return scope.has_sent(package) or any(
+        delivery.office_id in scope.office_ids and entry.delivery_id in (None, delivery.id)
+        for delivery in list_package_deliveries(connection, [package.id])
+    )
 
 
 class ReceiptSource:

@@ -152,7 +152,7 @@ RECEIVED_COLUMNS: Final = ColumnGroup(
         _make_column(
             "not_taken",
             "Quá hạn chưa nhận",
-            "Not received",
+            "Overdue, not received",
             "văn bản đã quá hạn và chưa được nhận tại thời điểm chốt số liệu",
             "overdue deliveries that were still unconfirmed when the report was closed",
         ),
@@ -179,8 +179,8 @@ RECEIVED_COLUMNS: Final = ColumnGroup(
         ),
         _make_column(
             "lapsed",
-            "Hết thời hạn lưu",
-            "Expired",
+            "Hết hạn hoặc bị hủy",
+            "Expired or cancelled",
             "văn bản quá hạn chuyển phát hoặc bị hủy chuyển phát",
             "deliveries that expired or were cancelled",
         ),
@@ -369,17 +369,18 @@ DAILY_COLUMNS: Final = ColumnGroup(
         ),
         _make_column(
             "late",
-            "Quá hạn",
-            "Late",
+            "Trễ hạn trong ngày",
+            "Missed the day's deadline",
             "số lượt đến hạn trong ngày không hoàn thành đúng hạn",
             "deliveries due that day that were not completed by the deadline",
         ),
         _make_column(
             "awaited",
-            "Chưa đến hạn",
-            "Not due yet",
-            "số lượt chưa hoàn thành nhưng còn trong hạn; chỉ có trong số liệu tạm tính",
-            "incomplete deliveries that are not due yet (provisional reports only)",
+            "Chờ đến 17:00",
+            "Open until 17:00",
+            "số lượt phát sinh trong ngày chưa hoàn thành khi chưa đến 17:00; chỉ có trong số "
+            "liệu tạm tính",
+            "the day's incomplete deliveries before 17:00 (provisional reports only)",
         ),
         _make_column(
             "why",
@@ -394,6 +395,15 @@ DAILY_COLUMNS: Final = ColumnGroup(
             "Responsible",
             "bên chịu trách nhiệm xử lý tiếp",
             "the parties responsible for the next step",
+        ),
+        _make_column(
+            "overdue",
+            "Quá hạn chưa nhận",
+            "Overdue, not received",
+            "số lượt còn tồn, kể cả từ các ngày trước, đã quá hạn nhận: 12 giờ trưa ngày làm "
+            "việc tiếp theo hoặc thời gian quy định đối với văn bản khẩn",
+            "pending deliveries of any day that were not confirmed by noon on the next working "
+            "day or, if urgent, within the configured time limit",
         ),
     ),
 )

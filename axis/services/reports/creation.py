@@ -7,6 +7,7 @@ from datetime import datetime, timedelta
 
 import sqlalchemy as sa
 
+from axis.delivery.deadlines import DeliveryDeadlines
 from axis.delivery.workdays import WorkdayCalendar
 from axis.errors import Lang
 from axis.formats.reports.document import Letterhead
@@ -74,7 +75,9 @@ def load_report_sheet(
     """
     by = by or (ReportGrouping.PROVINCE if scope == ReportScope() else ReportGrouping.OFFICE)
     if period.kind is PeriodKind.DAILY:
-        day = get_daily_report(engine, period, now=now)
+        day = get_daily_report(
+            engine, period, now=now, deadlines=DeliveryDeadlines.from_settings(settings)
+        )
         return build_daily_sheet(day, period, scope=scope, by=by, lang=lang)
     report = get_period_report(
         engine,

@@ -13,6 +13,7 @@ from typing import Final
 import msgspec
 
 from axis.delivery.causes import DELIVERY_CAUSES
+from axis.delivery.deadlines import DeliveryDeadlines
 from axis.delivery.states import FINAL_STATES, DeliveryState
 from axis.services.reports.locations import OfficeSnapshot
 from axis.services.reports.periods import PeriodKind, get_period_containing
@@ -26,7 +27,7 @@ UNANSWERED_CAUSE: Final = "not-answered"
 _WITHDRAWN_STATES: Final = frozenset({DeliveryState.RECALLED, DeliveryState.REDIRECTED})
 DAILY_COUNT_FIELDS: Final = (
     *("sent", "refused", "arose", "delivered", "ended", "left", "backlog"),
-    *("due", "in_time", "late", "awaited"),
+    *("due", "in_time", "late", "awaited", "overdue"),
 )
 
 
@@ -44,6 +45,7 @@ class DailyTally(msgspec.Struct, kw_only=True):
     in_time: int = 0  #: of these, completed in time
     late: int = 0  #: of these, not completed in time
     awaited: int = 0  #: of these, not completed but not yet due
+    overdue: int = 0  #: open deliveries, of any day, that are past their delivery deadline
     #: open, refused or late messages by cause
     why: dict[str, int] = msgspec.field(default_factory=dict)
     #: open, refused or late messages by the party that must act
@@ -90,6 +92,7 @@ class DailyReport(msgspec.Struct, kw_only=True):
     lines: list[DailyReportLine]
     #: name of each type: Vietnamese, English
     types: dict[str, tuple[str, str]] = msgspec.field(default_factory=dict)
+    has_overdue: bool = False  #: whether ``overdue`` was counted; earlier releases did not
     revision: int = 0
     why: str | None = None
 
@@ -104,6 +107,7 @@ def count_daily_deliveries(
     day: date,
     day_close: Collection[str],
     as_of: datetime | None = None,
+    deadlines: DeliveryDeadlines | None = None,
 ) -> DailyTallies:
     """Count one day's deliveries by office and message type.
 
@@ -113,6 +117,7 @@ def count_daily_deliveries(
         day_close: the types whose deliveries are due at 17:00 on the day they were sent.
         as_of: the time of the counts, or None for after 17:00. Before 17:00 no delivery of the day
             is late.
+        deadlines: the time limits by which overdue deliveries are counted.
     """
     period = get_period_containing(PeriodKind.DAILY, day)
     days: DailyTallies = {}
@@ -137,6 +142,9 @@ def count_daily_deliveries(
         elif not is_final:
             tally.backlog += 1
         if not is_final:
+            if deadlines is not None:
+                due_at = deadlines.compute_deadline(line.lane, line.routed_at)
+                tally.overdue += due_at <= (as_of or period.end)
             known = DELIVERY_CAUSES.get(line.cause or "")
             owner = known.owner.value if known else "receiver"
             tally.add_cause(line.cause or f"waits-{line.state.value}", owner)

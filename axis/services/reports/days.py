@@ -6,6 +6,7 @@ from datetime import datetime, timedelta
 
 import sqlalchemy as sa
 
+from axis.delivery.deadlines import DeliveryDeadlines
 from axis.directory.snapshot import Directory
 from axis.envelope.types.registry import TypeRegistry
 from axis.errors import AxisError
@@ -28,10 +29,17 @@ from axis.store.reports import find_directory_version_at, list_report_deliveries
 from axis.store.types import load_type_registry
 
 
-def get_daily_report(engine: sa.Engine, period: ReportingPeriod, *, now: datetime) -> DailyReport:
+def get_daily_report(
+    engine: sa.Engine,
+    period: ReportingPeriod,
+    *,
+    now: datetime,
+    deadlines: DeliveryDeadlines | None = None,
+) -> DailyReport:
     """Return a daily report, computing it if the day is still open.
 
-    A computed report is as of 17:00, or as of ``now`` if that is earlier.
+    A computed report is as of 17:00, or as of ``now`` if that is earlier. Without ``deadlines``, it
+    does not count overdue deliveries.
 
     Raises:
         AxisError: ``report.period-in-future``: the day has not begun.
@@ -41,22 +49,30 @@ def get_daily_report(engine: sa.Engine, period: ReportingPeriod, *, now: datetim
             "report.period-in-future", period=period.key, begins=f"{period.begin:%H:%M %d/%m/%Y}"
         )
     return find_closed_report(engine, period.key, DailyReport) or _compute_daily_report(
-        engine, period, now
+        engine, period, now, deadlines
     )
 
 
-def close_daily_report(engine: sa.Engine, period: ReportingPeriod, *, now: datetime) -> DailyReport:
+def close_daily_report(
+    engine: sa.Engine,
+    period: ReportingPeriod,
+    *,
+    now: datetime,
+    deadlines: DeliveryDeadlines | None = None,
+) -> DailyReport:
     """Store and return the final report for a day that has closed at 17:00."""
-    return store_first_revision(engine, _compute_daily_report(engine, period, now))
+    return store_first_revision(engine, _compute_daily_report(engine, period, now, deadlines))
 
 
-def _compute_daily_report(engine: sa.Engine, period: ReportingPeriod, now: datetime) -> DailyReport:
+def _compute_daily_report(
+    engine: sa.Engine, period: ReportingPeriod, now: datetime, deadlines: DeliveryDeadlines | None
+) -> DailyReport:
     as_of = min(now, period.end)
     with transaction(engine) as connection:
         directory = load_directory(connection, version=find_directory_version_at(connection, as_of))
         types = load_type_registry(connection)
     with transaction(engine) as connection:
-        days = _load_daily_tallies(connection, period, types, directory, as_of)
+        days = _load_daily_tallies(connection, period, types, directory, as_of, deadlines)
     day_lines = [
         DailyReportLine(
             place=get_office_snapshot(directory, office_id, at=as_of), type=name, tally=day
@@ -76,6 +92,7 @@ def _compute_daily_report(engine: sa.Engine, period: ReportingPeriod, now: datet
         closed=now >= period.end,
         directory_version=directory.version,
         lines=day_lines,
+        has_overdue=deadlines is not None,
         types={name: (words.vi, words.en) for name, words in sorted(type_names.items())},
     )
 
@@ -86,6 +103,7 @@ def _load_daily_tallies(
     types: TypeRegistry,
     directory: Directory,
     as_of: datetime,
+    deadlines: DeliveryDeadlines | None,
 ) -> DailyTallies:
     document_types = types.roles.papers
     type_rules = [types.ruling(name) for name in document_types]
@@ -107,6 +125,7 @@ def _load_daily_tallies(
             if rules.deadline and rules.deadline.by == "day-close"
         ],
         as_of=as_of,
+        deadlines=deadlines,
     )
     # 2. Requests whose deadline on this day has passed.
     for rules in type_rules:

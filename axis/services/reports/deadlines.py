@@ -87,6 +87,8 @@ def measure_deadline_compliance(
     offices: dict[str, DeadlineCompliance] = {}
     today = now.astimezone(VIETNAM_TIMEZONE).date()
     for line in lines:
+        if line.state is DeliveryState.REDIRECTED:  # its replacement is counted
+            continue
         sender = offices.setdefault(line.sender_office, DeadlineCompliance())
         sender.sent += 1
         written = _SIGNING_DATE_PATTERN.search(line.document_id or "")
@@ -101,7 +103,7 @@ def measure_deadline_compliance(
                 receiver.in_time += 1
             else:
                 receiver.late += 1
-        elif line.state not in FINAL_STATES and now > due:
+        elif line.state not in FINAL_STATES and now >= due:
             receiver.open_late += 1
         if line.due_on is not None and line.due_on < today:
             receiver.due += 1

@@ -204,10 +204,12 @@ def build_daily_sheet(
         scope=scope,
         by=by,
         lang=lang,
-        parts=(_drop_not_due_column(DAILY_COLUMNS) if report.closed else DAILY_COLUMNS,),
+        parts=(_select_daily_columns(report),),
     )
     sums = [
-        _summarize_day(get_report_type_name(report, name, lang), day, lang)
+        _summarize_day(
+            get_report_type_name(report, name, lang), day, lang, has_overdue=report.has_overdue
+        )
         for name, day in by_type.items()
     ]
     under = sheet.under if by is ReportGrouping.TYPE else [*sheet.under, *sorted(sums)]
@@ -257,11 +259,11 @@ def _sum_provinces(
     return rows
 
 
-def _drop_not_due_column(part: ColumnGroup) -> ColumnGroup:
-    """Remove the "not due yet" column, which a closed report does not need."""
-    return replace(
-        part, columns=tuple(column for column in part.columns if column.key != "awaited")
-    )
+def _select_daily_columns(report: DailyReport) -> ColumnGroup:
+    """Return the daily columns, except for those that the report has no figures for."""
+    is_shown = {"awaited": not report.closed, "overdue": report.has_overdue}
+    columns = (column for column in DAILY_COLUMNS.columns if is_shown.get(column.key, True))
+    return replace(DAILY_COLUMNS, columns=tuple(columns))
 
 
 def get_report_type_name(report: DailyReport, name: str, lang: Lang) -> str:
@@ -270,18 +272,20 @@ def get_report_type_name(report: DailyReport, name: str, lang: Lang) -> str:
     return _make_translator(lang)(known) if known else name
 
 
-def _summarize_day(name: str, day: DailyTally, lang: Lang) -> str:
+def _summarize_day(name: str, day: DailyTally, lang: Lang, *, has_overdue: bool) -> str:
     left = day.left + day.backlog
     if lang == "vi":
-        awaited = f", chưa đến hạn {day.awaited}" if day.awaited else ""
+        overdue = f", trong đó quá hạn chưa nhận {day.overdue}" if has_overdue else ""
+        awaited = f", chờ đến 17:00 {day.awaited}" if day.awaited else ""
         return (
-            f"{name}: phát sinh {day.arose}, đã nhận {day.delivered}, còn lại {left}; "
-            f"đến hạn {day.due}, đúng hạn {day.in_time}, quá hạn {day.late}{awaited}."
+            f"{name}: phát sinh {day.arose}, đã nhận {day.delivered}, còn lại {left}{overdue}; "
+            f"đến hạn trong ngày {day.due}, đúng hạn {day.in_time}, trễ hạn {day.late}{awaited}."
         )
-    awaited = f", {day.awaited} not due yet" if day.awaited else ""
+    overdue = f", of which {day.overdue} overdue" if has_overdue else ""
+    awaited = f", {day.awaited} open until 17:00" if day.awaited else ""
     return (
-        f"{name}: {day.arose} new, {day.delivered} delivered, {left} outstanding; {day.due} "
-        f"due, {day.in_time} on time, {day.late} late{awaited}."
+        f"{name}: {day.arose} new, {day.delivered} delivered, {left} outstanding{overdue}; "
+        f"{day.due} due during the day, {day.in_time} on time, {day.late} missed{awaited}."
     )
 
 

@@ -2,7 +2,8 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Mapping
+import sys
+from collections.abc import Collection, Iterable, Mapping
 from dataclasses import dataclass
 from datetime import datetime
 from typing import Final
@@ -16,10 +17,11 @@ from axis.delivery.states import DeliveryState
 from axis.delivery.values import Package
 from axis.directory.search import OfficeNameIndex
 from axis.errors import AxisError
+from axis.services.search.trace.history import find_packages_by_id_or_name
 from axis.store.directory import load_directory
 from axis.store.engine import transaction
 from axis.store.errors import DatabaseUnavailableError
-from axis.store.packages import find_package, find_packages, find_packages_by_reference
+from axis.store.packages import find_packages, find_packages_by_reference
 from axis.store.search import (
     DocumentStatusFilter,
     SearchCursor,
@@ -57,9 +59,7 @@ class DocumentSearchResult:
     @property
     def sum(self) -> DocumentProgress:
         """The overall progress of the document."""
-        return summarize_progress(
-            state for state, count in self.states.items() for _ in range(min(count, 2))
-        )
+        return summarize_progress(self.states, accepted=self.package.accepted)
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -99,7 +99,7 @@ def search_documents(
 
     Raises:
         AxisError: ``search.nothing-wanted``: the query has no condition, and is not restricted to
-            an office.
+            a scope.
         AxisError: ``search.too-wide``: the search took too long.
         DatabaseUnavailableError: the database cannot be reached.
     """
@@ -114,7 +114,10 @@ def search_documents(
                 else find_matching_documents(connection, wanted, after=after, limit=limit)
             )
             seen = {package.id for package in named}
-            packages = find_packages(connection, listed.ids)
+            visible: Collection[UUID] = listed.ids
+            if wanted.only_of is not None:  # the index may still name a delivery's former office
+                visible = filter_office_packages(connection, listed.ids, wanted.only_of)
+            packages = find_packages(connection, visible)
             rest = [packages[key] for key in listed.ids if key in packages and key not in seen]
             ids = [package.id for package in (*named, *rest)]
             states = count_delivery_states(connection, ids, only_of=wanted.only_of)
@@ -134,13 +137,16 @@ def search_documents(
     )
 
 
-def match_office_ids(names: OfficeNameIndex, text: str, at: datetime) -> tuple[str, ...]:
+def match_office_ids(
+    names: OfficeNameIndex, text: str, at: datetime, *, within: Collection[str] | None = None
+) -> tuple[str, ...]:
     """Return the ids of the offices that match a name or a current or former code.
 
-    Names are compared without diacritics.
+    Names are compared without diacritics. With ``within``, only those offices are considered.
     """
-    offices = names.search(text, at, limit=MAX_FILTER_OFFICES, closed=True)
-    return tuple(office.office_id for office in offices)
+    offices = names.search(text, at, limit=sys.maxsize, closed=True)
+    ids = (office.office_id for office in offices)
+    return tuple(key for key in ids if within is None or key in within)[:MAX_FILTER_OFFICES]
 
 
 def search_office_ids(engine: sa.Engine, text: str, at: datetime) -> tuple[str, ...]:
@@ -158,23 +164,12 @@ def search_office_ids(engine: sa.Engine, text: str, at: datetime) -> tuple[str, 
 
 def _find_exact_matches(connection: sa.Connection, wanted: SearchQuery) -> list[Package]:
     if wanted.package_id is not None:
-        package = find_package(connection, wanted.package_id)
-        packages = [package] if package else []
-    elif wanted.name:
-        known = select_type_roles(connection)
-        packages = [
-            record
-            for record in find_packages_by_reference(connection, wanted.name)
-            if known.is_paper(record.kind)
-        ]
-    else:
+        return find_packages_by_id_or_name(connection, str(wanted.package_id), scope=wanted.only_of)
+    if not wanted.name:
         return []
-    if wanted.only_of is not None:
-        concerned = filter_office_packages(
-            connection, [record.id for record in packages], wanted.only_of
-        )
-        packages = [record for record in packages if record.id in concerned]
-    return packages
+    known = select_type_roles(connection)
+    packages = find_packages_by_reference(connection, wanted.name, scope=wanted.only_of)
+    return [package for package in packages if known.is_paper(package.kind)]
 
 
 def _to_search_results(

@@ -16,6 +16,7 @@ from typing import Final
 import sqlalchemy as sa
 
 from axis import VIETNAM_TIMEZONE
+from axis.delivery.deadlines import DeliveryDeadlines
 from axis.delivery.workdays import WorkdayCalendar
 from axis.errors import AxisError
 from axis.operations.alerts.send import build_recipient_error, parse_mail_addresses
@@ -135,7 +136,7 @@ class ReportScheduler:
         if period.closes_at(self.days) + CLOSING_DELAY > now:
             return 0
         if kind is PeriodKind.DAILY:
-            close_daily_report(self.engine, period, now=now)
+            close_daily_report(self.engine, period, now=now, deadlines=self._deadlines)
         else:
             close_period(self.engine, period, now=now, express=self._express, days=self.days)
         return 1
@@ -248,6 +249,10 @@ class ReportScheduler:
         log.error(
             "could not generate a scheduled report", extra={"report": subject, "code": error.code}
         )
+
+    @property
+    def _deadlines(self) -> DeliveryDeadlines:
+        return DeliveryDeadlines(express=self._express, days=self.days)
 
     @property
     def _express(self) -> timedelta:

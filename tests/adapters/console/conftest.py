@@ -7,6 +7,7 @@ import shutil
 import uuid
 from collections.abc import Iterator
 from datetime import UTC, datetime
+from pathlib import Path
 
 import pytest
 from playwright.sync_api import Browser, sync_playwright
@@ -14,6 +15,7 @@ from playwright.sync_api import Browser, sync_playwright
 from adapters.tools.servers.postgresql import PrivatePostgreSQL
 from axis.operations.embedded.rabbitmq import PrivateRabbitMQ
 from axis.store.engine import open_engine
+from tests.adapters.console.troubles import Troubles, build_troubles
 from tests.adapters.console.world import World, world_of
 from tests.support.installation import build
 from tests.support.paths import CHECKOUT
@@ -51,6 +53,18 @@ def world(
             postgresql.drop_database(name)
         if rabbitmq.is_running:
             rabbitmq.delete_vhost(name)
+
+
+@pytest.fixture(scope="session")
+def troubles(cheap_passwords: None, tmp_path_factory: pytest.TempPathFactory) -> Troubles:
+    """An installation with each kind of trouble, for tests that change nothing."""
+    return build_troubles(tmp_path_factory.mktemp("troubles"))
+
+
+@pytest.fixture
+def own_troubles(cheap_passwords: None, tmp_path: Path) -> Troubles:
+    """The same installation, for a test that changes it."""
+    return build_troubles(tmp_path)
 
 
 # Not per session: it keeps an event loop in this thread, and other tests need their own.

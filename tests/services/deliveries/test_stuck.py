@@ -35,7 +35,7 @@ def test_what_goes_on_as_it_should_is_not_stuck_and_what_is_asked_for_is_shown(
     assert asked[0]["owner"] == "receiver"
     assert "never contacted" in asked[0]["why"]
 
-    (late,) = put(axis, 1, at=start - timedelta(days=2), system="khac", address=H14, first=1)
+    (late,) = put(axis, 1, at=start - timedelta(days=14), system="khac", address=H14, first=1)
     (aside,) = put(axis, 1, at=start, state=DeliveryState.PARKED, held_reason="not-taken", first=2)
     (deaf,) = put(axis, 1, at=start, first=3)
     with transaction(axis.engine) as connection:
@@ -57,13 +57,13 @@ def test_what_goes_on_as_it_should_is_not_stuck_and_what_is_asked_for_is_shown(
     }
     assert rows.keys() == {str(late.id), str(aside.id), str(deaf.id)}
     assert "last contacted the axis at" in rows[str(late.id)]["why"]
-    assert rows[str(deaf.id)]["owner"] == "axis"
+    assert rows[str(deaf.id)]["owner"] == "operator"
 
     told = call(axis, "trace", "0/VPCP-TTĐT").stdout
     assert "1 of 1 recipients have not confirmed receipt:" in told
     assert "last contacted the axis at" in told
     (object_,) = map(json.loads, call(axis, "trace", "3/VPCP-TTĐT", "--json").stdout.splitlines())
-    assert object_["deliveries"][0]["why"]["owner"] == "axis"
+    assert object_["deliveries"][0]["why"]["owner"] == "operator"
     shown = json.loads(call(axis, "system", "show", "khac", "--json").stdout)
     assert (shown["waiting"], shown["last_door"]) == (2, "vxp")
     assert any(office.startswith(H14) for office in shown["offices"])

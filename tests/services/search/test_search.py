@@ -16,6 +16,7 @@ from click.testing import CliRunner
 
 from axis.delivery.progress import DocumentProgress
 from axis.delivery.states import DeliveryState
+from axis.delivery.visibility import DocumentScope
 from axis.errors import AxisError
 from axis.services.search import indexing
 from axis.services.search.indexing import SearchIndexer
@@ -116,7 +117,8 @@ def test_a_number_is_found_before_its_words_are_written(shelf: Shelf) -> None:
     assert [listed.package.id for listed in page.fitting] == [third.id]
     assert search_documents(shelf.engine, SearchQuery(text=str(first.id))).only == first.id
     named = search_documents(
-        shelf.engine, SearchQuery(text="7816/VPCP-TTĐT", only_of="o-other")
+        shelf.engine,
+        SearchQuery(text="7816/VPCP-TTĐT", only_of=DocumentScope.for_office("o-other")),
     ).named
     assert [listed.package.subject for listed in named] == ["hai"]
 
@@ -133,12 +135,12 @@ def test_offices_days_and_how_far_narrow_a_search(shelf: Shelf) -> None:
     assert shelf.find(office_ids=("o-2", "o-3")) == ["3/A", "1/A"]
     assert shelf.find(since=NOW + day, until=NOW + 2 * day) == ["2/A"]
     assert shelf.find("hop", standing=DocumentStatusFilter.STUCK) == ["1/A"]
-    assert shelf.find("hop", standing=DocumentStatusFilter.UNDER_WAY) == ["3/A", "1/A"]
+    assert shelf.find("hop", standing=DocumentStatusFilter.UNDER_WAY) == ["3/A"]
     assert shelf.find("hop", standing=DocumentStatusFilter.DELIVERED) == ["2/A"]
     assert shelf.find("hop", standing=DocumentStatusFilter.REFUSED) == ["4/A"]
-    assert shelf.find("hop", only_of="o-2") == ["1/A"]
+    assert shelf.find("hop", only_of=DocumentScope.for_office("o-2")) == ["1/A"]
     listed = search_documents(shelf.engine, SearchQuery(text="hop", office_ids=("o-2",))).fitting[0]
-    assert (listed.sum, listed.states) == (DocumentProgress.UNDER_WAY, {DeliveryState.HELD: 2})
+    assert (listed.sum, listed.states) == (DocumentProgress.STUCK, {DeliveryState.HELD: 2})
 
 
 def test_an_office_finds_by_its_own_deliveries_what_others_sent_it(shelf: Shelf) -> None:
@@ -149,15 +151,53 @@ def test_an_office_finds_by_its_own_deliveries_what_others_sent_it(shelf: Shelf)
 
     def found(office: str) -> set[DocumentStatusFilter]:
         return {
-            key for key in DocumentStatusFilter if shelf.find("hop", standing=key, only_of=office)
+            key
+            for key in DocumentStatusFilter
+            if shelf.find("hop", standing=key, only_of=DocumentScope.for_office(office))
         }
 
     assert found("o-1") == {DocumentStatusFilter.DELIVERED}
-    assert found("o-2") == {DocumentStatusFilter.STUCK, DocumentStatusFilter.UNDER_WAY}
-    assert found("o-sender") == {DocumentStatusFilter.STUCK, DocumentStatusFilter.UNDER_WAY}
-    assert shelf.find(office_ids=("o-2",), only_of="o-1") == []
-    assert shelf.find(office_ids=("o-sender",), only_of="o-1") == ["1/A"]
-    assert shelf.find(office_ids=("o-2",), only_of="o-sender") == ["1/A"]
+    assert found("o-2") == {DocumentStatusFilter.STUCK}
+    assert found("o-sender") == {DocumentStatusFilter.STUCK}
+    assert shelf.find(office_ids=("o-2",), only_of=DocumentScope.for_office("o-1")) == []
+    assert shelf.find(office_ids=("o-sender",), only_of=DocumentScope.for_office("o-1")) == ["1/A"]
+    assert shelf.find(office_ids=("o-2",), only_of=DocumentScope.for_office("o-sender")) == ["1/A"]
+
+
+@pytest.mark.parametrize("size", [2, 3000])
+def test_a_province_finds_only_its_part_of_each_document(
+    shelf: Shelf, monkeypatch: pytest.MonkeyPatch, size: int
+) -> None:
+    offices = frozenset(f"p-{number}" for number in range(size))
+    scope = DocumentScope(office_ids=offices, system_ids=frozenset({"own"}))
+    shared = shelf.put("họp", "1/A", to=["p-1"], state=DeliveryState.CONFIRMED)
+    with transaction(shelf.engine) as connection:
+        insert_deliveries(connection, [_delivery(shared, 1, "o-2", DeliveryState.HELD)])
+    shelf.put("họp", "2/A", sender="p-0", to=["o-2"], state=DeliveryState.HELD)
+    for sign, system in (("3/A", "own"), ("4/A", "s")):
+        shelf.put("họp", sign, to=[], accepted=False, sender_office=None, system_id=system)
+    foreign = shelf.put("họp", "1/A", sender="o-3", to=["o-2"])
+    shelf.fill()
+
+    assert shelf.find("hop", only_of=scope) == shelf.find(only_of=scope) == ["3/A", "2/A", "1/A"]
+    assert {key: shelf.find(standing=key, only_of=scope) for key in DocumentStatusFilter} == {
+        "under-way": [],
+        "stuck": ["2/A"],
+        "delivered": ["1/A"],
+        "refused": ["3/A"],
+    }
+    assert shelf.find(office_ids=("o-2",), only_of=scope) == ["2/A"]
+    assert shelf.find(office_ids=("o-2", "p-1"), only_of=scope) == ["2/A", "1/A"]
+    assert shelf.find(str(foreign.id), only_of=scope) == []
+    (named,) = search_documents(shelf.engine, SearchQuery(text="1/A", only_of=scope)).named
+    assert (named.package.id, named.states) == (shared.id, {DeliveryState.CONFIRMED: 1})
+
+    monkeypatch.setattr("axis.store.search.UNFILTERED_SCAN_DEPTH", 2)
+    pages = [search_documents(shelf.engine, SearchQuery(only_of=scope))]
+    while after := pages[-1].after:
+        assert shelf.find(str(after[1])) == []
+        pages.append(search_documents(shelf.engine, SearchQuery(only_of=scope), after=after))
+    assert [hit.package.sign for page in pages for hit in page.fitting] == ["3/A", "2/A", "1/A"]
 
 
 def test_pages_follow_each_other_without_gaps_also_where_instants_are_equal(shelf: Shelf) -> None:

@@ -12,6 +12,7 @@ from click.testing import CliRunner
 
 from axis.delivery.states import DeliveryState
 from axis.delivery.values import Package
+from axis.delivery.visibility import DocumentScope
 from axis.envelope.values import StatusCode
 from axis.errors import AxisError
 from axis.services.deliveries.reminders import KIND_DUE_SOON, KIND_ESCALATE, KIND_REMIND
@@ -95,11 +96,11 @@ async def test_an_office_sees_its_part_of_a_document(axis_on_postgresql: Install
     assert len(story.entries) == 4
     to_h14 = next(delivery for delivery in story.deliveries if delivery.address == H14)
     for office_id, count in ((story.packages[0].sender_office, 3), (to_h14.office_id, 2)):
-        seen = filter_history_for_office(office_id, story, name="asked")
+        seen = filter_history_for_office(DocumentScope.for_office(office_id), story, name="asked")
         assert len(seen.entries) == count  # nobody is told of the legal hold
         assert len(seen.deliveries) == count - 1
     with pytest.raises(AxisError) as caught:
-        filter_history_for_office("another office", story, name="asked")
+        filter_history_for_office(DocumentScope.for_office("another office"), story, name="asked")
     assert (caught.value.code, caught.value.facts) == ("document.unknown", {"name": "asked"})
 
 

@@ -12,6 +12,7 @@ import sqlalchemy as sa
 
 from axis.delivery.states import DeliveryState
 from axis.delivery.values import Delivery, Package
+from axis.delivery.visibility import DocumentScope
 from axis.envelope.types.registry import TypeRegistry
 from axis.errors import AxisError
 from axis.formats.spelling import list_number_spellings
@@ -39,6 +40,7 @@ from axis.store.packages import (
     list_document_packages,
 )
 from axis.store.requests import list_change_requests
+from axis.store.search import filter_office_packages
 from axis.store.types import load_type_registry
 from axis.trust.attachments import AttachmentReport
 
@@ -187,9 +189,9 @@ _FAILURE_EVENTS: Final = {
 
 
 def filter_history_for_office(
-    office_id: str | None, history: DocumentHistory, *, name: str
+    scope: DocumentScope, history: DocumentHistory, *, name: str
 ) -> DocumentHistory:
-    """Return the part of a document's history that an office may see.
+    """Return the part of a document's history that an office or province may see.
 
     An office sees everything except legal holds for the packages that it sent. For packages that it
     received, it sees only its own deliveries.
@@ -198,11 +200,11 @@ def filter_history_for_office(
         AxisError: ``document.unknown``: the office may see none of the history. The error contains
             only the requested ``name``, as for a document that does not exist.
     """
-    sent = {package.id for package in history.packages if package.sender_office == office_id}
+    sent = {package.id for package in history.packages if scope.has_sent(package)}
     deliveries = tuple(
         delivery
         for delivery in history.deliveries
-        if delivery.package_id in sent or delivery.office_id == office_id
+        if delivery.package_id in sent or delivery.office_id in scope.office_ids
     )
     packages = sent | {delivery.package_id for delivery in deliveries}
     if not packages:
@@ -330,11 +332,20 @@ def _load_case_packages(
 
 
 def find_packages_by_id_or_name(
-    connection: sa.Connection, name: str, party: str | None = None
+    connection: sa.Connection,
+    name: str,
+    party: str | None = None,
+    *,
+    scope: DocumentScope | None = None,
 ) -> list[Package]:
-    """Return the packages that match a package id, DocumentId or document number."""
+    """Return the packages that match a package id, DocumentId or document number.
+
+    With ``scope``, only the packages that are visible in it are returned.
+    """
     try:
         package = find_package(connection, UUID(name))
     except ValueError:
         package = None
-    return [package] if package else find_packages_by_reference(connection, name, party=party)
+    if package and (scope is None or filter_office_packages(connection, [package.id], scope)):
+        return [package]
+    return find_packages_by_reference(connection, name, party=party, scope=scope)

@@ -34,6 +34,8 @@ DELIVERY_STATE_LABELS: Final[Mapping[DeliveryState, tuple[str, str]]] = {
 
 #: Names of the overall progress of a document, for officials.
 PROGRESS_LABELS: Final[Mapping[DocumentProgress, tuple[str, str]]] = {
+    DocumentProgress.REFUSED: ("refused by the axis", "bị Trục từ chối"),
+    DocumentProgress.STUCK: ("held or parked", "tạm giữ hoặc tạm dừng"),
     DocumentProgress.NOWHERE: ("no recipients", "không có nơi nhận"),
     DocumentProgress.UNDER_WAY: ("in transit", "đang chuyển"),
     DocumentProgress.PARTLY: ("partially delivered", "một số nơi đã nhận"),

@@ -9,6 +9,8 @@ from typing import Final
 from uuid import UUID
 
 from axis.delivery.causes import describe_reason
+from axis.delivery.progress import DocumentProgress, summarize_progress
+from axis.delivery.states import DeliveryState
 from axis.delivery.values import Delivery, Package
 from axis.errors import Lang
 from axis.ledger.entry import LedgerLeaf, StoredLedgerEntry, parse_leaf
@@ -184,12 +186,24 @@ class PackageTimeline:
     fields: tuple[MessageField, ...] = ()  #: fields that the rules of its type define
     has_statuses: bool = False  #: whether its receivers may report business statuses
 
+    @property
+    def progress(self) -> DocumentProgress:
+        """The overall state of the package."""
+        states = (delivery.state for delivery in self.deliveries)
+        return summarize_progress(states, accepted=self.package.accepted)
+
+    @property
+    def recipient_count(self) -> int:
+        """The number of recipients, in which a redirected delivery's replacement counts for it."""
+        return sum(delivery.state is not DeliveryState.REDIRECTED for delivery in self.deliveries)
+
 
 def build_timelines(
     history: DocumentHistory,
     *,
     lang: Lang,
     name_of: Callable[[str], str],
+    with_error_details: bool = True,
 ) -> tuple[PackageTimeline, ...]:
     """Return the timeline of each package in a document history, in chronological order.
 
@@ -197,15 +211,22 @@ def build_timelines(
         history: the stored data.
         lang: the language of the texts.
         name_of: converts an OrganId to its displayed form, such as ``H49 UBND tỉnh …``.
+        with_error_details: whether the line of a refusal includes its details and error code.
 
     Raises:
         AxisError: ``ledger.opening-mismatch``: an entry does not match its commitments; the ledger
             is damaged.
     """
-    facts = {package.id: package for package in history.packages}
+    refusals = {
+        (package.id, refusal.code): f"{refusal.text(lang)} ({refusal.code})"
+        if with_error_details
+        else refusal.summary(lang)
+        for package in history.packages
+        if (refusal := package.refusal)
+    }
     lines: dict[UUID, list[TimelineEvent]] = {package.id: [] for package in history.packages}
     for entry in history.entries:
-        line = _build_timeline_event(entry, facts, lang=lang, name_of=name_of)
+        line = _build_timeline_event(entry, refusals, lang=lang, name_of=name_of)
         lines[entry.package_id].append(line)
     return tuple(
         PackageTimeline(
@@ -226,7 +247,7 @@ def build_timelines(
 
 def _build_timeline_event(
     entry: StoredLedgerEntry,
-    packages: Mapping[UUID, Package],
+    refusals: Mapping[tuple[UUID, str], str],
     *,
     lang: Lang,
     name_of: Callable[[str], str],
@@ -236,16 +257,16 @@ def _build_timeline_event(
     event = LedgerEvent(leaf.event)
     lang_index = 1 if lang == "vi" else 0
     sender, to = values.get("from"), values.get("to")
-    status = leaf.status or ""
+    status, reason = leaf.status or "", leaf.reason or ""
     sentence = EVENT_TEXTS.get(event, (event.name.lower(),) * 2)
-    template = _TEXTS_BY_REASON.get(leaf.reason or "", sentence)[lang_index]
+    template = _TEXTS_BY_REASON.get(reason, sentence)[lang_index]
     text = template.format(
         by=name_of(sender) if sender else values.get("system", "–"),
         to=name_of(to) if to else "–",
         status=BUSINESS_STATUS_LABELS.get(status, (status, status))[lang_index],
         served=name_of(values["served"]) if "served" in values else "–",
         kind=_get_request_kind_label(leaf, lang_index),
-        why=_describe_reason(leaf.reason or None, packages.get(entry.package_id), lang)
+        why=(refusals.get((entry.package_id, reason)) or describe_reason(reason, lang))
         + _describe_manual_action(values),
     )
     return TimelineEvent(
@@ -257,12 +278,6 @@ def _build_timeline_event(
         delivery_id=entry.delivery_id,
         entry_id=entry.entry_id,
     )
-
-
-def _describe_reason(reason: str | None, package: Package | None, lang: Lang) -> str:
-    if package and package.refusal and package.refusal.code == reason:
-        return f"{package.refusal.text(lang)} ({reason})"
-    return describe_reason(reason or "", lang)
 
 
 def _get_request_kind_label(leaf: LedgerLeaf, lang_index: int) -> str:

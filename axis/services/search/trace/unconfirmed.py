@@ -4,14 +4,14 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass
-from datetime import datetime, timedelta
+from datetime import datetime
 from uuid import UUID
 
 import sqlalchemy as sa
 
+from axis.delivery.deadlines import DeliveryDeadlines
 from axis.delivery.states import FINAL_STATES
 from axis.delivery.values import Delivery
-from axis.delivery.workdays import WorkdayCalendar, compute_delivery_deadline
 from axis.errors import Lang
 from axis.services.search.trace.waiting import DeliveryExplanation, explain_delivery
 from axis.settings import Settings
@@ -35,14 +35,13 @@ def compute_lateness(
 
     Return None if no delivery is unfinished.
     """
-    express = timedelta(minutes=settings.clock.late_express_minutes)
-    days = WorkdayCalendar.from_settings(settings.workdays)
+    deadlines = DeliveryDeadlines.from_settings(settings)
     due = [
-        compute_delivery_deadline(delivery.lane, delivery.routed_at, express=express, days=days)
+        deadlines.compute_deadline(delivery.lane, delivery.routed_at)
         for delivery in deliveries
         if delivery.state not in FINAL_STATES
     ]
-    return DeliveryLateness(late=sum(at < now for at in due), due_at=min(due)) if due else None
+    return DeliveryLateness(late=sum(at <= now for at in due), due_at=min(due)) if due else None
 
 
 def explain_unconfirmed_deliveries(

@@ -12,7 +12,12 @@ from typing import Final
 
 from axis import VIETNAM_TIMEZONE
 from axis.delivery.backoff import NotificationHealth
-from axis.delivery.causes import DELIVERY_CAUSES, ResponsibleParty
+from axis.delivery.causes import (
+    DELIVERY_CAUSES,
+    QUEUE_REJECTS_CAUSE,
+    WAITING_CAUSES,
+    ResponsibleParty,
+)
 from axis.delivery.reach import LastSystemActivity
 from axis.delivery.states import DeliveryState
 from axis.delivery.values import Delivery
@@ -94,7 +99,7 @@ _FETCHED_TEMPLATE: Final = _ExplanationTemplate(
     ),
 )
 _QUEUE_FAILING_TEMPLATE: Final = _ExplanationTemplate(
-    ResponsibleParty.AXIS,
+    WAITING_CAUSES[QUEUE_REJECTS_CAUSE].owner,
     (
         "the queue of system {name} is not accepting notifications (consecutive failures: {times})",
         "không gửi được thông báo đến hàng đợi của hệ thống {name} ({times} lần liên tiếp)",
