@@ -49,7 +49,7 @@ def write_csv(
     line = io.StringIO(newline="")
     writer = csv.writer(line)  # quotes a CR only if it is in its own line terminator
     for row in rows:
-        writer.writerow([_escape_csv_cell(value) for value in row])
+        writer.writerow([_escape_csv_cell(cell) if isinstance(cell, str) else cell for cell in row])
         file.write(line.getvalue().removesuffix("\r\n") + line_end)
         line.seek(0)
         line.truncate()
@@ -171,9 +171,7 @@ def unescape_csv_cell(text: str) -> str:
     return text[1:] if text.startswith("'") and _FORMULA.match(text) else text
 
 
-def _escape_csv_cell(value: object) -> object:
-    if not isinstance(value, str):
-        return value
+def _escape_csv_cell(value: str) -> str:
     if ";" in value or "\n" in value or "\r" in value:
         value = _UNESCAPED_FORMULA.sub(r"\1'", value)
-    return f"'{value}" if _FORMULA.match(value) else value
+    return f"'{value}" if not value[:1].isalnum() and _FORMULA.match(value) else value

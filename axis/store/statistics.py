@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 from datetime import datetime, timedelta
 from typing import Any, Final
@@ -479,7 +479,7 @@ def _count_sent_packages(
     *,
     levels: sa.Subquery | None = None,
     only_refused: bool = False,
-) -> Iterator[sa.Row[Any]]:
+) -> Sequence[sa.Row[Any]]:
     at = PACKAGE.c.decided_at
     hour = _truncate_to_hour(connection, at).label("hour")
     # The sender of a refused package may be unknown; then only its code as written is available.
@@ -508,7 +508,7 @@ def _count_sent_packages(
     if office_id is not None:
         refused = sa.and_(PACKAGE.c.sender_office.is_(None), PACKAGE.c.sender == code)
         query = query.where(sa.or_(PACKAGE.c.sender_office == office_id, refused))
-    yield from connection.execute(query)
+    return connection.execute(query).all()
 
 
 def _count_incoming_deliveries(
@@ -519,7 +519,7 @@ def _count_incoming_deliveries(
     office_id: str | None,
     *,
     levels: sa.Subquery | None = None,
-) -> Iterator[sa.Row[Any]]:
+) -> Sequence[sa.Row[Any]]:
     at = DELIVERY.c.routed_at
     hour = _truncate_to_hour(connection, at).label("hour")
     office: sa.ColumnElement[str] = DELIVERY.c.office_id
@@ -545,7 +545,7 @@ def _count_incoming_deliveries(
         query = query.where(PACKAGE.c.kind == kind)
     if office_id is not None:
         query = query.where(DELIVERY.c.office_id == office_id)
-    yield from connection.execute(query)
+    return connection.execute(query).all()
 
 
 def _truncate_to_hour(
