@@ -22,6 +22,8 @@ _STATIC_FILES: Final = {
     "console.js": (("console.js",), "text/javascript; charset=utf-8"),
     "plots.js": (("plots.js",), "text/javascript; charset=utf-8"),
     "wall.js": (("wall.js",), "text/javascript; charset=utf-8"),
+    "downloads.css": (("downloads.css",), "text/css; charset=utf-8"),
+    "downloads.js": (("downloads.js",), "text/javascript; charset=utf-8"),
     "icon.svg": (("icon.svg",), "image/svg+xml"),
 }
 #: Font files, taken from the font package that is also used for PDFs.

@@ -26,6 +26,7 @@ from adapters.console.admin import accounts, approvals, quarantine
 from adapters.console.admin.index import ADMIN_FORMS, show_admin_index
 from adapters.console.admin.office_fields import OFFICE_LOOKUP, suggest_offices
 from adapters.console.admin.workflow import handle_admin_form
+from adapters.console.downloads.page import handle_downloads_page
 from adapters.console.request import ConsoleRequest
 from adapters.console.response import ConsoleResponse, FileDownload
 from axis.services.accounts.console_accounts import ConsoleAccountKind
@@ -97,6 +98,9 @@ PAGE_ROUTES: Final = (
     PageRoute("/certificates", certificates.show_certificates, kinds=_STAFF),
     PageRoute("/ledger", ledger.show_ledger_status, kinds=_STAFF, is_scoped=True),
     PageRoute("/reports", reports.show_traffic_reports, kinds=_STAFF),
+    PageRoute(
+        "/downloads", handle_downloads_page, _GET_METHODS | _POST_METHODS, kinds=_STAFF, is_scoped=True
+    ),
     PageRoute("/admin", show_admin_index, kinds=_STAFF, is_scoped=True),
     PageRoute("/admin/accounts", accounts.show_accounts, kinds=_STAFF, is_scoped=True),
     PageRoute(OFFICE_LOOKUP, suggest_offices, kinds=_STAFF, is_scoped=True),

@@ -230,14 +230,16 @@ class ConsoleRequest:
         return f"{self.installation.settings.gateway.prefix}/console"
 
     def build_cookie(
-        self, name: str, value: str, *, strict: bool = False, lives_s: int | None = None
+        self, name: str, value: str, *, strict: bool = False, lives_s: int | None = None, is_for_scripts: bool = False
     ) -> tuple[str, str]:
         """Return a ``Set-Cookie`` header.
 
         If ``lives_s`` is 0, the header deletes the cookie.
         """
         words = [f"{name}={value}", f"Path={self.root}"]
-        words += [f"SameSite={'Strict' if strict else 'Lax'}", "HttpOnly"]
+        words += [f"SameSite={'Strict' if strict else 'Lax'}"]
+        if not is_for_scripts:
+            words.append("HttpOnly")
         if self.secure:
             words.append("Secure")
         if lives_s is not None:

@@ -6,7 +6,7 @@ from collections.abc import Iterable
 from dataclasses import dataclass
 from datetime import datetime
 
-from axis.directory.records import OfficeRecord, get_status_at
+from axis.directory.records import OfficeRecord, get_office_at, get_status_at
 from axis.directory.snapshot import Directory
 from axis.directory.values import Office, OfficeLevel, OfficeState, to_micros
 from axis.errors import AxisError
@@ -63,10 +63,23 @@ def require_province(directory: Directory, code: str, at: datetime) -> Office:
         AxisError: ``signin.not-a-province``: the office is not the top office of a province.
     """
     office = directory.require_office(code, at)
-    parent = directory.get_office(office.parent_id, at) if office.parent_id else None
-    if office.level != OfficeLevel.PROVINCIAL or (parent and parent.level != OfficeLevel.CENTRAL):
+    if not _is_province(directory, office, at):
         raise AxisError("signin.not-a-province", office=office.name, code=code)
     return office
+
+
+def list_provinces(directory: Directory, at: datetime) -> list[Office]:
+    """Return the top offices of the provinces that exist at the given time, sorted by code."""
+    t = to_micros(at)
+    offices = (
+        get_office_at(record, t)
+        for record in directory.iter_records()
+        if (status := get_status_at(record, t))
+        and status.level == OfficeLevel.PROVINCIAL
+        and status.state != OfficeState.CLOSED
+    )
+    provinces = (office for office in offices if _is_province(directory, office, at))
+    return sorted(provinces, key=lambda office: office.code)
 
 
 def build_province_scope(directory: Directory, province_id: str, at: datetime) -> ProvinceScope:
@@ -92,6 +105,12 @@ def build_province_scope(directory: Directory, province_id: str, at: datetime) -
         unvisited.extend(related - found)
         found |= related
     return ProvinceScope(province=province, office_ids=frozenset(found))
+
+
+def _is_province(directory: Directory, office: Office, at: datetime) -> bool:
+    parent = directory.get_office(office.parent_id, at) if office.parent_id else None
+    is_top = parent is None or parent.level == OfficeLevel.CENTRAL
+    return office.level == OfficeLevel.PROVINCIAL and is_top
 
 
 def _get_parent_id(record: OfficeRecord, t: int) -> str:

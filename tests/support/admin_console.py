@@ -31,6 +31,7 @@ class Page:
     client: Client
     status: int
     text: str
+    content: bytes = b""
 
     @property
     def codes(self) -> list[str]:
@@ -95,7 +96,7 @@ class Client:
         response = asyncio.run(exchange())
         if response.status_code == 303:
             return self.get(response.headers["location"].removeprefix("/console"))
-        return Page(self, response.status_code, response.text)
+        return Page(self, response.status_code, response.text, response.content)
 
 
 @dataclass

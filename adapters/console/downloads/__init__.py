@@ -1,0 +1,1 @@
+"""The page from which reports, statistics and audit exports are downloaded."""

@@ -1,0 +1,138 @@
+"""Read a request for a file from a form of the downloads page, and name its equivalent command."""
+
+from __future__ import annotations
+
+import shlex
+from collections.abc import Mapping
+from dataclasses import dataclass
+from datetime import date
+from enum import StrEnum
+from typing import Final
+
+from adapters.console.naming import get_current_directory
+from adapters.console.request import ConsoleRequest
+from axis.directory.scope import ProvinceScope, build_province_scope, require_province
+from axis.errors import AxisError
+from axis.services.reports.periods import PeriodKind, ReportingPeriod, get_period_containing
+from axis.store.statistics import MAX_PERIOD
+
+
+class FileKind(StrEnum):
+    """The files that the page offers. Each has its own form."""
+
+    REPORT = "report"
+    STATISTICS = "statistics"
+    AUDIT_REPORT = "audit-report"
+    AUDIT_EXPORT = "audit-export"
+
+
+FORMATS: Final[Mapping[FileKind, tuple[str, ...]]] = {
+    FileKind.REPORT: ("pdf", "xlsx"),
+    FileKind.STATISTICS: ("xlsx", "csv"),
+    FileKind.AUDIT_REPORT: ("pdf", "xlsx"),
+    FileKind.AUDIT_EXPORT: ("xlsx", "csv", "jsonl", "parquet"),
+}
+GROUPINGS: Final[Mapping[FileKind, tuple[str, ...]]] = {
+    FileKind.REPORT: ("office", "province", "level"),
+    FileKind.STATISTICS: ("office", "level"),
+}
+MAX_DAYS: Final[Mapping[FileKind, int]] = {
+    FileKind.STATISTICS: MAX_PERIOD.days,
+    FileKind.AUDIT_REPORT: 366,
+    FileKind.AUDIT_EXPORT: 366,
+}
+MIN_REASON_LENGTH, MAX_REASON_LENGTH = 3, 500
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class FileOrder:
+    """A validated request for a file."""
+
+    kind: FileKind
+    form: str  #: the file format
+    first: date
+    last: date  #: included
+    scope: ProvinceScope | None  #: None: the whole country
+    period: ReportingPeriod | None = None  #: set for a daily, weekly or monthly report
+    by: str = ""
+    why: str = ""
+
+    @property
+    def stem(self) -> str:
+        """The file name without its extension."""
+        days = f"{self.period.kind}-{self.period.key}" if self.period else f"{self.first}_{self.last}"
+        code = self.scope.province.code if self.scope else ""
+        return "-".join(filter(None, (self.kind, days, "".join(filter(str.isalnum, code)))))
+
+    @property
+    def command(self) -> str:
+        """The command that writes the same file without the limits of a browser."""
+        file, days = f"{self.stem}.{self.form}", ["--from", str(self.first), "--until", str(self.last)]
+        if self.period:
+            words = ["report", self.period.kind, "--at", self.period.key, "--by", self.by, "-o", file]
+        elif self.kind is FileKind.STATISTICS:
+            words = ["report", "hours", *days, "--by", self.by, "-o", file]
+        elif self.kind is FileKind.AUDIT_REPORT:
+            words = ["audit", "report", file, *days, "--why", self.why]
+        else:
+            words = ["audit", "export", self.stem, "--format", self.form, *days]
+            words += ["--log", str(self.first.year), "--why", self.why]
+        if self.scope:
+            option = "--branch" if self.kind is FileKind.AUDIT_EXPORT else "--province"
+            words += [option, self.scope.province.code]
+        return shlex.join(["axis", *words])
+
+
+def read_file_order(visit: ConsoleRequest, kind: FileKind) -> FileOrder:
+    """Return the order in a submitted form.
+
+    Raises:
+        AxisError: a field is invalid, or the province is not that of the account.
+    """
+    form = _read_choice(visit, "format", FORMATS[kind])
+    by = _read_choice(visit, "by", GROUPINGS[kind]) if kind in GROUPINGS else ""
+    scope = _read_scope(visit)
+    if kind is FileKind.REPORT:
+        length = PeriodKind(_read_choice(visit, "period", tuple(PeriodKind)))
+        period = get_period_containing(length, _require_date(visit, "day"))
+        return FileOrder(
+            kind=kind, form=form, first=period.first, last=period.last, scope=scope, period=period, by=by
+        )
+    first, last = _require_date(visit, "from"), _require_date(visit, "until")
+    if not 0 <= (last - first).days < MAX_DAYS[kind]:
+        raise AxisError("download.period", days=MAX_DAYS[kind])
+    if kind is FileKind.AUDIT_EXPORT and first.year != last.year:
+        raise AxisError("download.two-years")
+    why = "" if kind is FileKind.STATISTICS else _require_reason(visit)
+    return FileOrder(kind=kind, form=form, first=first, last=last, scope=scope, by=by, why=why)
+
+
+def _read_scope(visit: ConsoleRequest) -> ProvinceScope | None:
+    """Return the chosen province. An account that is limited to a province always gets its own."""
+    code = visit.text("province", most=64)
+    if not code:
+        return visit.scope
+    directory = get_current_directory(visit)
+    province = require_province(directory, code, visit.now)
+    if visit.scope is None:
+        return build_province_scope(directory, province.office_id, visit.now)
+    visit.scope.require_offices([province.office_id])
+    return visit.scope
+
+
+def _read_choice(visit: ConsoleRequest, name: str, known: tuple[str, ...]) -> str:
+    return visit.get_choice(name, known) or known[0]
+
+
+def _require_date(visit: ConsoleRequest, name: str) -> date:
+    day = visit.get_date(name)
+    if day is None:
+        raise AxisError("http.parameter", name=name, reason="YYYY-MM-DD")
+    return day
+
+
+def _require_reason(visit: ConsoleRequest) -> str:
+    why = visit.text("why", most=MAX_REASON_LENGTH)
+    if len(why) < MIN_REASON_LENGTH:
+        raise AxisError("http.parameter", name="why", reason=f"≥ {MIN_REASON_LENGTH}")
+    return why

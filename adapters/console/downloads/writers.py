@@ -1,0 +1,172 @@
+"""Write the ordered file with the services that the equivalent command uses."""
+
+from __future__ import annotations
+
+import shutil
+import time
+from collections.abc import Callable, Iterator, Mapping
+from contextlib import contextmanager
+from datetime import timedelta
+from pathlib import Path
+from typing import Final
+
+import sqlalchemy as sa
+
+from adapters.console.downloads.order import FileKind, FileOrder
+from adapters.console.naming import get_current_directory
+from adapters.console.request import ConsoleRequest
+from adapters.console.response import DownloadJob
+from axis.errors import AxisError
+from axis.services.audit.branch import build_province_branch
+from axis.services.audit.export import export_audit_rows
+from axis.services.audit.export_source import ProgressCallback
+from axis.services.audit.period_report import create_audit_report
+from axis.services.audit.rows import ExportFilter
+from axis.services.installation.resources import open_database
+from axis.services.reports.creation import create_period_report
+from axis.services.reports.rendering import ReportFormat
+from axis.services.reports.scope import ReportGrouping
+from axis.services.reports.statistics.feed import Row, StatisticsGrouping, stream_hourly_statistics
+from axis.services.reports.statistics.files import write_statistics_file
+from axis.store.audit_statistics import get_local_midnight
+
+#: Maximum number of rows of the statistics and of an audit export.
+MAX_ROWS: Final = 100_000
+#: Maximum time to read the rows of these files. The supplied reverse proxy waits for 120 s.
+MAX_PREPARATION_S: Final = 100
+
+
+def write_ordered_file(visit: ConsoleRequest, order: FileOrder, job: DownloadJob) -> Path:
+    """Write a file into the job's folder and return its path.
+
+    Raises:
+        AxisError: ``export.too-large``, ``download.too-slow``: the file exceeds the limits above.
+        AxisError: the service refuses the order or the account.
+    """
+    deadline = time.monotonic() + MAX_PREPARATION_S
+
+    def check_progress(done: int, total: int) -> None:
+        job.raise_if_cancelled()
+        if time.monotonic() > deadline:
+            raise AxisError("download.too-slow", seconds=MAX_PREPARATION_S)
+
+    path = job.folder / f"{order.stem}.{order.form}"
+    return _WRITERS[order.kind](visit, order, path, check_progress)
+
+
+def _write_report(visit: ConsoleRequest, order: FileOrder, path: Path, _: ProgressCallback) -> Path:
+    assert order.period is not None  # noqa: S101  every order of this kind has one
+    content = create_period_report(
+        visit.installation.engine,
+        visit.installation.settings,
+        order.period,
+        form=ReportFormat(order.form),
+        now=visit.now,
+        lang=visit.lang,
+        by=ReportGrouping(order.by),
+        office_ids=order.scope.office_ids if order.scope else None,
+    )
+    path.write_bytes(content)
+    return path
+
+
+def _write_statistics(
+    visit: ConsoleRequest, order: FileOrder, path: Path, progress: ProgressCallback
+) -> Path:
+    engine, by = visit.installation.engine, StatisticsGrouping(order.by)
+    since, until = map(get_local_midnight, (order.first, order.last + timedelta(days=1)))
+    rows = stream_hourly_statistics(
+        engine,
+        get_current_directory(visit),
+        since=since,
+        until=until,
+        by=by,
+        offices=order.scope,
+        progress=progress,
+    )
+    write_statistics_file(
+        engine,
+        path,
+        _limit_rows(rows),
+        form=order.form,
+        by=by,
+        period=(since, until),
+        area=order.scope.province.name if order.scope else "",
+        lang=visit.lang,
+    )
+    return path
+
+
+def _limit_rows(rows: Iterator[Row]) -> Iterator[Row]:
+    for count, row in enumerate(rows, start=1):
+        if count > MAX_ROWS:
+            raise AxisError("export.too-large", limit=MAX_ROWS)
+        yield row
+
+
+def _write_audit_report(
+    visit: ConsoleRequest, order: FileOrder, path: Path, _: ProgressCallback
+) -> Path:
+    with _open_audit_database(visit) as engine:
+        content = create_audit_report(
+            engine,
+            visit.installation.settings,
+            begin=order.first,
+            end=order.last,
+            form=order.form,
+            why=order.why,
+            now=visit.now,
+            lang=visit.lang,
+            who=visit.person.name,
+            office_ids=order.scope.office_ids if order.scope else None,
+        )
+    path.write_bytes(content)
+    return path
+
+
+def _write_audit_export(
+    visit: ConsoleRequest, order: FileOrder, path: Path, progress: ProgressCallback
+) -> Path:
+    """Write the export with its signed manifest, and pack its folder into a ZIP file."""
+    folder, directory = path.with_name(order.stem), get_current_directory(visit)
+    branch = build_province_branch(directory, order.scope) if order.scope else None
+    with _open_audit_database(visit) as engine:
+        export_audit_rows(
+            engine,
+            visit.installation.settings,
+            folder,
+            ExportFilter(begin=order.first, end=order.last, branch=branch),
+            why=order.why,
+            form=order.form,
+            now=visit.now,
+            log=order.first.year,
+            lang=visit.lang,
+            who=visit.person.name,
+            max_rows=MAX_ROWS,
+            progress=progress,
+        )
+    return Path(shutil.make_archive(str(folder), "zip", folder.parent, folder.name))
+
+
+@contextmanager
+def _open_audit_database(visit: ConsoleRequest) -> Iterator[sa.Engine]:
+    """Yield the database with the auditors' login, if the settings name one."""
+    settings = visit.installation.settings
+    if not settings.audit.database_url:
+        yield visit.installation.engine
+        return
+    engine = open_database(settings.audit_database_url)
+    try:
+        yield engine
+    finally:
+        engine.dispose()
+
+
+_WRITERS: Final[
+    Mapping[FileKind, Callable[[ConsoleRequest, FileOrder, Path, ProgressCallback], Path]]
+] = {
+    FileKind.REPORT: _write_report,
+    FileKind.STATISTICS: _write_statistics,
+    FileKind.AUDIT_REPORT: _write_audit_report,
+    FileKind.AUDIT_EXPORT: _write_audit_export,
+}
