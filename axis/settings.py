@@ -114,7 +114,7 @@ class EvidenceSettings(SettingsSection, frozen=True):
 class AuditSettings(SettingsSection, frozen=True):
     """Access control and signing keys for audit exports and reports."""
 
-    people: tuple[str, ...] = ()  #: permitted accounts of this machine; empty: no restriction
+    people: tuple[str, ...] = ()  #: permitted system or console accounts; empty: no restriction
     database_url: str = ""  #: database URL with a separate user; empty: as in ``[database]``
     role: str = ""  #: PostgreSQL role that this user must have, such as ``axis_auditor``
     key: str = ""  #: path of the key (PEM, Ed25519) that signs manifests; empty: the notary's key

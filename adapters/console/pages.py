@@ -99,7 +99,11 @@ PAGE_ROUTES: Final = (
     PageRoute("/ledger", ledger.show_ledger_status, kinds=_STAFF, is_scoped=True),
     PageRoute("/reports", reports.show_traffic_reports, kinds=_STAFF),
     PageRoute(
-        "/downloads", handle_downloads_page, _GET_METHODS | _POST_METHODS, kinds=_STAFF, is_scoped=True
+        "/downloads",
+        handle_downloads_page,
+        _GET_METHODS | _POST_METHODS,
+        kinds=_STAFF,
+        is_scoped=True,
     ),
     PageRoute("/admin", show_admin_index, kinds=_STAFF, is_scoped=True),
     PageRoute("/admin/accounts", accounts.show_accounts, kinds=_STAFF, is_scoped=True),

@@ -230,7 +230,13 @@ class ConsoleRequest:
         return f"{self.installation.settings.gateway.prefix}/console"
 
     def build_cookie(
-        self, name: str, value: str, *, strict: bool = False, lives_s: int | None = None, is_for_scripts: bool = False
+        self,
+        name: str,
+        value: str,
+        *,
+        strict: bool = False,
+        lives_s: int | None = None,
+        is_for_scripts: bool = False,
     ) -> tuple[str, str]:
         """Return a ``Set-Cookie`` header.
 

@@ -60,16 +60,30 @@ class FileOrder:
     @property
     def stem(self) -> str:
         """The file name without its extension."""
-        days = f"{self.period.kind}-{self.period.key}" if self.period else f"{self.first}_{self.last}"
+        days = (
+            f"{self.period.kind}-{self.period.key}" if self.period else f"{self.first}_{self.last}"
+        )
         code = self.scope.province.code if self.scope else ""
         return "-".join(filter(None, (self.kind, days, "".join(filter(str.isalnum, code)))))
 
     @property
     def command(self) -> str:
         """The command that writes the same file without the limits of a browser."""
-        file, days = f"{self.stem}.{self.form}", ["--from", str(self.first), "--until", str(self.last)]
+        file, days = (
+            f"{self.stem}.{self.form}",
+            ["--from", str(self.first), "--until", str(self.last)],
+        )
         if self.period:
-            words = ["report", self.period.kind, "--at", self.period.key, "--by", self.by, "-o", file]
+            words = [
+                "report",
+                self.period.kind,
+                "--at",
+                self.period.key,
+                "--by",
+                self.by,
+                "-o",
+                file,
+            ]
         elif self.kind is FileKind.STATISTICS:
             words = ["report", "hours", *days, "--by", self.by, "-o", file]
         elif self.kind is FileKind.AUDIT_REPORT:
@@ -96,7 +110,13 @@ def read_file_order(visit: ConsoleRequest, kind: FileKind) -> FileOrder:
         length = PeriodKind(_read_choice(visit, "period", tuple(PeriodKind)))
         period = get_period_containing(length, _require_date(visit, "day"))
         return FileOrder(
-            kind=kind, form=form, first=period.first, last=period.last, scope=scope, period=period, by=by
+            kind=kind,
+            form=form,
+            first=period.first,
+            last=period.last,
+            scope=scope,
+            period=period,
+            by=by,
         )
     first, last = _require_date(visit, "from"), _require_date(visit, "until")
     if not 0 <= (last - first).days < MAX_DAYS[kind]:

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import re
+import zipfile
 from collections.abc import Iterator
 from datetime import timedelta
 
@@ -108,6 +109,7 @@ def test_every_page_looks_right_on_a_desk_and_on_a_telephone(visitor: Visitor) -
         "certificates": "/certificates",
         "ledger": "/ledger",
         "reports": "/reports",
+        "downloads": "/downloads",
         "account": "/account",
         "refused": "/no-such-page",
     }
@@ -296,3 +298,26 @@ def test_a_session_that_is_over_says_so_and_leads_back(visitor: Visitor) -> None
     page.get_by_role("button", name="Đăng xuất").click()
     visitor.go("/stuck")
     expect(page.get_by_role("heading", level=1)).to_have_text("Đăng nhập")
+
+
+def test_a_download_shows_its_progress_and_leaves_the_page_usable(visitor: Visitor) -> None:
+    visitor.sign_in("lan")
+    page = visitor.go("/downloads")
+    # The page cannot be queried while it waits for the file, so it records its own state.
+    page.evaluate(
+        """addEventListener("submit", ({ target }) => {
+            window.wasBusy = target.querySelector("[aria-busy=true]:disabled") !== null;
+        })"""
+    )
+    section = page.locator("#audit-export")
+    section.locator("[name=why]").fill("12/QĐ-TTr")
+    with page.expect_download() as started:
+        section.locator("[type=submit]").click()
+    assert zipfile.is_zipfile(started.value.path())
+    assert page.evaluate("window.wasBusy") is True
+    status = section.get_by_role("status")
+    expect(status).to_have_text(status.get_attribute("data-ready") or "")
+    section.locator("[name=until]").fill("2020-01-01")
+    section.locator("[type=submit]").click()
+    expect(section.get_by_role("alert")).to_contain_text("download.period")
+    _look(page, "downloads-refused")

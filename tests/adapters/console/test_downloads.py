@@ -77,7 +77,9 @@ def console(tmp_path: Path, sqlite_engine: sa.Engine) -> AdminConsole:
         facts = {"at": SENT, "package_id": sent.id, "sender": sender}
         entries.append(entry(0, **facts))
         entries += [
-            entry(0, LedgerEvent.CONTENT_CONSIGNMENT, delivery_id=to.id, recipient=to.address, **facts)
+            entry(
+                0, LedgerEvent.CONTENT_CONSIGNMENT, delivery_id=to.id, recipient=to.address, **facts
+            )
             for to in deliveries
         ]
     with transaction(sqlite_engine) as connection:
@@ -125,7 +127,11 @@ def test_every_file_of_a_provincial_account_has_only_its_province(console: Admin
 
 def test_totals_count_only_the_chosen_province(console: AdminConsole) -> None:
     client = console.sign_in("lan", "auditor")
-    assert set(client.get("/downloads").find("//select[@name='province']//@value")) == {"", H14, H41}
+    assert set(client.get("/downloads").find("//select[@name='province']//@value")) == {
+        "",
+        H14,
+        H41,
+    }
     totals = {}
     for province in ("", H41):
         page = download(client, "statistics", format="csv", by="level", province=province)
@@ -134,7 +140,9 @@ def test_totals_count_only_the_chosen_province(console: AdminConsole) -> None:
     assert totals == {"": [3, 4], H41: [1, 2]}
 
 
-def test_export_verifies_and_is_recorded_for_the_account(console: AdminConsole, tmp_path: Path) -> None:
+def test_export_verifies_and_is_recorded_for_the_account(
+    console: AdminConsole, tmp_path: Path
+) -> None:
     client = console.sign_in("mai", "auditor", province=H41)
     page = download(client, "audit-export", format="jsonl")
     with zipfile.ZipFile(io.BytesIO(page.content)) as archive:
