@@ -11,7 +11,6 @@ from pathlib import Path
 from typing import Final
 
 import sqlalchemy as sa
-from axis.services.reports.creation import create_period_report
 
 from adapters.console.downloads.order import FileKind, FileOrder
 from adapters.console.naming import get_current_directory
@@ -24,6 +23,7 @@ from axis.services.audit.export_source import ProgressCallback
 from axis.services.audit.period_report import create_audit_report
 from axis.services.audit.rows import ExportFilter
 from axis.services.installation.resources import open_database
+from axis.services.reports.creation import create_period_report
 from axis.services.reports.rendering import ReportFormat
 from axis.services.reports.scope import ReportGrouping
 from axis.services.reports.statistics.feed import Row, StatisticsGrouping, stream_hourly_statistics

@@ -67,7 +67,7 @@ EVENT_LABELS: Final[Mapping[LedgerEvent, tuple[str, str]]] = {
     LedgerEvent.READINGS_RECORDED: ("access log recorded", "ghi sổ nhật ký truy cập"),
     LedgerEvent.READINGS_PURGE: ("access log deleted", "xóa nhật ký truy cập"),
 }
-WEAKNESS_LABELS: Final[Mapping[str, tuple[str, str]]] = {
+_WEAKNESS_LABELS: Final[Mapping[str, tuple[str, str]]] = {
     SignatureWeakness.SHA1: ("signed with SHA-1", "chữ ký số dùng SHA-1"),
     SignatureWeakness.UNSIGNED: ("not signed", "không ký số"),
     SignatureWeakness.AUTHORITY: (
@@ -79,7 +79,7 @@ _LABELS_BY_COLUMN: Final[Mapping[str, Mapping[str, tuple[str, str]]]] = {
     "event": {get_event_name(event): pair for event, pair in EVENT_LABELS.items()},
     "state": {state.value: pair for state, pair in DELIVERY_STATE_LABELS.items()},
     "status": BUSINESS_STATUS_LABELS,
-    "weak": WEAKNESS_LABELS,
+    "weak": _WEAKNESS_LABELS,
 }
 
 

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Iterable, Mapping, Sequence
+from collections.abc import Iterable, Sequence
 from dataclasses import dataclass
 from datetime import date, datetime, timedelta
 from typing import Final
@@ -24,6 +24,7 @@ from axis.formats.reports.document import (
     TableRow,
     format_value,
 )
+from axis.services.audit.labels import describe_value
 from axis.services.reports.locations import OfficeSnapshot
 from axis.services.reports.presentation import (
     PROVINCE_HEADING,
@@ -36,7 +37,6 @@ from axis.services.reports.presentation import (
 from axis.services.reports.scope import ReportGrouping, ReportScope, group_report_lines
 from axis.services.search.trace.summary import DELIVERY_STATE_LABELS
 from axis.store.audit_statistics import AuditStatistics, OfficeAuditCounts
-from axis.trust.values import SignatureWeakness
 
 #: A longer period is charted by month, and then by year.
 _MAX_CHART_COLUMNS: Final = 92
@@ -67,14 +67,6 @@ _SUMMARY_NOTE: Final = (
         "ended otherwise if it was recalled, refused, redirected or cancelled, or if it expired."
     ),
 )
-_WEAKNESS_LABELS: Final[Mapping[str, tuple[str, str]]] = {
-    SignatureWeakness.SHA1: ("chữ ký số dùng SHA-1", "signed with SHA-1"),
-    SignatureWeakness.UNSIGNED: ("không ký số", "not signed"),
-    SignatureWeakness.AUTHORITY: (
-        "chứng thư số thế hệ thứ nhất (G1)",
-        "first-generation (G1) certificate",
-    ),
-}
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -245,7 +237,7 @@ def _build_count_sections(report: AuditReport, lang: Lang) -> list[Section]:
             ("Điểm yếu", "Weakness"),
             _PACKAGES,
             (
-                (choose_text(_WEAKNESS_LABELS.get(name, (name, name)), lang), n)
+                (describe_value("weak", name, lang) or name, n)
                 for name, n in statistics.weak.items()
             ),
         ),
