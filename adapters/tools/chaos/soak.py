@@ -7,6 +7,7 @@ from __future__ import annotations
 
 import asyncio
 import random
+import re
 import time
 from collections import Counter
 from collections.abc import Callable
@@ -38,6 +39,7 @@ from axis.broker.topology import (
 from axis.delivery.lanes import PriorityLane
 from axis.errors import AxisError
 from axis.ledger.merkle import hash_leaf
+from axis.operations.embedded.rabbitmq import PrivateRabbitMQ
 from axis.services.audit.consistency import check_consistency
 from axis.services.installation.resources import open_sealer
 from axis.store.bodies import open_configured_body_store
@@ -166,8 +168,8 @@ async def _wait_for_recovery(
 ) -> None:
     """Wait until the installation has finished all pending work without intervention.
 
-    The only intervention is to restart RabbitMQ if a kill left a queue without a leader, as an
-    operator would. This is checked first, and the time limit starts afterwards.
+    The only intervention is the one that ``axis doctor`` advises if a kill left a queue without a
+    leader. This is checked first, and the time limit starts afterwards.
     """
     installation.amqp.mode = installation.database.mode = ProxyMode.PASS
     began = time.monotonic()
@@ -176,6 +178,10 @@ async def _wait_for_recovery(
         say("restarting RabbitMQ because a queue has no leader")
         await asyncio.to_thread(installation.rabbitmq.kill)
         await asyncio.to_thread(installation.rabbitmq.start)
+        if not await are_all_queues_available(installation):
+            say("deleting the queues that still have no leader")
+            await asyncio.to_thread(delete_leaderless_queues, installation.rabbitmq)
+            await are_all_queues_available(installation)  # declares them again
     until = time.monotonic() + RECOVERY_TIMEOUT_S
     while time.monotonic() < until:
         left = await offices.poll_verdicts()
@@ -246,6 +252,21 @@ async def are_all_queues_available(installation: SoakInstallation) -> bool:
     except (AxisError, TimeoutError):
         return False
     return True
+
+
+def delete_leaderless_queues(rabbitmq: PrivateRabbitMQ) -> None:
+    """Delete the queues of the default virtual host that have no leader.
+
+    A queue never holds its first election if RabbitMQ is killed while it creates the queue.
+    """
+    leaderless = rabbitmq.rabbitmqctl(
+        "eval",
+        '[element(4, amqqueue:get_name(Q)) || Q <- rabbit_amqqueue:list(<<"/">>), '
+        "amqqueue:get_type(Q) == rabbit_quorum_queue, "
+        "ra_leaderboard:lookup_leader(element(1, amqqueue:get_pid(Q))) == undefined].",
+    )
+    for name in re.findall(r'<<"([^"]+)">>', leaderless):
+        rabbitmq.rabbitmqctl("delete_queue", name)
 
 
 async def count_parked_and_unrouted(installation: ChaosInstallation) -> tuple[int, int]:

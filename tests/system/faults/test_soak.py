@@ -8,7 +8,9 @@ from pathlib import Path
 import pytest
 
 from adapters.tools.chaos.faults import SOAK_FAULTS
-from adapters.tools.chaos.soak import SoakReport, run_soak_test
+from adapters.tools.chaos.soak import SoakReport, delete_leaderless_queues, run_soak_test
+from axis.broker.connection import open_channel, open_connection
+from axis.broker.topology import INTAKE_QUEUE, declare_topology
 from axis.operations.embedded.errors import NoPostgreSQLError, NoRabbitMQError
 
 
@@ -34,3 +36,30 @@ def test_a_run_without_one_of_the_faults_is_invalid() -> None:
     assert report.verdict == "PASS"
     report.wrong.append("lost: …")
     assert report.verdict == "FAIL"
+
+
+async def test_a_queue_that_lost_its_replica_works_after_it_is_deleted(own_rabbitmq) -> None:
+    async def declare() -> None:
+        async with open_connection(own_rabbitmq.url, name="test") as connection:
+            await declare_topology(await open_channel(connection, confirms=False))
+
+    def list_queues() -> set[str]:
+        return set(own_rabbitmq.rabbitmqctl("list_queues", "--silent", "name").split())
+
+    await declare()
+    queues = list_queues()
+    replica = f"{{'%2F_{INTAKE_QUEUE}', node()}}"
+    own_rabbitmq.rabbitmqctl("eval", f"ra:force_delete_server(quorum_queues, {replica}).")
+    own_rabbitmq.kill()
+    own_rabbitmq.start()
+    async with open_connection(own_rabbitmq.url, name="test") as connection:
+        channel = await open_channel(connection, confirms=False)
+        for queue in queues - {INTAKE_QUEUE}:
+            await channel.basic_get(queue)  # returns once the queue has a leader
+    delete_leaderless_queues(own_rabbitmq)
+    assert list_queues() == queues - {INTAKE_QUEUE}
+    await declare()
+    async with open_connection(own_rabbitmq.url, name="test") as connection:
+        channel = await open_channel(connection, confirms=True)
+        await channel.basic_publish(b"message", routing_key=INTAKE_QUEUE)
+        assert (await channel.basic_get(INTAKE_QUEUE)).body == b"message"
