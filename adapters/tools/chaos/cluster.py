@@ -1,13 +1,14 @@
 """A high-availability installation on three simulated machines.
 
 Each machine runs a RabbitMQ node, a PostgreSQL server (one is the primary) and a Swift node. Two
-machines also run a gateway, a relay, a webhook sender, a notary and a scheduler. One notary and one
-scheduler are active, and the others stand by. All run as separate processes in the network
-namespace of their machine, with the configuration files of ``deploy/cluster``.
+machines also run a gateway, a relay, a webhook sender, an AMQP hub, a notary and a scheduler. One
+notary and one scheduler are active, and the others stand by. All run as separate processes in the
+network namespace of their machine, with the configuration files of ``deploy/cluster``.
 """
 
 from __future__ import annotations
 
+import json
 import shutil
 import ssl
 from collections.abc import Iterator
@@ -17,6 +18,7 @@ from functools import partial
 from pathlib import Path
 from time import monotonic
 from typing import Final
+from urllib.parse import quote, urlsplit
 
 import httpx
 import msgspec
@@ -53,7 +55,7 @@ from axis.workers.serve.initialization import initialize_installation
 MACHINE_NAMES: Final = ("m1", "m2", "m3")
 #: Machines with processes of the axis; the third one only gives the servers a majority.
 WORKER_MACHINES: Final = ("m1", "m2")
-PROCESS_NAMES: Final = ("gateway", "relay", "courier", "notary", "clock")
+PROCESS_NAMES: Final = ("gateway", "relay", "courier", "hub", "notary", "clock")
 GATEWAY_PORT: Final = 8040
 _SWIFT_PORT: Final = 6208
 _STORAGE_TLS_PORT: Final = 6443
@@ -243,20 +245,26 @@ def run_cluster(home: Path) -> Iterator[SimulatedCluster]:
         )
         cluster.require_sync_replication()
         cluster.wait_until_healthy()
-        _provision_systems(units[primary], engine)
+        cluster.hub_urls = _provision_systems(units[primary], engine, settings.amqp.url)
         for unit in units.values():
             unit.start()
         wait_for_condition(partial(_is_balancer_ready, certificates), "HAProxy", machines[0])
         yield cluster
 
 
-def _provision_systems(units: MachineSupervisor, engine: sa.Engine) -> None:
-    """Create the RabbitMQ accounts that ``axis doctor`` expects for systems that use AMQP."""
+def _provision_systems(units: MachineSupervisor, engine: sa.Engine, url: str) -> dict[str, str]:
+    """Create the RabbitMQ accounts of the systems that use AMQP, and return their URLs."""
+    parts, urls = urlsplit(url), {}
+    nodes = parts.netloc.rpartition("@")[2]
     for system in load_current_directory(engine).get_systems().values():
         if system.receives_by == ReceiveMethod.AMQP:
-            done = units.run_command("system", "provision", system.system_id, "--yes")
+            done = units.run_command("system", "provision", system.system_id, "--yes", "--json")
             if done.returncode:
                 raise ClusterError(what="RabbitMQ", machine=units.machine.name, reason=done.stderr)
+            created = json.loads(done.stdout)
+            name, password = created["account"], quote(created["password"], safe="")
+            urls[system.system_id] = f"amqp://{name}:{password}@{nodes}/{name}?{parts.query}"
+    return urls
 
 
 def _try_create_bucket(server: PrivateSwift) -> bool:

@@ -241,6 +241,11 @@ def _has_worked(cluster: SimulatedCluster, process: str, since: datetime) -> boo
     evidence = {
         "gateway": sa.exists().where(submitted, PACKAGE.c.door == "rest"),
         "relay": sa.exists().where(submitted),
+        "hub": sa.exists().where(
+            DELIVERY.c.routed_at > since,
+            DELIVERY.c.system_id.in_(list(cluster.hub_urls)),
+            DELIVERY.c.fetched_at.is_not(None),
+        ),
         "courier": sa.exists().where(
             DELIVERY.c.routed_at > since,
             WEBHOOK_PUSH.c.delivery_id == DELIVERY.c.id,
@@ -343,6 +348,7 @@ CLUSTER_FAULTS: Final[Mapping[str, Callable[[SimulatedCluster], RepairFunction]]
     "gateway killed": create_kill_fault("gateway"),
     "relay killed": create_kill_fault("relay"),
     "courier killed": create_kill_fault("courier"),
+    "hub killed": create_kill_fault("hub"),
     "notary killed, standby takes over": create_kill_fault("notary"),
     "clock killed, standby takes over": create_kill_fault("clock"),
     "RabbitMQ node killed": kill_rabbitmq,

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Mapping
 from contextlib import contextmanager
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from datetime import UTC, datetime
 from pathlib import Path
 from typing import Final
@@ -77,6 +77,8 @@ class ChaosInstallation:
     tokens: Mapping[str, str]  #: system → its token for the HTTP API
     reform: ReorganisationSimulator
     endpoint: SimulatedWebhookEndpoint  #: webhook endpoint of the simulated systems
+    #: system → URL of its RabbitMQ account; a system without one reads the axis's own queues
+    hub_urls: Mapping[str, str] = field(default_factory=dict)
 
 
 @dataclass(slots=True, kw_only=True)

@@ -12,6 +12,7 @@ import hashlib
 import random
 from collections.abc import AsyncIterator
 from datetime import UTC, datetime
+from functools import partial
 from itertools import cycle
 from uuid import UUID
 
@@ -22,9 +23,10 @@ from adapters.tools.chaos.gateway_client import (
     GatewayUnavailableError,
     UnexpectedResponseError,
 )
+from adapters.tools.chaos.hub_client import receive_through_hub
 from adapters.tools.chaos.installation import RECEIVING_SYSTEMS, SENDER_SYSTEM, ChaosInstallation
 from adapters.tools.chaos.packages import GroundTruth, RandomPackageGenerator, SentPackage
-from axis.broker.connection import CONNECTION_ERRORS, open_channel, open_connection
+from axis.broker.connection import CONNECTION_ERRORS, open_channel, open_connection, split_node_urls
 from axis.broker.consumer import BatchConsumer
 from axis.broker.notices import DeliveryNotice, parse_notice
 from axis.broker.publisher import NoticePublisher
@@ -173,9 +175,14 @@ class ChaosOfficeSimulator:
         if RECEIVING_SYSTEMS[system_id][1] is not ReceiveMethod.AMQP:
             await self._fetch_all(system_id, stop)
             return
+        hub_url = self._installation.hub_urls.get(system_id)
+        nodes = cycle(split_node_urls(hub_url or ""))
         while not stop.is_set():
             try:
-                await self._consume(system_id, stop)
+                if hub_url:
+                    await receive_through_hub(next(nodes), partial(self._register, system_id), stop)
+                else:
+                    await self._consume(system_id, stop)
             except (AxisError, SQLAlchemyError, *CONNECTION_ERRORS, OSError, TimeoutError) as error:
                 self._record_outage(error)
                 await asyncio.sleep(0.5)
