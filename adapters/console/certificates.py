@@ -1,74 +1,71 @@
-"""The console page that lists certificates by the month in which they expire."""
+"""The console page that lists the registered certificates by expiry date."""
 
 from __future__ import annotations
 
-from datetime import timedelta
-from itertools import groupby
+from datetime import datetime, timedelta
 from typing import Final
 
-from adapters.console.naming import get_current_directory, make_office_lookup_by_id
+from adapters.console.admin.system_access import (
+    list_shared_certificates,
+    list_visible_certificates,
+    normalize_fingerprint,
+)
+from adapters.console.naming import OfficeLabel, get_current_directory, make_office_lookup_by_id
+from adapters.console.paging import read_search, select_page
 from adapters.console.render import render_page
 from adapters.console.request import ConsoleRequest
 from adapters.console.response import ConsoleResponse
-from axis import VIETNAM_TIMEZONE
-from axis.services.certificates.registry import list_certificates
 from axis.trust.certificates import get_common_name
 from axis.trust.registry import RegisteredCertificate
 
-#: Maximum number of certificates on the page. The earliest to expire are shown.
-MAX_CERTIFICATES_SHOWN: Final = 300
-_EXPIRY_HORIZON: Final = timedelta(days=400)
-_EXPIRY_THRESHOLDS: Final = ((7, "bad"), (30, "bad"), (60, "warn"))
+#: Maximum number of certificates on one page.
+MAX_CERTIFICATES_SHOWN: Final = 50
+#: An expired certificate stays in the list of current certificates for this long.
+_RECENT_EXPIRY: Final = timedelta(days=31)
+_EXPIRY_WARNING_DAYS: Final = (7, 30, 60)
 
 
 def show_certificates(visit: ConsoleRequest) -> ConsoleResponse:
-    """List the certificates by expiry date, including those that expired in the past month."""
-    now = visit.now
-    known, directory = list_certificates(
-        visit.installation.engine,
-        now,
-        expiring_before=now + _EXPIRY_HORIZON,
-        directory=get_current_directory(visit),
-    )
-    valid = [certificate for certificate in known if certificate.revoked_at is None]
-    shown = [
-        certificate for certificate in valid if certificate.not_after > now - timedelta(days=31)
-    ]
+    """List the current certificates by expiry date, or else the revoked and expired ones."""
+    now, scope = visit.now, visit.scope
+    office_of = make_office_lookup_by_id(get_current_directory(visit), now)
 
-    def month(certificate: RegisteredCertificate) -> str:
-        return certificate.not_after.astimezone(VIETNAM_TIMEZONE).strftime("%m/%Y")
+    def list_offices(certificate: RegisteredCertificate) -> list[OfficeLabel]:
+        office_ids = {
+            binding.office_id
+            for binding in certificate.bindings
+            if (binding.valid_to is None or binding.valid_to > now)
+            and (scope is None or binding.office_id in scope)
+        }
+        return sorted(map(office_of, office_ids))
 
-    def alarm(certificate: RegisteredCertificate) -> str:
-        left = certificate.not_after - now
-        if left < timedelta(0):
-            return "over"
-        return next((name for days, name in _EXPIRY_THRESHOLDS if left < timedelta(days=days)), "")
-
-    name = make_office_lookup_by_id(directory, now)
-    soon = [
-        (
-            days,
-            sum(
-                1
-                for certificate in shown
-                if timedelta(0) <= certificate.not_after - now < timedelta(days=days)
-            ),
-        )
-        for days, _ in _EXPIRY_THRESHOLDS
-    ]
+    known = list_visible_certificates(visit)
+    current = [certificate for certificate in known if _is_current(certificate, now)]
+    is_past = visit.get_choice("show", ("current", "past")) == "past"
+    shown = [c for c in reversed(known) if not _is_current(c, now)] if is_past else current
+    if matches := read_search(visit):
+        prefix = normalize_fingerprint(visit.text("q"))
+        shown = [
+            certificate
+            for certificate in shown
+            if (prefix and certificate.sha256.hex().startswith(prefix))
+            or matches(certificate.subject, *map(str, list_offices(certificate)))
+        ]
+    page = select_page(visit, shown, MAX_CERTIFICATES_SHOWN)
     return render_page(
         visit,
         "certificates.html",
-        months=[
-            (key, list(group)) for key, group in groupby(shown[:MAX_CERTIFICATES_SHOWN], key=month)
+        page=page,
+        is_past=is_past,
+        soon=[
+            (days, sum(now <= c.not_after < now + timedelta(days=days) for c in current))
+            for days in _EXPIRY_WARNING_DAYS
         ],
-        more=max(0, len(shown) - MAX_CERTIFICATES_SHOWN),
-        soon=soon,
-        alarm=alarm,
+        shared=list_shared_certificates(visit, page.rows),
         holder=get_common_name,
-        offices_of=lambda certificate: [
-            name(binding.office_id)
-            for binding in certificate.bindings
-            if binding.valid_to is None or binding.valid_to > now
-        ],
+        offices_of=list_offices,
     )
+
+
+def _is_current(certificate: RegisteredCertificate, now: datetime) -> bool:
+    return certificate.revoked_at is None and certificate.not_after > now - _RECENT_EXPIRY

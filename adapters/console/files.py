@@ -17,6 +17,7 @@ _STATIC_FILES: Final = {
     "reach.css": (("reach.css",), "text/css; charset=utf-8"),
     "stuck.css": (("stuck.css",), "text/css; charset=utf-8"),
     "admin.css": (("admin.css",), "text/css; charset=utf-8"),
+    "systems.css": (("systems.css",), "text/css; charset=utf-8"),
     "admin.js": (("admin.js",), "text/javascript; charset=utf-8"),
     "chart.js": (("vendor", "chart.umd.min.js"), "text/javascript; charset=utf-8"),
     "console.js": (("console.js",), "text/javascript; charset=utf-8"),

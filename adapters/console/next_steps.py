@@ -33,7 +33,7 @@ _FIND_OFFICE_STEP: Final = _NextStepTemplate(
 )
 _SHOW_SYSTEMS_STEP: Final = _NextStepTemplate("Xem danh sách hệ thống", "View systems", "/systems")
 _SHOW_CERTIFICATES_STEP: Final = _NextStepTemplate(
-    "Xem thời hạn chứng thư số", "View certificate expiry dates", "/certificates"
+    "Xem danh sách chứng thư số", "View certificates", "/certificates"
 )
 
 _REVOKE_CHANGE_TEXTS: Final = (
@@ -56,6 +56,12 @@ _STEPS_BY_ERROR_CODE: Final[Mapping[str, _NextStepTemplate]] = {
         "code",
     ),
     "directory.later-facts": _NextStepTemplate(*_REVOKE_CHANGE_TEXTS, "/offices", "q", "office"),
+    "access.secret-weak": _NextStepTemplate(
+        "Nhập khóa dài hơn hoặc để trống để tạo khóa mới.",
+        "Enter a longer secret, or leave the field empty to generate one.",
+    ),
+    "access.unknown": _SHOW_SYSTEMS_STEP,
+    "certificate.not-found": _SHOW_CERTIFICATES_STEP,
     "doctor.certificate-ends": _SHOW_CERTIFICATES_STEP,
     "doctor.certificate-urgent": _SHOW_CERTIFICATES_STEP,
     "doctor.parked-deliveries": _NextStepTemplate(
@@ -68,6 +74,17 @@ _STEPS_BY_ERROR_CODE: Final[Mapping[str, _NextStepTemplate]] = {
     ),
     "document.unknown": _NextStepTemplate(
         "Tìm văn bản", "Search documents", "/search", "q", "name"
+    ),
+    "enrollment.certificate": _NextStepTemplate(
+        "Tải lên chứng thư số mà tổ chức chứng thực đã cấp theo yêu cầu (CSR) của cơ quan.",
+        "Upload the certificate that the CA issued for the office’s signing request (CSR).",
+    ),
+    "enrollment.state": _NextStepTemplate(
+        "Xem danh sách đăng ký kết nối", "View enrollments", "/admin/enrollments"
+    ),
+    "enrollment.system": _NextStepTemplate(
+        "Tạo gói đăng ký kết nối với một mã hệ thống chưa được sử dụng.",
+        "Create the enrollment with an unused system id.",
     ),
     "http.parameter": _NextStepTemplate(
         "Quay lại trang trước và sửa giá trị này.", "Go back and correct this value."

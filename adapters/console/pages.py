@@ -22,7 +22,7 @@ from adapters.console import (
     stuck,
     systems,
 )
-from adapters.console.admin import accounts, approvals, quarantine
+from adapters.console.admin import accounts, approvals, enrollments, quarantine
 from adapters.console.admin.index import ADMIN_FORMS, show_admin_index
 from adapters.console.admin.office_fields import OFFICE_LOOKUP, suggest_offices
 from adapters.console.admin.workflow import handle_admin_form
@@ -94,8 +94,9 @@ PAGE_ROUTES: Final = (
     PageRoute("/offices", offices.show_offices),
     PageRoute("/offices/{code}", offices.show_office_details),
     PageRoute("/reach", reach.show_reachability, kinds=_STAFF),
-    PageRoute("/systems", systems.show_systems, kinds=_STAFF),
-    PageRoute("/certificates", certificates.show_certificates, kinds=_STAFF),
+    PageRoute("/systems", systems.show_systems, kinds=_STAFF, is_scoped=True),
+    PageRoute("/systems/{system_id}", systems.show_system, kinds=_STAFF, is_scoped=True),
+    PageRoute("/certificates", certificates.show_certificates, kinds=_STAFF, is_scoped=True),
     PageRoute("/ledger", ledger.show_ledger_status, kinds=_STAFF, is_scoped=True),
     PageRoute("/reports", reports.show_traffic_reports, kinds=_STAFF),
     PageRoute(
@@ -108,6 +109,13 @@ PAGE_ROUTES: Final = (
     PageRoute("/admin", show_admin_index, kinds=_STAFF, is_scoped=True),
     PageRoute("/admin/accounts", accounts.show_accounts, kinds=_STAFF, is_scoped=True),
     PageRoute(OFFICE_LOOKUP, suggest_offices, kinds=_STAFF, is_scoped=True),
+    PageRoute("/admin/enrollments", enrollments.show_enrollments, kinds=_STAFF, is_scoped=True),
+    PageRoute(
+        "/admin/enrollments/{enrollment_id}/request",
+        enrollments.download_signing_request,
+        kinds=_STAFF,
+        is_scoped=True,
+    ),
     PageRoute("/admin/quarantine", quarantine.show_quarantine, kinds=_STAFF),
     PageRoute(
         "/admin/actions", partial(approvals.show_actions, ADMIN_FORMS), kinds=_STAFF, is_scoped=True

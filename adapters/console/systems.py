@@ -1,30 +1,149 @@
-"""The console page of eOffice systems, with their status, backlog and credentials."""
+"""The console pages of eOffice systems, with their status, backlog and credentials."""
 
 from __future__ import annotations
 
-from adapters.console.naming import get_current_directory
+from collections.abc import Mapping, Sequence
+from dataclasses import dataclass
+from typing import Final
+
+from adapters.console.admin.credentials import SCOPE_LABELS
+from adapters.console.admin.system_access import (
+    list_managed_systems,
+    list_visible_systems,
+    require_visible_system,
+)
+from adapters.console.admin.systems import SERVER_STEPS
+from adapters.console.labels import LabelPair
+from adapters.console.naming import OfficeLabel, get_current_directory
+from adapters.console.paging import read_search, select_page
 from adapters.console.render import render_page
 from adapters.console.request import ConsoleRequest
 from adapters.console.response import ConsoleResponse
 from axis.delivery.reach import SystemReachability
+from axis.services.systems import credentials
 from axis.services.systems.reachability import get_system_reachability
 from axis.services.systems.registry import SystemStatus, list_systems
+from axis.trust.access.values import DEFAULT_SCOPES, AccessScope, CredentialValidity
+
+#: Maximum number of expired and revoked credentials on a system's page. The newest are shown.
+_MAX_ENDED_CREDENTIALS: Final = 5
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class CredentialRow:
+    """A token, shared secret or client certificate, as a system's page shows it."""
+
+    kind: LabelPair
+    id: str
+    scopes: frozenset[AccessScope]
+    term: CredentialValidity
+    note: str = ""
+    revoke_url: str
 
 
 def show_systems(visit: ConsoleRequest) -> ConsoleResponse:
-    """List the eOffice systems, with failing and unresponsive systems first."""
-    installation = visit.installation
-    statuses = list_systems(installation.engine, visit.now, directory=get_current_directory(visit))
-
-    def reach(status: SystemStatus) -> SystemReachability:
-        return get_system_reachability(status.called, installation.settings.clock, now=visit.now)
-
+    """List the eOffice systems, with failing and disconnected systems first."""
+    visible = list_visible_systems(visit)
+    statuses = [status for status in _list_statuses(visit) if status.system.system_id in visible]
+    if matches := read_search(visit):
+        statuses = [s for s in statuses if matches(s.system.system_id, s.system.name)]
+    reach = _find_reachability(visit, statuses)
     statuses.sort(
         key=lambda status: (
             status.health is None,
-            reach(status) is not SystemReachability.SILENT,
+            reach.get(status.system.system_id) is not SystemReachability.SILENT,
             -status.waiting,
             status.system.system_id,
         )
     )
-    return render_page(visit, "systems.html", rows=statuses, reach=reach)
+    return render_page(
+        visit,
+        "systems.html",
+        page=select_page(visit, statuses),
+        reach=reach,
+        managed=list_managed_systems(visit),
+    )
+
+
+def show_system(visit: ConsoleRequest) -> ConsoleResponse:
+    """Show a system. A province sees only its own part of a system that it shares."""
+    system_id = require_visible_system(visit, visit.names["system_id"]).system_id
+    status = next(s for s in _list_statuses(visit) if s.system.system_id == system_id)
+    is_managed = system_id in list_managed_systems(visit)
+    offices = sorted(
+        OfficeLabel(office.code, office.name)
+        for office in get_current_directory(visit).list_system_offices(system_id, visit.now)
+        if visit.scope is None or office.office_id in visit.scope
+    )
+    return render_page(
+        visit,
+        "system.html",
+        row=status,
+        reach=_find_reachability(visit, [status]).get(system_id),
+        is_managed=is_managed,
+        offices=select_page(visit, offices),
+        credentials=_list_credentials(visit, system_id) if is_managed else [],
+        scope_labels=SCOPE_LABELS,
+        server_steps=SERVER_STEPS,
+    )
+
+
+def _list_statuses(visit: ConsoleRequest) -> list[SystemStatus]:
+    return list_systems(
+        visit.installation.engine,
+        visit.now,
+        directory=get_current_directory(visit),
+        office_ids=visit.scope.office_ids if visit.scope else None,
+    )
+
+
+def _find_reachability(
+    visit: ConsoleRequest, statuses: Sequence[SystemStatus]
+) -> Mapping[str, SystemReachability]:
+    clock = visit.installation.settings.clock
+    return {
+        status.system.system_id: get_system_reachability(status.called, clock, now=visit.now)
+        for status in statuses
+    }
+
+
+def _list_credentials(visit: ConsoleRequest, system_id: str) -> list[CredentialRow]:
+    """Return the valid credentials and the latest ended ones, each newest first."""
+    engine = visit.installation.engine
+    rows = [
+        CredentialRow(
+            kind=("Mã truy cập", "Access token"),
+            id=token.id,
+            scopes=token.scopes,
+            term=token.term,
+            note=token.note,
+            revoke_url=visit.link("/admin/token/revoke", system_id=system_id, token_id=token.id),
+        )
+        for token in credentials.list_tokens(engine, system_id)
+    ]
+    rows += [
+        CredentialRow(
+            kind=("Khóa bí mật dùng chung", "Shared secret"),
+            id=secret.id,
+            scopes=DEFAULT_SCOPES,
+            term=secret.term,
+            note=secret.note,
+            revoke_url=visit.link("/admin/secret/revoke", system_id=system_id, secret_id=secret.id),
+        )
+        for secret in credentials.list_secrets(engine, system_id)
+    ]
+    rows += [
+        CredentialRow(
+            kind=("Chứng thư số kết nối", "Client certificate"),
+            id=client.sha256.hex()[:12],
+            scopes=client.scopes,
+            term=client.term,
+            revoke_url=visit.link(
+                "/admin/client-certificate/release", system_id=system_id, digest=client.sha256.hex()
+            ),
+        )
+        for client in credentials.list_client_certificates(engine, system_id)
+    ]
+    rows.sort(key=lambda row: row.term.created_at, reverse=True)
+    ended = [row for row in rows if not row.term.holds(visit.now)]
+    return [row for row in rows if row.term.holds(visit.now)] + ended[:_MAX_ENDED_CREDENTIALS]

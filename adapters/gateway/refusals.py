@@ -28,6 +28,7 @@ HTTP_STATUS_BY_CODE: Final[Mapping[str, int]] = {
     "enrollment.rejected": 403,
     "enrollment.unknown": 403,
     "enrollment.used": 409,
+    "console.enrollment-unknown": 404,
     "console.file-too-large": 413,
     "http.body-too-large": 413,
     "http.compressed": 415,

@@ -23,11 +23,6 @@ from axis.errors import AxisError
 from axis.formats.bounded import read_file
 
 if TYPE_CHECKING:
-    from collections.abc import Iterable
-    from datetime import datetime
-
-    from cryptography import x509
-
     from axis.store.enrollment import EnrollmentRecord
     from axis.trust.certificates import Certificate
 
@@ -87,41 +82,29 @@ def new(
       axis enrollment new H41.12 --url https://truc.example.vn --output H41.12.toml
       axis enrollment new H41.12 --url https://10.0.0.5:8443 --ca axis-ca.pem --json
     """
-    import tomli_w
-
-    from axis.commands.support.ledger_files import get_local_verifier_key, resolve_log_year
-    from axis.services.certificates.trust_source import open_trust_folder
     from axis.services.installation.key_files import replace_private_file
+    from axis.services.systems.enrollment.bundle import (
+        derive_agent_system_id,
+        prepare_enrollment_bundle,
+    )
     from axis.services.systems.enrollment.steps import offer_enrollment
     from axis.trust.certificates import parse_certificates
 
-    settings, now = session.settings, get_utc_now()
-    system = system_id or "agent-" + "".join(
-        letter if letter.isalnum() else "-" for letter in office.lower()
+    system = system_id or derive_agent_system_id(office)
+    authorities = parse_certificates(read_file(ca), source=str(ca)) if ca else []
+    bundle = prepare_enrollment_bundle(
+        session.engine, session.settings, office=office, url=url, ca=authorities
     )
     code = offer_enrollment(
         session.engine,
         office_code=office,
         system_id=system,
         by=recorded_by,
-        now=now,
+        now=get_utc_now(),
         days=days,
     )
-    material = open_trust_folder(settings).current()
-    bundle = {
-        "url": url,
-        "office": office,
-        "code": code.text,
-        "log_key": str(get_local_verifier_key(session, resolve_log_year(session.engine, None))),
-        "ca": "".join(_encode_as_pem(parse_certificates(read_file(ca), source=str(ca))))
-        if ca
-        else "",
-        "crl_urls": list(settings.trust.crl_urls),
-        "anchors": _encode_as_pem(material.anchors),
-        "intermediates": _encode_as_pem(material.intermediates),
-    }
     path = out or Path(f"{office}.toml")
-    replace_private_file(path, tomli_w.dumps(bundle).encode())
+    replace_private_file(path, bundle.encode(code.text))
     if as_json:
         print_json_object({"id": code.id, "office": office, "system_id": system, "file": str(path)})
     else:
@@ -157,7 +140,7 @@ def list_(session: CommandSession, show_request: str | None, as_json: bool) -> N
       axis enrollment list --request 4f1c9a20b7d3 > office.csr
     """
     from axis.services.systems.enrollment.request import compute_key_fingerprint
-    from axis.services.systems.enrollment.steps import list_enrollments
+    from axis.services.systems.enrollment.steps import get_display_state, list_enrollments
 
     enrollments = list_enrollments(session.engine)
     if show_request is not None:
@@ -175,7 +158,7 @@ def list_(session: CommandSession, show_request: str | None, as_json: bool) -> N
             "id": enrollment.id,
             "office": enrollment.office_code,
             "system_id": enrollment.system_id,
-            "state": _get_display_state(enrollment, now),
+            "state": get_display_state(enrollment, now),
             "fingerprint": compute_key_fingerprint(enrollment.spki) if enrollment.spki else None,
             "has_certificate": enrollment.certificate_der is not None,
             "requested_at": enrollment.requested_at,
@@ -312,15 +295,3 @@ def reject(
             "if the agent's private key was also lost, run `axis cert revoke {digest}`",
             digest=digest,
         )
-
-
-def _get_display_state(enrollment: EnrollmentRecord, now: datetime) -> str:
-    is_open = enrollment.state in {"offered", "requested"}
-    return "over" if is_open and enrollment.expires_at <= now else enrollment.state
-
-
-def _encode_as_pem(certificates: Iterable[x509.Certificate]) -> list[str]:
-    """Encode certificates in PEM format for an agent."""
-    from cryptography.hazmat.primitives.serialization import Encoding
-
-    return [certificate.public_bytes(Encoding.PEM).decode() for certificate in certificates]

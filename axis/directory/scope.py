@@ -45,6 +45,15 @@ class ProvinceScope:
         records = directory.list_all_system_offices(system_id)
         return bool(records) and all(record.office_id in self for record in records)
 
+    def list_owned_systems(self, directory: Directory) -> frozenset[str]:
+        """Return the ids of all systems for which :meth:`owns_system` is true."""
+        inside: set[str] = set()
+        outside: set[str] = set()
+        for record in directory.iter_records():
+            for acting in record.actings:
+                (inside if record.office_id in self.office_ids else outside).add(acting.system_id)
+        return frozenset(inside - outside)
+
     def require_system(self, directory: Directory, system_id: str) -> None:
         """Check that the province owns a system.
 

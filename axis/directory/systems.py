@@ -3,8 +3,8 @@
 from __future__ import annotations
 
 import re
-from collections.abc import Iterable, Mapping
-from dataclasses import dataclass
+from collections.abc import Iterable, Mapping, Sequence
+from dataclasses import dataclass, replace
 from datetime import datetime
 from typing import Any, Final
 
@@ -35,10 +35,21 @@ class SystemChangePlan:
     change: DirectoryChange
     facts: Mapping[str, Any]
     childless: tuple[str, ...] = ()  #: named codes under which ``below`` found no office
+    office_ids: tuple[str, ...] = ()  #: the offices of an assignment
 
     def summary(self) -> Mapping[str, Any]:
         """Return the summary that is stored with the directory change."""
         return self.facts
+
+
+def check_system_id(system_id: str) -> None:
+    """Check the form of a system id.
+
+    Raises:
+        AxisError: ``system.bad-id``: the id cannot be part of a queue's name.
+    """
+    if not _SYSTEM_ID_PATTERN.fullmatch(system_id):
+        raise AxisError("system.bad-id", system_id=system_id)
 
 
 def plan_system_registration(
@@ -52,8 +63,7 @@ def plan_system_registration(
         AxisError: ``system.bad-id``: the id cannot be part of a queue's name.
         AxisError: ``system.exists``: a different system with this id exists.
     """
-    if not _SYSTEM_ID_PATTERN.fullmatch(system_id):
-        raise AxisError("system.bad-id", system_id=system_id)
+    check_system_id(system_id)
     known = directory.get_system(system_id)
     if known is not None:
         for field, got, expected in (
@@ -65,6 +75,44 @@ def plan_system_registration(
         return SystemChangePlan(change=DirectoryChange(), facts={})
     fact = SystemFact(system_id, name, receives_by, SystemState.ACTIVE, connected)
     return SystemChangePlan(change=DirectoryChange(added=(fact,)), facts={"system_id": system_id})
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class NewSystem:
+    """A system to register, and the offices to assign to it in the same change."""
+
+    system_id: str
+    name: str
+    receives_by: ReceiveMethod
+    connected: bool
+    codes: Sequence[str] = ()
+    below: bool = False  #: also assign the offices under the named ones
+
+
+def plan_new_system(directory: Directory, new: NewSystem, now: datetime) -> SystemChangePlan:
+    """Return the directory change that registers a system and assigns its first offices.
+
+    Raises:
+        AxisError: ``system.id-taken``: a system has this id, ignoring case.
+        AxisError: see :func:`plan_system_registration` and :func:`plan_office_assignment`.
+    """
+    if new.system_id.lower() in map(str.lower, directory.get_systems()):
+        raise AxisError("system.id-taken", system_id=new.system_id)
+    registration = plan_system_registration(
+        directory,
+        new.system_id,
+        name=new.name,
+        receives_by=new.receives_by,
+        connected=new.connected,
+    )
+    draft = directory.create_draft()
+    draft.apply(registration.change)
+    assignment = plan_office_assignment(
+        draft, new.system_id, new.codes, start=None, now=now, below=new.below
+    )
+    added = (*registration.change.added, *assignment.change.added)
+    change = DirectoryChange(added=added, retired=assignment.change.retired)
+    return replace(assignment, change=change)
 
 
 def plan_system_update(
@@ -157,7 +205,9 @@ def plan_office_assignment(
         added.append(ActingFact(record.office_id, system_id, since, MAX_TIMESTAMP))
     facts = {"system_id": system_id, "offices": len(records)}
     change = DirectoryChange(added=tuple(added), retired=tuple(retired))
-    return SystemChangePlan(change=change, facts=facts, childless=tuple(childless))
+    return SystemChangePlan(
+        change=change, facts=facts, childless=tuple(childless), office_ids=tuple(records)
+    )
 
 
 def _require_system(directory: Directory, system_id: str) -> System:

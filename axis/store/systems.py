@@ -293,8 +293,10 @@ def select_systems_to_notify(
     return list(connection.scalars(query))
 
 
-def count_unconfirmed_by_system(connection: sa.Connection) -> Mapping[str, tuple[int, datetime]]:
-    """Count each system's unconfirmed deliveries.
+def count_unconfirmed_by_system(
+    connection: sa.Connection, office_ids: Collection[str] | None = None
+) -> Mapping[str, tuple[int, datetime]]:
+    """Count each system's unconfirmed deliveries, optionally only those to the given offices.
 
     Each count is paired with the routing time of the oldest delivery. For a system that is not
     connected, the deliveries held for its offices are included.
@@ -311,6 +313,9 @@ def count_unconfirmed_by_system(connection: sa.Connection) -> Mapping[str, tuple
         .where(build_unconnected_filter(), build_valid_at_filter(SYSTEM_OFFICE, datetime.now(UTC)))
         .group_by(SYSTEM_OFFICE.c.system_id)
     )
+    if office_ids is not None:
+        is_chosen = DELIVERY.c.office_id.in_(office_ids)
+        query, held = query.where(is_chosen), held.where(is_chosen)
     found: dict[str, tuple[int, datetime]] = {}
     for system_id, count, at in (*connection.execute(query), *connection.execute(held)):
         before, since = found.get(system_id, (0, at))

@@ -6,6 +6,7 @@ Nothing here checks whether a certificate can be trusted.
 from __future__ import annotations
 
 import hashlib
+import re
 from dataclasses import dataclass
 from datetime import datetime
 from functools import lru_cache
@@ -21,12 +22,17 @@ from axis.formats.bounded import read_file
 from axis.trust.algorithms import PublicKey, describe_key, is_strong_key
 from axis.trust.extensions import read_extensions
 from axis.trust.names import hide_identity_numbers
-from axis.trust.pem import describe_file_content, read_pem_blocks
+from axis.trust.pem import decode_pem_text, describe_file_content, read_pem_blocks
 
 MAX_CERTIFICATE_BYTES: Final = 16_384  #: maximum size of a certificate
 #: The labels of PEM blocks that contain certificates. Plain DER and base64 have no label.
 _CERTIFICATE_LABELS: Final = frozenset(
     {"", "CERTIFICATE", "TRUSTED CERTIFICATE", "X509 CERTIFICATE", "PKCS7", "CMS"}
+)
+#: Private keys and P12 files are sequences that start with a version number. Certificates and P7B
+#: files start with a sequence or an object identifier.
+_KEY_FILE_START: Final = re.compile(
+    rb"\x30(?:[\x00-\x80]|\x81.|\x82..|\x83...|\x84....)\x02\x01[\x00-\x03]", re.DOTALL
 )
 
 
@@ -230,6 +236,17 @@ def parse_leaf_certificate(
             count=len(own_certificates),
         )
     return parse_der_certificate(own_certificates[0].public_bytes(Encoding.DER))
+
+
+def refuse_private_keys(data: bytes, *, source: str) -> None:
+    """Check that a file contains no private key. A P12 file is refused without being opened.
+
+    Raises:
+        AxisError: ``certificate.private-key``: the file contains a key, or is a P12 file.
+    """
+    parts = (data, *(block.der for block in read_pem_blocks(data)))
+    if "PRIVATE KEY" in (decode_pem_text(data) or "") or any(map(_KEY_FILE_START.match, parts)):
+        raise AxisError("certificate.private-key", source=source)
 
 
 def parse_leaf_certificates(

@@ -3,7 +3,8 @@
 from __future__ import annotations
 
 import hashlib
-from collections.abc import Callable, Mapping, Sequence
+import json
+from collections.abc import Callable, Collection, Mapping, Sequence
 from dataclasses import dataclass
 from datetime import date
 from enum import StrEnum
@@ -22,6 +23,8 @@ class FieldKind(StrEnum):
 
     TEXT = "text"
     DATE = "date"
+    NUMBER = "number"  #: a whole number from 1 to the field's ``maximum``
+    SECRET = "password"  # noqa: S105  the value is left out of the audit record
     CHOICE = "choice"
     CHOICES = "choices"  #: any number of the choices; read it with ``FormInput.split``
     CHECKBOX = "checkbox"
@@ -45,6 +48,10 @@ class FormField:
     is_list: bool = False  #: whether ``lookup`` completes the last of several values
     max_length: int = 200
     accept: str = ""  #: file name extensions that the browser offers, such as ``.csv,.xlsx``
+    maximum: int = 1_000_000
+    #: returns the part of an uploaded file that the form uses, or raises AxisError; no other part
+    #: is recorded or sent back to the browser
+    extract: Callable[[UploadedFile], UploadedFile] | None = None
 
 
 @dataclass(frozen=True, slots=True)
@@ -54,6 +61,7 @@ class FormInput:
     values: Mapping[str, str]
     files: Mapping[str, UploadedFile]
     why: str
+    secret_names: Collection[str] = ()  #: the fields whose values must not be recorded
 
     def __getitem__(self, name: str) -> str:
         return self.values[name]
@@ -62,17 +70,30 @@ class FormInput:
         """Return a date field, or None if it is empty."""
         return date.fromisoformat(self[name]) if self[name] else None
 
+    def get_number(self, name: str) -> int | None:
+        """Return a number field, or None if it is empty."""
+        return int(self[name]) if self[name] else None
+
     def split(self, name: str) -> list[str]:
         """Return the distinct items of a field that are separated by commas or spaces."""
         return list(dict.fromkeys(self[name].replace(",", " ").replace(";", " ").split()))
 
     def as_arguments(self) -> dict[str, Any]:
         """Return the arguments for the audit record. A file is represented by its digest."""
-        arguments: dict[str, Any] = {name: value for name, value in self.values.items() if value}
+        arguments: dict[str, Any] = {
+            name: "…" if name in self.secret_names else value
+            for name, value in self.values.items()
+            if value
+        }
         for name, file in self.files.items():
             digest = hashlib.sha256(file.content).hexdigest()
             arguments[name] = {"path": file.name, "sha256": digest}
         return arguments
+
+    def encode_secrets(self) -> bytes:
+        """Encode the secret values, so that an approval can cover them. Empty if there are none."""
+        secrets = {name: self[name] for name in sorted(self.secret_names) if self[name]}
+        return json.dumps(secrets).encode() if secrets else b""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -130,6 +151,8 @@ class AdminForm:
     is_scoped: bool = False
     is_listed: bool = True  #: False if the form is only reached from the object's own page
     kinds: tuple[ConsoleAccountKind, ...] = REGISTRARS
+    #: further commands of the same role whose work the form does, and whose approval rules apply
+    included_commands: tuple[str, ...] = ()
 
     @property
     def has_files(self) -> bool:

@@ -4,7 +4,14 @@ from __future__ import annotations
 
 from typing import Final
 
-from adapters.console.admin import accounts, quarantine
+from adapters.console.admin import (
+    accounts,
+    certificates,
+    credentials,
+    enrollments,
+    quarantine,
+    systems,
+)
 from adapters.console.admin.approvals import list_visible_requests
 from adapters.console.admin.directory import offices
 from adapters.console.admin.forms import AdminForm
@@ -15,12 +22,19 @@ from adapters.console.response import ConsoleResponse
 
 ADMIN_FORMS: Final[tuple[AdminForm, ...]] = (
     *offices.FORMS,
+    *systems.FORMS,
+    *credentials.FORMS,
+    *certificates.FORMS,
+    *enrollments.FORMS,
     *accounts.FORMS,
     *quarantine.FORMS,
 )
 
 #: Pages that list objects, each with its section, title, and availability to province accounts.
 _LIST_PAGES: Final[tuple[tuple[str, LabelPair, LabelPair, bool], ...]] = (
+    ("/systems", systems.SECTION, ("Danh sách hệ thống", "List of systems"), True),
+    ("/certificates", certificates.SECTION, certificates.LIST_TITLE, True),
+    ("/admin/enrollments", enrollments.SECTION, enrollments.LIST_TITLE, True),
     ("/admin/accounts", accounts.SECTION, ("Danh sách tài khoản", "List of accounts"), True),
     ("/admin/quarantine", quarantine.SECTION, ("Tệp bị chặn", "Blocked files"), False),
 )

@@ -4,6 +4,8 @@ from __future__ import annotations
 
 import base64
 from collections.abc import Mapping, Sequence
+from contextlib import suppress
+from dataclasses import replace
 from functools import partial
 from typing import Any, Final
 
@@ -58,7 +60,7 @@ def handle_admin_form(form: AdminForm, request: ConsoleRequest) -> ConsoleRespon
         plan = form.prepare(request, given)
         if step != "confirm":
             return _render_preview(request, form, given, plan)
-        if plan.fingerprint != request.text("fingerprint"):
+        if plan.fingerprint != request.text("plan.fingerprint"):
             return _render_preview(request, form, given, plan, is_outdated=True)
         if not _begin_action(request, form, given):
             return _render_preview(request, form, given, plan, is_waiting=True)
@@ -86,6 +88,8 @@ def _begin_action(request: ConsoleRequest, form: AdminForm, given: FormInput) ->
     """Record the action. Return False if a second person has to approve it first."""
     installation = request.installation
     command = build_command(request, form.command, given.as_arguments(), given.why)
+    if secrets := given.encode_secrets():
+        command = replace(command, secrets=installation.sealer.digest(secrets))
     two_persons = _needs_approval(request, form)
     try:
         begin_admin_action(
@@ -103,7 +107,9 @@ def _begin_action(request: ConsoleRequest, form: AdminForm, given: FormInput) ->
 
 
 def _needs_approval(request: ConsoleRequest, form: AdminForm) -> bool:
-    return requires_second_approval(form.command, request.installation.settings.people.two_persons)
+    rules = request.installation.settings.people.two_persons
+    commands = (form.command, *form.included_commands)
+    return any(requires_second_approval(command, rules) for command in commands)
 
 
 def _read_input(request: ConsoleRequest, form: AdminForm) -> FormInput:
@@ -117,7 +123,8 @@ def _read_input(request: ConsoleRequest, form: AdminForm) -> FormInput:
         if field.required and not (values.get(field.name) or field.name in files):
             raise AxisError("console.field-required", field=request.say(*field.label))
     why = values.pop(REASON_FIELD.name)
-    return FormInput(values, files, why)
+    secret_names = [field.name for field in form.fields if field.kind is FieldKind.SECRET]
+    return FormInput(values, files, why, secret_names)
 
 
 def _read_value(request: ConsoleRequest, field: FormField) -> str:
@@ -126,6 +133,10 @@ def _read_value(request: ConsoleRequest, field: FormField) -> str:
         if field.kind is FieldKind.DATE:
             day = request.get_date(field.name)
             return day.isoformat() if day else ""
+        if field.kind is FieldKind.NUMBER:
+            return _read_number(request, field)
+        if field.kind is FieldKind.SECRET:
+            return request.get_password(field.name)
         if field.kind is FieldKind.CHOICE:
             return request.get_choice(field.name, known)
         if field.kind is FieldKind.CHOICES:
@@ -139,17 +150,25 @@ def _read_value(request: ConsoleRequest, field: FormField) -> str:
         ) from error
 
 
+def _read_number(request: ConsoleRequest, field: FormField) -> str:
+    text = request.text(field.name, most=20)
+    if text and not (text.isascii() and text.isdigit() and 1 <= int(text) <= field.maximum):
+        raise AxisError("http.parameter", name=field.name, reason=f"1 … {field.maximum}")
+    return text.lstrip("0")
+
+
 def _get_entered_text(request: ConsoleRequest, field: FormField) -> str:
-    """Return a field's text without validating it."""
-    return ",".join(request.form.get(field.name) or request.query.get(field.name) or ())
+    """Return a field's text without validating it. A link cannot fill in a secret."""
+    linked = None if field.kind is FieldKind.SECRET else request.query.get(field.name)
+    return ",".join(request.form.get(field.name) or linked or ())
 
 
 def _find_file(request: ConsoleRequest, field: FormField) -> UploadedFile | None:
     """Return the file that was uploaded now, or else the one carried from the previous step."""
-    if field.name in request.files:
-        return request.files[field.name]
-    carried = request.form.get(f"{field.name}.carried")
-    return decode_carried_file(carried[-1]) if carried else None
+    file = request.files.get(field.name)
+    if file is None and (carried := request.form.get(f"{field.name}.carried")):
+        file = decode_carried_file(carried[-1])
+    return field.extract(file) if file and field.extract else file
 
 
 def _render_form(
@@ -159,10 +178,14 @@ def _render_form(
     problems: Sequence[Refusal] = (),
 ) -> ConsoleResponse:
     fields = (*form.fields, REASON_FIELD)
-    files = {f.name: _find_file(request, f) for f in fields if f.kind is FieldKind.FILE}
     # A link with a reason repeats an approved request, whose empty fields must stay empty.
     is_new = request.method != "POST" and REASON_FIELD.name not in request.query
     initial = form.prefill(request) if form.prefill and is_new else {}
+    files: dict[str, UploadedFile | None] = {}
+    for field in fields:
+        if field.kind is FieldKind.FILE:
+            with suppress(AxisError):  # a refused file is not sent back
+                files[field.name] = _find_file(request, field)
     return render_page(
         request,
         "admin/form.html",
@@ -199,7 +222,7 @@ def _render_preview(
             **given.values,
             **carried,
             REASON_FIELD.name: given.why,
-            "fingerprint": plan.fingerprint,
+            "plan.fingerprint": plan.fingerprint,
         },
         needs_approval=_needs_approval(request, form),
         is_waiting=is_waiting,

@@ -64,12 +64,11 @@ def new(
       axis system secret new vpubnd-h49
       axis system secret new vpubnd-h49 --file secret.txt --rotate --json
     """
-    import secrets
-
     from axis.formats.decoding import read_secret
     from axis.services.systems.credentials import add_shared_secret
+    from axis.trust.access.sealing import generate_secret
 
-    secret = read_secret(source) if source else secrets.token_hex(32).encode()
+    secret = read_secret(source) if source else generate_secret()
     record = add_shared_secret(
         session.engine,
         session.settings,

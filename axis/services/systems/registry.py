@@ -8,7 +8,7 @@ there is nothing to change.
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Sequence
+from collections.abc import Collection, Sequence
 from dataclasses import dataclass
 from datetime import datetime
 
@@ -19,7 +19,9 @@ from axis.delivery.reach import LastSystemActivity
 from axis.directory.records import find_valid_fact
 from axis.directory.snapshot import Directory
 from axis.directory.systems import (
+    NewSystem,
     SystemChangePlan,
+    plan_new_system,
     plan_office_assignment,
     plan_system_registration,
     plan_system_update,
@@ -55,9 +57,15 @@ class SystemStatus:
 
 
 def list_systems(
-    engine: sa.Engine, now: datetime, *, directory: Directory | None = None
+    engine: sa.Engine,
+    now: datetime,
+    *,
+    directory: Directory | None = None,
+    office_ids: Collection[str] | None = None,
 ) -> list[SystemStatus]:
     """Return the status of every registered system.
+
+    With ``office_ids``, only these offices and their deliveries are counted.
 
     Raises:
         DatabaseUnavailableError: the database cannot be reached.
@@ -65,7 +73,7 @@ def list_systems(
     with transaction(engine) as connection:
         if directory is None:
             directory = load_directory(connection)
-        return _load_system_statuses(connection, directory, now)
+        return _load_system_statuses(connection, directory, now, office_ids)
 
 
 def resolve_system_id(engine: sa.Engine, written: str) -> str:
@@ -125,6 +133,24 @@ def add_system(
         lambda directory: plan_system_registration(
             directory, system_id, name=name, receives_by=receives_by, connected=connected
         ),
+        kind="system-add",
+        by=by,
+        at=now,
+    )
+
+
+def add_system_with_offices(
+    engine: sa.Engine, new: NewSystem, *, by: str, now: datetime
+) -> tuple[SystemChangePlan, int]:
+    """Register a new system and assign its offices, either both or neither.
+
+    Raises:
+        AxisError: see :func:`axis.directory.systems.plan_new_system`.
+        DatabaseUnavailableError: the database cannot be reached.
+    """
+    return update_directory(
+        engine,
+        lambda directory: plan_new_system(directory, new, now),
         kind="system-add",
         by=by,
         at=now,
@@ -200,10 +226,13 @@ def assign_offices(
 
 
 def _load_system_statuses(
-    connection: sa.Connection, directory: Directory, now: datetime
+    connection: sa.Connection,
+    directory: Directory,
+    now: datetime,
+    office_ids: Collection[str] | None = None,
 ) -> list[SystemStatus]:
     health, calls = list_queue_health(connection), list_last_requests(connection)
-    waiting = count_unconfirmed_by_system(connection)
+    waiting = count_unconfirmed_by_system(connection, office_ids)
     webhooks = {webhook.system_id: webhook for webhook in list_webhooks(connection)}
     expiries: dict[str, list[datetime | None]] = {}
     for token in select_tokens(connection):
@@ -214,7 +243,8 @@ def _load_system_statuses(
     offices = Counter(
         acting.system_id
         for record in directory.iter_records()
-        if (acting := find_valid_fact(record.actings, t))
+        if (office_ids is None or record.office_id in office_ids)
+        and (acting := find_valid_fact(record.actings, t))
     )
     statuses = []
     for system_id, system in directory.get_systems().items():

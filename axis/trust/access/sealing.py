@@ -19,6 +19,11 @@ MIN_SECRET_BYTES: Final = 12
 _NONCE_BYTES: Final = 12
 
 
+def generate_secret() -> bytes:
+    """Generate a shared secret of 256 random bits, as hexadecimal digits."""
+    return secrets.token_hex(32).encode()
+
+
 def require_strong_secret(secret: bytes) -> None:
     """Raise an error if a shared secret provided by an operator is too short.
 

@@ -16,13 +16,15 @@ from typing import NamedTuple
 
 import sqlalchemy as sa
 
-from axis.directory.errors import OfficeUnknownError
-from axis.directory.snapshot import Directory
-from axis.directory.values import Office, OfficeState, ReceiveMethod
+from axis.directory.values import ReceiveMethod
 from axis.errors import AxisError
+from axis.services.systems.enrollment.checks import (
+    check_enrollment_offer,
+    check_enrollment_office,
+    check_enrollment_request,
+)
 from axis.services.systems.enrollment.request import (
     VerifiedEnrollmentRequest,
-    compute_key_fingerprint,
     generate_enrollment_code,
     parse_enrollment_code,
 )
@@ -42,8 +44,6 @@ from axis.store.trust import insert_certificate, insert_certificate_binding
 from axis.trust.access.tokens import GeneratedToken, derive_token_id, generate_token
 from axis.trust.access.values import DEFAULT_SCOPES, CredentialValidity, StoredToken
 from axis.trust.certificates import Certificate, parse_der_certificate
-from axis.trust.links import parse_path_certificate
-from axis.trust.path import check_key_usage
 
 
 class IssuedCredentials(NamedTuple):
@@ -66,13 +66,12 @@ def offer_enrollment(
 
     Raises:
         OfficeUnknownError: there is no such office now.
+        AxisError: ``system.bad-id``: the id cannot be part of a queue's name.
         AxisError: ``enrollment.system``: the system acts for another office.
     """
     code = generate_enrollment_code()
     with transaction(engine) as connection:
-        directory = load_directory(connection)
-        office = directory.require_office(office_code, now)
-        _require_no_other_office(directory, system_id, office, now)
+        office = check_enrollment_offer(load_directory(connection), office_code, system_id, now)
         insert_enrollment(
             connection,
             EnrollmentRecord(
@@ -94,6 +93,12 @@ def list_enrollments(engine: sa.Engine) -> list[EnrollmentRecord]:
     """Return all enrollments, newest first."""
     with transaction(engine) as connection:
         return select_enrollments(connection)
+
+
+def get_display_state(enrollment: EnrollmentRecord, now: datetime) -> str:
+    """Return an enrollment's state, or ``over`` if it expired before it was decided."""
+    is_open = enrollment.state in {"offered", "requested"}
+    return "over" if is_open and enrollment.expires_at <= now else enrollment.state
 
 
 def submit_enrollment_request(
@@ -223,29 +228,8 @@ def approve_enrollment(
         enrollment = lock_enrollment(connection, enrollment_id)
         if enrollment is None:
             raise AxisError("enrollment.unknown")
-        if enrollment.state != "requested" or enrollment.spki is None:
-            raise AxisError(
-                "enrollment.state", id=enrollment.id, got=enrollment.state, expected="requested"
-            )
-        expected = compute_key_fingerprint(enrollment.spki)
-        if not hmac.compare_digest(expected, fingerprint.strip().lower()):
-            raise AxisError("enrollment.fingerprint", expected=expected, got=fingerprint)
-        own_certificate = enrollment.certificate_der
-        certificate = (
-            parse_der_certificate(own_certificate)
-            if own_certificate is not None
-            else certify(enrollment)
-        )
-        if _get_public_key_der(certificate) != enrollment.spki:
-            raise AxisError(
-                "enrollment.certificate", reason="the certificate was issued for a different key"
-            )
-        check_key_usage(parse_path_certificate(certificate.x509))
-        directory = load_directory(connection)
-        office = directory.find(enrollment.office_code, now)
-        if office is None or enrollment.office_id not in (None, office.office_id):
-            raise OfficeUnknownError(code=enrollment.office_code, at=now.isoformat())
-        acts_for = _require_no_other_office(directory, enrollment.system_id, office, now)
+        certificate = check_enrollment_request(enrollment, fingerprint, certify)
+        office, acts_for = check_enrollment_office(load_directory(connection), enrollment, now)
         insert_certificate(connection, certificate, at=now)
         insert_certificate_binding(connection, certificate.sha256, office.office_id, valid_from=now)
         enrollment = replace(
@@ -335,34 +319,3 @@ def _get_code_expiry(enrollment: EnrollmentRecord) -> datetime:
         return enrollment.expires_at
     lifetime = enrollment.expires_at - enrollment.created_at
     return max(enrollment.expires_at, enrollment.decided_at + lifetime)
-
-
-def _require_no_other_office(
-    directory: Directory, system_id: str, office: Office, now: datetime
-) -> list[Office]:
-    """Check that a system acts for no other office, and return the offices it acts for.
-
-    Raises:
-        AxisError: ``enrollment.system``: the system acts for another office, or did or will do so
-            without acting for this office now. This office's agent would receive the other office's
-            documents.
-    """
-    acts_for = [
-        found
-        for found in directory.list_system_offices(system_id, now)
-        if found.state is not OfficeState.CLOSED
-    ]
-    for other in acts_for:
-        if other.office_id != office.office_id:
-            raise AxisError("enrollment.system", system_id=system_id, office=other.code)
-    for record in directory.list_all_system_offices(system_id) if not acts_for else ():
-        if record.office_id != office.office_id:
-            code = record.codes[-1].code if record.codes else record.office_id
-            raise AxisError("enrollment.system", system_id=system_id, office=code)
-    return acts_for
-
-
-def _get_public_key_der(certificate: Certificate) -> bytes:
-    from cryptography.hazmat.primitives.serialization import Encoding, PublicFormat
-
-    return certificate.key.public_bytes(Encoding.DER, PublicFormat.SubjectPublicKeyInfo)

@@ -1,0 +1,282 @@
+"""Register and revoke the certificates with which offices sign."""
+
+from __future__ import annotations
+
+from datetime import timedelta
+from typing import Final
+
+from adapters.console.admin.directory.fields import format_office, link_office
+from adapters.console.admin.forms import (
+    ActionPlan,
+    ActionResult,
+    AdminForm,
+    FieldKind,
+    FormField,
+    FormInput,
+)
+from adapters.console.admin.system_access import (
+    require_managed_certificate,
+    require_unshared_certificate,
+)
+from adapters.console.admin.system_fields import OFFICE_FIELD, get_day_start, require_own_office
+from adapters.console.naming import get_current_directory, make_office_lookup_by_id
+from adapters.console.render import format_date
+from adapters.console.request import ConsoleRequest, UploadedFile
+from axis.errors import AxisError, Refusal
+from axis.services.certificates.registry import (
+    CertificatePathChecker,
+    register_certificate,
+    revoke_certificate,
+    select_certificates,
+)
+from axis.trust.certificates import (
+    Certificate,
+    get_common_name,
+    parse_der_certificate,
+    parse_leaf_certificate,
+    refuse_private_keys,
+)
+from axis.trust.links import parse_path_certificate
+from axis.trust.path import check_key_usage
+from axis.trust.registry import RegisteredCertificate
+
+SECTION: Final = ("Chứng thư số", "Certificates")
+LIST_TITLE: Final = ("Danh sách chứng thư số", "List of certificates")
+CERTIFICATE_SUFFIXES: Final = ".cer,.crt,.pem,.der,.p7b,.p7c"
+DIGEST_FIELD: Final = FormField(
+    "digest",
+    ("Mã băm SHA-256 của chứng thư số", "SHA-256 fingerprint of the certificate"),
+    help=(
+        "Chỉ cần nhập các ký tự đầu như trong danh sách chứng thư số.",
+        "The first digits, as shown in the list of certificates, are enough.",
+    ),
+)
+_PATH_VERDICTS: Final = {
+    "valid": ("hợp lệ", "valid"),
+    "invalid": ("không hợp lệ", "not valid"),
+    "unknown": ("chưa xác định được", "cannot be determined now"),
+}
+
+
+def extract_certificate(file: UploadedFile) -> UploadedFile:
+    """Reduce an uploaded file to its end-entity certificate, in DER.
+
+    Raises:
+        AxisError: the file contains a private key, or not exactly one usable certificate.
+    """
+    refuse_private_keys(file.content, source=file.name)
+    return UploadedFile(file.name, parse_leaf_certificate(file.content, source=file.name).der)
+
+
+def describe_certificate(
+    request: ConsoleRequest, certificate: Certificate | RegisteredCertificate
+) -> list[tuple[str, object]]:
+    """Return the facts by which a user recognises a certificate."""
+    say = request.say
+    validity = f"{format_date(certificate.not_before)} – {format_date(certificate.not_after)}"
+    return [
+        (say("Chủ thể", "Subject"), certificate.subject),
+        (say("Tổ chức cấp", "Issuer"), get_common_name(certificate.issuer)),
+        (say("Thời hạn hiệu lực", "Validity"), validity),
+        (say("Số sê-ri", "Serial number"), certificate.serial),
+        ("SHA-256", certificate.sha256.hex()),
+    ]
+
+
+def preview_registration(
+    request: ConsoleRequest, certificate: Certificate
+) -> tuple[list[tuple[str, object]], list[Refusal | str]]:
+    """Check that the account may register a certificate, and return its facts and warnings.
+
+    The chain is checked against the trust store. Nothing is downloaded.
+    """
+    say, installation = request.say, request.installation
+    check_key_usage(parse_path_certificate(certificate.x509))
+    for known in select_certificates(installation.engine, None):
+        if known.sha256 == certificate.sha256:
+            require_unshared_certificate(request, known)
+            require_unrevoked_certificate(known)
+    status = CertificatePathChecker(installation.trust, now=request.now).check_path(certificate.der)
+    warnings: list[Refusal | str] = []
+    if status.error is not None:
+        warnings += [
+            say(
+                "Hiện Trục chưa thể tiếp nhận văn bản ký bằng chứng thư số này.",
+                "Documents signed with this certificate cannot currently be accepted.",
+            ),
+            status.error.refusal,
+        ]
+    if status.weak:
+        warnings.append(
+            say(
+                "Chứng thư số do CA thế hệ đầu (G1) cấp nên chữ ký bị đánh dấu là yếu.",
+                "A first-generation (G1) CA issued it, so its signatures are marked as weak.",
+            )
+        )
+    chain = (say("Chuỗi chứng thư số", "Certificate chain"), say(*_PATH_VERDICTS[status.verdict]))
+    return [*describe_certificate(request, certificate), chain], warnings
+
+
+def require_unrevoked_certificate(certificate: RegisteredCertificate) -> None:
+    """Refuse a certificate that was revoked on the axis, because a revocation is final."""
+    if certificate.revoked_at is not None:
+        raise AxisError("console.certificate-revoked", subject=get_common_name(certificate.subject))
+
+
+def _prepare_register(request: ConsoleRequest, given: FormInput) -> ActionPlan:
+    say, now = request.say, request.now
+    office = require_own_office(request, given["office"])
+    certificate = parse_der_certificate(given.files["file"].content)
+    start, last_day = get_day_start(given.get_date("since")), get_day_start(given.get_date("until"))
+    end = last_day + timedelta(days=1) if last_day else None
+    if end is not None and end <= (start or now):
+        reason = f"≥ {format_date(start or now)}"
+        raise AxisError("console.field-invalid", field=say(*_UNTIL_FIELD.label), reason=reason)
+    facts, warnings = preview_registration(request, certificate)
+    period = f"{format_date(start or now)} – {format_date(last_day or certificate.not_after)}"
+    named = format_office(office)
+
+    def apply() -> ActionResult:
+        register_certificate(
+            request.installation.engine,
+            certificate,
+            office=given["office"],
+            valid_from=start,
+            valid_to=end,
+            now=now,
+            directory=get_current_directory(request),
+        )
+        return ActionResult(
+            message=say(
+                f"Đã đăng ký chứng thư số cho {named}.",
+                f"The certificate was registered for {named}.",
+            ),
+            links=[
+                link_office(request, office),
+                _build_list_link(request, q=office.code),
+            ],
+        )
+
+    return ActionPlan(
+        apply=apply,
+        summary=say(
+            f"{named} sẽ được ký văn bản bằng chứng thư số này.",
+            f"{named} will be allowed to sign with this certificate.",
+        ),
+        facts=[*facts, (say("Thời gian sử dụng", "Period of use"), period)],
+        warnings=warnings,
+    )
+
+
+def _prepare_revoke(request: ConsoleRequest, given: FormInput) -> ActionPlan:
+    say, now = request.say, request.now
+    certificate = require_managed_certificate(request, given["digest"])
+    require_unrevoked_certificate(certificate)
+    office_of = make_office_lookup_by_id(get_current_directory(request), now)
+    offices = sorted({office_of(binding.office_id) for binding in certificate.bindings})
+
+    def apply() -> ActionResult:
+        engine = request.installation.engine
+        revoke_certificate(engine, certificate.sha256.hex(), reason=given.why, now=now)
+        register = request.link(
+            "/admin/certificate/register", office=offices[0].code if len(offices) == 1 else None
+        )
+        return ActionResult(
+            message=say("Đã thu hồi chứng thư số.", "The certificate was revoked."),
+            links=[
+                (say("Đăng ký chứng thư số thay thế", "Register a replacement"), register),
+                _build_list_link(request),
+            ],
+        )
+
+    shown = ", ".join(map(str, offices[:10])) + (f" … ({len(offices)})" if offices[10:] else "")
+    return ActionPlan(
+        apply=apply,
+        summary=say(
+            "Trục sẽ từ chối mọi chữ ký mới và mọi kết nối dùng chứng thư số này.",
+            "The axis will refuse all new signatures and connections that use this certificate.",
+        ),
+        facts=[
+            (say("Cơ quan", "Offices"), shown or "–"),
+            *describe_certificate(request, certificate),
+        ],
+        warnings=[say("Không thể hoàn tác thao tác này.", "This action cannot be undone.")],
+    )
+
+
+def _build_list_link(request: ConsoleRequest, q: str = "") -> tuple[str, str]:
+    return request.say(*LIST_TITLE), request.link("/certificates", q=q)
+
+
+_UNTIL_FIELD: Final = FormField(
+    "until",
+    ("Sử dụng đến hết ngày", "Last day of use"),
+    FieldKind.DATE,
+    required=False,
+    help=(
+        "Để trống nếu sử dụng đến khi chứng thư số hết hạn.",
+        "Leave this empty to use the certificate until it expires.",
+    ),
+)
+
+FORMS: Final = (
+    AdminForm(
+        path="/admin/certificate/register",
+        command="cert register",
+        section=SECTION,
+        title=("Đăng ký chứng thư số", "Register a signing certificate"),
+        description=(
+            (
+                "Trục chỉ tiếp nhận văn bản ký bằng chứng thư số đã đăng ký cho cơ quan gửi. Có "
+                "thể đăng ký chứng thư số mới trước khi chứng thư số cũ hết hạn."
+            ),
+            (
+                "The axis accepts only documents signed with a certificate that is registered for "
+                "the sender. You can register a new certificate before the old one expires."
+            ),
+        ),
+        fields=(
+            OFFICE_FIELD,
+            FormField(
+                "file",
+                ("Tệp chứng thư số", "Certificate file"),
+                FieldKind.FILE,
+                help=(
+                    "Định dạng PEM, DER hoặc P7B. Không tải lên khóa riêng hoặc tệp P12.",
+                    "Use PEM, DER or P7B. Never upload a private key or a P12 file.",
+                ),
+                accept=CERTIFICATE_SUFFIXES,
+                extract=extract_certificate,
+            ),
+            FormField(
+                "since",
+                ("Sử dụng từ ngày", "First day of use"),
+                FieldKind.DATE,
+                required=False,
+                help=("Để trống nếu sử dụng ngay.", "Leave this empty to start now."),
+            ),
+            _UNTIL_FIELD,
+        ),
+        prepare=_prepare_register,
+        is_scoped=True,
+    ),
+    AdminForm(
+        path="/admin/certificate/revoke",
+        command="cert revoke",
+        section=SECTION,
+        title=("Thu hồi chứng thư số", "Revoke a certificate"),
+        description=(
+            (
+                "Thao tác này chỉ có hiệu lực trên Trục và không ảnh hưởng tới văn bản đã tiếp "
+                "nhận. Nếu khóa riêng bị mất hoặc lộ, hãy báo cả cho tổ chức chứng thực."
+            ),
+            (
+                "The revocation applies only on the axis and does not affect accepted documents. "
+                "If the private key was lost or exposed, also notify the certificate authority."
+            ),
+        ),
+        fields=(DIGEST_FIELD,),
+        prepare=_prepare_revoke,
+        is_scoped=True,
+    ),
+)

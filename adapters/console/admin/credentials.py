@@ -1,0 +1,402 @@
+"""Issue and revoke the access tokens, shared secrets and client certificates of systems."""
+
+from __future__ import annotations
+
+from datetime import timedelta
+from typing import Final
+
+from adapters.console.admin.certificates import (
+    DIGEST_FIELD,
+    describe_certificate,
+    require_unrevoked_certificate,
+)
+from adapters.console.admin.forms import (
+    ActionPlan,
+    ActionResult,
+    AdminForm,
+    FieldKind,
+    FormField,
+    FormInput,
+)
+from adapters.console.admin.system_access import (
+    build_scope_error,
+    normalize_fingerprint,
+    require_managed_certificate,
+    require_managed_system,
+)
+from adapters.console.admin.system_fields import SYSTEM_FIELD, build_system_link, format_system
+from adapters.console.labels import LabelPair
+from adapters.console.naming import get_current_directory
+from adapters.console.render import format_date
+from adapters.console.request import ConsoleRequest
+from axis.directory.values import System
+from axis.errors import AxisError
+from axis.services.systems import credentials
+from axis.trust.access.sealing import generate_secret, require_strong_secret
+from axis.trust.access.values import DEFAULT_SCOPES, AccessScope, SharedSecret, StoredToken
+
+SECTION: Final = ("Thông tin xác thực", "Credentials")
+SCOPE_LABELS: Final[dict[str, LabelPair]] = {
+    AccessScope.SEND: ("gửi văn bản", "send"),
+    AccessScope.RECEIVE: ("nhận văn bản", "receive"),
+    AccessScope.DIRECTORY: ("tra cứu danh mục", "read the directory"),
+    AccessScope.TYPES: ("khai báo loại thông điệp", "declare message types"),
+    AccessScope.STATISTICS: ("xem thống kê toàn quốc", "read national statistics"),
+}
+_SCOPES_LABEL: Final = ("Phạm vi quyền", "Scopes")
+_EXPIRY_LABEL: Final = ("Ngày hết hạn", "Expiry date")
+_TOKEN_LABEL: Final = ("Mã truy cập", "Access token")
+_SECRET_LABEL: Final = ("Khóa bí mật dùng chung", "Shared secret")
+
+
+def _prepare_token(request: ConsoleRequest, given: FormInput) -> ActionPlan:
+    say, installation = request.say, request.installation
+    system = require_managed_system(request, given["system_id"])
+    scopes = _read_scopes(request, given)
+    days = given.get_number("days") or installation.settings.access.token_days
+
+    def apply() -> ActionResult:
+        _, text = credentials.issue_token(
+            installation.engine,
+            installation.settings,
+            system.system_id,
+            scopes=scopes,
+            days=days,
+            rotate=bool(given["rotate"]),
+            note=given["note"],
+            by=request.person.name,
+            now=request.now,
+        )
+        return ActionResult(
+            message=say("Đã cấp mã truy cập.", "The access token was issued."),
+            secrets=[(say(*_TOKEN_LABEL), text)],
+            links=_list_next_steps(request, system),
+        )
+
+    return ActionPlan(
+        apply=apply,
+        summary=say(
+            f"Hệ thống {format_system(system)} sẽ được cấp mã truy cập mới.",
+            f"The system {format_system(system)} will get a new access token.",
+        ),
+        facts=[_describe_scopes(request, scopes), _describe_expiry(request, days)],
+        warnings=_list_rotation_warnings(request, given),
+    )
+
+
+def _prepare_secret(request: ConsoleRequest, given: FormInput) -> ActionPlan:
+    say, installation = request.say, request.installation
+    system, days = require_managed_system(request, given["system_id"]), given.get_number("days")
+    existing = given["secret"].encode()
+    if existing:
+        require_strong_secret(existing)
+
+    def apply() -> ActionResult:
+        secret = existing or generate_secret()
+        credentials.add_shared_secret(
+            installation.engine,
+            installation.settings,
+            system.system_id,
+            secret,
+            days=days,
+            rotate=bool(given["rotate"]),
+            note=given["note"],
+            by=request.person.name,
+            now=request.now,
+        )
+        return ActionResult(
+            message=say("Đã lưu khóa bí mật dùng chung.", "The shared secret was stored."),
+            secrets=[] if existing else [(say(*_SECRET_LABEL), secret.decode())],
+            links=_list_next_steps(request, system),
+        )
+
+    origin = say("do bạn nhập", "entered by you") if existing else say("tạo ngẫu nhiên", "random")
+    return ActionPlan(
+        apply=apply,
+        summary=say(
+            f"Hệ thống {format_system(system)} sẽ được cấp khóa bí mật dùng chung mới.",
+            f"The system {format_system(system)} will get a new shared secret.",
+        ),
+        facts=[(say(*_SECRET_LABEL), origin), _describe_expiry(request, days)],
+        warnings=_list_rotation_warnings(request, given),
+    )
+
+
+def _prepare_revocation(request: ConsoleRequest, given: FormInput) -> ActionPlan:
+    say, engine = request.say, request.installation.engine
+    system = require_managed_system(request, given["system_id"])
+    known: list[StoredToken] | list[SharedSecret]
+    if "token_id" in given.values:
+        kind, revoke = "token", credentials.revoke_token
+        known = credentials.list_tokens(engine, system.system_id)
+    else:
+        kind, revoke = "secret", credentials.revoke_secret
+        known = credentials.list_secrets(engine, system.system_id)
+    key = given[f"{kind}_id"]
+    found = next((item for item in known if item.id == key), None)
+    if found is None:
+        raise AxisError("access.unknown", kind=kind, credential=key)
+
+    def apply() -> ActionResult:
+        revoke(engine, key, request.now)
+        message = say(f"Đã thu hồi {key}.", f"The credential {key} was revoked.")
+        return ActionResult(message=message, links=[build_system_link(request, system.system_id)])
+
+    return ActionPlan(
+        apply=apply,
+        summary=say(
+            f"Hệ thống {format_system(system)} sẽ không xác thực được bằng {key} nữa.",
+            f"The system {format_system(system)} will no longer authenticate with {key}.",
+        ),
+        facts=[
+            (say("Ngày cấp", "Issued"), format_date(found.term.created_at)),
+            (say(*_EXPIRY_LABEL), format_date(found.term.until)),
+            (say(*_NOTE_FIELD.label), found.note or "–"),
+        ],
+        warnings=[say("Không thể hoàn tác thao tác này.", "This action cannot be undone.")],
+    )
+
+
+def _prepare_bind(request: ConsoleRequest, given: FormInput) -> ActionPlan:
+    say, engine, now = request.say, request.installation.engine, request.now
+    system = require_managed_system(request, given["system_id"])
+    certificate = require_managed_certificate(request, given["digest"])
+    require_unrevoked_certificate(certificate)
+    scopes, days = _read_scopes(request, given), given.get_number("days")
+    users = {
+        client.system_id
+        for client in credentials.list_client_certificates(engine, None)
+        if client.sha256 == certificate.sha256 and client.term.holds(now)
+    }
+
+    def apply() -> ActionResult:
+        digest, by = certificate.sha256.hex(), request.person.name
+        credentials.bind_client_certificate(
+            engine, system.system_id, digest, scopes=scopes, days=days, by=by, now=now
+        )
+        message = say("Đã gán chứng thư số kết nối.", "The client certificate was bound.")
+        return ActionResult(message=message, links=[build_system_link(request, system.system_id)])
+
+    expiry = now + timedelta(days=days) if days else certificate.not_after
+    return ActionPlan(
+        apply=apply,
+        summary=say(
+            f"Kết nối dùng chứng thư số này sẽ được xác thực là hệ thống {format_system(system)}.",
+            f"A client with this certificate will be authenticated as {format_system(system)}.",
+        ),
+        facts=[
+            *describe_certificate(request, certificate),
+            _describe_scopes(request, scopes),
+            (say(*_EXPIRY_LABEL), format_date(expiry)),
+        ],
+        warnings=[
+            say(
+                f"Hệ thống {other} sẽ không xác thực được bằng chứng thư số này nữa.",
+                f"The system {other} will no longer authenticate with this certificate.",
+            )
+            for other in sorted(users - {system.system_id})
+        ],
+    )
+
+
+def _prepare_release(request: ConsoleRequest, given: FormInput) -> ActionPlan:
+    say, engine = request.say, request.installation.engine
+    system = require_managed_system(request, given["system_id"])
+    prefix = normalize_fingerprint(given["digest"])
+    bound = credentials.list_client_certificates(engine, system.system_id)
+    found = {item.sha256.hex() for item in bound if item.sha256.hex().startswith(prefix)}
+    if not prefix or len(found) != 1:
+        raise AxisError("certificate.not-found", digest=given["digest"])
+    digest = found.pop()
+
+    def apply() -> ActionResult:
+        credentials.release_client_certificate(engine, system.system_id, digest, request.now)
+        message = say("Đã gỡ chứng thư số kết nối.", "The client certificate was released.")
+        return ActionResult(message=message, links=[build_system_link(request, system.system_id)])
+
+    summary = say(
+        f"Hệ thống {format_system(system)} sẽ không xác thực được bằng chứng thư số này nữa.",
+        f"The system {format_system(system)} will no longer authenticate with this certificate.",
+    )
+    return ActionPlan(apply=apply, summary=summary, facts=[("SHA-256", digest)])
+
+
+def _read_scopes(request: ConsoleRequest, given: FormInput) -> frozenset[AccessScope]:
+    scopes = frozenset(map(AccessScope, given.split("scopes"))) or DEFAULT_SCOPES
+    if request.scope is not None and AccessScope.STATISTICS in scopes:  # it covers all provinces
+        raise build_scope_error(request.scope)
+    return scopes
+
+
+def _describe_scopes(request: ConsoleRequest, scopes: frozenset[AccessScope]) -> tuple[str, str]:
+    labels = (request.say(*label) for scope, label in SCOPE_LABELS.items() if scope in scopes)
+    return request.say(*_SCOPES_LABEL), ", ".join(labels)
+
+
+def _describe_expiry(request: ConsoleRequest, days: int | None) -> tuple[str, str]:
+    never = request.say("không thời hạn", "no expiry")
+    expiry = format_date(request.now + timedelta(days=days)) if days else never
+    return request.say(*_EXPIRY_LABEL), expiry
+
+
+def _list_rotation_warnings(request: ConsoleRequest, given: FormInput) -> list[str]:
+    overlap = timedelta(days=request.installation.settings.access.overlap_days)
+    end = format_date(request.now + overlap)
+    warning = request.say(
+        f"Thông tin xác thực cùng loại đã cấp trước đây sẽ hết hạn chậm nhất vào ngày {end}.",
+        f"The system’s earlier credentials of this type will expire by {end}.",
+    )
+    return [warning] if given["rotate"] else []
+
+
+def _list_next_steps(request: ConsoleRequest, system: System) -> list[tuple[str, str]]:
+    offices = get_current_directory(request).list_system_offices(system.system_id, request.now)
+    code = offices[0].code if len(offices) == 1 else None
+    text = request.say(
+        "Bước tiếp theo: đăng ký chứng thư số", "Next step: register a signing certificate"
+    )
+    return [
+        (text, request.link("/admin/certificate/register", office=code)),
+        build_system_link(request, system.system_id),
+    ]
+
+
+def _build_days_field(vi: str, en: str) -> FormField:
+    label = ("Thời hạn (ngày)", "Validity in days")
+    return FormField("days", label, FieldKind.NUMBER, required=False, help=(vi, en), maximum=3650)
+
+
+_SCOPES_FIELD: Final = FormField(
+    "scopes",
+    _SCOPES_LABEL,
+    FieldKind.CHOICES,
+    required=False,
+    help=(
+        "Nếu không chọn, hệ thống được gửi, nhận văn bản và tra cứu danh mục.",
+        "If you select none, the system can send, receive and read the directory.",
+    ),
+    choices=list(SCOPE_LABELS.items()),
+)
+_ROTATE_FIELD: Final = FormField(
+    "rotate",
+    (
+        "Thay thế: thông tin xác thực cũ hết hạn sau thời gian chuyển tiếp",
+        "Rotate: earlier credentials expire after the overlap period",
+    ),
+    FieldKind.CHECKBOX,
+    required=False,
+)
+_NOTE_FIELD: Final = FormField("note", ("Ghi chú", "Note"), required=False)
+_ID_LABEL: Final = ("Mã số thông tin xác thực", "Credential id")
+_REVOCATION_DESCRIPTION: Final = (
+    "Việc thu hồi có hiệu lực trong vòng một giây.",
+    "The revocation takes effect within a second.",
+)
+
+FORMS: Final = (
+    AdminForm(
+        path="/admin/token/new",
+        command="system token new",
+        section=SECTION,
+        title=("Cấp mã truy cập", "Issue an access token"),
+        description=(
+            "Hệ thống dùng mã truy cập để gọi API của Trục. Mã chỉ hiển thị một lần.",
+            "A system uses an access token to call the API. The token is shown only once.",
+        ),
+        fields=(
+            SYSTEM_FIELD,
+            _SCOPES_FIELD,
+            _build_days_field(
+                "Để trống nếu dùng thời hạn mặc định.", "Leave this empty to use the default."
+            ),
+            _ROTATE_FIELD,
+            _NOTE_FIELD,
+        ),
+        prepare=_prepare_token,
+        is_scoped=True,
+    ),
+    AdminForm(
+        path="/admin/token/revoke",
+        command="system token revoke",
+        section=SECTION,
+        title=("Thu hồi mã truy cập", "Revoke an access token"),
+        description=_REVOCATION_DESCRIPTION,
+        fields=(SYSTEM_FIELD, FormField("token_id", _ID_LABEL, max_length=16)),
+        prepare=_prepare_revocation,
+        is_scoped=True,
+        is_listed=False,
+    ),
+    AdminForm(
+        path="/admin/secret/new",
+        command="system secret new",
+        section=SECTION,
+        title=("Cấp khóa bí mật dùng chung", "Issue a shared secret"),
+        description=(
+            "Hệ thống kết nối qua VXP dùng khóa này để ký các yêu cầu gửi tới Trục.",
+            "A system that connects through VXP signs its requests with a shared secret.",
+        ),
+        fields=(
+            SYSTEM_FIELD,
+            FormField(
+                "secret",
+                ("Khóa mà hệ thống đang dùng", "Secret that the system already uses"),
+                FieldKind.SECRET,
+                required=False,
+                help=("Để trống để tạo khóa mới.", "Leave this empty to generate a secret."),
+            ),
+            _build_days_field(
+                "Để trống nếu khóa không có thời hạn.", "Leave this empty for no expiry."
+            ),
+            _ROTATE_FIELD,
+            _NOTE_FIELD,
+        ),
+        prepare=_prepare_secret,
+        is_scoped=True,
+    ),
+    AdminForm(
+        path="/admin/secret/revoke",
+        command="system secret revoke",
+        section=SECTION,
+        title=("Thu hồi khóa bí mật dùng chung", "Revoke a shared secret"),
+        description=_REVOCATION_DESCRIPTION,
+        fields=(SYSTEM_FIELD, FormField("secret_id", _ID_LABEL, max_length=16)),
+        prepare=_prepare_revocation,
+        is_scoped=True,
+        is_listed=False,
+    ),
+    AdminForm(
+        path="/admin/client-certificate/bind",
+        command="system certificate bind",
+        section=SECTION,
+        title=("Gán chứng thư số kết nối (TLS)", "Bind a TLS client certificate"),
+        description=(
+            "Hệ thống có thể xác thực bằng một chứng thư số đã đăng ký thay cho mã truy cập.",
+            "A system can authenticate with a registered certificate instead of an access token.",
+        ),
+        fields=(
+            SYSTEM_FIELD,
+            DIGEST_FIELD,
+            _SCOPES_FIELD,
+            _build_days_field(
+                "Để trống nếu sử dụng đến khi chứng thư số hết hạn.",
+                "Leave this empty to use the certificate until it expires.",
+            ),
+        ),
+        prepare=_prepare_bind,
+        is_scoped=True,
+    ),
+    AdminForm(
+        path="/admin/client-certificate/release",
+        command="system certificate release",
+        section=SECTION,
+        title=("Gỡ chứng thư số kết nối (TLS)", "Release a TLS client certificate"),
+        description=(
+            "Cơ quan vẫn ký được văn bản bằng chứng thư số này.",
+            "Offices can still sign documents with the certificate.",
+        ),
+        fields=(SYSTEM_FIELD, DIGEST_FIELD),
+        prepare=_prepare_release,
+        is_scoped=True,
+        is_listed=False,
+    ),
+)

@@ -1,0 +1,393 @@
+"""List, create, approve and reject the enrollments of office agents."""
+
+from __future__ import annotations
+
+import re
+from typing import TYPE_CHECKING, Final
+
+from adapters.console.admin.certificates import (
+    CERTIFICATE_SUFFIXES,
+    extract_certificate,
+    preview_registration,
+)
+from adapters.console.admin.directory.fields import format_office
+from adapters.console.admin.forms import (
+    ActionPlan,
+    ActionResult,
+    AdminForm,
+    FieldKind,
+    FormField,
+    FormInput,
+)
+from adapters.console.admin.system_access import (
+    list_managed_systems,
+    list_visible_enrollments,
+    require_managed_system,
+    require_unreserved_id,
+)
+from adapters.console.admin.system_fields import (
+    OFFICE_FIELD,
+    SYSTEM_LABEL,
+    build_system_link,
+    format_system,
+    require_own_office,
+)
+from adapters.console.naming import get_current_directory, make_office_lookup_by_code
+from adapters.console.paging import read_search, select_page
+from adapters.console.render import render_page
+from adapters.console.request import ConsoleRequest, UploadedFile
+from adapters.console.response import ConsoleResponse, build_download_response
+from axis.directory.values import Office
+from axis.errors import AxisError
+from axis.services.systems.enrollment import checks, steps
+from axis.services.systems.enrollment.bundle import (
+    derive_agent_system_id,
+    encode_as_pem,
+    prepare_enrollment_bundle,
+)
+from axis.services.systems.enrollment.request import compute_key_fingerprint
+from axis.trust.certificates import (
+    Certificate,
+    parse_certificates,
+    parse_der_certificate,
+    refuse_private_keys,
+)
+
+if TYPE_CHECKING:
+    from axis.store.enrollment import EnrollmentRecord
+
+SECTION: Final = ("Đăng ký kết nối", "Enrollments")
+LIST_TITLE: Final = ("Danh sách đăng ký kết nối", "List of enrollments")
+#: The style and the label of each state.
+_STATES: Final = {
+    "requested": ("held", ("chờ phê duyệt", "waiting for approval")),
+    "offered": ("routed", ("chờ cơ quan gửi yêu cầu", "waiting for the office")),
+    "approved": ("confirmed", ("đã phê duyệt", "approved")),
+    "collected": ("confirmed", ("đã kết nối", "enrolled")),
+    "rejected": ("ended", ("đã từ chối", "rejected")),
+    "over": ("ended", ("đã hết hạn", "expired")),
+}
+_DEFAULT_DAYS: Final = 7
+_URL_PATTERN: Final = re.compile(r"https?://[^\s/@]+(/\S*)?")
+
+
+def show_enrollments(request: ConsoleRequest) -> ConsoleResponse:
+    """List the enrollments, starting with those that wait for approval."""
+    office_of = make_office_lookup_by_code(get_current_directory(request), request.now)
+    rows = [
+        (item, steps.get_display_state(item, request.now))
+        for item in list_visible_enrollments(request)
+    ]
+    if matches := read_search(request):
+        rows = [(e, state) for e, state in rows if matches(*office_of(e.office_code), e.system_id)]
+    rows.sort(key=lambda row: row[1] != "requested")
+    return render_page(
+        request,
+        "admin/enrollments.html",
+        page=select_page(request, rows),
+        states=_STATES,
+        office_of=office_of,
+        fingerprint=compute_key_fingerprint,
+    )
+
+
+def download_signing_request(request: ConsoleRequest) -> ConsoleResponse:
+    """Return an office's certificate signing request, for submission to a CA."""
+    enrollment = _require_enrollment(request, request.names["enrollment_id"])
+    if enrollment.request_pem is None:
+        raise AxisError("http.not-found")
+    return build_download_response(enrollment.request_pem, f"{enrollment.office_code}.csr")
+
+
+def _prepare_new(request: ConsoleRequest, given: FormInput) -> ActionPlan:
+    say, now, code = request.say, request.now, given["office"]
+    engine, settings = request.installation.engine, request.installation.settings
+    system_id = given["system_id"] or derive_agent_system_id(code)
+    office, days = require_own_office(request, code), given.get_number("days") or _DEFAULT_DAYS
+    _require_usable_system(request, system_id)
+    checks.check_enrollment_offer(get_current_directory(request), code, system_id, now)
+    url, ca = _read_url(request, given), given.files.get("ca")
+    authorities = parse_certificates(ca.content, source=ca.name) if ca else []
+    bundle = prepare_enrollment_bundle(engine, settings, office=code, url=url, ca=authorities)
+
+    def apply() -> ActionResult:
+        by = request.person.name
+        offered = steps.offer_enrollment(
+            engine, office_code=code, system_id=system_id, by=by, now=now, days=days
+        )
+        name = f"{office.code}.toml"
+        return ActionResult(
+            message=say(
+                f"Đã tạo gói đăng ký kết nối. Cơ quan cần chạy lệnh “axis agent enroll {name}”, "
+                "sau đó bạn phê duyệt yêu cầu của cơ quan.",
+                f"The enrollment bundle was created. The office must run “axis agent enroll "
+                f"{name}”, and you then approve its request.",
+            ),
+            download=UploadedFile(name, bundle.encode(offered.text)),
+            links=[_build_list_link(request)],
+        )
+
+    named = format_office(office)
+    return ActionPlan(
+        apply=apply,
+        summary=say(
+            f"Gói đăng ký kết nối sẽ được tạo cho {named}.",
+            f"An enrollment bundle will be created for {named}.",
+        ),
+        facts=[
+            (say(*SYSTEM_LABEL), system_id),
+            (say(*_URL_FIELD.label), url),
+            (say(*_DAYS_LABEL), days),
+        ],
+        warnings=_list_replacement_warnings(request, office, system_id),
+    )
+
+
+def _read_url(request: ConsoleRequest, given: FormInput) -> str:
+    """Return the address that is written into the bundle. The axis never contacts it."""
+    url = given["url"] or request.installation.settings.gateway.url
+    label = request.say(*_URL_FIELD.label)
+    if not url:
+        raise AxisError("console.field-required", field=label)
+    if not _URL_PATTERN.fullmatch(url):
+        raise AxisError("console.field-invalid", field=label, reason="https://…")
+    return url
+
+
+def _extract_authorities(file: UploadedFile) -> UploadedFile:
+    refuse_private_keys(file.content, source=file.name)
+    certificates = parse_certificates(file.content, source=file.name)
+    return UploadedFile(file.name, "".join(encode_as_pem(certificates)).encode())
+
+
+def _prepare_approve(request: ConsoleRequest, given: FormInput) -> ActionPlan:
+    say, engine, now = request.say, request.installation.engine, request.now
+    enrollment = _require_enrollment(request, given["enrollment_id"])
+    system_id, fingerprint = enrollment.system_id, given["fingerprint"]
+    _require_usable_system(request, system_id)
+
+    def certify(_: EnrollmentRecord) -> Certificate:
+        if "certificate" not in given.files:
+            raise AxisError("console.field-required", field=say(*_CERTIFICATE_FIELD.label))
+        return parse_der_certificate(given.files["certificate"].content)
+
+    certificate = checks.check_enrollment_request(enrollment, fingerprint, certify)
+    office, _ = checks.check_enrollment_office(get_current_directory(request), enrollment, now)
+    facts, warnings = preview_registration(request, certificate)
+    named = format_office(office)
+
+    def apply() -> ActionResult:
+        by = request.person.name
+        approved = steps.approve_enrollment(
+            engine, enrollment.id, fingerprint=fingerprint, certify=certify, by=by, now=now
+        )
+        earlier = [
+            (
+                say(
+                    f"Phần mềm kết nối cũ ({other.id}) vẫn còn quyền truy cập: thu hồi",
+                    f"An earlier agent ({other.id}) still has access: revoke it",
+                ),
+                request.link("/admin/enrollment/reject", enrollment_id=other.id),
+            )
+            for other in steps.list_other_active_enrollments(engine, approved, now=now)
+        ]
+        return ActionResult(
+            message=say(
+                f"Đã phê duyệt. {named} cần chạy lại lệnh đăng ký để hoàn tất.",
+                f"The request was approved. {named} must run its command again to finish.",
+            ),
+            links=[*earlier, build_system_link(request, system_id), _build_list_link(request)],
+        )
+
+    return ActionPlan(
+        apply=apply,
+        summary=say(
+            f"Dấu vân tay khóa trùng khớp. {named} sẽ được kết nối qua hệ thống {system_id} và ký "
+            "văn bản bằng chứng thư số này.",
+            f"The key fingerprint matches. {named} will be connected through the system "
+            f"{system_id} and will sign with this certificate.",
+        ),
+        facts=facts,
+        warnings=[*warnings, *_list_replacement_warnings(request, office, system_id)],
+    )
+
+
+def _prepare_reject(request: ConsoleRequest, given: FormInput) -> ActionPlan:
+    say, now = request.say, request.now
+    enrollment = _require_enrollment(request, given["enrollment_id"])
+    if enrollment.token_id is not None:
+        require_managed_system(request, enrollment.system_id)
+    named = make_office_lookup_by_code(get_current_directory(request), now)(enrollment.office_code)
+
+    def apply() -> ActionResult:
+        engine, by = request.installation.engine, request.person.name
+        certificate = steps.reject_enrollment(engine, enrollment.id, why=given.why, by=by, now=now)
+        links = [_build_list_link(request)]
+        if certificate is not None:
+            text = say(
+                "Nếu khóa riêng cũng bị mất, hãy thu hồi chứng thư số",
+                "If the private key was also lost, revoke the certificate",
+            )
+            digest = certificate.sha256.hex()
+            links.insert(0, (text, request.link("/admin/certificate/revoke", digest=digest)))
+        message = say("Đã từ chối đăng ký kết nối.", "The enrollment was rejected.")
+        return ActionResult(message=message, links=links)
+
+    token_warning = say(
+        "Mã truy cập của phần mềm kết nối sẽ bị thu hồi.",
+        "The agent’s access token will be revoked.",
+    )
+    _, state = _STATES[steps.get_display_state(enrollment, now)]
+    return ActionPlan(
+        apply=apply,
+        summary=say(
+            f"Đăng ký kết nối của {named} sẽ bị từ chối.",
+            f"The enrollment of {named} will be rejected.",
+        ),
+        facts=[
+            (say(*SYSTEM_LABEL), enrollment.system_id),
+            (say("Trạng thái", "State"), say(*state)),
+        ],
+        warnings=[token_warning] if enrollment.token_id else [],
+    )
+
+
+def _require_enrollment(request: ConsoleRequest, enrollment_id: str) -> EnrollmentRecord:
+    for enrollment in list_visible_enrollments(request):
+        if enrollment.id == enrollment_id:
+            return enrollment
+    raise AxisError("console.enrollment-unknown", id=enrollment_id)
+
+
+def _require_usable_system(request: ConsoleRequest, system_id: str) -> None:
+    """Check that an enrollment joins no system that the account does not administer."""
+    if system_id in list_managed_systems(request):
+        return
+    if system_id.lower() in map(str.lower, get_current_directory(request).get_systems()):
+        raise AxisError("system.id-taken", system_id=system_id)
+    require_unreserved_id(request, system_id)
+
+
+def _list_replacement_warnings(
+    request: ConsoleRequest, office: Office, system_id: str
+) -> list[str]:
+    current = get_current_directory(request).get_office_system(office.office_id, request.now)
+    if current is None or current.system_id == system_id:
+        return []
+    warning = request.say(
+        f"Sau khi được phê duyệt, cơ quan sẽ thôi dùng hệ thống {format_system(current)}.",
+        f"After the approval, the office will stop using the system {format_system(current)}.",
+    )
+    return [warning]
+
+
+def _build_list_link(request: ConsoleRequest) -> tuple[str, str]:
+    return request.say(*LIST_TITLE), request.link("/admin/enrollments")
+
+
+_DAYS_LABEL: Final = ("Thời hạn của gói (ngày)", "Validity of the bundle in days")
+_ID_FIELD: Final = FormField("enrollment_id", ("Mã đăng ký", "Enrollment id"), max_length=12)
+_URL_FIELD: Final = FormField(
+    "url",
+    ("Địa chỉ của Trục", "Address of the axis"),
+    required=False,
+    help=(
+        "Địa chỉ mà cơ quan dùng để kết nối. Để trống nếu dùng địa chỉ công khai đã cấu hình.",
+        "The office connects to this URL. Leave it empty to use the configured public address.",
+    ),
+)
+_CERTIFICATE_FIELD: Final = FormField(
+    "certificate",
+    ("Tệp chứng thư số", "Certificate file"),
+    FieldKind.FILE,
+    required=False,
+    help=(
+        "Chỉ cần khi cơ quan gửi yêu cầu cấp chứng thư số (CSR).",
+        "This is needed only if the office sent a certificate signing request (CSR).",
+    ),
+    accept=CERTIFICATE_SUFFIXES,
+    extract=extract_certificate,
+)
+
+FORMS: Final = (
+    AdminForm(
+        path="/admin/enrollment/new",
+        command="enrollment new",
+        section=SECTION,
+        title=("Tạo gói đăng ký kết nối", "Create an enrollment"),
+        description=(
+            "Cơ quan dùng gói này để đăng ký phần mềm kết nối. Yêu cầu vẫn cần được phê duyệt.",
+            "An office enrolls its agent with this bundle. Its request must still be approved.",
+        ),
+        fields=(
+            OFFICE_FIELD,
+            FormField(
+                "system_id",
+                SYSTEM_LABEL,
+                required=False,
+                help=(
+                    "Để trống để tạo mã hệ thống từ mã định danh của cơ quan.",
+                    "Leave this empty to derive the id from the office code.",
+                ),
+                max_length=64,
+            ),
+            _URL_FIELD,
+            FormField(
+                "ca",
+                ("Chứng thư số của CA cấp TLS cho Trục", "CA of the axis’s TLS certificate"),
+                FieldKind.FILE,
+                required=False,
+                help=(
+                    "Chỉ cần với CA nội bộ. Tệp chỉ được đưa vào gói đăng ký.",
+                    "This is needed only for a private CA, and is only copied into the bundle.",
+                ),
+                accept=CERTIFICATE_SUFFIXES,
+                extract=_extract_authorities,
+            ),
+            FormField(
+                "days",
+                _DAYS_LABEL,
+                FieldKind.NUMBER,
+                required=False,
+                help=(f"Mặc định là {_DEFAULT_DAYS} ngày.", f"The default is {_DEFAULT_DAYS}."),
+                maximum=90,
+            ),
+        ),
+        prepare=_prepare_new,
+        is_scoped=True,
+    ),
+    AdminForm(
+        path="/admin/enrollment/approve",
+        command="enrollment approve",
+        section=SECTION,
+        title=("Phê duyệt đăng ký kết nối", "Approve an enrollment"),
+        description=(
+            "Hãy gọi điện cho cơ quan và nhập dấu vân tay khóa mà cơ quan đọc cho bạn.",
+            "Call the office and enter the key fingerprint that it reads out to you.",
+        ),
+        fields=(
+            _ID_FIELD,
+            FormField(
+                "fingerprint",
+                ("Dấu vân tay khóa", "Key fingerprint"),
+                help=("Ví dụ: 9c41-e2aa-07b1-55d0-f3c2.", "For example 9c41-e2aa-07b1-55d0-f3c2."),
+                max_length=40,
+            ),
+            _CERTIFICATE_FIELD,
+        ),
+        prepare=_prepare_approve,
+        is_scoped=True,
+        is_listed=False,
+    ),
+    AdminForm(
+        path="/admin/enrollment/reject",
+        command="enrollment reject",
+        section=SECTION,
+        title=("Từ chối hoặc thu hồi đăng ký kết nối", "Reject or revoke an enrollment"),
+        description=("Cơ quan sẽ thấy lý do mà bạn nhập.", "The office will see your reason."),
+        fields=(_ID_FIELD,),
+        prepare=_prepare_reject,
+        is_scoped=True,
+        is_listed=False,
+    ),
+)

@@ -1,0 +1,380 @@
+"""Add and change systems, and assign offices to them."""
+
+from __future__ import annotations
+
+from dataclasses import replace
+from datetime import datetime
+from typing import Final
+
+from adapters.console.admin.forms import (
+    ActionPlan,
+    ActionResult,
+    AdminForm,
+    FieldKind,
+    FormField,
+    FormInput,
+    SummaryTable,
+)
+from adapters.console.admin.office_fields import build_office_field
+from adapters.console.admin.system_access import require_managed_system, require_unreserved_id
+from adapters.console.admin.system_fields import (
+    OFFICE_LABEL,
+    SYSTEM_FIELD,
+    SYSTEM_LABEL,
+    build_system_link,
+    format_system,
+    get_day_start,
+    require_own_office,
+)
+from adapters.console.labels import LabelPair, get_label
+from adapters.console.naming import get_current_directory, make_office_lookup_by_id
+from adapters.console.render import format_date
+from adapters.console.request import ConsoleRequest
+from axis.directory.systems import (
+    NewSystem,
+    SystemChangePlan,
+    plan_new_system,
+    plan_office_assignment,
+)
+from axis.directory.values import ReceiveMethod, SystemState, to_micros
+from axis.errors import AxisError
+from axis.services.systems.registry import add_system_with_offices, assign_offices, update_system
+
+SECTION: Final = ("Hệ thống", "Systems")
+_NAME_LABEL: Final = ("Tên hệ thống", "System name")
+_METHOD_LABEL: Final = ("Phương thức nhận", "Delivery method")
+_STATE_LABEL: Final = ("Trạng thái đăng ký", "Registration state")
+_READY_LABEL: Final = ("Sẵn sàng nhận văn bản", "Ready to receive documents")
+_YES_NO: Final = {"yes": ("có", "yes"), "no": ("chưa", "no")}
+
+#: The work on the server without which a delivery method does not function.
+SERVER_STEPS: Final[dict[ReceiveMethod, LabelPair]] = {
+    ReceiveMethod.AMQP: (
+        "Tài khoản AMQP của hệ thống do đơn vị vận hành Trục cấp trên máy chủ.",
+        "The axis operator must create the system’s AMQP account on the server.",
+    ),
+    ReceiveMethod.WEBHOOK: (
+        "Địa chỉ webhook của hệ thống do đơn vị vận hành Trục thiết lập trên máy chủ.",
+        "The axis operator must set the system’s webhook address on the server.",
+    ),
+}
+
+
+def _prepare_add(request: ConsoleRequest, given: FormInput) -> ActionPlan:
+    say, system_id = request.say, given["system_id"]
+    new = NewSystem(
+        system_id=system_id,
+        name=given["name"],
+        receives_by=ReceiveMethod(given["receives_by"]),
+        connected=not given["not_connected"],
+        codes=_read_office_codes(request, given, is_required=request.scope is not None),
+        below=bool(given["below"]),
+    )
+    require_unreserved_id(request, system_id)
+    planned = plan_new_system(get_current_directory(request), new, request.now)
+    table, warnings = _preview_assignment(request, system_id, planned, request.now)
+
+    def apply() -> ActionResult:
+        engine = request.installation.engine
+        add_system_with_offices(engine, new, by=request.person.name, now=request.now)
+        if new.codes:
+            text = say("Bước tiếp theo: cấp mã truy cập", "Next step: issue an access token")
+            path = "/admin/token/new"
+        else:
+            text = say("Bước tiếp theo: gán cơ quan", "Next step: assign offices")
+            path = "/admin/system/assign"
+        return ActionResult(
+            message=say(f"Đã thêm hệ thống {system_id}.", f"The system {system_id} was added."),
+            links=[
+                (text, request.link(path, system_id=system_id)),
+                build_system_link(request, system_id),
+            ],
+        )
+
+    return ActionPlan(
+        apply=apply,
+        summary=say(
+            f"Hệ thống {system_id} sẽ được thêm.", f"The system {system_id} will be added."
+        ),
+        facts=[
+            (say(*_NAME_LABEL), new.name or "–"),
+            (say(*_METHOD_LABEL), get_label(new.receives_by, request.lang)),
+            (say(*_READY_LABEL), _format_value(request, new.connected)),
+        ],
+        tables=[table],
+        warnings=[*warnings, *_list_server_steps(request, new.receives_by)],
+    )
+
+
+def _prepare_assign(request: ConsoleRequest, given: FormInput) -> ActionPlan:
+    say, now = request.say, request.now
+    system = require_managed_system(request, given["system_id"])
+    system_id, below = system.system_id, bool(given["below"])
+    start = get_day_start(given.get_date("from"))
+    codes = _read_office_codes(request, given, is_required=True, start=start)
+    planned = plan_office_assignment(
+        get_current_directory(request),
+        system_id,
+        codes,
+        start=to_micros(start) if start else None,
+        now=now,
+        below=below,
+    )
+    table, warnings = _preview_assignment(request, system_id, planned, start or now)
+
+    def apply() -> ActionResult:
+        engine, by = request.installation.engine, request.person.name
+        assign_offices(engine, system_id, codes, start=start, below=below, by=by, now=now)
+        register = say(
+            "Bước tiếp theo: đăng ký chứng thư số", "Next step: register a signing certificate"
+        )
+        return ActionResult(
+            message=say(
+                f"Đã gán cơ quan cho hệ thống {system_id}.",
+                f"The offices were assigned to the system {system_id}.",
+            ),
+            links=[
+                (register, request.link("/admin/certificate/register", office=codes[0])),
+                build_system_link(request, system_id),
+            ],
+        )
+
+    return ActionPlan(
+        apply=apply,
+        summary=say(
+            f"Hệ thống {format_system(system)} sẽ gửi và nhận văn bản cho các cơ quan dưới đây.",
+            f"The system {format_system(system)} will send and receive for the offices below.",
+        ),
+        facts=[(say(*_FROM_FIELD.label), format_date(start or now))],
+        tables=[table],
+        warnings=warnings,
+    )
+
+
+def _read_office_codes(
+    request: ConsoleRequest, given: FormInput, *, is_required: bool, start: datetime | None = None
+) -> list[str]:
+    """Check the named offices before planning, because a plan's errors describe them."""
+    codes = given.split("office")
+    if is_required and not codes:
+        raise AxisError("console.field-required", field=request.say(*OFFICE_LABEL))
+    for code in codes:
+        require_own_office(request, code, start)
+    return codes
+
+
+def _preview_assignment(
+    request: ConsoleRequest, system_id: str, planned: SystemChangePlan, start: datetime
+) -> tuple[SummaryTable, list[str]]:
+    """Check an assignment's scope, and return its offices and its warnings."""
+    say, directory = request.say, get_current_directory(request)
+    if request.scope is not None:
+        request.scope.require_offices(planned.office_ids)
+    office_of = make_office_lookup_by_id(directory, max(start, request.now))
+    former = {key: directory.get_office_system(key, start) for key in planned.office_ids}
+    table = SummaryTable(
+        title=say("Cơ quan được gán", "Assigned offices"),
+        columns=[
+            say("Mã định danh", "Code"),
+            say("Cơ quan", "Office"),
+            say("Hệ thống hiện tại", "Current system"),
+        ],
+        rows=sorted(
+            (*office_of(key), format_system(system) if system else "–")
+            for key, system in former.items()
+        ),
+    )
+    warnings = [
+        say(f"{code} không có cơ quan cấp dưới.", f"{code} has no subordinate offices.")
+        for code in planned.childless
+    ]
+    if moved := sum(1 for system in former.values() if system and system.system_id != system_id):
+        warnings.append(
+            say(
+                f"Có {moved} cơ quan sẽ thôi gửi, nhận văn bản qua hệ thống hiện tại.",
+                f"Offices that will stop using their current system: {moved}.",
+            )
+        )
+    return table, warnings
+
+
+def _prepare_change(request: ConsoleRequest, given: FormInput) -> ActionPlan:
+    say = request.say
+    system = require_managed_system(request, given["system_id"])
+    system_id, name = system.system_id, given["name"] or None
+    method = ReceiveMethod(given["receives_by"]) if given["receives_by"] else None
+    state = SystemState(given["state"]) if given["state"] else None
+    connected = given["connected"] == "yes" if given["connected"] else None
+    changes = [
+        (say(*label), f"{_format_value(request, old)} → {_format_value(request, new)}")
+        for label, old, new in (
+            (_NAME_LABEL, system.name, name),
+            (_METHOD_LABEL, system.receives_by, method),
+            (_STATE_LABEL, system.state, state),
+            (_READY_LABEL, system.connected, connected),
+        )
+        if new not in (None, old)
+    ]
+    if not changes:
+        raise AxisError("console.system-unchanged", system_id=system_id)
+    warnings = _list_server_steps(request, method) if method != system.receives_by else []
+    if state not in (None, system.state, SystemState.ACTIVE):
+        warnings.append(
+            say(
+                "Hệ thống sẽ không gửi, nhận được văn bản. Văn bản đang chờ vẫn được giữ lại.",
+                "The system will be unable to send or receive. Its pending deliveries are kept.",
+            )
+        )
+
+    def apply() -> ActionResult:
+        update_system(
+            request.installation.engine,
+            system_id,
+            name=name,
+            receives_by=method,
+            state=state,
+            connected=connected,
+            by=request.person.name,
+            now=request.now,
+        )
+        message = say(f"Đã cập nhật hệ thống {system_id}.", f"The system {system_id} was changed.")
+        return ActionResult(message=message, links=[build_system_link(request, system_id)])
+
+    summary = say(
+        f"Hệ thống {format_system(system)} sẽ được cập nhật.",
+        f"The system {format_system(system)} will be changed.",
+    )
+    return ActionPlan(apply=apply, summary=summary, facts=changes, warnings=warnings)
+
+
+def _format_value(request: ConsoleRequest, value: object) -> str:
+    if isinstance(value, bool):
+        return request.say(*_YES_NO["yes" if value else "no"])
+    return get_label(value, request.lang) or "–"
+
+
+def _list_server_steps(request: ConsoleRequest, method: ReceiveMethod | None) -> list[str]:
+    return [request.say(*SERVER_STEPS[method])] if method in SERVER_STEPS else []
+
+
+def _build_choices(*values: ReceiveMethod | SystemState) -> list[tuple[str, LabelPair]]:
+    return [(value.value, (get_label(value, "vi"), get_label(value, "en"))) for value in values]
+
+
+_NAME_FIELD: Final = FormField("name", _NAME_LABEL, required=False)
+_METHOD_FIELD: Final = FormField(
+    "receives_by",
+    _METHOD_LABEL,
+    FieldKind.CHOICE,
+    choices=_build_choices(ReceiveMethod.POLL, ReceiveMethod.AMQP, ReceiveMethod.WEBHOOK),
+)
+_OFFICES_FIELD: Final = build_office_field(
+    "office",
+    OFFICE_LABEL,
+    is_list=True,
+    note=("Các mã cách nhau bằng dấu phẩy.", "Separate several codes with commas."),
+)
+_BELOW_FIELD: Final = FormField(
+    "below",
+    ("Gán cả các cơ quan cấp dưới", "Also assign all subordinate offices"),
+    FieldKind.CHECKBOX,
+    required=False,
+)
+_FROM_FIELD: Final = FormField(
+    "from",
+    ("Áp dụng từ ngày", "Start date"),
+    FieldKind.DATE,
+    required=False,
+    help=("Để trống nếu áp dụng ngay.", "Leave this empty to start now."),
+)
+
+FORMS: Final = (
+    AdminForm(
+        path="/admin/system/add",
+        command="system add",
+        included_commands=("system assign",),
+        section=SECTION,
+        title=("Thêm hệ thống", "Add a system"),
+        description=(
+            (
+                "Đăng ký hệ thống quản lý văn bản (eOffice) và gán các cơ quan sử dụng hệ thống "
+                "đó. Tài khoản cấp tỉnh phải gán ít nhất một cơ quan của tỉnh."
+            ),
+            (
+                "Register an eOffice system and assign the offices that use it. A province’s "
+                "account must assign at least one of its offices."
+            ),
+        ),
+        fields=(
+            FormField(
+                "system_id",
+                SYSTEM_LABEL,
+                help=(
+                    "Gồm chữ cái không dấu, chữ số, dấu chấm và dấu gạch, ví dụ vpubnd-h49.",
+                    "Use unaccented letters, digits, dots and hyphens, for example vpubnd-h49.",
+                ),
+                max_length=64,
+            ),
+            _NAME_FIELD,
+            replace(_OFFICES_FIELD, required=False),
+            _BELOW_FIELD,
+            _METHOD_FIELD,
+            FormField(
+                "not_connected",
+                (
+                    "Hệ thống chưa sẵn sàng: tạm giữ văn bản đến",
+                    "The system is not ready yet: hold its deliveries",
+                ),
+                FieldKind.CHECKBOX,
+                required=False,
+            ),
+        ),
+        prepare=_prepare_add,
+        is_scoped=True,
+    ),
+    AdminForm(
+        path="/admin/system/assign",
+        command="system assign",
+        section=SECTION,
+        title=("Gán cơ quan cho hệ thống", "Assign offices to a system"),
+        description=(
+            "Mỗi cơ quan chỉ dùng một hệ thống. Hệ thống mới thay thế hệ thống hiện tại.",
+            "An office uses one system at a time, so this system replaces its current one.",
+        ),
+        fields=(SYSTEM_FIELD, _OFFICES_FIELD, _BELOW_FIELD, _FROM_FIELD),
+        prepare=_prepare_assign,
+        is_scoped=True,
+    ),
+    AdminForm(
+        path="/admin/system/set",
+        command="system set",
+        section=SECTION,
+        title=("Sửa hoặc tạm ngừng hệ thống", "Change or suspend a system"),
+        description=("Mục để trống được giữ nguyên.", "An empty field keeps its current value."),
+        fields=(
+            SYSTEM_FIELD,
+            _NAME_FIELD,
+            replace(_METHOD_FIELD, required=False),
+            FormField(
+                "state",
+                _STATE_LABEL,
+                FieldKind.CHOICE,
+                required=False,
+                choices=_build_choices(*SystemState),
+            ),
+            FormField(
+                "connected",
+                _READY_LABEL,
+                FieldKind.CHOICE,
+                required=False,
+                help=(
+                    "Văn bản đến được tạm giữ cho tới khi hệ thống sẵn sàng.",
+                    "Deliveries are held until the system is ready.",
+                ),
+                choices=list(_YES_NO.items()),
+            ),
+        ),
+        prepare=_prepare_change,
+        is_scoped=True,
+    ),
+)
