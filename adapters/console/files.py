@@ -14,6 +14,8 @@ from axis.errors import AxisError
 _STATIC_FILES: Final = {
     "pico.css": (("vendor", "pico.min.css"), "text/css; charset=utf-8"),
     "console.css": (("console.css",), "text/css; charset=utf-8"),
+    "dashboard.css": (("dashboard.css",), "text/css; charset=utf-8"),
+    "wall.css": (("wall.css",), "text/css; charset=utf-8"),
     "reach.css": (("reach.css",), "text/css; charset=utf-8"),
     "stuck.css": (("stuck.css",), "text/css; charset=utf-8"),
     "admin.css": (("admin.css",), "text/css; charset=utf-8"),

@@ -64,13 +64,22 @@ _STEPS_BY_ERROR_CODE: Final[Mapping[str, _NextStepTemplate]] = {
     "certificate.not-found": _SHOW_CERTIFICATES_STEP,
     "doctor.certificate-ends": _SHOW_CERTIFICATES_STEP,
     "doctor.certificate-urgent": _SHOW_CERTIFICATES_STEP,
+    "doctor.most-disconnected": _NextStepTemplate(
+        "Xem các hệ thống mất kết nối", "View disconnected systems", "/reach"
+    ),
     "doctor.parked-deliveries": _NextStepTemplate(
         "Xem các lượt chuyển phát này", "View these deliveries", "/stuck", "cause", "reason"
+    ),
+    "doctor.path-invalid": _NextStepTemplate(
+        "Xem chứng thư số", "View certificates", "/certificates"
     ),
     "doctor.system-failing": _SHOW_SYSTEMS_STEP,
     "doctor.system-quiet": _SHOW_SYSTEMS_STEP,
     "doctor.system-unreached": _NextStepTemplate(
         "Xem các cơ quan mất kết nối", "View disconnected offices", "/reach", "system", "system"
+    ),
+    "doctor.urgent-waiting": _NextStepTemplate(
+        "Xem các lượt chuyển phát này", "View these deliveries", "/stuck", "system", "system"
     ),
     "document.unknown": _NextStepTemplate(
         "Tìm văn bản", "Search documents", "/search", "q", "name"

@@ -1,35 +1,37 @@
-"""The overview page and wall display, which show open problems and today's traffic."""
+"""The overview page and wall display, which show the axis's health, problems and traffic."""
 
 from __future__ import annotations
 
 from collections.abc import Iterable
 from typing import TYPE_CHECKING, Any, NamedTuple
 
+from adapters.console.connections import load_visible_connections, summarize_connections
 from adapters.console.naming import get_current_directory, make_office_lookup_by_id
 from adapters.console.next_steps import NextStepLink, find_next_step
 from adapters.console.render import render_page
 from adapters.console.request import ConsoleRequest
 from adapters.console.response import ConsoleResponse, redirect
 from adapters.console.totals import build_stuck_totals
-from axis import VIETNAM_TIMEZONE
+from adapters.console.trends import build_traffic_trends
+from adapters.console.visibility import get_recipient_limit
+from axis.delivery.causes import DELIVERY_CAUSES, WAITING_CAUSES
 from axis.delivery.lanes import PriorityLane
 from axis.delivery.workdays import WorkdayCalendar
 from axis.directory.values import OfficeLevel
 from axis.errors import FaultCategory, Refusal, load_error_catalogue
 from axis.services.accounts.console_accounts import ConsoleAccountKind
+from axis.services.deliveries.backlog import count_live_backlog
 from axis.services.deliveries.stuck import DeliveryFilter
 from axis.services.deliveries.totals import DeliveryGrouping
+from axis.services.reports.health import load_axis_health
 from axis.services.reports.statistics.traffic import TrafficTotals, load_traffic_overview
 
 if TYPE_CHECKING:
     from axis.store.alarms import AlarmRecord
     from axis.store.statistics import TrafficCount
 
-_MAX_ALARMS = 30
-_MAX_CAUSES = 10
 _MAX_REFUSALS = 5
-#: Maximum number of causes on the wall display, which must be readable across a room.
-_MAX_WALL_DISPLAY_CAUSES = 5
+_MAX_LISTED_OFFICES = 8
 
 
 class AlarmRow(NamedTuple):
@@ -38,6 +40,7 @@ class AlarmRow(NamedTuple):
     record: AlarmRecord
     refusal: Refusal
     step: NextStepLink | None
+    is_warning: bool
 
 
 def show_overview(visit: ConsoleRequest) -> ConsoleResponse:
@@ -47,42 +50,61 @@ def show_overview(visit: ConsoleRequest) -> ConsoleResponse:
     """
     if visit.person.kind is ConsoleAccountKind.VIEWER:
         return redirect(visit.link("/search"))
-    return _render_overview(visit, "overview.html", most=_MAX_CAUSES)
+    return _render_overview(visit, "overview.html")
 
 
 def show_wall_display(visit: ConsoleRequest) -> ConsoleResponse:
     """Show the overview as a self-refreshing wall display for an operations centre."""
-    return _render_overview(visit, "wall.html", most=_MAX_WALL_DISPLAY_CAUSES)
+    return _render_overview(visit, "wall.html")
 
 
-def _render_overview(request: ConsoleRequest, template: str, *, most: int) -> ConsoleResponse:
+def _render_overview(request: ConsoleRequest, template: str) -> ConsoleResponse:
     installation = request.installation
-    days = WorkdayCalendar.from_settings(installation.settings.workdays)
-    found = load_traffic_overview(installation.engine, now=request.now, days=days)
+    chosen = DeliveryFilter(within=get_recipient_limit(request))
+    backlog = count_live_backlog(installation.engine, chosen)
+    every_cause = len(DELIVERY_CAUSES) + len(WAITING_CAUSES)
+    totals = build_stuck_totals(
+        request, chosen, DeliveryGrouping.CAUSE, most=every_cause, is_brief=True
+    )
+    causes = {line.group.code: line.group.count for line in totals.lines}
     name = make_office_lookup_by_id(get_current_directory(request), request.now)
-    alarms = _build_alarm_rows(request, found.alarms)
-    by_code: dict[str, list[AlarmRow]] = {}
-    for alarm in alarms:
-        by_code.setdefault(alarm.refusal.code, []).append(alarm)
     return render_page(
         request,
         template,
-        found=found,
-        totals=build_stuck_totals(
-            request, DeliveryFilter(), DeliveryGrouping.CAUSE, most=most, is_brief=True
-        ),
+        health=load_axis_health(installation.engine, installation.settings, now=request.now),
+        connections=summarize_connections(load_visible_connections(request)),
+        backlog=backlog,
+        waiting=[(name(key), count) for key, count in backlog.offices[:_MAX_LISTED_OFFICES]],
+        totals=totals,
+        stuck_new=sum(count.new for count in causes.values()),
+        refused_by_systems=causes.get("refused-by-system"),
         may_act=request.person.kind is ConsoleAccountKind.OPERATOR,
-        flows=aggregate_traffic(found.traffic),
-        lanes=list(PriorityLane),
-        is_working=days.is_working_day(request.now.astimezone(VIETNAM_TIMEZONE).date()),
-        waiting=[(name(office_id), waiting) for office_id, waiting in found.waiting],
-        alarms=alarms[:_MAX_ALARMS],
-        more_alarms=max(0, len(alarms) - _MAX_ALARMS),
-        alarms_by_code=list(by_code.values()),
-        refusals=_list_top_refusal_reasons(request, found.refusals),
-        refused=sum(count for _, count in found.refusals),
-        other_refusals=sum(count for _, count in found.refusals[_MAX_REFUSALS:]),
+        **_load_national_values(request, backlog.deliveries),
     )
+
+
+def _load_national_values(request: ConsoleRequest, backlog: int) -> dict[str, Any]:
+    """Return the template values for traffic, alarms and approvals.
+
+    These are not recorded by province, so an account that is limited to a province gets none.
+    """
+    if request.scope is not None:
+        return {"found": None, "trends": {}, "alarms_by_code": []}
+    days = WorkdayCalendar.from_settings(request.installation.settings.workdays)
+    found = load_traffic_overview(request.installation.engine, now=request.now, days=days)
+    by_code: dict[str, list[AlarmRow]] = {}
+    for alarm in _build_alarm_rows(request, found.alarms):
+        by_code.setdefault(alarm.refusal.code, []).append(alarm)
+    return {
+        "found": found,
+        "trends": build_traffic_trends(found, backlog),
+        "flows": aggregate_traffic(found.traffic),
+        "lanes": list(PriorityLane),
+        "alarms_by_code": list(by_code.values()),
+        "refusals": _list_top_refusal_reasons(request, found.refusals),
+        "refused": sum(count for _, count in found.refusals),
+        "other_refusals": sum(count for _, count in found.refusals[_MAX_REFUSALS:]),
+    }
 
 
 def _build_alarm_rows(request: ConsoleRequest, records: Iterable[AlarmRecord]) -> list[AlarmRow]:
@@ -90,18 +112,14 @@ def _build_alarm_rows(request: ConsoleRequest, records: Iterable[AlarmRecord]) -
 
     The time of an alarm's last occurrence is ignored, so that the order is stable while users read.
     """
-    rows = load_error_catalogue()
-
-    def rank(record: AlarmRecord) -> tuple[bool, float, str]:
-        row = rows.get(record.code)
-        is_warning = row is not None and row.verdict == "warning"
-        return is_warning, -record.first_at.timestamp(), record.subject
-
-    found = []
-    for record in sorted(records, key=rank):
+    catalogue, rows = load_error_catalogue(), []
+    for record in records:
         refusal = Refusal(code=record.code, fault=FaultCategory.OUTAGE, facts=record.facts)
-        found.append(AlarmRow(record, refusal, find_next_step(request, refusal)))
-    return found
+        is_warning = record.code in catalogue and catalogue[record.code].verdict == "warning"
+        rows.append(AlarmRow(record, refusal, find_next_step(request, refusal), is_warning))
+    return sorted(
+        rows, key=lambda row: (row.is_warning, -row.record.first_at.timestamp(), row.record.subject)
+    )
 
 
 def _list_top_refusal_reasons(

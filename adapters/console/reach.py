@@ -2,140 +2,69 @@
 
 from __future__ import annotations
 
-from collections import Counter
-from collections.abc import Iterable, Iterator, Sequence
-from dataclasses import dataclass
+from math import ceil
 from typing import Final
 
-from adapters.console.naming import get_current_directory, make_system_name_lookup
-from adapters.console.provinces import PROVINCE_TILES, ProvinceTile
+from adapters.console.connections import load_visible_connections, summarize_connections
+from adapters.console.naming import make_system_name_lookup
 from adapters.console.render import render_page
 from adapters.console.request import ConsoleRequest
 from adapters.console.response import ConsoleResponse
 from axis.delivery.reach import SystemReachability
-from axis.directory.values import ContactFact
 from axis.errors import AxisError
-from axis.services.deliveries.contacts import find_office_contact
-from axis.services.reports.locations import get_office_snapshot
-from axis.services.systems.reachability import (
-    OfficeReachability,
-    ProvinceReachability,
-    ReachabilityQuery,
-    count_offices_by_reachability,
-    list_office_reachability,
-)
+from axis.services.systems.reachability import ConnectionSnapshot
 
 #: Maximum number of offices on a page.
-MAX_OFFICES_SHOWN: Final = 500
-
-
-@dataclass(frozen=True, slots=True)
-class ReachabilityTile:
-    """A map tile that shows whether a province's offices are reachable.
-
-    ``seen`` is None if the province is not in the directory.
-    """
-
-    tile: ProvinceTile
-    seen: ProvinceReachability | None
-
-    @property
-    def reach(self) -> SystemReachability:
-        """The status that sets the tile's colour.
-
-        It is silent if any office is silent, and otherwise the most common status.
-        """
-        offices = self.seen.offices if self.seen else {}
-        if offices.get(SystemReachability.SILENT):
-            return SystemReachability.SILENT
-        return max(offices, key=lambda key: offices[key], default=SystemReachability.NO_SYSTEM)
-
-
-@dataclass(frozen=True, slots=True)
-class UnresponsiveSystem:
-    """An unresponsive system, the offices that it serves, and a contact person."""
-
-    system_id: str
-    offices: Sequence[OfficeReachability]
-    #: contact of one of its offices, or of that office's nearest ancestor
-    contact: ContactFact | None
+MAX_OFFICES_SHOWN: Final = 50
+_MAX_PAGE_NUMBER: Final = 100_000
 
 
 def show_reachability(visit: ConsoleRequest) -> ConsoleResponse:
-    """Show which offices are reachable, as a map or as a filtered list.
-
-    The map is followed by the unreachable offices.
-    """
-    installation = visit.installation
-    query = ReachabilityQuery(
-        clock=installation.settings.clock, now=visit.now, directory=get_current_directory(visit)
-    )
+    """Show the map with the disconnected systems, or the offices that match a filter."""
     code, system_id = visit.text("province", most=64), visit.text("system", most=64)
     chosen = visit.get_choice("state", [key.value for key in SystemReachability])
-    is_map = not (code or system_id or chosen)
-    state = SystemReachability.SILENT if is_map else SystemReachability(chosen) if chosen else None
-    provinces = count_offices_by_reachability(installation.engine, query)
-    systems = get_current_directory(visit).get_systems()
-    if system_id and system_id not in systems:
-        raise AxisError("system.unknown", system_id=system_id)
-    offices = list_office_reachability(
-        installation.engine,
-        query,
-        province=code or None,
-        system_id=system_id or None,
-        reach=state,
-    )
-    total: Counter[SystemReachability] = Counter()
-    for seen in provinces:
-        total.update(seen.offices)
+    found = load_visible_connections(visit)
+    if not (code or system_id or chosen):
+        summary = summarize_connections(found)
+        return render_page(
+            visit, "reach.html", states=list(SystemReachability), connections=summary
+        )
+    _require_visible(visit, found, code, system_id)
+    state = SystemReachability(chosen) if chosen else None
+    place = {"province": code or None, "system_id": system_id or None}
+    total = found.count_offices(found.select_groups(**place, reach=None))
+    count = total[state] if state else total.total()
+    pages = max(1, ceil(count / MAX_OFFICES_SHOWN))
+    page = min(max(1, visit.get_integer("page", 1, most=_MAX_PAGE_NUMBER)), pages)
     return render_page(
         visit,
-        "reach.html",
+        "reach_offices.html",
         states=list(SystemReachability),
         total=total,
-        provinces=provinces,
-        places=list(_build_map_tiles(provinces)),
-        is_map=is_map,
-        province=get_current_directory(visit).find(code, visit.now) if code else None,
-        system=systems.get(system_id),
-        system_name=make_system_name_lookup(get_current_directory(visit)),
+        province=found.directory.find(code, visit.now) if code else None,
+        system_id=system_id,
+        system_name=make_system_name_lookup(found.directory),
         state=state,
-        silent=_group_by_system(visit, offices) if is_map else [],
-        offices=offices[:MAX_OFFICES_SHOWN],
-        count=len(offices),
+        offices=found.list_offices(
+            found.select_groups(**place, reach=state),
+            offset=(page - 1) * MAX_OFFICES_SHOWN,
+            limit=MAX_OFFICES_SHOWN,
+        ),
+        count=count,
+        page=page,
+        pages=pages,
     )
 
 
-def _group_by_system(
-    request: ConsoleRequest, offices: Iterable[OfficeReachability]
-) -> list[UnresponsiveSystem]:
-    """Group unreachable offices by system, largest group first."""
-    found: dict[str, list[OfficeReachability]] = {}
-    for seen in offices:
-        found.setdefault(seen.system_id or "", []).append(seen)
-    directory, now = get_current_directory(request), request.now
-    systems = [
-        UnresponsiveSystem(
-            system_id,
-            cut_off,
-            find_office_contact(
-                directory, get_office_snapshot(directory, cut_off[0].office.office_id, at=now), now
-            ),
-        )
-        for system_id, cut_off in found.items()
-    ]
-    return sorted(systems, key=lambda system: -len(system.offices))
-
-
-def _build_map_tiles(provinces: Sequence[ProvinceReachability]) -> Iterator[ReachabilityTile]:
-    """Pair each map tile with its province's reachability data.
-
-    Provinces are matched by their code in QĐ 20 or QCVN 102 format.
-    """
-    by_code = {
-        seen.province.code.rpartition(".")[2]: seen
-        for seen in provinces
-        if seen.province is not None
-    }
-    for tile in PROVINCE_TILES:
-        yield ReachabilityTile(tile, by_code.get(tile.code))
+def _require_visible(
+    visit: ConsoleRequest, found: ConnectionSnapshot, code: str, system_id: str
+) -> None:
+    """Check that the requested province and system exist, and that the account may see them."""
+    if code and visit.scope:
+        visit.scope.require_offices([found.directory.require_office(code, visit.now).office_id])
+    if not system_id:
+        return
+    if visit.scope and not found.select_groups(system_id=system_id):
+        raise AxisError("signin.other-province", province=visit.scope.province.name)
+    if found.directory.get_system(system_id) is None:
+        raise AxisError("system.unknown", system_id=system_id)

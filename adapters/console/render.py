@@ -184,6 +184,15 @@ def format_duration(value: timedelta | float | None, lang: Lang) -> str:
     return " ".join(parts)
 
 
+def format_rough_duration(seconds: float | None, lang: Lang) -> str:
+    """Format a duration in its largest unit, with one decimal place if the number is below ten."""
+    if seconds is None or seconds < 1:
+        return format_duration(seconds, lang)
+    size, (vi, en) = next(unit for unit in DURATION_UNITS if seconds >= unit[0])
+    number = f"{round(seconds / size, 1 if seconds < 10 * size else 0):g}"
+    return f"{number} {en}" if lang == "en" else f"{number.replace('.', ',')} {vi}"
+
+
 #: Matches the first telephone number in free text, up to an extension or another number.
 _PHONE_NUMBER_PATTERN: Final = re.compile(r"\+?\d(?:[ .)-]{0,2}\d)*")
 
@@ -238,6 +247,7 @@ def _get_jinja_environment() -> Environment:
         "day": format_date,
         "dialled": extract_phone_number,
         "number": format_number,
+        "rough_span": format_rough_duration,
         "span": format_duration,
         "host": redact_url_to_host,
     }

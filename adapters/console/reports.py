@@ -12,10 +12,12 @@ from dataclasses import dataclass
 from datetime import UTC, date, datetime, timedelta
 from typing import Final
 
+from adapters.console.connections import load_visible_connections, summarize_connections
 from adapters.console.naming import OfficeLabel, get_current_directory, make_office_lookup_by_id
 from adapters.console.render import DURATION_UNITS, render_page
 from adapters.console.request import ConsoleRequest
 from adapters.console.response import ConsoleResponse
+from adapters.console.visibility import get_recipient_limit
 from axis import VIETNAM_TIMEZONE
 from axis.delivery.lanes import PriorityLane
 from axis.directory.values import OfficeLevel
@@ -25,6 +27,7 @@ from axis.services.reports.daily import DailyReport
 from axis.services.reports.periods import PeriodKind, get_period_containing
 from axis.services.reports.scope import ReportGrouping, ReportScope
 from axis.services.reports.sheets import ReportSheet, build_daily_sheet, format_cell
+from axis.services.reports.statistics.counting import MAX_BACKLOG_OFFICES
 from axis.services.reports.statistics.traffic import TrafficTotals, load_period_traffic
 
 MAX_REPORT_DAYS: Final = 92
@@ -56,7 +59,11 @@ def show_traffic_reports(visit: ConsoleRequest) -> ConsoleResponse:
         )
     since, until = _get_start_of_day(first), _get_start_of_day(last + timedelta(days=1))
     rows, backlog, closing = load_period_traffic(
-        visit.installation.engine, since, until, offices=MAX_HEAT_MAP_OFFICES
+        visit.installation.engine,
+        since,
+        until,
+        offices=MAX_HEAT_MAP_OFFICES,
+        within=get_recipient_limit(visit),
     )
     days = {
         first + timedelta(days=n): {lane: TrafficTotals() for lane in ("*", *PriorityLane)}
@@ -75,6 +82,7 @@ def show_traffic_reports(visit: ConsoleRequest) -> ConsoleResponse:
     return render_page(
         visit,
         "reports.html",
+        connections=summarize_connections(load_visible_connections(visit)),
         first=first,
         last=last,
         days=days,
@@ -89,6 +97,7 @@ def show_traffic_reports(visit: ConsoleRequest) -> ConsoleResponse:
             for row in closing
             if row.hour.astimezone(VIETNAM_TIMEZONE).hour == 17
         },
+        recorded_offices=MAX_BACKLOG_OFFICES,
         heats=build_heat_map_rows(backlog, name),
         levels=_list_levels_with_traffic(between),
         between=between,
@@ -105,12 +114,13 @@ def _find_latest_daily_report(
     Until 17:00 this is the report of the day before ``last``. The report is None if neither day has
     been finalised.
     """
+    scope = ReportScope(province_id=request.scope.province.office_id if request.scope else "")
     for day in (last, last - timedelta(days=1)):
         period = get_period_containing(PeriodKind.DAILY, day)
         report = find_closed_report(request.installation.engine, period.key, DailyReport)
         if report is not None:
             sheet = build_daily_sheet(
-                report, period, scope=ReportScope(), by=ReportGrouping.TYPE, lang=request.lang
+                report, period, scope=scope, by=ReportGrouping.TYPE, lang=request.lang
             )
             return day, sheet
     return last, None

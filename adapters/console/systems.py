@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Mapping
 from dataclasses import dataclass
 from typing import Final
 
@@ -13,6 +13,7 @@ from adapters.console.admin.system_access import (
     require_visible_system,
 )
 from adapters.console.admin.systems import SERVER_STEPS
+from adapters.console.connections import load_visible_connections
 from adapters.console.labels import LabelPair
 from adapters.console.naming import OfficeLabel, get_current_directory
 from adapters.console.paging import read_search, select_page
@@ -21,7 +22,6 @@ from adapters.console.request import ConsoleRequest
 from adapters.console.response import ConsoleResponse
 from axis.delivery.reach import SystemReachability
 from axis.services.systems import credentials
-from axis.services.systems.reachability import get_system_reachability
 from axis.services.systems.registry import SystemStatus, list_systems
 from axis.trust.access.values import DEFAULT_SCOPES, AccessScope, CredentialValidity
 
@@ -47,7 +47,7 @@ def show_systems(visit: ConsoleRequest) -> ConsoleResponse:
     statuses = [status for status in _list_statuses(visit) if status.system.system_id in visible]
     if matches := read_search(visit):
         statuses = [s for s in statuses if matches(s.system.system_id, s.system.name)]
-    reach = _find_reachability(visit, statuses)
+    reach = _find_reachability(visit)
     statuses.sort(
         key=lambda status: (
             status.health is None,
@@ -79,7 +79,7 @@ def show_system(visit: ConsoleRequest) -> ConsoleResponse:
         visit,
         "system.html",
         row=status,
-        reach=_find_reachability(visit, [status]).get(system_id),
+        reach=_find_reachability(visit).get(system_id),
         is_managed=is_managed,
         offices=select_page(visit, offices),
         credentials=_list_credentials(visit, system_id) if is_managed else [],
@@ -97,14 +97,8 @@ def _list_statuses(visit: ConsoleRequest) -> list[SystemStatus]:
     )
 
 
-def _find_reachability(
-    visit: ConsoleRequest, statuses: Sequence[SystemStatus]
-) -> Mapping[str, SystemReachability]:
-    clock = visit.installation.settings.clock
-    return {
-        status.system.system_id: get_system_reachability(status.called, clock, now=visit.now)
-        for status in statuses
-    }
+def _find_reachability(visit: ConsoleRequest) -> Mapping[str, SystemReachability]:
+    return {key: state.reach for key, state in load_visible_connections(visit).systems.items()}
 
 
 def _list_credentials(visit: ConsoleRequest, system_id: str) -> list[CredentialRow]:

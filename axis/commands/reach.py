@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from datetime import UTC, datetime, timedelta
+from datetime import UTC, datetime
 from typing import TYPE_CHECKING
 
 import click
@@ -51,10 +51,10 @@ def reach(
 ) -> None:
     """Show connection status by province or by office.
 
-    The state `silent` means that the office's system did not respond to the last connection check.
-    The state `unknown` means that the system does not support connection checks and has made no
-    request in the last hour. The state `no-system` means that no connected system is assigned to
-    the office.
+    The state `silent` means that the office's system missed the last connection check, or that it
+    has made no request in the last hour although deliveries are waiting for it. The state `unknown`
+    means that the system is inactive, does not support connection checks and has nothing to fetch.
+    The state `no-system` means that no connected system is assigned to the office.
 
     \b
     Examples:
@@ -65,10 +65,9 @@ def reach(
     """
     from axis.services.systems.reachability import ReachabilityQuery
 
-    grace_period = _check_all_connections(session) if check_now else None
-    query = ReachabilityQuery(
-        clock=session.settings.clock, now=datetime.now(UTC), patience=grace_period
-    )
+    if check_now:
+        _check_all_connections(session)
+    query = ReachabilityQuery(clock=session.settings.clock, now=datetime.now(UTC))
     if province is None and system_id is None and state is None:
         _print_province_summary(session, query, as_json=as_json)
         return
@@ -134,19 +133,18 @@ def _print_province_summary(
         )
 
 
-def _check_all_connections(session: CommandSession) -> timedelta:
-    """Run a connection check on all systems and wait for their responses.
-
-    Return the remaining grace period for systems that have not responded, which is zero.
-    """
+def _check_all_connections(session: CommandSession) -> None:
+    """Run a connection check on all systems, and record which of them did not respond."""
     from axis.services.systems.connection_checks import (
         check_all_connections,
+        record_missed_checks,
         wait_for_check_responses,
     )
 
-    count = check_all_connections(session.engine, now=datetime.now(UTC))
+    started = datetime.now(UTC)
+    count = check_all_connections(session.engine, now=started)
     print_message("waiting for {count} systems to respond to the connection check", count=count)
     within_s = session.settings.gateway.poll_s + _RESPONSE_MARGIN_S
     for _ in wait_for_check_responses(session.engine, within_s=within_s):
         pass
-    return timedelta(0)
+    record_missed_checks(session.engine, sent_until=started, now=datetime.now(UTC))

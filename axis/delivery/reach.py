@@ -19,6 +19,9 @@ CONNECTION_CHECK: Final = "connection-check"
 #: A system that was active within this time counts as reachable.
 RECENT_ACTIVITY_WINDOW: Final = timedelta(hours=1)
 
+#: An inactive system counts as disconnected once a delivery has waited this long for it.
+FETCH_GRACE_PERIOD: Final = timedelta(minutes=2)
+
 #: The UUID version of connection check ids. Package and delivery ids have version 5.
 _CHECK_UUID_VERSION: Final = 8
 
@@ -26,8 +29,8 @@ _CHECK_UUID_VERSION: Final = 8
 class SystemReachability(StrEnum):
     """The current reachability of an office's system."""
 
-    SILENT = "silent"  #: its system supports connection checks, but missed the last one
-    UNKNOWN = "unknown"  #: its system supports no connection checks and has no recent request
+    SILENT = "silent"  #: its system missed a connection check, or is inactive while deliveries wait
+    UNKNOWN = "unknown"  #: its system is inactive, supports no checks and has nothing to fetch
     NO_SYSTEM = "no-system"  #: no connected system acts for it
     REACHED = "reached"
 
@@ -43,6 +46,7 @@ class LastSystemActivity:
     answers_checks: bool | None = None  #: as declared in its last mailbox request
     checked_at: datetime | None = None  #: when the last connection check was sent
     answered_at: datetime | None = None  #: when it last answered a connection check
+    missed_at: datetime | None = None  #: when an operator's check last ended without its answer
 
     @property
     def received_at(self) -> datetime | None:
@@ -63,7 +67,11 @@ class LastSystemActivity:
 
 
 def compute_reachability(
-    call: LastSystemActivity | None, *, now: datetime, patience: timedelta
+    call: LastSystemActivity | None,
+    *,
+    now: datetime,
+    patience: timedelta,
+    waiting_since: datetime | None = None,
 ) -> tuple[SystemReachability, datetime | None]:
     """Return whether a connected system is reachable, and when it was last active.
 
@@ -71,18 +79,21 @@ def compute_reachability(
         call: the system's latest activity, or None if it never sent a request.
         now: the current time.
         patience: the time in which a connection check must be answered.
+        waiting_since: when the oldest delivery that the system has not fetched was routed.
     """
+    is_awaited = waiting_since is not None and now - waiting_since >= FETCH_GRACE_PERIOD
     if call is None:
-        return SystemReachability.UNKNOWN, None
+        return (SystemReachability.SILENT if is_awaited else SystemReachability.UNKNOWN), None
     checked_at = call.checked_at if call.answers_checks and call.is_unanswered else None
-    if checked_at is not None and now - checked_at >= patience:
-        return SystemReachability.SILENT, call.received_at
+    if checked_at is not None:
+        is_missed = call.missed_at is not None and call.missed_at >= checked_at
+        if is_missed or now - checked_at >= patience:
+            return SystemReachability.SILENT, call.received_at
     active_at = max(call.at, call.received_at or call.at)
     if now - active_at <= RECENT_ACTIVITY_WINDOW:
         return SystemReachability.REACHED, active_at
-    return (
-        SystemReachability.SILENT if call.answers_checks else SystemReachability.UNKNOWN
-    ), active_at
+    is_silent = call.answers_checks or is_awaited
+    return (SystemReachability.SILENT if is_silent else SystemReachability.UNKNOWN), active_at
 
 
 def derive_connection_check_id(system_id: str, sent_at: datetime) -> UUID:

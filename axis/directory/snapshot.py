@@ -234,11 +234,15 @@ class Directory:
 
         Between two such changes, the result for a code does not depend on the time.
         """
+        cache: dict[str, ResolvedAddress | HeldAddress] = {}
+        self._asked = (*self.find_stable_period(t), cache)
+        return cache
+
+    def find_stable_period(self, t: int) -> tuple[int, int]:
+        """Return the period around a time in which no change takes effect, in microseconds."""
         past = [timestamp for timestamp in self._instants if timestamp <= t]
         future = [timestamp for timestamp in self._instants if timestamp > t]
-        cache: dict[str, ResolvedAddress | HeldAddress] = {}
-        self._asked = (max(past, default=MIN_TIMESTAMP), min(future, default=MAX_TIMESTAMP), cache)
-        return cache
+        return max(past, default=MIN_TIMESTAMP), min(future, default=MAX_TIMESTAMP)
 
     def get_office(self, office_id: str, at: datetime) -> Office | None:
         """Return the office with the given id as of the given time, or None."""

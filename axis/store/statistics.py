@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Collection, Mapping, Sequence
 from dataclasses import dataclass
 from datetime import datetime, timedelta
 from typing import Any, Final
@@ -165,19 +165,16 @@ def list_daily_traffic(
     ]
 
 
-def list_hourly_totals(
+def list_hourly_buckets(
     connection: sa.Connection, *, since: datetime, until: datetime
 ) -> list[tuple[datetime, int, int]]:
-    """Return the hourly counts of all deliveries and confirmed deliveries in a period."""
-    total = sa.func.sum(TRAFFIC.c.deliveries)
-    confirmed = sa.func.sum(sa.case((TRAFFIC.c.bucket >= 0, TRAFFIC.c.deliveries), else_=0))
+    """Return the hour, bucket and count of the traffic in a period, for all levels and lanes."""
     query = (
-        sa.select(TRAFFIC.c.hour, total, confirmed)
-        .where(TRAFFIC.c.hour >= since, TRAFFIC.c.hour < until, TRAFFIC.c.bucket > DOCUMENTS_BUCKET)
-        .group_by(TRAFFIC.c.hour)
-        .order_by(TRAFFIC.c.hour)
+        sa.select(TRAFFIC.c.hour, TRAFFIC.c.bucket, sa.func.sum(TRAFFIC.c.deliveries))
+        .where(TRAFFIC.c.hour >= since, TRAFFIC.c.hour < until)
+        .group_by(TRAFFIC.c.hour, TRAFFIC.c.bucket)
     )
-    return [(hour, int(all_), int(done)) for hour, all_, done in connection.execute(query)]
+    return [(hour, bucket, int(count)) for hour, bucket, count in connection.execute(query)]
 
 
 def count_refusals_by_code(connection: sa.Connection, *, since: datetime) -> list[tuple[str, int]]:
@@ -254,22 +251,28 @@ def list_backlog_samples(
 
 
 def find_peak_backlog(
-    connection: sa.Connection, *, since: datetime, until: datetime, limit: int
+    connection: sa.Connection,
+    *,
+    since: datetime,
+    until: datetime,
+    limit: int,
+    within: Collection[str] | None = None,
 ) -> dict[str, dict[int, int]]:
     """Return each office's peak backlog for each hour of the day, in Vietnamese time.
 
     Only the offices with the highest backlog in the period are included, highest first.
+    ``within`` limits the result to the given offices.
     """
     c = BACKLOG.c
     recorded = sa.and_(c.hour >= since, c.hour < until, c.office_id != ALL_OFFICES)
     peak = sa.func.max(c.waiting)
-    offices = connection.scalars(
+    ranked = connection.scalars(
         sa.select(c.office_id)
         .where(recorded)
         .group_by(c.office_id)
         .order_by(peak.desc(), c.office_id)
-        .limit(limit)
     ).all()
+    offices = [office_id for office_id in ranked if within is None or office_id in within][:limit]
     hours: dict[str, dict[int, int]] = {office_id: {} for office_id in offices}
     hour = _extract_local_hour(connection, c.hour)
     query = (

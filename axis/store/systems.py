@@ -189,6 +189,16 @@ def mark_connection_checks_sent(
     return sent.rowcount
 
 
+def mark_checks_missed(connection: sa.Connection, *, sent_until: datetime, at: datetime) -> None:
+    """Record that the unanswered connection checks sent until a given time have timed out."""
+    call = SYSTEM_CALL.c
+    connection.execute(
+        sa.update(SYSTEM_CALL)
+        .where(call.answers_checks, _build_unanswered_filter(), call.checked_at <= sent_until)
+        .values(missed_at=at)
+    )
+
+
 def list_unanswered_checks(connection: sa.Connection) -> Mapping[str, datetime]:
     """Return when each unanswered connection check was sent, by system ID."""
     call = SYSTEM_CALL.c
@@ -211,18 +221,22 @@ def _build_unanswered_filter() -> sa.ColumnElement[bool]:
 
 
 def count_system_offices(
-    connection: sa.Connection, system_ids: Collection[str], at: datetime
+    connection: sa.Connection, at: datetime, system_ids: Collection[str] | None = None
 ) -> Mapping[str, int]:
-    """Count the offices that each active, connected system serves at a given time."""
+    """Count the active offices of the active, connected systems (by default, of all)."""
+    standing = OFFICE_STANDING.c
     query = (
         sa.select(SYSTEM_OFFICE.c.system_id, sa.func.count().label("offices"))
         .join(SYSTEM, SYSTEM.c.system_id == SYSTEM_OFFICE.c.system_id)
         .where(SYSTEM.c.until_version.is_(None), SYSTEM.c.connected)
         .where(SYSTEM.c.state == SystemState.ACTIVE.value, build_valid_at_filter(SYSTEM_OFFICE, at))
-        .where(SYSTEM_OFFICE.c.system_id.in_(system_ids))
+        .join(OFFICE_STANDING, standing.office_id == SYSTEM_OFFICE.c.office_id)
+        .where(build_valid_at_filter(OFFICE_STANDING, at))
+        .where(standing.state == OfficeState.ACTIVE.value)
         .group_by(SYSTEM_OFFICE.c.system_id)
-        .order_by(SYSTEM_OFFICE.c.system_id)
     )
+    if system_ids is not None:
+        query = query.where(SYSTEM_OFFICE.c.system_id.in_(system_ids))
     return {row.system_id: row.offices for row in connection.execute(query)}
 
 

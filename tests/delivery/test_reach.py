@@ -26,6 +26,8 @@ def ago(minutes: int | None):
         (True, {"at": 1, "checked_at": 10}, "silent", None),
         (True, {"at": 1, "checked_at": 10, "confirmed_at": 11}, "silent", 11),
         (True, {"at": 1, "checked_at": 10, "answered_at": 10}, "reached", 1),
+        (True, {"at": 3, "checked_at": 2, "missed_at": 1}, "silent", None),
+        (True, {"at": 3, "checked_at": 2, "missed_at": 30}, "reached", 3),
     ],
 )
 def test_a_system_is_reachable_if_it_was_active_and_missed_no_check(
@@ -37,6 +39,16 @@ def test_a_system_is_reachable_if_it_was_active_and_missed_no_check(
         state,
         ago(active),
     )
+
+
+@pytest.mark.parametrize(
+    ("active", "waited", "state"),
+    [(None, 1, "unknown"), (None, 2, "silent"), (61, 2, "silent"), (60, 500, "reached")],
+)
+def test_an_inactive_system_is_disconnected_once_a_delivery_waits(active, waited, state) -> None:
+    call = active and LastSystemActivity(at=ago(active), door="vxp")
+    found = compute_reachability(call, now=NOW, patience=timedelta(0), waiting_since=ago(waited))
+    assert found[0] == state
 
 
 def test_a_system_that_never_called_is_unknown() -> None:

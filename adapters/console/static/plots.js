@@ -4,7 +4,7 @@
 const style = getComputedStyle(document.documentElement);
 const colour = (name) => style.getPropertyValue(name).trim();
 Chart.defaults.font.family = "Roboto, sans-serif";
-Chart.defaults.font.size = 0.8 * parseFloat(getComputedStyle(document.querySelector(".plot")).fontSize);
+Chart.defaults.font.size = 0.8 * parseFloat(getComputedStyle(document.querySelector(".plot") ?? document.body).fontSize);
 Chart.defaults.color = colour("--pico-color");
 Chart.defaults.borderColor = colour("--pico-muted-border-color");
 Chart.defaults.animation = false;
@@ -43,7 +43,8 @@ function dataset(head, number, rows) {
     borderColor: shade,
     borderDash: head.dataset.colour === "usual" ? [6, 4] : [],
     pointStyle: !isLine ? "rect" : head.dataset.colour === "usual" ? "line" : "circle",
-    pointRadius: head.dataset.colour === "usual" ? 0 : 3,
+    pointRadius: head.dataset.colour === "usual" ? 0 : 2,
+    borderWidth: isLine ? 2 : 0,
     order: isLine ? 0 : 1,
     stack: isLine ? head.textContent : "bars",
   };
@@ -79,7 +80,7 @@ function drawPlots() {
         maintainAspectRatio: false,
         interaction: { mode: "index", intersect: false },
         scales: {
-          x: { stacked: true, grid: { display: false } },
+          x: { stacked: true, grid: { display: false }, ticks: { maxRotation: 0 } },
           y: units
             ? {
                 type: "logarithmic",
@@ -89,7 +90,7 @@ function drawPlots() {
             : { stacked: true, beginAtZero: true, suggestedMax: 5, ticks: { precision: 0 } },
         },
         plugins: {
-          legend: { display: heads.length > 1, position: "bottom", labels: { usePointStyle: true } },
+          legend: { display: heads.length > 1, position: "bottom", labels: { usePointStyle: true, boxHeight: 8 } },
           tooltip: units
             ? { callbacks: { label: (item) => `${item.dataset.label}: ${duration(item.raw, units)}` } }
             : {},

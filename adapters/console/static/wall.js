@@ -10,6 +10,7 @@ async function renew() {
     if (answer.redirected) return location.assign(answer.url); // the session has expired
     if (!answer.ok) throw new Error(answer.status);
     const page = new DOMParser().parseFromString(await answer.text(), "text/html");
+    for (const chart of Object.values(Chart.instances)) chart.destroy();
     document.querySelector("main").replaceWith(page.querySelector("main"));
     since = null;
     drawPlots();

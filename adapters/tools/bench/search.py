@@ -167,6 +167,9 @@ def _build_page_paths(engine: sa.Engine) -> dict[str, Callable[[int], str]]:
 
     return {
         "overview": lambda _: "/",
+        "wall": lambda _: "/wall",
+        "connections": lambda _: "/reach",
+        "connections, one province": lambda n: f"/reach?province=H{n % 34 + 1:02}",
         "search, number": lambda n: search(q=packages[n % len(packages)].sign, all="1"),
         "search, words": lambda _: search(q=" ".join(rng.choices(SUBJECT_WORDS[4:40], k=2))),
         "search, nothing asked": lambda _: "/search",

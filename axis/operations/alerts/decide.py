@@ -7,6 +7,8 @@ escalated  the alarm is still active and unacknowledged ``escalate_after_s`` aft
 over       the alarm has ended, and an alert had been sent
 =========  =======================================================================================
 
+An alarm in ``IMMEDIATE_ALARMS`` does not wait for ``settle_s``.
+
 A silenced alarm sends no alerts. If it is still active when the silence ends, they are sent then.
 """
 
@@ -17,11 +19,15 @@ from dataclasses import dataclass, field, replace
 from datetime import datetime, timedelta
 from enum import StrEnum
 from fnmatch import fnmatchcase
+from typing import Final
 
 from axis.sections import AlertSettings
 from axis.store.alarms import AlarmRecord, AlertState, SilenceRule
 
 AlarmKey = tuple[str, str]
+
+#: The codes of the alarms whose alert is sent as soon as they are raised.
+IMMEDIATE_ALARMS: Final = frozenset({"doctor.urgent-waiting"})
 
 
 class AlertKind(StrEnum):
@@ -94,7 +100,8 @@ def _decide_for_alarm(
 ) -> AlertState:
     if state.acked_at is not None:
         return state
-    settled = alarm.first_at + timedelta(seconds=settings.settle_s)
+    delay_s = 0 if alarm.code in IMMEDIATE_ALARMS else settings.settle_s
+    settled = alarm.first_at + timedelta(seconds=delay_s)
     if state.told_at is None:
         if now < settled:
             return state

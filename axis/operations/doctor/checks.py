@@ -179,10 +179,10 @@ ALL_CHECKS: Final = (
     HealthCheck(
         name="systems",
         look=traffic.check_systems,
-        en="systems that reject notifications, have no AMQP account or have been inactive for "
-        "longer than usual",
-        vi="các hệ thống không nhận được thông báo, chưa có tài khoản AMQP hoặc không hoạt "
-        "động lâu hơn bình thường",
+        en="systems that are disconnected, reject notifications, have no AMQP account or have been "
+        "inactive for longer than usual",
+        vi="các hệ thống mất kết nối, không nhận được thông báo, chưa có tài khoản AMQP hoặc "
+        "không hoạt động lâu hơn bình thường",
         why_en="an office is often the last to notice that its eOffice system is down",
         why_vi="cơ quan thường chậm phát hiện khi hệ thống eOffice của mình gặp sự cố",
         needs=_NEEDS_DATABASE,

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Sequence
+from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import asdict
 from datetime import datetime, time, timedelta
 from itertools import pairwise
@@ -19,7 +19,7 @@ from axis.errors import AxisError
 from axis.operations.doctor.values import CheckContext, CheckFindings
 from axis.services.attachments.inspection.clamd import ClamdScanner
 from axis.services.deliveries.summary import summarize_all_deliveries
-from axis.services.systems.reachability import list_silent_systems
+from axis.services.systems.reachability import SilentSystem, list_silent_systems
 from axis.store.attachments import find_oldest_check_due_time, find_upgrade_time
 from axis.store.checks import (
     count_parked_by_reason,
@@ -31,13 +31,18 @@ from axis.store.engine import transaction
 from axis.store.lock import is_role_lock_held
 from axis.store.notifications import select_systems_by_method
 from axis.store.pending_packages import list_pending_packages
-from axis.store.systems import find_systems, find_unconnected_offices, list_queued_systems
+from axis.store.systems import (
+    count_system_offices,
+    find_systems,
+    find_unconnected_offices,
+    list_queued_systems,
+)
 
 #: The sample size for a system's usual sending rate, and the minimum sample size.
 _RATE_SAMPLE_SIZE: Final = 200
 _MIN_RATE_SAMPLE_SIZE: Final = 20
-#: The maximum number of offices listed by name; the others are only counted.
-_MAX_NAMED_OFFICES: Final = 5
+#: The maximum number of offices or systems listed by name; the others are only counted.
+_MAX_NAMED: Final = 5
 #: The working hours in which silence is measured.
 _WORKDAY_START, _WORKDAY_END = time(7, 30), time(17, 0)
 _MAX_COUNTED_DAYS: Final = 60
@@ -123,13 +128,15 @@ def check_systems(context: CheckContext, findings: CheckFindings) -> None:
         failed = list_failing_systems(connection)
         sent = list_recent_send_times(connection, most=_RATE_SAMPLE_SIZE)
         silent = list_silent_systems(connection, context.settings.clock, now=now)
+        served = sum(count_system_offices(connection, now).values()) if silent else 0
         by_amqp = sorted(select_systems_by_method(connection, ReceiveMethod.AMQP))
         known = {*sent, *by_amqp, *(f.system_id for f in failed), *(s.system_id for s in silent)}
-        directory = find_systems(connection, known)
+        names = {key: found.name or key for key, found in find_systems(connection, known).items()}
 
     def add(code: str, system_id: str, **facts: Any) -> None:
-        name = directory[system_id].name if system_id in directory else ""
-        findings.add(AxisError(code, system=system_id, name=name or system_id, **facts))
+        findings.add(
+            AxisError(code, system=system_id, name=names.get(system_id, system_id), **facts)
+        )
 
     for system in failed:
         add(
@@ -143,15 +150,8 @@ def check_systems(context: CheckContext, findings: CheckFindings) -> None:
         add("doctor.system-without-account", system_id)
     findings.note(systems=len(sent), silent_offices=sum(system.offices for system in silent))
     days = WorkdayCalendar.from_settings(context.settings.workdays)
-    for unreachable in silent:
-        hours = compute_working_time(unreachable.since, now, days) // timedelta(hours=1)
-        if hours:  # at night, many offices turn off their computers
-            add(
-                "doctor.system-unreached",
-                unreachable.system_id,
-                hours=hours,
-                offices=unreachable.offices,
-            )
+    for problem in _iter_connection_problems(silent, names, served=served, now=now, days=days):
+        findings.add(problem)
     for system_id, timestamps in sent.items():
         silence = find_unusual_silence(
             timestamps,
@@ -163,6 +163,44 @@ def check_systems(context: CheckContext, findings: CheckFindings) -> None:
         if silence is not None:
             quiet, usual = (round(length / timedelta(hours=1), 1) for length in silence)
             add("doctor.system-quiet", system_id, hours=str(quiet), usual=str(usual))
+
+
+def _iter_connection_problems(
+    silent: Sequence[SilentSystem],
+    names: Mapping[str, str],
+    *,
+    served: int,
+    now: datetime,
+    days: WorkdayCalendar,
+) -> Iterator[AxisError]:
+    """Yield the findings for disconnected systems; ``served`` offices have a system.
+
+    Many offices turn off their computers at night. Outside working hours, a disconnection is
+    therefore only a remark, unless urgent documents wait or most offices are affected.
+    """
+    if not silent:
+        return
+    offices = sum(system.offices for system in silent)
+    listed = ", ".join(names[system.system_id] for system in silent[:_MAX_NAMED])
+    yield AxisError(
+        "doctor.most-disconnected" if 2 * offices > served else "doctor.systems-disconnected",
+        count=len(silent),
+        offices=offices,
+        total=served,
+        names=listed + (", …" if len(silent) > _MAX_NAMED else ""),
+    )
+    for system in silent:
+        key, name = system.system_id, names[system.system_id]
+        if system.urgent:
+            yield AxisError("doctor.urgent-waiting", system=key, name=name, count=system.urgent)
+        if hours := compute_working_time(system.since, now, days) // timedelta(hours=1):
+            yield AxisError(
+                "doctor.system-unreached",
+                system=key,
+                name=name,
+                hours=hours,
+                offices=system.offices,
+            )
 
 
 def _find_missing_accounts(context: CheckContext, systems: Sequence[str]) -> Sequence[str]:
@@ -182,7 +220,7 @@ def _find_missing_accounts(context: CheckContext, systems: Sequence[str]) -> Seq
 def check_offices(context: CheckContext, findings: CheckFindings) -> None:
     """Check that every office has a system that receives its documents."""
     with transaction(context.engine) as connection:
-        count, first = find_unconnected_offices(connection, context.now(), limit=_MAX_NAMED_OFFICES)
+        count, first = find_unconnected_offices(connection, context.now(), limit=_MAX_NAMED)
     findings.note(without_system=count)
     if count:
         names = ", ".join(f"{office.name} ({office.code})" for office in first)

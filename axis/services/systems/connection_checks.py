@@ -14,7 +14,11 @@ import sqlalchemy as sa
 
 from axis.settings import SchedulerSettings
 from axis.store.engine import open_read_connection, transaction
-from axis.store.systems import list_unanswered_checks, mark_connection_checks_sent
+from axis.store.systems import (
+    list_unanswered_checks,
+    mark_checks_missed,
+    mark_connection_checks_sent,
+)
 
 #: Maximum number of connection checks per scheduler round, so that responses are spread out.
 MAX_CHECKS_PER_ROUND: Final = 100
@@ -43,6 +47,15 @@ def check_all_connections(engine: sa.Engine, *, now: datetime) -> int:
     with transaction(engine) as connection:
         mark_connection_checks_sent(connection, quiet_since=now, limit=None, at=now)
         return len(list_unanswered_checks(connection))
+
+
+def record_missed_checks(engine: sa.Engine, *, sent_until: datetime, now: datetime) -> None:
+    """End an operator's round of checks: systems that have not answered count as disconnected.
+
+    They stay disconnected for every command and page until they respond.
+    """
+    with transaction(engine) as connection:
+        mark_checks_missed(connection, sent_until=sent_until, at=now)
 
 
 def load_unanswered_checks(engine: sa.Engine) -> Mapping[str, datetime]:

@@ -1,23 +1,26 @@
-"""Determine which offices are reachable, based on the last activity of their systems.
+"""Determine which systems and offices are connected.
 
+``axis doctor``, ``axis reach``, the metrics and the console all get their answer from this module.
 The functions raise ``DatabaseUnavailableError`` if the database cannot be reached.
 """
 
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Callable, Iterator, Mapping
+from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 from datetime import datetime, timedelta
+from itertools import groupby
 from typing import Final, NamedTuple
 
 import sqlalchemy as sa
 
-from axis.delivery.reach import LastSystemActivity, SystemReachability, compute_reachability
-from axis.directory.records import OfficeRecord, find_valid_fact, get_office_at, get_status_at
+from axis.delivery.reach import SystemReachability, compute_reachability
+from axis.directory.placement import OfficeGroup, find_province_id, group_active_offices
 from axis.directory.snapshot import Directory
-from axis.directory.values import Office, OfficeLevel, OfficeState, SystemState, to_micros
+from axis.directory.values import Office, SystemState
 from axis.settings import SchedulerSettings
+from axis.store.backlog import SystemBacklog, count_backlog_by_system
 from axis.store.directory import load_directory
 from axis.store.engine import transaction
 from axis.store.systems import count_system_offices, list_last_requests
@@ -33,8 +36,7 @@ class ReachabilityQuery:
     clock: SchedulerSettings  #: the settings of the scheduler
     now: datetime
     directory: Directory | None = None  #: loaded if the caller has none
-    #: timeout for answering a connection check; by default the interval between checks
-    patience: timedelta | None = None
+    office_ids: frozenset[str] | None = None  #: limits the answer to these offices
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -61,19 +63,162 @@ class ProvinceReachability:
         return sum(self.offices.values())
 
 
+class SilentSystem(NamedTuple):
+    """A disconnected system, with its active offices and its pending deliveries."""
+
+    system_id: str
+    offices: int
+    since: datetime
+    heard_at: datetime | None = None  #: None if it has never received anything
+    waiting: int = 0
+    urgent: int = 0  #: pending deliveries of urgent documents
+
+
+class SystemConnection(NamedTuple):
+    """The connection state of a system."""
+
+    reach: SystemReachability
+    heard_at: datetime | None = None
+    silent_since: datetime | None = None  #: set if the system is disconnected
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class ConnectionSnapshot:
+    """The connection state of all active offices at one moment."""
+
+    directory: Directory
+    now: datetime
+    groups: Sequence[OfficeGroup]
+    systems: Mapping[str, SystemConnection]  #: of the active, connected systems
+    backlog: Mapping[str, SystemBacklog]
+
+    def count_offices(self, groups: Sequence[OfficeGroup]) -> Counter[SystemReachability]:
+        """Count the offices of some groups in each state."""
+        total: Counter[SystemReachability] = Counter()
+        for group in groups:
+            total[self._get_connection(group).reach] += len(group.office_ids)
+        return total
+
+    def count_by_province(self) -> list[ProvinceReachability]:
+        """Count the offices of each province by state, ordered by province code."""
+        counts: dict[str, Counter[SystemReachability]] = {}
+        for group in self.groups:
+            reach = self._get_connection(group).reach
+            counts.setdefault(group.province_id, Counter())[reach] += len(group.office_ids)
+        provinces = [
+            ProvinceReachability(province=self.directory.get_office(key, self.now), offices=offices)
+            for key, offices in counts.items()
+        ]
+        return sorted(provinces, key=lambda item: _get_province_sort_key(item.province))
+
+    def list_silent_systems(self) -> list[SilentSystem]:
+        """List the disconnected systems, the most pressing first."""
+        offices: Counter[str] = Counter()
+        for group in self.groups:
+            offices[group.system_id or ""] += len(group.office_ids)
+        return _build_silent_systems(self.systems, offices, self.backlog)
+
+    def select_groups(
+        self,
+        *,
+        province: str | None = None,
+        system_id: str | None = None,
+        reach: SystemReachability | None = None,
+    ) -> list[OfficeGroup]:
+        """Return the groups of offices that match all given criteria.
+
+        Args:
+            province: an office code; only the offices in the same province are returned.
+            system_id: only the offices that this system acts for.
+            reach: only the offices in this state.
+
+        Raises:
+            OfficeUnknownError: no office has the code of the province.
+        """
+        chosen = None if province is None else find_province_id(self.directory, province, self.now)
+        return [
+            group
+            for group in self.groups
+            if chosen in (None, group.province_id)
+            and system_id in (None, group.system_id)
+            and reach in (None, self._get_connection(group).reach)
+        ]
+
+    def list_offices(
+        self, groups: Sequence[OfficeGroup], *, offset: int = 0, limit: int | None = None
+    ) -> list[OfficeReachability]:
+        """List the offices of some groups by state (disconnected first), province and code."""
+        found: list[OfficeReachability] = []
+        # Only the provinces on the requested page are looked up and sorted.
+        for _, same in groupby(sorted(groups, key=self._get_sort_key), self._get_sort_key):
+            block = list(same)
+            size = sum(len(group.office_ids) for group in block)
+            if offset < size and (limit is None or len(found) < limit):
+                offices = [office for group in block for office in self._expand_group(group)]
+                found += sorted(offices, key=lambda item: item.office.code)[offset:]
+            offset = max(0, offset - size)
+        return found[:limit]
+
+    def _get_connection(self, group: OfficeGroup) -> SystemConnection:
+        absent = SystemConnection(SystemReachability.NO_SYSTEM)
+        return self.systems.get(group.system_id or "", absent)
+
+    def _get_sort_key(self, group: OfficeGroup) -> tuple[int, bool, str]:
+        rank = list(SystemReachability).index(self._get_connection(group).reach)
+        province = self.directory.get_office(group.province_id, self.now)
+        return rank, *_get_province_sort_key(province)
+
+    def _expand_group(self, group: OfficeGroup) -> list[OfficeReachability]:
+        province = self.directory.get_office(group.province_id, self.now)
+        state = self._get_connection(group)
+        return [
+            OfficeReachability(
+                office=office,
+                province=province,
+                system_id=group.system_id,
+                reach=state.reach,
+                heard_at=state.heard_at,
+            )
+            for office_id in group.office_ids
+            if (office := self.directory.get_office(office_id, self.now)) is not None
+        ]
+
+
+def load_connections(engine: sa.Engine, query: ReachabilityQuery) -> ConnectionSnapshot:
+    """Return the connection state of the active offices."""
+    chosen = query.office_ids
+    with transaction(engine) as connection:
+        directory = query.directory or load_directory(connection)
+        states, backlog = _load_system_connections(connection, query.clock, query.now)
+        if chosen is not None:  # a system's state depends on all its deliveries, its figures do not
+            backlog = count_backlog_by_system(connection, chosen)
+    groups = group_active_offices(directory, query.now)
+    # A system without active offices cuts nobody off, so it is never reported as disconnected.
+    serving = {group.system_id for group in groups}
+    states = {
+        key: state for key, state in states.items() if key in serving or not state.silent_since
+    }
+    if chosen is not None:
+        groups = [
+            group._replace(office_ids=[key for key in group.office_ids if key in chosen])
+            for group in groups
+            if not chosen.isdisjoint(group.office_ids)
+        ]
+    systems = {
+        system_id: states.get(system_id, SystemConnection(SystemReachability.UNKNOWN))
+        for system_id, system in directory.get_systems().items()
+        if system.connected and system.state == SystemState.ACTIVE
+    }
+    return ConnectionSnapshot(
+        directory=directory, now=query.now, groups=groups, systems=systems, backlog=backlog
+    )
+
+
 def count_offices_by_reachability(
     engine: sa.Engine, query: ReachabilityQuery
 ) -> list[ProvinceReachability]:
     """Count the offices of each province by reachability, ordered by province code."""
-    directory, found = _load_reachability(engine, query)
-    counts: dict[str, Counter[SystemReachability]] = {}
-    for entry in found:
-        counts.setdefault(entry.province_id, Counter())[entry.reach] += 1
-    provinces = [
-        ProvinceReachability(province=directory.get_office(province_id, query.now), offices=offices)
-        for province_id, offices in counts.items()
-    ]
-    return sorted(provinces, key=lambda item: _get_province_sort_key(item.province))
+    return load_connections(engine, query).count_by_province()
 
 
 def list_office_reachability(
@@ -84,73 +229,54 @@ def list_office_reachability(
     system_id: str | None = None,
     reach: SystemReachability | None = None,
 ) -> list[OfficeReachability]:
-    """List the active offices with their reachability, unresponsive offices first.
-
-    Offices with the same reachability are ordered by province and code.
-
-    Args:
-        engine: the database.
-        query: the time and the directory.
-        province: an office code; only the offices in the same province are returned.
-        system_id: only the offices that this system acts for.
-        reach: only the offices with this reachability.
+    """List the offices that :meth:`ConnectionSnapshot.select_groups` selects.
 
     Raises:
         OfficeUnknownError: no office has the code of the province.
     """
-    directory, found = _load_reachability(engine, query)
-    now = query.now
-    chosen = None if province is None else _find_province_id(directory, province, now)
-    offices = [
-        OfficeReachability(
-            office=get_office_at(entry.record, to_micros(now)),
-            province=directory.get_office(entry.province_id, now),
-            system_id=entry.system_id,
-            reach=entry.reach,
-            heard_at=entry.heard_at,
-        )
-        for entry in found
-        if chosen in (None, entry.province_id)
-        and system_id in (None, entry.system_id)
-        and reach in (None, entry.reach)
-    ]
-    order = list(SystemReachability)
-    return sorted(
-        offices,
-        key=lambda item: (
-            order.index(item.reach),
-            _get_province_sort_key(item.province),
-            item.office.code,
-        ),
+    found = load_connections(engine, query)
+    return found.list_offices(
+        found.select_groups(province=province, system_id=system_id, reach=reach)
     )
-
-
-def get_system_reachability(
-    call: LastSystemActivity | None, clock: SchedulerSettings, *, now: datetime
-) -> SystemReachability:
-    """Return the reachability of a connected system, based on its last request."""
-    return compute_reachability(call, now=now, patience=_get_check_timeout(clock))[0]
-
-
-class SilentSystem(NamedTuple):
-    """A system that has stopped responding, with the number of offices that it acts for."""
-
-    system_id: str
-    offices: int
-    since: datetime
 
 
 def list_silent_systems(
     connection: sa.Connection, clock: SchedulerSettings, *, now: datetime
 ) -> list[SilentSystem]:
-    """Return the connected systems that act for offices and have stopped responding."""
-    since = {}
-    for system_id, call in list_last_requests(connection).items():
-        reach, heard_at = compute_reachability(call, now=now, patience=_get_check_timeout(clock))
-        if reach is SystemReachability.SILENT:
-            since[system_id] = heard_at or call.checked_at or call.at
-    offices = count_system_offices(connection, since, now)
-    return [SilentSystem(key, count, since[key]) for key, count in offices.items()]
+    """List the disconnected systems, the most pressing first, without loading the directory."""
+    states, backlog = _load_system_connections(connection, clock, now)
+    silent = [system_id for system_id, state in states.items() if state.silent_since]
+    return _build_silent_systems(states, count_system_offices(connection, now, silent), backlog)
+
+
+def _load_system_connections(
+    connection: sa.Connection, clock: SchedulerSettings, now: datetime
+) -> tuple[Mapping[str, SystemConnection], Mapping[str, SystemBacklog]]:
+    """Return the state of each system that has made a request or has a backlog, and the backlog."""
+    calls, backlog = list_last_requests(connection), count_backlog_by_system(connection)
+    patience, states = _get_check_timeout(clock), {}
+    for system_id in calls.keys() | backlog.keys():
+        call, waiting_since = calls.get(system_id), backlog.get(system_id, SystemBacklog()).oldest
+        reach, heard_at = compute_reachability(
+            call, now=now, patience=patience, waiting_since=waiting_since
+        )
+        since = heard_at or (call.checked_at if call else waiting_since)
+        is_silent = reach is SystemReachability.SILENT
+        states[system_id] = SystemConnection(reach, heard_at, since if is_silent else None)
+    return states, backlog
+
+
+def _build_silent_systems(
+    states: Mapping[str, SystemConnection],
+    offices: Mapping[str, int],
+    backlog: Mapping[str, SystemBacklog],
+) -> list[SilentSystem]:
+    systems = []
+    for key, (_, heard_at, since) in states.items():
+        if since is not None and offices.get(key):
+            waiting, urgent, _ = backlog.get(key, SystemBacklog())
+            systems.append(SilentSystem(key, offices[key], since, heard_at, waiting, urgent))
+    return sorted(systems, key=lambda s: (-s.urgent, -s.waiting, -s.offices, s.system_id))
 
 
 def _get_check_timeout(clock: SchedulerSettings) -> timedelta:
@@ -160,75 +286,6 @@ def _get_check_timeout(clock: SchedulerSettings) -> timedelta:
         if clock.check_every_s > 0
         else _DEFAULT_CHECK_TIMEOUT
     )
-
-
-class _ReachabilityRecord(NamedTuple):
-    record: OfficeRecord
-    province_id: str
-    system_id: str | None
-    reach: SystemReachability
-    heard_at: datetime | None
-
-
-def _load_reachability(
-    engine: sa.Engine, query: ReachabilityQuery
-) -> tuple[Directory, Iterator[_ReachabilityRecord]]:
-    """Return the directory and the province and reachability of every active office."""
-    now, patience = query.now, query.patience
-    patience = _get_check_timeout(query.clock) if patience is None else patience
-    with transaction(engine) as connection:
-        directory = query.directory or load_directory(connection)
-        calls = list_last_requests(connection)
-    systems = {
-        system_id: compute_reachability(calls.get(system_id), now=now, patience=patience)
-        for system_id, system in directory.get_systems().items()
-        if system.connected and system.state == SystemState.ACTIVE
-    }
-    return directory, _iter_active_offices(directory, systems, to_micros(now))
-
-
-def _iter_active_offices(
-    directory: Directory, systems: Mapping[str, tuple[SystemReachability, datetime | None]], t: int
-) -> Iterator[_ReachabilityRecord]:
-    province_of = _make_province_lookup(directory, t)
-    for record in directory.iter_records():
-        status = get_status_at(record, t)
-        if status is None or status.state != OfficeState.ACTIVE:
-            continue
-        acting = find_valid_fact(record.actings, t)
-        system_id = acting.system_id if acting else None
-        reach, heard_at = systems.get(system_id or "", (SystemReachability.NO_SYSTEM, None))
-        yield _ReachabilityRecord(record, province_of(record.office_id), system_id, reach, heard_at)
-
-
-def _make_province_lookup(directory: Directory, t: int) -> Callable[[str], str]:
-    """Return a function that maps an office id to the id of its province.
-
-    The province is the highest provincial-level office among the office and its ancestors.
-    """
-    known: dict[str, str] = {}
-
-    def province_of(office_id: str) -> str:
-        found = known.get(office_id)
-        if found is not None:
-            return found
-        known[office_id] = ""  # ends the search if the data contain a cycle
-        record = directory.get_record(office_id)
-        if record is None:
-            return ""
-        parent, status = find_valid_fact(record.parents, t), get_status_at(record, t)
-        above = province_of(parent.parent_id) if parent else ""
-        is_province = status is not None and status.level == OfficeLevel.PROVINCIAL
-        known[office_id] = above or (office_id if is_province else "")
-        return known[office_id]
-
-    return province_of
-
-
-def _find_province_id(directory: Directory, code: str, now: datetime) -> str:
-    """Return the id of the province to which the office with the given code belongs."""
-    office = directory.require_office(code, now)
-    return _make_province_lookup(directory, to_micros(now))(office.office_id)
 
 
 def _get_province_sort_key(province: Office | None) -> tuple[bool, str]:

@@ -27,6 +27,7 @@ SYSTEM_CALL = sa.Table(
     sa.Column("answers_checks", sa.Boolean),
     sa.Column("checked_at", UtcTimestamp),
     sa.Column("answered_at", UtcTimestamp),
+    sa.Column("missed_at", UtcTimestamp),  # when an operator's check last ended without an answer
 )
 
 #: Bearer tokens; only a digest of the secret is stored.

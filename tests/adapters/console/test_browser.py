@@ -194,6 +194,20 @@ def test_the_wall_screen_renews_itself_and_says_when_it_cannot(visitor: Visitor)
     visitor.errors.clear()
 
 
+def test_the_wall_fits_its_screen_and_the_menu_fits_a_telephone(visitor: Visitor) -> None:
+    visitor.go("/wall")
+    page = visitor.sign_in("hoa")
+    overflowing = """[...document.querySelectorAll('html, .wall, .panel')].filter(
+        one => one.scrollHeight > one.clientHeight + 1 || one.scrollWidth > one.clientWidth + 1)"""
+    for width, height in ((1366, 768), (1920, 1080)):
+        page.set_viewport_size({"width": width, "height": height})
+        page.reload()
+        assert page.evaluate(f"{overflowing}.map(one => one.className)") == []
+    page.set_viewport_size(SMALL)
+    for entry in visitor.go("/").locator("nav.menu a").all():
+        expect(entry).to_be_in_viewport(ratio=0.99)
+
+
 def test_hostile_subjects_are_text(visitor: Visitor) -> None:
     page = visitor.go("/")
     visitor.sign_in("hoa")

@@ -65,10 +65,23 @@ def test_systems_that_answer_no_connection_check_are_found_in_working_hours(
     soon, late = MONDAY + timedelta(minutes=30), MONDAY + timedelta(hours=15)
     assert codes(axis.settings, "systems", now=lambda: soon) == []
     answer = answer_of(axis.settings, "systems", now=lambda: late)
-    (trouble,) = answer.troubles
+    _, trouble = answer.troubles
     assert trouble.code == "doctor.system-unreached"
     assert trouble.facts == {"system": "khac", "name": "khac", "hours": 9, "offices": 3}
     assert answer.facts["silent_offices"] == 3
+
+
+def test_disconnected_systems_are_reported_on_a_weekend(axis: Installation) -> None:
+    saturday = MONDAY + timedelta(days=5)
+    last = LastSystemActivity(at=saturday, door="rest", answers_checks=True, answered_at=saturday)
+    for system_id, code, verdict in (
+        ("vpcp", "doctor.systems-disconnected", CheckStatus.REMARK),
+        ("khac", "doctor.most-disconnected", CheckStatus.WARNING),
+    ):
+        with transaction(axis.engine) as connection:
+            save_last_requests(connection, {system_id: last})
+        answer = answer_of(axis.settings, "systems", now=lambda: saturday + timedelta(hours=2))
+        assert ([trouble.code for trouble in answer.troubles], answer.verdict) == ([code], verdict)
 
 
 def test_expiring_certificates_and_revocation_lists_are_found_in_time(axis: Installation) -> None:

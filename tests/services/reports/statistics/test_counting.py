@@ -17,7 +17,7 @@ from axis.services.reports.statistics.counting import (
     is_recount_due,
     truncate_to_hour,
 )
-from axis.services.reports.statistics.traffic import compare_hourly_traffic
+from axis.services.reports.statistics.traffic import compare_hourly_traffic, sum_daily_periods
 from axis.store.deliveries import list_package_deliveries, save_deliveries
 from axis.store.engine import transaction
 from axis.store.statistics import (
@@ -78,13 +78,21 @@ def test_today_is_compared_with_days_of_the_same_kind() -> None:
     sums = [(at, 2 if at.weekday() > 4 else 10 + n, 1) for n, at in enumerate(before)]
     left = [BacklogSample(hour=at, office_id=ALL_OFFICES, waiting=7) for at in before]
     hours = compare_hourly_traffic([*sums, (nine, 30, 12)], left, now=now, days=WorkdayCalendar())
-    assert (hours[9].came, hours[9].confirmed) == (30, 12)
-    assert hours[9].usual == median(count for _, count, _ in sums if count > 2)
-    assert hours[9].usually_left == 7
-    assert (hours[8].came, hours[8].usual, hours[8].left) == (0, 0, None)
-    assert hours[10].came is None
+    assert [hour.hour for hour in hours] == [*range(10, 24), *range(10)]
+    assert (hours[-1].came, hours[-1].confirmed) == (30, 12)
+    assert hours[-1].usual == median(count for _, count, _ in sums if count > 2)
+    assert hours[-1].usually_left == 7
+    assert (hours[-2].came, hours[-2].usual, hours[-2].left) == (0, 0, None)
     few = compare_hourly_traffic(sums[:1], left[:1], now=now, days=WorkdayCalendar())
-    assert (few[9].usual, few[9].usually_left) == (None, None)
+    assert (few[-1].usual, few[-1].usually_left) == (None, None)
+
+
+def test_the_last_24_hours_are_compared_with_an_equally_long_period_a_week_ago() -> None:
+    counts = {0: 5, 23: 7, 24: 1, 168: 40, 191: 3, 192: 100}
+    buckets = [(HOUR - timedelta(hours=age), DOCUMENTS_BUCKET, n) for age, n in counts.items()]
+    days, week_ago = sum_daily_periods(buckets, now=HOUR + timedelta(minutes=15))
+    assert [day.documents for day in days] == [0, 0, 0, 0, 0, 100, 43, 0, 0, 0, 0, 0, 1, 12]
+    assert week_ago.documents == 40 / 4 + 3
 
 
 def test_an_hour_is_counted_at_growing_distances() -> None:

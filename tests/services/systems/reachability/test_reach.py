@@ -19,6 +19,7 @@ from axis.delivery.reach import LastSystemActivity, SystemReachability, compute_
 from axis.services.systems.connection_checks import (
     MAX_CHECKS_PER_ROUND,
     check_all_connections,
+    record_missed_checks,
     send_due_checks,
 )
 from axis.services.systems.reachability import (
@@ -79,8 +80,8 @@ class Country:
                     self.calls.record_check_response(system_id, self.now)
             self.calls.flush()
 
-    def question(self, patience: timedelta | None = None) -> ReachabilityQuery:
-        return ReachabilityQuery(clock=SchedulerSettings(), now=self.now, patience=patience)
+    def question(self) -> ReachabilityQuery:
+        return ReachabilityQuery(clock=SchedulerSettings(), now=self.now)
 
 
 def test_fifty_offices_that_are_cut_off_are_all_named_within_one_round(
@@ -95,9 +96,8 @@ def test_fifty_offices_that_are_cut_off_are_all_named_within_one_round(
     cut_off_at = country.now
     check_all_connections(engine, now=country.now)
     country.work(timedelta(minutes=3), away=AWAY)
-    silent = list_office_reachability(
-        engine, country.question(timedelta(0)), reach=SystemReachability.SILENT
-    )
+    record_missed_checks(engine, sent_until=cut_off_at, now=country.now)
+    silent = list_office_reachability(engine, country.question(), reach=SystemReachability.SILENT)
     assert {seen.office.code for seen in silent} == CUT_OFF
     assert len(CUT_OFF) == 50
     assert all(seen.heard_at is not None and seen.heard_at <= cut_off_at for seen in silent)
@@ -124,9 +124,9 @@ def test_fifty_offices_that_are_cut_off_are_all_named_within_one_round(
         None: {SystemReachability.NO_SYSTEM: 1},
     }
 
-    map_ = page(country, tmp_path)
+    map_, listed = page(country, tmp_path), page(country, tmp_path, state="silent")
     offices = [seen.office for seen in list_office_reachability(engine, country.question())]
-    assert {each.code for each in offices if f'/offices/{each.office_id}"' in map_} == CUT_OFF
+    assert {each.code for each in offices if f'/offices/{each.office_id}"' in listed} == CUT_OFF
     assert 'aria-label="Nghệ An: 25 mất kết nối"' in map_
     assert 'aria-label="Hà Nội' not in map_  # not in this directory
     province = page(country, tmp_path, province="000.00.00.H14")
