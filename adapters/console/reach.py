@@ -2,11 +2,11 @@
 
 from __future__ import annotations
 
-from math import ceil
 from typing import Final
 
 from adapters.console.connections import load_visible_connections, summarize_connections
 from adapters.console.naming import make_system_name_lookup
+from adapters.console.paging import select_page
 from adapters.console.render import render_page
 from adapters.console.request import ConsoleRequest
 from adapters.console.response import ConsoleResponse
@@ -16,7 +16,6 @@ from axis.services.systems.reachability import ConnectionSnapshot
 
 #: Maximum number of offices on a page.
 MAX_OFFICES_SHOWN: Final = 50
-_MAX_PAGE_NUMBER: Final = 100_000
 
 
 def show_reachability(visit: ConsoleRequest) -> ConsoleResponse:
@@ -34,8 +33,12 @@ def show_reachability(visit: ConsoleRequest) -> ConsoleResponse:
     place = {"province": code or None, "system_id": system_id or None}
     total = found.count_offices(found.select_groups(**place, reach=None))
     count = total[state] if state else total.total()
-    pages = max(1, ceil(count / MAX_OFFICES_SHOWN))
-    page = min(max(1, visit.get_integer("page", 1, most=_MAX_PAGE_NUMBER)), pages)
+    page = select_page(visit, range(count), MAX_OFFICES_SHOWN)
+    offices = found.list_offices(
+        found.select_groups(**place, reach=state),
+        offset=(page.number - 1) * MAX_OFFICES_SHOWN,
+        limit=MAX_OFFICES_SHOWN,
+    )
     return render_page(
         visit,
         "reach_offices.html",
@@ -45,14 +48,8 @@ def show_reachability(visit: ConsoleRequest) -> ConsoleResponse:
         system_id=system_id,
         system_name=make_system_name_lookup(found.directory),
         state=state,
-        offices=found.list_offices(
-            found.select_groups(**place, reach=state),
-            offset=(page - 1) * MAX_OFFICES_SHOWN,
-            limit=MAX_OFFICES_SHOWN,
-        ),
-        count=count,
+        offices=offices,
         page=page,
-        pages=pages,
     )
 
 

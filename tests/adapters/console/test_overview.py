@@ -178,7 +178,7 @@ async def assert_disconnected(country: Country, systems: set[str]) -> None:
     assert set(read_codes(await country.get("/reach?state=silent"))) == codes
     assert f'/reach">{len(codes)} ' in await country.get("/reports")
     listed = (await country.get("/systems")).split('<tr id="')[1:]
-    assert {row.partition('"')[0] for row in listed if "state-silent" in row} == systems
+    assert {row.partition('"')[0] for row in listed if "state-failed" in row} == systems
 
 
 async def test_commands_and_pages_name_the_same_disconnected_systems(
