@@ -30,6 +30,7 @@ _MIN_COLUMN_WIDTH, _MAX_COLUMN_WIDTH = 9, 60
 #: The height of a line, and how many characters fit on a printed page.
 _LINE_HEIGHT_PT: Final = 15
 _PAGE_WIDTH: Final = 190
+_WRAPPED_CELL: Final = {"text_wrap": True, "valign": "top", "border": 1, "border_color": "#BFBFBF"}
 
 #: Leading apostrophes match too, so that reading returns exactly the written text.
 _FORMULA: Final = re.compile(r"'*[=+\-@\t\r\n＝＋－＠]")
@@ -86,6 +87,7 @@ def write_sheet(
     has_total: bool = False,
     widths: Sequence[int] = (),
     printed: int = 0,
+    wraps: bool = False,
 ) -> Any:
     """Add a sheet with a frozen header row, filters and fitted column widths.
 
@@ -99,9 +101,12 @@ def write_sheet(
         has_total: whether the last row is a total, which filters exclude.
         widths: the column widths in characters; default: fitted to the first rows.
         printed: the number of columns that are printed, on one page across; default: all.
+        wraps: whether long texts continue on further lines, and cells have borders.
     """
-    bold = book.add_format({"bold": True, "text_wrap": True, "valign": "top"})
-    number = book.add_format({"num_format": "#,##0"})
+    cell = _WRAPPED_CELL if wraps else {}
+    bold = book.add_format({**cell, "bold": True, "text_wrap": True, "valign": "top"})
+    number = book.add_format({**cell, "num_format": "#,##0"})
+    plain = book.add_format(cell) if wraps else None
     time = book.add_format({"num_format": "dd/mm/yyyy hh:mm:ss", "align": "center"})
     sheet = book.add_worksheet(name)
     for place, text in enumerate(above):
@@ -114,26 +119,28 @@ def write_sheet(
         _compute_column_width(heading, [row[place] for row in first])
         for place, heading in enumerate(headings)
     ]
-    lines = 1
     for place, (heading, width) in enumerate(zip(headings, widths, strict=True)):
         sheet.set_column(place, place, width)
         sheet.write_string(top, place, heading, bold)
-        lines = max(lines, len(textwrap.wrap(heading, int(width) - 2)))
-    sheet.set_row(top, _LINE_HEIGHT_PT * lines)
+    sheet.set_row(top, _compute_row_height(headings, widths))
     last = top
     for last, row in enumerate(chain(first, ahead), start=top + 1):
+        if wraps:  # LibreOffice does not fit the height of rows in a workbook with charts
+            sheet.set_row(last, _compute_row_height(row, widths))
         for place, value in enumerate(row):
             if isinstance(value, int | float) and not isinstance(value, bool):
-                sheet.write_number(last, place, value, number if has_total else None)
+                sheet.write_number(last, place, value, number if has_total or wraps else None)
             elif isinstance(value, datetime):
                 sheet.write_datetime(last, place, value, time)
             elif value is not None and value != "":
-                sheet.write_string(last, place, str(value))
+                sheet.write_string(last, place, str(value), plain)
+            elif wraps:
+                sheet.write_blank(last, place, None, plain)
     sheet.freeze_panes(top + 1, fixed)
     sheet.autofilter(top, 0, max(top, last - has_total), len(headings) - 1)
     sheet.repeat_rows(top)
     if has_total and last > top:
-        sums = book.add_format({"num_format": "#,##0", "bold": True, "top": 1})
+        sums = book.add_format({**cell, "num_format": "#,##0", "bold": True, "top": 1})
         for place in range(len(headings)):
             value = row[place] if place < len(row) else None
             sheet.write(last, place, value, sums)
@@ -142,6 +149,16 @@ def write_sheet(
         sheet.print_area(0, 0, last, printed - 1)
         sheet.fit_to_pages(1, 0)
     return sheet
+
+
+def _compute_row_height(row: Sequence[object], widths: Sequence[int]) -> int:
+    """Return the height in points that the wrapped texts of a row need."""
+    lines = [
+        len(textwrap.wrap(value, width - 2))
+        for value, width in zip(row, widths, strict=True)
+        if isinstance(value, str) and len(value) > width - 2
+    ]
+    return _LINE_HEIGHT_PT * max([1, *lines])
 
 
 def _compute_column_width(heading: str, values: Iterable[object]) -> int:

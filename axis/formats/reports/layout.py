@@ -10,8 +10,7 @@ from typing import Final, Generic, TypeVar
 PositionT = TypeVar("PositionT")
 
 _MAX_SCALE_STEPS: Final = 5
-#: The number of lines or table rows that share a page with the signature block.
-_STRIPS_BEFORE_SIGNATURE: Final = 3
+_MIN_ROWS_ON_PAGE: Final = 4
 
 
 @dataclass(frozen=True, slots=True)
@@ -29,12 +28,18 @@ def keep_with_next(strips: Iterable[Strip[PositionT]]) -> list[Strip[PositionT]]
     return [replace(strip, keeps_with_next=True) for strip in strips]
 
 
+def allows_break_after(number: int, rows: int) -> bool:
+    """Return whether a page may end after a table's row, counted from 1, without stray rows."""
+    return number == rows or min(number, rows - number) >= _MIN_ROWS_ON_PAGE
+
+
 def append_signature(
-    body: Sequence[Strip[PositionT]], signature: Iterable[Strip[PositionT]]
+    body: Sequence[Strip[PositionT]], signature: Sequence[Strip[PositionT]]
 ) -> list[Strip[PositionT]]:
-    """Append the signature block to a report, so that it is never alone on a page."""
-    drawn = [index for index, strip in enumerate(body) if strip.draw is not None]
-    first = drawn[-_STRIPS_BEFORE_SIGNATURE:][0]
+    """Append the signature block, and keep text of at least half its height on the same page."""
+    first, wanted = len(body) - 1, _sum_heights(signature) / 2
+    while first and (body[first].draw is None or _sum_heights(body[first:]) < wanted):
+        first -= 1
     return [*body[:first], *keep_with_next([*body[first:], *signature])]
 
 

@@ -13,7 +13,7 @@ from axis.formats.reports.document import (
     list_table_headings,
     list_table_lines,
 )
-from axis.formats.reports.layout import Strip, keep_with_next
+from axis.formats.reports.layout import Strip, allows_break_after, keep_with_next
 from axis.formats.reports.pdf_canvas import LEFT_MM, WIDTH_MM, PdfStrip, ReportCanvas, TextStyle
 
 #: A table uses the largest font size that leaves enough room for the labels.
@@ -21,7 +21,6 @@ _FONT_SIZES_PT: Final = (8.5, 8, 7.5, 7, 6.5, 6, 5.5, 5)
 _MIN_LABEL_MM: Final = 44.0
 _PREFERRED_LABEL_MM: Final = 62.0
 _PREFERRED_VALUE_MM: Final = 24.0
-_MIN_ROWS_ON_PAGE: Final = 4
 _MAX_CODE_MM: Final = 26.0
 _PADDING_X_MM, _PADDING_Y_MM = 0.9, 0.45
 _HEADER_FILL, _GROUP_FILL = "#E4E9EF", "#F3F5F8"
@@ -52,7 +51,7 @@ def lay_out_table(canvas: ReportCanvas, table: Table, document: ReportDocument) 
         if line.remark:
             remark = (line.remark, WIDTH_MM - widths[0], TextStyle(size, "I"))
             parts.append(_lay_out_row(canvas, [("", widths[0], style), remark]))
-        is_kept = number < len(lines) and min(number, len(lines) - number) < _MIN_ROWS_ON_PAGE
+        is_kept = not allows_break_after(number, len(lines))
         strips += [*keep_with_next(parts[:-1]), replace(parts[-1], keeps_with_next=is_kept)]
     return [*keep_with_next([header]), *(replace(strip, header=header) for strip in strips)]
 

@@ -5,6 +5,7 @@ from __future__ import annotations
 import io
 import textwrap
 from collections.abc import Mapping, Sequence
+from dataclasses import replace
 from datetime import UTC
 from typing import Any, Final, NamedTuple
 
@@ -12,16 +13,24 @@ from axis.formats.reports.document import (
     BarChart,
     Block,
     ColumnChart,
+    DataSheet,
     Paragraph,
     ReportDocument,
     Table,
     TableValue,
     build_heading,
     build_signature_fields,
+    format_value,
     list_table_headings,
     list_table_lines,
 )
-from axis.formats.reports.layout import Strip, append_signature, keep_with_next, paginate
+from axis.formats.reports.layout import (
+    Strip,
+    allows_break_after,
+    append_signature,
+    keep_with_next,
+    paginate,
+)
 from axis.formats.reports.xlsx_charts import FONT, ChartWriter
 from axis.formats.writing import create_workbook, write_sheet
 
@@ -29,11 +38,12 @@ from axis.formats.writing import create_workbook, write_sheet
 _Row = Strip[int]
 _Style = Mapping[str, object]
 
-_NUMBER_PX, _LABEL_PX, _VALUE_PX = 44, 280, 84
-_MIN_VALUE_COLUMNS: Final = 6
+_NUMBER_PX, _LABEL_PX, _VALUE_PX = 44, 270, 78
+_MIN_VALUE_COLUMNS: Final = 8
+_MAX_DATA_COLUMN_WIDTH: Final = 56
 _LINE_PT: Final = 15
 #: The printable area of an A4 page, less a reserve for differences between programs.
-_PAGE_WIDTH_PT, _PAGE_HEIGHT_PT = 485, 715
+_PAGE_WIDTH_PT, _PAGE_HEIGHT_PT = 500, 700
 _PT_PER_PX: Final = 0.75
 
 _TEXT: Final[_Style] = {"font_name": FONT, "font_size": 11, "text_wrap": True, "valign": "vcenter"}
@@ -66,9 +76,21 @@ def render_xlsx(document: ReportDocument) -> bytes:
                 above=(document.title, *document.subtitles),
                 fixed=data.fixed,
                 has_total=data.has_total,
+                widths=_compute_column_widths(data),
+                wraps=True,
             )
         report_sheet.write()
     return file.getvalue()
+
+
+def _compute_column_widths(data: DataSheet) -> list[int]:
+    """Return widths in characters at which no number is hidden, including the totals."""
+    widths = []
+    for heading, *values in zip(data.headings, *data.rows, strict=True):
+        texts = [*heading.split(), *(format_value(value, "en") for value in values)]
+        longest = max(len(heading) // 2, *map(len, texts))
+        widths.append(min(longest + 4, _MAX_DATA_COLUMN_WIDTH))
+    return widths
 
 
 class _ReportSheetWriter:
@@ -91,8 +113,7 @@ class _ReportSheetWriter:
             title = self._lay_out_text(f"{number}. {section.title}", style)
             body += keep_with_next([Strip(_LINE_PT), title])
             for block in section.blocks:
-                *rows, last = self._lay_out_block(block)
-                body += [*keep_with_next(rows), last]
+                body += self._lay_out_block(block)
         scale = _PAGE_WIDTH_PT / (sum(self._widths) * _PT_PER_PX)
         row, breaks = 0, []
         for page in paginate(
@@ -109,7 +130,7 @@ class _ReportSheetWriter:
         self._sheet.hide_gridlines(2)
         self._sheet.set_paper(9)
         self._sheet.set_margins(left=0.7, right=0.5, top=0.7, bottom=0.7)
-        self._sheet.set_print_scale(int(scale * 100))
+        self._sheet.fit_to_pages(1, 0)
         self._sheet.set_h_pagebreaks(breaks[:-1])
         self._sheet.print_area(0, 0, row - 1, len(self._widths) - 1)
         self._sheet.set_footer("&R&P/&N")
@@ -145,14 +166,17 @@ class _ReportSheetWriter:
     def _lay_out_table(self, table: Table) -> list[_Row]:
         spans = [1, len(self._widths) - 1 - len(table.headings)] + [1] * len(table.headings)
         headings = zip(list_table_headings(table, self._document), spans, strict=True)
-        rows = [self._lay_out_row([_Cell(text, span, _HEADER) for text, span in headings])]
-        for line in list_table_lines(table, self._document):
+        header = self._lay_out_row([_Cell(text, span, _HEADER) for text, span in headings])
+        rows, lines = keep_with_next([header]), list_table_lines(table, self._document)
+        for number, line in enumerate(lines, start=1):
             style = {**_CELL, "bold": line.is_total}
             styles = [{**style, "align": "center"}] + [style] * (len(spans) - 1)
-            rows.append(self._lay_out_row(list(map(_Cell, line.cells, spans, styles))))
+            parts = [self._lay_out_row(list(map(_Cell, line.cells, spans, styles)))]
             if line.remark:
                 remark = _Cell(line.remark, len(self._widths) - 1, {**_CELL, "italic": True})
-                rows.append(self._lay_out_row([_Cell("", 1, _CELL), remark]))
+                parts.append(self._lay_out_row([_Cell("", 1, _CELL), remark]))
+            is_kept = not allows_break_after(number, len(lines))
+            rows += [*keep_with_next(parts[:-1]), replace(parts[-1], keeps_with_next=is_kept)]
         return rows
 
     def _lay_out_chart(self, block: BarChart | ColumnChart) -> list[_Row]:
@@ -160,7 +184,8 @@ class _ReportSheetWriter:
         options = {"description": block.title, "x_offset": 2}
         anchor: _Row = Strip(_LINE_PT, lambda row: self._sheet.insert_chart(row, 0, chart, options))
         blank: _Row = Strip(_LINE_PT)
-        return [blank, anchor, *[blank] * int(height_px * _PT_PER_PX / _LINE_PT)]
+        covered = [blank] * (int(height_px * _PT_PER_PX / _LINE_PT) - 1)
+        return [*keep_with_next([blank, anchor, *covered]), blank]
 
     def _lay_out_text(self, text: str, style: _Style) -> _Row:
         return self._lay_out_row([_Cell(text, len(self._widths), style)])

@@ -57,7 +57,9 @@ class ChartWriter:
         for series in self._write_series(block.title, block.series, rows):
             chart.add_series({**series, "gap": 35})
         interval = compute_label_interval(len(rows), _MAX_COLUMN_LABELS)
-        chart.set_x_axis({"num_font": _TEXT, "interval_unit": interval})
+        chart.set_x_axis(
+            {"num_font": _TEXT, "interval_unit": interval}
+        )
         chart.set_y_axis(_build_scale(max(sum(numbers) for _, numbers in block.columns)))
         chart.set_legend({"position": "bottom", "font": _TEXT})
         return chart
@@ -70,6 +72,7 @@ class ChartWriter:
         sheet = self._book.get_worksheet_by_name(name) or self._book.add_worksheet(name)
         sheet.set_column(0, 0, 70, self._book.add_format({"text_wrap": True}))
         sheet.set_column(1, 2, 14, self._book.add_format({"num_format": "#,##0"}))
+        sheet.set_paper(9)
         sheet.fit_to_pages(1, 0)
         sheet.write_row(top, 0, [title, *names], self._book.add_format({"bold": True}))
         for row, (label, *numbers) in enumerate(rows, start=top + 1):
