@@ -57,9 +57,7 @@ class ChartWriter:
         for series in self._write_series(block.title, block.series, rows):
             chart.add_series({**series, "gap": 35})
         interval = compute_label_interval(len(rows), _MAX_COLUMN_LABELS)
-        chart.set_x_axis(
-            {"num_font": _TEXT, "interval_unit": interval}
-        )
+        chart.set_x_axis({"num_font": _TEXT, "interval_unit": interval})
         chart.set_y_axis(_build_scale(max(sum(numbers) for _, numbers in block.columns)))
         chart.set_legend({"position": "bottom", "font": _TEXT})
         return chart

@@ -46,8 +46,8 @@ def _make_column(key: str, vi: str, en: str, about_vi: str, about_en: str) -> Re
 
 
 SENT_COLUMNS: Final = ColumnGroup(
-    vi="Gửi",
-    en="Sent",
+    vi="Văn bản đi",
+    en="Outgoing documents",
     columns=(
         _make_column(
             "documents",
@@ -66,7 +66,7 @@ SENT_COLUMNS: Final = ColumnGroup(
         _make_column(
             "sent_in_time",
             "Gửi đúng hạn",
-            "Sent in time",
+            "Sent on time",
             "văn bản được gửi chậm nhất trong buổi sáng của ngày làm việc tiếp theo sau "
             "ngày ký (QĐ 28/2018/QĐ-TTg)",
             "documents sent by noon on the first working day after signing (QĐ 28/2018/QĐ-TTg)",
@@ -82,42 +82,42 @@ SENT_COLUMNS: Final = ColumnGroup(
             "undated",
             "Không rõ ngày ký",
             "Undated",
-            "văn bản không có ngày ký trong mã định danh (DocumentId)",
+            "văn bản không có ngày ký trong mã văn bản (DocumentId)",
             "documents whose DocumentId contains no date",
         ),
         _make_column(
             "strong",
             "Ký số mạnh",
-            "Strong",
+            "Strong signature",
             "văn bản có chữ ký số đúng quy định",
             "documents whose signature meets the requirements",
         ),
         _make_column(
             "weak",
             "Ký số yếu",
-            "Weak",
+            "Weak signature",
             "văn bản có chữ ký số yếu (SHA-1), được tiếp nhận theo ngoại lệ",
             "documents with a weak signature (SHA-1), accepted under an exception",
         ),
         _make_column(
             "unsigned",
-            "Không ký",
+            "Không ký số",
             "Unsigned",
             "văn bản không ký số, được tiếp nhận theo ngoại lệ",
             "unsigned documents accepted under an exception",
         ),
         _make_column(
             "sends",
-            "Lượt gửi",
-            "Deliveries sent",
+            "Lượt đi",
+            "Outgoing",
             "số lượt chuyển phát đi; mỗi nơi nhận của một văn bản được tính là một lượt",
             "outgoing deliveries, counted once for each recipient of a document",
         ),
     ),
 )
 RECEIVED_COLUMNS: Final = ColumnGroup(
-    vi="Nhận",
-    en="Received",
+    vi="Văn bản đến",
+    en="Incoming documents",
     columns=(
         _make_column(
             "came",
@@ -130,8 +130,8 @@ RECEIVED_COLUMNS: Final = ColumnGroup(
             "express",
             "Trong đó khẩn",
             "Urgent",
-            "số lượt văn bản đến có độ khẩn (Priority) từ 1 trở lên",
-            "incoming deliveries with a Priority of 1 or higher",
+            "số lượt văn bản đến có độ khẩn từ mức khẩn trở lên",
+            "incoming deliveries that are marked as urgent",
         ),
         _make_column(
             "in_time",
@@ -173,7 +173,7 @@ RECEIVED_COLUMNS: Final = ColumnGroup(
         _make_column(
             "refused",
             "Hệ thống từ chối",
-            "Refused",
+            "Refused by system",
             "văn bản bị hệ thống của nơi nhận từ chối",
             "deliveries refused by the recipient's system",
         ),
@@ -186,7 +186,7 @@ RECEIVED_COLUMNS: Final = ColumnGroup(
         ),
         _make_column(
             "redirected",
-            "Chuyển nơi khác",
+            "Chuyển hướng",
             "Redirected",
             "văn bản được chuyển hướng đến cơ quan khác; không tính vào lượt đến",
             "deliveries redirected to another office; these are not counted as incoming deliveries",
@@ -194,27 +194,27 @@ RECEIVED_COLUMNS: Final = ColumnGroup(
     ),
 )
 DUE_DATE_COLUMNS: Final = ColumnGroup(
-    vi="Thời hạn trả lời",
-    en="DueDate",
+    vi="Văn bản đến có hạn xử lý",
+    en="Incoming documents with a due date",
     columns=(
         _make_column(
             "asked",
             "Có hạn trong kỳ",
             "With due date",
-            "số lượt văn bản đến có hạn xử lý (DueDate) trong kỳ",
-            "deliveries whose due date (DueDate) falls within the reporting period",
+            "số lượt văn bản đến có hạn xử lý trong kỳ",
+            "deliveries whose due date falls within the reporting period",
         ),
         _make_column(
             "answered_in_time",
             "Trả lời đúng hạn",
-            "In time",
-            "đã có trạng thái 06 hoặc văn bản trả lời trước khi hết ngày đến hạn",
-            "deliveries answered with status 06 or a reply document by the end of the due date",
+            "Answered on time",
+            "đã báo hoàn thành (trạng thái 06) hoặc có văn bản trả lời trước khi hết ngày đến hạn",
+            "deliveries reported as completed (status 06) or answered by the end of the due date",
         ),
         _make_column(
             "answered_late",
             "Trả lời muộn",
-            "Late",
+            "Answered late",
             "văn bản được trả lời sau ngày đến hạn",
             "deliveries answered after the due date",
         ),
@@ -243,11 +243,11 @@ DUE_DATE_COLUMNS: Final = ColumnGroup(
 )
 #: Delivery times in seconds, by lane and percentile.
 DELIVERY_TIME_COLUMNS: Final = ColumnGroup(
-    vi="Thời gian chuyển",
+    vi="Thời gian chuyển phát",
     en="Delivery time",
     columns=tuple(
         _make_column(
-            f"{lane}_{share}", f"{vi} {share}", f"{en} {share}",
+            f"{lane}_{share}", f"{vi} {share[1:]}%", f"{en} {share[1:]}%",
             f"{share[1:]}% số lượt văn bản {vi.lower()} được nhận trong khoảng thời gian này",
             f"{share[1:]}% of {en.lower()} deliveries were confirmed within this time",
         )
@@ -276,7 +276,7 @@ PDF_SIGNATURE_COLUMNS: Final = ColumnGroup(
         ),
         _make_column(
             "pdf_unsigned",
-            "Chưa ký số",
+            "Không ký số",
             "Unsigned",
             "tệp PDF không có chữ ký số",
             "PDF files that have no signature",
@@ -304,36 +304,36 @@ DAILY_COLUMNS: Final = ColumnGroup(
     columns=(
         _make_column(
             "sent",
-            "Lượt gửi",
-            "Sent",
+            "Lượt đi",
+            "Outgoing",
             "số lượt văn bản cơ quan gửi đi trong ngày",
             "deliveries sent by the office during the day",
         ),
         _make_column(
             "refused",
             "Trục từ chối",
-            "Refused",
+            "Refused by axis",
             "số gói tin gửi trong ngày bị Trục từ chối và chưa được gửi lại thành công",
             "packages that the axis refused during the day and that have not been resent",
         ),
         _make_column(
             "arose",
-            "Phát sinh",
-            "New",
+            "Lượt đến",
+            "Incoming",
             "số lượt văn bản đến từ 17:00 ngày hôm trước đến 17:00 ngày báo cáo",
             "incoming deliveries from 17:00 on the previous day to 17:00 on the reporting day",
         ),
         _make_column(
             "delivered",
             "Đã nhận",
-            "Delivered",
-            "số lượt phát sinh trong ngày đã được xác nhận đã nhận",
+            "Received",
+            "số lượt đến trong ngày mà nơi nhận đã xác nhận",
             "the day's incoming deliveries that have been confirmed",
         ),
         _make_column(
             "ended",
             "Kết thúc khác",
-            "Ended",
+            "Ended otherwise",
             "số lượt kết thúc vì lý do khác, như bị thu hồi hoặc bị từ chối",
             "deliveries that ended for another reason, such as a recall or refusal",
         ),
@@ -341,7 +341,7 @@ DAILY_COLUMNS: Final = ColumnGroup(
             "left",
             "Còn lại",
             "Remaining",
-            "số lượt phát sinh trong ngày vẫn đang chuyển",
+            "số lượt đến trong ngày vẫn đang chuyển",
             "the day's incoming deliveries that are still in transit",
         ),
         _make_column(
@@ -363,7 +363,7 @@ DAILY_COLUMNS: Final = ColumnGroup(
         _make_column(
             "in_time",
             "Đúng hạn",
-            "In time",
+            "On time",
             "số lượt đến hạn trong ngày đã hoàn thành đúng hạn",
             "deliveries due that day that were completed by the deadline",
         ),
@@ -378,20 +378,20 @@ DAILY_COLUMNS: Final = ColumnGroup(
             "awaited",
             "Chờ đến 17:00",
             "Open until 17:00",
-            "số lượt phát sinh trong ngày chưa hoàn thành khi chưa đến 17:00; chỉ có trong số "
+            "số lượt đến trong ngày chưa hoàn thành khi chưa đến 17:00; chỉ có trong số "
             "liệu tạm tính",
             "the day's incomplete deliveries before 17:00 (provisional reports only)",
         ),
         _make_column(
             "why",
-            "Lý do",
+            "Nguyên nhân",
             "Causes",
             "số lượt còn tồn, bị từ chối hoặc quá hạn, phân theo nguyên nhân",
             "pending, refused and overdue deliveries, counted by cause",
         ),
         _make_column(
             "owners",
-            "Ai xử lý",
+            "Bên xử lý",
             "Responsible",
             "bên chịu trách nhiệm xử lý tiếp",
             "the parties responsible for the next step",
@@ -417,21 +417,21 @@ LEVEL_NAMES: Final[Mapping[str, tuple[str, str]]] = {
 }
 
 #: The column with the message type, in daily reports.
-MESSAGE_TYPE_COLUMN: Final = ReportColumn(key="type", vi="Loại", en="Type")
+MESSAGE_TYPE_COLUMN: Final = ReportColumn(key="type", vi="Loại thông điệp", en="Type")
 
 #: The label columns for each kind of grouping.
 LABEL_COLUMNS: Final[Mapping[str, Sequence[ReportColumn]]] = {
     "office": (
-        ReportColumn(key="code", vi="Mã", en="Code"),
+        ReportColumn(key="code", vi="Mã định danh", en="Office code"),
         ReportColumn(key="name", vi="Cơ quan", en="Office"),
         ReportColumn(key="level", vi="Cấp", en="Level"),
-        ReportColumn(key="province", vi="Tỉnh", en="Province"),
+        ReportColumn(key="province", vi="Tỉnh, thành phố", en="Province"),
         ReportColumn(key="remark", vi="Ghi chú", en="Remark"),
     ),
     "level": (ReportColumn(key="level", vi="Cấp", en="Level"),),
     "type": (),
     "province": (
-        ReportColumn(key="code", vi="Mã", en="Code"),
-        ReportColumn(key="name", vi="Tỉnh", en="Province"),
+        ReportColumn(key="code", vi="Mã định danh", en="Office code"),
+        ReportColumn(key="name", vi="Tỉnh, thành phố", en="Province"),
     ),
 }

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import io
 from enum import StrEnum
 from typing import Any, Final
 
@@ -11,31 +10,12 @@ import msgspec
 from axis.errors import AxisError
 from axis.formats.reports.document import Letterhead
 from axis.formats.reports.rendering import render_document
-from axis.formats.writing import write_csv
+from axis.services.reports.csv_file import render_csv
 from axis.services.reports.documents import build_report_document
 from axis.services.reports.sheets import ReportSheet
 
 #: The maximum number of rows in all tables of a PDF file, which is then about 200 pages long.
 _MAX_PDF_ROWS: Final = 5000
-
-#: Programs find CSV columns by their heading, so these keep the headings of the first release.
-_CSV_HEADINGS: Final = {
-    "Incoming": "Came",
-    "Received on time": "Taken in time",
-    "Received late": "Taken late",
-    "Overdue, not received": "Not taken",
-    "Expired or cancelled": "Lapsed",
-    "Missed the day's deadline": "Late",
-    "Open until 17:00": "Not due yet",
-    "Hết hạn hoặc bị hủy": "Hết thời hạn lưu",
-    "Trễ hạn trong ngày": "Quá hạn",
-    "Chờ đến 17:00": "Chưa đến hạn",
-    "With due date": "Asked",
-    "New": "Arose",
-    "Remaining": "Left",
-    "Causes": "Why",
-    "Responsible": "Owners",
-}
 
 
 class ReportFormat(StrEnum):
@@ -59,7 +39,7 @@ def render_report(
     if form == ReportFormat.JSON:
         return _render_json(sheet)
     if form == ReportFormat.CSV:
-        return _render_csv(sheet)
+        return render_csv(sheet)
     most = _MAX_PDF_ROWS // len(sheet.parts)
     if form == ReportFormat.PDF and len(sheet.rows) > most:
         raise AxisError("report.too-long-for-pdf", rows=len(sheet.rows), most=most)
@@ -76,15 +56,3 @@ def sheet_to_dicts(sheet: ReportSheet) -> list[dict[str, Any]]:
 
 def _render_json(sheet: ReportSheet) -> bytes:
     return b"".join(msgspec.json.encode(row) + b"\n" for row in sheet_to_dicts(sheet))
-
-
-def _render_csv(sheet: ReportSheet) -> bytes:
-    """Render a report as UTF-8 CSV with a byte order mark.
-
-    Spreadsheet programs need the mark to read Vietnamese text correctly.
-    """
-    text = io.StringIO(newline="")
-    titles = [column.title(sheet.lang) for column in (*sheet.labels, *sheet.columns)]
-    titles = [_CSV_HEADINGS.get(title, title) for title in titles]
-    write_csv(text, [titles, *(sheet.list_cells(row) for row in (*sheet.rows, sheet.total))])
-    return text.getvalue().encode("utf-8-sig", "replace")

@@ -4,13 +4,11 @@ from __future__ import annotations
 
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass, field, replace
-from datetime import UTC, date, datetime
+from datetime import UTC, datetime
 from typing import Final
 
-from axis import VIETNAM_TIMEZONE
-from axis.delivery.causes import DELIVERY_CAUSES
 from axis.delivery.lanes import PriorityLane
-from axis.errors import FaultCategory, Lang, Refusal
+from axis.errors import Lang
 from axis.formats.reports.document import format_value
 from axis.services.reports.columns import (
     COLUMN_GROUPS,
@@ -25,43 +23,31 @@ from axis.services.reports.columns import (
 )
 from axis.services.reports.daily import (
     DAILY_COUNT_FIELDS,
-    UNANSWERED_CAUSE,
     DailyReport,
     DailyReportLine,
     DailyTally,
 )
 from axis.services.reports.figures import PeriodReport
 from axis.services.reports.locations import OfficeSnapshot
-from axis.services.reports.periods import PeriodKind, ReportingPeriod
-from axis.services.reports.presentation import describe_scope, name_province_group
+from axis.services.reports.periods import ReportingPeriod
+from axis.services.reports.presentation import choose_text, name_province_group
 from axis.services.reports.scope import LineT, ReportGrouping, ReportScope, group_report_lines
 from axis.services.reports.tally import REPORTED_PERCENTILES, PeriodTally
+from axis.services.reports.wording import (
+    build_subtitle_lines,
+    describe_open_cause,
+    describe_owner,
+    format_closure_remark,
+    format_report_title,
+    summarize_day,
+)
 
 ReportCell = str | int | float | None
 
-_REPORT_TITLES: Final = {
-    PeriodKind.DAILY: ("Báo cáo ngày", "Daily report"),
-    PeriodKind.WEEKLY: ("Báo cáo tuần", "Weekly report"),
-    PeriodKind.MONTHLY: ("Báo cáo tháng", "Monthly report"),
-}
 _TOTAL_LABEL: Final = ("Tổng cộng", "Total")
 #: Texts for offices without a province, in both languages.
 _NO_PROVINCE_LABEL: Final = ("Trung ương", "Central")
 _DURATION_COLUMNS: Final = frozenset(column.key for column in DELIVERY_TIME_COLUMNS.columns)
-_WAITING_CAUSE_TEXTS: Final = {
-    "waits-routed": ("chờ hệ thống của nơi nhận tải về", "waiting for the recipient's system"),
-    "waits-fetched": ("đã tải về, chưa xác nhận", "fetched but not confirmed"),
-    "waits-held": ("đang tạm giữ", "held"),
-    "waits-parked": ("đang tạm dừng", "parked"),
-    UNANSWERED_CAUSE: ("đã nhận, chưa trả lời", "received but not answered"),
-}
-_OWNER_LABELS: Final = {
-    "axis": ("Trục", "axis"),
-    "operator": ("đơn vị vận hành Trục", "operator"),
-    "receiver": ("nơi nhận", "receiver"),
-    "sender": ("nơi gửi", "sender"),
-    "nobody": ("không có", "nobody"),
-}
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -207,7 +193,7 @@ def build_daily_sheet(
         parts=(_select_daily_columns(report),),
     )
     sums = [
-        _summarize_day(
+        summarize_day(
             get_report_type_name(report, name, lang), day, lang, has_overdue=report.has_overdue
         )
         for name, day in by_type.items()
@@ -269,24 +255,7 @@ def _select_daily_columns(report: DailyReport) -> ColumnGroup:
 def get_report_type_name(report: DailyReport, name: str, lang: Lang) -> str:
     """Return a message type's name as recorded in a daily report."""
     known = report.types.get(name)
-    return _make_translator(lang)(known) if known else name
-
-
-def _summarize_day(name: str, day: DailyTally, lang: Lang, *, has_overdue: bool) -> str:
-    left = day.left + day.backlog
-    if lang == "vi":
-        overdue = f", trong đó quá hạn chưa nhận {day.overdue}" if has_overdue else ""
-        awaited = f", chờ đến 17:00 {day.awaited}" if day.awaited else ""
-        return (
-            f"{name}: phát sinh {day.arose}, đã nhận {day.delivered}, còn lại {left}{overdue}; "
-            f"đến hạn trong ngày {day.due}, đúng hạn {day.in_time}, trễ hạn {day.late}{awaited}."
-        )
-    overdue = f", of which {day.overdue} overdue" if has_overdue else ""
-    awaited = f", {day.awaited} open until 17:00" if day.awaited else ""
-    return (
-        f"{name}: {day.arose} new, {day.delivered} delivered, {left} outstanding{overdue}; "
-        f"{day.due} due during the day, {day.in_time} on time, {day.late} missed{awaited}."
-    )
+    return choose_text(known, lang) if known else name
 
 
 def get_tally_values(tally: PeriodTally) -> dict[str, ReportCell]:
@@ -326,33 +295,6 @@ def format_cell(column: ReportColumn, value: ReportCell, lang: Lang) -> str:
     return format_value(value, lang)
 
 
-def _build_subtitle_lines(
-    report: PeriodReport | DailyReport, period: ReportingPeriod, scope: ReportScope, lang: Lang
-) -> list[str]:
-    """Return the subtitle lines that state a report's dates, its scope and whether it is final."""
-    translate = _make_translator(lang)
-    lines = [_format_date_range(period, lang), *describe_scope(scope, lang)]
-    as_of = f"{report.as_of.astimezone(VIETNAM_TIMEZONE):%H:%M %d/%m/%Y}"
-    final = (
-        f"Số liệu tính đến {as_of} (giờ Việt Nam).",
-        f"Figures as of {as_of} (Vietnam time).",
-    )
-    provisional = (
-        f"Số liệu TẠM TÍNH đến {as_of} (giờ Việt Nam). Kỳ báo cáo chưa chốt số liệu.",
-        (
-            f"PROVISIONAL figures as of {as_of} (Vietnam time). The reporting period has not "
-            "been closed yet."
-        ),
-    )
-    lines.append(translate(final if report.closed else provisional))
-    if report.revision > 1:
-        number, why = report.revision - 1, report.why
-        lines.append(
-            translate((f"Bản đính chính số {number}: {why}", f"Correction {number}: {why}"))
-        )
-    return lines
-
-
 def _build_sheet(
     report: PeriodReport | DailyReport,
     period: ReportingPeriod,
@@ -364,23 +306,23 @@ def _build_sheet(
     lang: Lang,
     parts: Sequence[ColumnGroup],
 ) -> ReportSheet:
-    translate = _make_translator(lang)
     notes = []
     if not any(row.values.get(key) for row in rows for key in row.values):
         notes.append(
-            translate(
+            choose_text(
                 (
                     "Không phát sinh văn bản trong kỳ báo cáo.",
                     "There were no documents in this reporting period.",
-                )
+                ),
+                lang,
             )
         )
     first = (*LABEL_COLUMNS[by.value], MESSAGE_TYPE_COLUMN)[0].key
     as_of_utc = report.as_of.astimezone(UTC).isoformat(timespec="milliseconds")
-    subtitles = _build_subtitle_lines(report, period, scope, lang)
+    subtitles = build_subtitle_lines(report, period, scope, lang)
     return ReportSheet(
         lang=lang,
-        title=f"{translate(_REPORT_TITLES[period.kind])} {_format_period_name(period)}",
+        title=format_report_title(period, lang),
         period=period,
         by=by,
         subtitles=subtitles,
@@ -395,28 +337,27 @@ def _build_sheet(
         labels=LABEL_COLUMNS[by.value],
         parts=parts,
         rows=rows,
-        total=ReportRow(labels={first: translate(_TOTAL_LABEL)}, values=total),
+        total=ReportRow(labels={first: choose_text(_TOTAL_LABEL, lang)}, values=total),
         notes=notes,
     )
 
 
 def _build_row_labels(place: OfficeSnapshot, by: ReportGrouping, lang: Lang) -> dict[str, str]:
-    translate = _make_translator(lang)
     if by is ReportGrouping.TYPE:
         return {}
-    level = translate(LEVEL_NAMES.get(place.level, LEVEL_NAMES[""]))
+    level = choose_text(LEVEL_NAMES.get(place.level, LEVEL_NAMES[""]), lang)
     if by is ReportGrouping.LEVEL:
         return {"level": level}
     if by is ReportGrouping.PROVINCE:
         if not place.province_id:
-            return {"code": "", "name": translate(_NO_PROVINCE_LABEL)}
+            return {"code": "", "name": choose_text(_NO_PROVINCE_LABEL, lang)}
         return {"code": place.province, "name": place.province_name}
     return {
         "code": place.code,
         "name": place.name,
         "level": level,
         "province": place.province_name,
-        "remark": _format_closure_remark(place, lang),
+        "remark": format_closure_remark(place, lang),
     }
 
 
@@ -437,64 +378,13 @@ def _build_row_facts(place: OfficeSnapshot, by: ReportGrouping) -> dict[str, obj
     }
 
 
-def _format_closure_remark(place: OfficeSnapshot, lang: Lang) -> str:
-    if place.ended_on is None:
-        return ""
-    day = f"{place.ended_on:%d/%m/%Y}"
-    successors = ", ".join(place.successors)
-    if lang == "vi":
-        return f"chấm dứt hoạt động ngày {day}" + (
-            f"; cơ quan kế thừa: {successors}" if successors else ""
-        )
-    return f"closed on {day}" + (f"; succeeded by {successors}" if successors else "")
-
-
-def describe_open_cause(name: str, lang: Lang) -> str:
-    """Return the text that explains why a message is unfinished or was refused."""
-    translate = _make_translator(lang)
-    known = DELIVERY_CAUSES.get(name)
-    if known:
-        return known.get_text(lang)
-    if name in _WAITING_CAUSE_TEXTS:
-        return translate(_WAITING_CAUSE_TEXTS[name])
-    reason = Refusal(code=name, fault=FaultCategory.INPUT).title(lang)
-    return translate((f"Trục từ chối: {reason}", f"refused by the axis: {reason}"))
-
-
 def _get_daily_values(day: DailyTally, lang: Lang) -> dict[str, ReportCell]:
-    translate = _make_translator(lang)
-
-    def owner(name: str) -> str:
-        return translate(_OWNER_LABELS.get(name, (name, name)))
-
     numbers: dict[str, ReportCell] = {name: getattr(day, name) for name in DAILY_COUNT_FIELDS}
     return numbers | {
         "why": _format_counts(day.why, lambda name: describe_open_cause(name, lang)),
-        "owners": _format_counts(day.owners, owner),
+        "owners": _format_counts(day.owners, lambda name: describe_owner(name, lang)),
     }
 
 
 def _format_counts(counts: dict[str, int], name: Callable[[str], str]) -> str:
     return ", ".join(f"{name(key)}: {count}" for key, count in sorted(counts.items()))
-
-
-def _format_period_name(period: ReportingPeriod) -> str:
-    return _format_date(period.first) if period.kind is PeriodKind.DAILY else period.key
-
-
-def _format_date_range(period: ReportingPeriod, lang: Lang) -> str:
-    first, last = _format_date(period.first), _format_date(period.last)
-    if period.kind is PeriodKind.DAILY:
-        before = _format_date(period.begin.date())
-        if lang == "vi":
-            return f"Từ 17:00 ngày {before} đến 17:00 ngày {first}"
-        return f"From 17:00 on {before} to 17:00 on {first}"
-    return f"Từ ngày {first} đến ngày {last}" if lang == "vi" else f"From {first} to {last}"
-
-
-def _format_date(day: date) -> str:
-    return f"{day:%d/%m/%Y}"
-
-
-def _make_translator(lang: Lang) -> Callable[[tuple[str, str]], str]:
-    return lambda pair: pair[0] if lang == "vi" else pair[1]

@@ -33,6 +33,35 @@ WEEK = parse_period(PeriodKind.WEEKLY, "2026-W46")
 CLOSES = WEEK.closes_at(WorkdayCalendar())
 HOSTILE = '=HYPERLINK("http://x","y")'
 TAG = "<script>alert(1)</script>"
+CSV_HEADINGS = {
+    "vi": [
+        (
+            'Mã,Cơ quan,Cấp,Tỉnh,Ghi chú,Văn bản gửi,"Thu hồi, cập nhật, thay thế",Gửi đúng '
+            "hạn,Gửi muộn,Không rõ ngày ký,Ký số mạnh,Ký số yếu,Không ký,Lượt gửi,Lượt đến,Trong "
+            "đó khẩn,Nhận đúng hạn,Nhận muộn,Quá hạn chưa nhận,Chưa đến hạn,Đã thu hồi,Hệ thống "
+            "từ chối,Hết thời hạn lưu,Chuyển nơi khác,Có hạn trong kỳ,Trả lời đúng hạn,Trả lời "
+            "muộn,Trả lại,Chưa trả lời,Chưa đến hạn,Thường p50,Thường p90,Thường p99,Khẩn "
+            "p50,Khẩn p90,Khẩn p99,Hợp lệ,Không hợp lệ,Chưa ký số,Chưa xác định"
+        ),
+        (
+            "Mã,Tỉnh,Loại,Lượt gửi,Trục từ chối,Phát sinh,Đã nhận,Kết thúc khác,Còn lại,Tồn từ "
+            "trước,Đến hạn,Đúng hạn,Quá hạn,Chưa đến hạn,Lý do,Ai xử lý"
+        ),
+    ],
+    "en": [
+        (
+            "Code,Office,Level,Province,Remark,Documents,Changes,Sent in time,Sent "
+            "late,Undated,Strong,Weak,Unsigned,Deliveries sent,Came,Urgent,Taken in time,Taken "
+            "late,Not taken,Not due yet,Recalled,Refused,Lapsed,Redirected,Asked,In "
+            "time,Late,Declined,Not answered,Not due yet,Normal p50,Normal p90,Normal p99,Urgent "
+            "p50,Urgent p90,Urgent p99,Valid,Invalid,Unsigned,Indeterminate"
+        ),
+        (
+            "Code,Province,Type,Sent,Refused,Arose,Delivered,Ended,Left,Backlog,Due,In "
+            "time,Late,Not due yet,Why,Owners"
+        ),
+    ],
+}
 
 
 def report(*names: str, **facts: object) -> PeriodReport:
@@ -117,6 +146,18 @@ def test_programs_get_keys_that_do_not_depend_on_the_language() -> None:
     assert row["express_p50"] is None
 
 
+@pytest.mark.parametrize("lang", ["vi", "en"])
+def test_csv_keeps_the_headings_of_the_first_release(lang: Lang) -> None:
+    day = parse_period(PeriodKind.DAILY, "2026-11-20")
+    times = {"as_of": day.begin, "made_at": day.begin}
+    daily = DailyReport(period=day.key, closed=False, directory_version=1, lines=[], **times)
+    by_province = build_daily_sheet(
+        daily, day, scope=ReportScope(), by=ReportGrouping.PROVINCE, lang=lang
+    )
+    files = (render_report(each, ReportFormat.CSV) for each in (sheet(lang=lang), by_province))
+    assert [file.decode("utf-8-sig").splitlines()[0] for file in files] == CSV_HEADINGS[lang]
+
+
 def test_a_report_says_what_it_lacks() -> None:
     assert sheet().notes == ["Không phát sinh văn bản trong kỳ báo cáo."]
     provisional = sheet("a", closed=False, lang="en")
@@ -158,7 +199,7 @@ def test_a_day_tells_causes_and_owners_in_words() -> None:
         ("H1", "Văn bản"),
         ("H1", "Hồ sơ"),
     ]
-    short = "Hồ sơ: phát sinh 3, đã nhận 3, còn lại 0; đến hạn 3, đúng hạn 3, quá hạn 0."
+    short = "Hồ sơ: lượt đến 3, đã nhận 3, còn lại 0; đến hạn 3, đúng hạn 3, quá hạn 0."
     assert short in told.under
     assert "Từ 17:00 ngày 19/11/2026 đến 17:00 ngày 20/11/2026" in told.under
     by_type = build_daily_sheet(report, day, scope=ReportScope(), by=ReportGrouping.TYPE, lang="en")
