@@ -199,7 +199,7 @@ def test_a_day_tells_causes_and_owners_in_words() -> None:
         ("H1", "Văn bản"),
         ("H1", "Hồ sơ"),
     ]
-    short = "Hồ sơ: lượt đến 3, đã nhận 3, còn lại 0; đến hạn 3, đúng hạn 3, quá hạn 0."
+    short = "Hồ sơ: lượt đến 3, đã nhận 3, còn lại 0; đến hạn trong ngày 3, đúng hạn 3, trễ hạn 0."
     assert short in told.under
     assert "Từ 17:00 ngày 19/11/2026 đến 17:00 ngày 20/11/2026" in told.under
     by_type = build_daily_sheet(report, day, scope=ReportScope(), by=ReportGrouping.TYPE, lang="en")
