@@ -313,11 +313,15 @@ def _build_party_filter(office: str) -> sa.ColumnElement[bool]:
 def list_document_packages(
     connection: sa.Connection, document_id: str, *, limit: int = 200
 ) -> list[Package]:
-    """Return all packages for a DocumentId, including change and status packages."""
+    """Return the packages for a DocumentId, including change and status packages.
+
+    Statuses come last, so that the statuses of a circular cannot displace a later recall.
+    """
+    is_status = sa.case((PACKAGE.c.kind == "status", 1), else_=0)
     query = (
         sa.select(PACKAGE)
         .where(PACKAGE.c.document_id == document_id)
-        .order_by(PACKAGE.c.decided_at, PACKAGE.c.received_at, PACKAGE.c.id)
+        .order_by(is_status, PACKAGE.c.decided_at, PACKAGE.c.received_at, PACKAGE.c.id)
         .limit(limit)
     )
     return [row_to_package(row) for row in connection.execute(query)]

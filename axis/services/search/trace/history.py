@@ -44,8 +44,10 @@ from axis.store.search import filter_office_packages
 from axis.store.types import load_type_registry
 from axis.trust.attachments import AttachmentReport
 
-#: Maximum number of packages in a history; longer chains of replacements are truncated.
+#: Maximum number of packages other than statuses in a history; longer chains are truncated.
 MAX_HISTORY_PACKAGES: Final = 1000
+#: Default maximum number of packages for one DocumentId; the latest statuses are left out first.
+MAX_DOCUMENT_PACKAGES: Final = 200
 #: Maximum number of documents listed in an error about an ambiguous number.
 MAX_LISTED_CANDIDATES: Final = 20
 
@@ -76,7 +78,12 @@ class DocumentHistory:
 
 
 def load_document_history(
-    engine: sa.Engine, name: str, *, party: str | None = None, stories: bool = False
+    engine: sa.Engine,
+    name: str,
+    *,
+    party: str | None = None,
+    stories: bool = False,
+    per_document: int = MAX_DOCUMENT_PACKAGES,
 ) -> DocumentHistory:
     """Look up a document's history by package id, DocumentId or document number.
 
@@ -97,7 +104,9 @@ def load_document_history(
             named += _load_case_packages(connection, name.strip(), named)
         if not named:
             raise AxisError("document.unknown", name=name)
-        family = _load_related_packages(connection, named, stories=stories)
+        family = _load_related_packages(
+            connection, named, stories=stories, per_document=per_document
+        )
         packages = sorted(family.values(), key=lambda p: (p.decided_at, p.received_at, str(p.id)))
         ids = [package.id for package in packages]
         cases = list_package_cases(connection, ids)
@@ -117,7 +126,11 @@ def load_document_history(
 
 
 def load_unambiguous_history(
-    engine: sa.Engine, name: str, *, party: str | None = None
+    engine: sa.Engine,
+    name: str,
+    *,
+    party: str | None = None,
+    per_document: int = MAX_DOCUMENT_PACKAGES,
 ) -> DocumentHistory:
     """Return a document's history, or raise an error if ``name`` matches several documents.
 
@@ -125,6 +138,7 @@ def load_unambiguous_history(
         engine: the database.
         name: package id, DocumentId or number/notation.
         party: the requesting office; only documents that it sent or received are considered.
+        per_document: the maximum number of packages for each DocumentId.
 
     Raises:
         AxisError: ``document.unknown``: no document has this name.
@@ -134,7 +148,7 @@ def load_unambiguous_history(
     matches = find_candidate_documents(engine, name, party=party)
     if len(matches) > 1:
         raise build_ambiguity_error(name, matches)
-    return load_document_history(engine, name, party=party)
+    return load_document_history(engine, name, party=party, per_document=per_document)
 
 
 def load_package_history(
@@ -280,18 +294,22 @@ def list_history_packages(connection: sa.Connection, name: str) -> list[Package]
 
 
 def _load_related_packages(
-    connection: sa.Connection, named: Iterable[Package], *, stories: bool = False
+    connection: sa.Connection,
+    named: Iterable[Package],
+    *,
+    stories: bool = False,
+    per_document: int = MAX_DOCUMENT_PACKAGES,
 ) -> dict[UUID, Package]:
     """Return all packages for the given documents and for documents linked by change requests."""
     family: dict[UUID, Package] = {}
     known_documents: set[str] = set()
     known_cases: set[tuple[str, str]] = set()
     fresh = {package.id: package for package in named}
-    while fresh and len(family) < MAX_HISTORY_PACKAGES:
+    while fresh and sum(p.kind != "status" for p in family.values()) < MAX_HISTORY_PACKAGES:
         family |= fresh
         documents = {package.document_id for package in fresh.values() if package.document_id}
         for document_id in sorted(documents - known_documents):
-            for package in list_document_packages(connection, document_id):
+            for package in list_document_packages(connection, document_id, limit=per_document):
                 family[package.id] = package
         known_documents |= documents
         related = {

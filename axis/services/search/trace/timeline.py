@@ -115,7 +115,7 @@ REMINDER_TEXTS: Final[Mapping[str, tuple[str, str]]] = {
 }
 
 #: All texts that depend on the reason of an event, not only on the event.
-_TEXTS_BY_REASON: Final[Mapping[str, tuple[str, str]]] = {
+TEXTS_BY_REASON: Final[Mapping[str, tuple[str, str]]] = {
     **REMINDER_TEXTS,
     "registered": (
         "treated as received because {to} has registered the document",
@@ -259,7 +259,7 @@ def _build_timeline_event(
     sender, to = values.get("from"), values.get("to")
     status, reason = leaf.status or "", leaf.reason or ""
     sentence = EVENT_TEXTS.get(event, (event.name.lower(),) * 2)
-    template = _TEXTS_BY_REASON.get(reason, sentence)[lang_index]
+    template = TEXTS_BY_REASON.get(reason, sentence)[lang_index]
     text = template.format(
         by=name_of(sender) if sender else values.get("system", "–"),
         to=name_of(to) if to else "–",
