@@ -31,6 +31,7 @@ _SIGNATURE_PREFIX: Final = "— "
 _KEY_BYTES: Final = 32
 _SIGNATURE_BYTES: Final = 64
 _TIME_BYTES: Final = 8
+_SPKI_PREFIX: Final = bytes.fromhex("302a300506032b6570032100")  #: Ed25519 (RFC 8410)
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -50,6 +51,14 @@ class VerifierKey:
         return hashlib.sha256(
             self.name.encode() + b"\n" + bytes([self.kind]) + self.public
         ).digest()[:4]
+
+    @property
+    def fingerprint(self) -> str:
+        """The SHA-256 of the key's SubjectPublicKeyInfo, in groups of four hex digits.
+
+        It does not depend on the name, so it is the same for the logs of all years.
+        """
+        return hashlib.sha256(_SPKI_PREFIX + self.public).digest().hex(" ", 2).upper()
 
     def __str__(self) -> str:
         key = base64.b64encode(bytes([self.kind]) + self.public).decode()
