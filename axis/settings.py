@@ -107,7 +107,7 @@ class NotarySettings(SettingsSection, frozen=True):
 class EvidenceSettings(SettingsSection, frozen=True):
     """Settings for the key and certificate that seal evidence packages."""
 
-    key: str = ""  #: path of the seal's private key (PEM)
+    key: str = ""  #: path of the seal's private key (PEM); empty: a one-time key for each file
     certificate: str = ""  #: path of the seal's certificate (PEM)
 
 

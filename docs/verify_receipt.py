@@ -1,11 +1,12 @@
 #!/usr/bin/env python3
 """Verifies a receipt of the axis without the axis: standard library and ``cryptography`` only.
 
-    python3 verify_receipt.py VERIFIER-KEY FILE.tlog-proof [PACKAGE]
+    python3 verify_receipt.py VERIFIER-KEY FILE.tlog-proof... [PACKAGE]
 
 VERIFIER-KEY is the line that ``axis ledger key`` prints (name+id+base64), or a file that holds it.
-Exit code 0: the entry stands in the log that this key signed, its opened values are genuine, and
-PACKAGE, if given, is the document that it is about. Exit code 1: not so; the reason is printed.
+The last argument is PACKAGE if it follows a receipt and its name does not end in .tlog-proof.
+Exit code 0: every entry is in the log that this key signed, its opened values are genuine, and at
+least one states the digest of PACKAGE, if given. Otherwise, it prints the reason and exits with 1.
 
 The formats: c2sp.org/tlog-proof, c2sp.org/tlog-checkpoint, c2sp.org/signed-note, RFC 6962.
 This file shares no code with the axis, on purpose.
@@ -128,22 +129,38 @@ def verify(content: bytes, vkey: str, package: bytes | None = None) -> dict[str,
     return {"log": origin, "index": int(index), "entry": facts}
 
 
+def verify_all(files: list[str], vkey: str, package: bytes | None) -> list[dict[str, object]]:
+    """Return what each receipt proves; raise InvalidError at the first that proves nothing."""
+    proven = []
+    for file in files:
+        try:
+            proven.append(verify(Path(file).read_bytes(), vkey))
+        except (InvalidError, KeyError, TypeError, ValueError, AttributeError) as error:
+            raise InvalidError(f"{file}: {error}") from error
+    if package is not None:
+        digests = [result["entry"].get("body") for result in proven]
+        demand("sha256:" + sha256(package).hex() in digests, "no receipt is about this package")
+    return proven
+
+
 def main(words: list[str]) -> int:
     """Run from the command line."""
-    if len(words) not in (3, 4):
+    if len(words) < 3:
         print(__doc__, file=sys.stderr)
         return 2
-    vkey = words[1]
+    vkey, receipts, package = words[1], words[2:], None
     if Path(vkey).is_file():
         vkey = Path(vkey).read_text(encoding="utf-8").split()[0]
-    package = Path(words[3]).read_bytes() if len(words) == 4 else None
+    if len(receipts) > 1 and not receipts[-1].endswith(".tlog-proof"):
+        package = Path(receipts.pop()).read_bytes()
     try:
-        proven = verify(Path(words[2]).read_bytes(), vkey.strip(), package)
-    except (InvalidError, KeyError, TypeError, ValueError, AttributeError) as error:
+        proven = verify_all(receipts, vkey.strip(), package)
+    except InvalidError as error:
         print("NOT VALID:", error)
         return 1
     print("VALID")
-    print(json.dumps(proven, ensure_ascii=False, indent=2))
+    for result in proven:
+        print(json.dumps(result, ensure_ascii=False, indent=2))
     return 0
 
 

@@ -11,6 +11,7 @@ from typing import Final
 from adapters.console import (
     certificates,
     document,
+    evidence,
     ledger,
     offices,
     openid,
@@ -74,6 +75,14 @@ PAGE_ROUTES: Final = (
     PageRoute("/wall", overview.show_wall_display, kinds=_STAFF, is_scoped=True),
     PageRoute("/search", search.show_search_page, is_scoped=True),
     PageRoute("/document/{package_id}", document.show_document, is_scoped=True),
+    # The account's kind is the permission. The keeper role would also let an auditor delete data.
+    PageRoute(
+        "/document/{package_id}/evidence",
+        evidence.download_evidence,
+        _POST_METHODS,
+        kinds=(ConsoleAccountKind.AUDITOR,),
+        is_scoped=True,
+    ),
     PageRoute("/proof/{entry_id}", document.download_proof, kinds=_STAFF, is_scoped=True),
     PageRoute("/stuck", stuck.show_stuck_deliveries, kinds=_STAFF, is_scoped=True),
     PageRoute("/stuck/contacts", stuck.download_contacts, kinds=_STAFF, is_scoped=True),

@@ -2,7 +2,9 @@
 
 from __future__ import annotations
 
+from collections import Counter
 from pathlib import Path
+from typing import TYPE_CHECKING, Final
 
 import click
 
@@ -18,6 +20,13 @@ from axis.commands.support.renamed_options import RenamedOption
 from axis.commands.support.session import CommandSession
 from axis.formats.bounded import read_file
 
+if TYPE_CHECKING:
+    from axis.services.audit.evidence.summary import PackageSummary
+    from axis.services.audit.evidence.verify import EvidenceVerification
+
+#: The number of recipients of a package that the summary names. The others are only counted.
+MAX_LISTED_RECIPIENTS: Final = 10
+
 
 @click.command
 @click.argument("document")
@@ -29,29 +38,42 @@ from axis.formats.bounded import read_file
     formerly=["--out"],
     type=click.Path(dir_okay=False, path_type=Path),
     required=True,
-    help="Output file, such as 7816.asice.",
+    help="Output file, such as 7816.zip or 7816.asice.",
 )
 @click.pass_obj
 def make(session: CommandSession, document: str, out: Path) -> None:
-    """Export the evidence for a document as an ASiC-E container.
+    """Export the evidence for a document as a sealed ZIP file (ASiC-E).
 
-    The container holds the packages, proofs, timestamps and certificates, and is digitally sealed.
+    The file holds the packages, receipts, timestamps and certificates. Its page index.html presents
+    and verifies them in a browser, without a network connection.
 
     \b
     Examples:
-      axis evidence make 7816/VPCP-TTĐT --output 7816.asice
+      axis evidence make 7816/VPCP-TTĐT --output 7816.zip --why "12/QĐ-TTr"
       axis evidence make 000.00.00.G22,2015/09/30,7816/VPCP-TTĐT --output 7816.asice
     """
+    import shutil
+    import tempfile
     from datetime import UTC, datetime
 
-    from axis.services.audit.evidence.create import create_evidence_package
+    from axis.services.audit.evidence.create import load_evidence_history, write_evidence_file
 
-    engine = session.engine
-    content = create_evidence_package(
-        engine, session.settings, document, now=lambda: datetime.now(UTC)
-    )
-    out.write_bytes(content)
-    print_message("{out}: {content} bytes", out=out, content=len(content))
+    engine, settings = session.engine, session.settings
+    history = load_evidence_history(engine, document)
+    with tempfile.TemporaryFile() as file:  # a failure leaves an existing output file unchanged
+        unsigned = write_evidence_file(engine, settings, history, file, at=datetime.now(UTC))
+        size = file.tell()
+        file.seek(0)
+        with out.open("wb") as output:
+            shutil.copyfileobj(file, output)
+    print_message("{out}: {content} bytes", out=out, content=size)
+    print_message("to read the evidence, extract the file and open index.html in a browser")
+    if unsigned:
+        print_message(
+            "warning: the latest events ({count}) are missing because the notary has not signed "
+            "them yet; run the command again to include them",
+            count=unsigned,
+        )
 
 
 @click.command
@@ -74,7 +96,9 @@ def make(session: CommandSession, document: str, out: Path) -> None:
     help="PEM file with the trust anchors for verifying timestamps.",
 )
 @json_option
+@click.pass_obj
 def verify(
+    session: CommandSession,
     file: Path,
     key: str,
     witnesses: tuple[str, ...],
@@ -82,20 +106,20 @@ def verify(
     tsa_roots: Path | None,
     as_json: bool,
 ) -> None:
-    """Verify the seal, proofs and timestamps of an evidence container offline.
+    """Verify the seal, page, receipts and timestamps of an evidence file offline.
 
     \b
     Examples:
-      axis evidence verify 7816.asice --key axis.vkey --seal 3f9a…
+      axis evidence verify 7816.zip --key axis.vkey
       axis evidence verify 7816.asice --key axis.vkey --tsa-roots tsa.pem --json
     """
     from axis.commands.support.ledger_files import load_verifier_keys
-    from axis.services.audit.evidence.container import load_container
+    from axis.services.audit.evidence.summary import summarize_evidence
     from axis.services.audit.evidence.verify import verify_evidence
     from axis.trust.certificates import parse_certificates
 
     evidence = verify_evidence(
-        load_container(file),
+        file,
         load_verifier_keys(key),
         witnesses=[witness_key for name in witnesses for witness_key in load_verifier_keys(name)],
         seal_sha256=seal,
@@ -103,11 +127,14 @@ def verify(
         if tsa_roots
         else (),
     )
+    fingerprints = sorted({r.signed.log_key.fingerprint for r in evidence.receipts.values()})
     row = {
         "good": True,
         "seal_sha256": evidence.seal_sha256,
         "seal_subject": evidence.seal_subject,
         "seal_expected": seal is not None,
+        "page": evidence.statement is not None,
+        "key_fingerprints": fingerprints,
         "packages": dict(evidence.packages),
         "receipts": [
             {"file": name, "event": receipt.leaf.event, "time": receipt.leaf.time}
@@ -118,17 +145,66 @@ def verify(
     if as_json:
         print_json_object(row)
         return
+    _print_verdict(evidence, fingerprints, is_seal_expected=seal is not None)
+    for package in summarize_evidence(evidence, session.lang):
+        _print_package(package)
+
+
+def _print_verdict(
+    evidence: EvidenceVerification, fingerprints: list[str], *, is_seal_expected: bool
+) -> None:
+    statement = evidence.statement
+    if statement is not None and statement.seal_subject is None:
+        print_result("the container is valid and was sealed by the holder of the ledger key")
+    else:
+        print_result(
+            "the container is valid and was sealed by {subject} ({digest})",
+            subject=evidence.seal_subject,
+            digest=evidence.seal_sha256,
+        )
+    for fingerprint in fingerprints:
+        print_result("fingerprint of the ledger key: {fingerprint}", fingerprint=fingerprint)
     print_result(
-        "the container is valid and was sealed by {subject} ({digest})",
-        subject=evidence.seal_subject,
-        digest=evidence.seal_sha256,
+        "verified receipts: {receipts}; packages: {packages}; timestamps: {timestamps}",
+        receipts=len(evidence.receipts),
+        packages=len(evidence.packages),
+        timestamps=len(evidence.stamped),
     )
-    for name, receipt in evidence.receipts.items():
-        print_line(f"  {receipt.leaf.time}  {receipt.leaf.event}  {name}")
-    for name, at in evidence.stamped.items():
-        print_line(f"  {format_vietnam_time(at)}  {name}")
-    if seal is None:
+    if evidence.stamped:
+        print_result("latest timestamp: {at}", at=max(evidence.stamped.values()))
+    if statement is not None and statement.unsigned_entries:
+        print_result(
+            "events that are missing because they had not been signed yet: {count}",
+            count=statement.unsigned_entries,
+        )
+    if statement is None:
+        print_message(
+            "warning: this container has no page and no office names, and the ledger key has "
+            "signed only its receipts"
+        )
+    if statement is None and not is_seal_expected:
         print_message(
             "compare the seal's fingerprint with the published fingerprint, or pass the "
             "published fingerprint with --seal"
+        )
+
+
+def _print_package(package: PackageSummary) -> None:
+    click.echo()
+    print_line(package.title)
+    if package.is_accepted:
+        print_result("sent by {sender} and accepted at {at}", sender=package.sender, at=package.at)
+    else:
+        print_result("refused by the axis at {at}", at=package.at)
+    for line in package.signatures:
+        print_line(f"  {line}")
+    for recipient in package.recipients[:MAX_LISTED_RECIPIENTS]:
+        outcome = f"{recipient.outcome}, {format_vietnam_time(recipient.at)}"
+        print_line(f"  → {recipient.office}: {'; '.join((outcome, *recipient.statuses))}")
+    if len(package.recipients) > MAX_LISTED_RECIPIENTS:
+        counts = Counter(recipient.outcome for recipient in package.recipients)
+        print_result(
+            "all {count} recipients: {outcomes}",
+            count=len(package.recipients),
+            outcomes="; ".join(f"{outcome}: {count}" for outcome, count in counts.most_common()),
         )

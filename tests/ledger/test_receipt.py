@@ -159,11 +159,14 @@ def test_a_receipt_is_about_its_package_and_no_other() -> None:
 def test_the_other_verifier_runs_by_itself_and_says_yes_or_no(tmp_path: Path) -> None:
     file, key = tmp_path / "a.tlog-proof", tmp_path / "axis.vkey"
     file.write_bytes(receipt(5))
+    (damaged := tmp_path / "b.tlog-proof").write_bytes(receipt(6).replace(b"index 6", b"index 7"))
     key.write_text(f"{LOG.verifier}\n")
     for words, code in (
         ([str(key), str(file)], 0),
         ([str(LOG.verifier), str(file)], 0),
         ([str(key), str(file), str(key)], 1),
+        ([str(key), str(file), str(file), str(file)], 0),
+        ([str(key), str(file), str(damaged)], 1),
         ([str(key)], 2),
     ):
         done = subprocess.run(

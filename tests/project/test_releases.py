@@ -111,6 +111,11 @@ def test_an_installation_of_an_earlier_release_is_upgraded_without_loss(stored):
     ((sign,),) = stored.query("select min(sign) from package where accepted and kind = 'document'")
     assert sign in stored.run("trace", sign)
 
+    evidence = str(stored.folder / "evidence.zip")
+    stored.run("evidence", "make", sign, "--output", evidence, "--why", "upgrade")
+    key = stored.run("ledger", "key").strip()
+    assert sign in stored.run("evidence", "verify", evidence, "--key", key)
+
 
 @pytest.mark.parametrize("stored", INSTALLATIONS[1:3], indirect=True)
 def test_the_spool_of_an_earlier_agent_can_be_read(stored):

@@ -66,7 +66,8 @@ def head(session: CommandSession, log: int | None, as_json: bool) -> None:
 def key(session: CommandSession, log: int | None, as_json: bool) -> None:
     """Print the public key for verifying the ledger.
 
-    The key's name, ID and value are printed on one line.
+    The key's name, ID and value are printed on one line. The key's fingerprint, which every
+    evidence file shows for comparison, is printed on stderr.
 
     \b
     Examples:
@@ -75,9 +76,11 @@ def key(session: CommandSession, log: int | None, as_json: bool) -> None:
     """
     vkey = get_local_verifier_key(session, resolve_log_year(session.engine, log))
     if as_json:
-        print_json_object({"name": vkey.name, "id": vkey.key_id.hex(), "key": str(vkey)})
+        row = {"name": vkey.name, "id": vkey.key_id.hex(), "key": str(vkey)}
+        print_json_object(row | {"fingerprint": vkey.fingerprint})
     else:
         click.echo(str(vkey))
+        print_message("fingerprint of the ledger key: {fingerprint}", fingerprint=vkey.fingerprint)
 
 
 @click.command

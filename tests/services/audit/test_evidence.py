@@ -10,29 +10,32 @@ import shutil
 import subprocess
 import sys
 import zipfile
+from base64 import b64decode
 from collections.abc import Iterator
+from datetime import UTC, datetime
 from pathlib import Path
+from urllib.parse import unquote
 
 import pytest
 from click.testing import CliRunner
 from cryptography import x509
 from cryptography.hazmat.primitives.asymmetric import ec, rsa
+from lxml import etree
+from msgspec import structs
+from signxml.verifier import SignatureConfiguration
+from signxml.xades import XAdESVerifier
 
 from axis.delivery.ids import derive_package_id
 from axis.delivery.values import Package
 from axis.errors import AxisError
 from axis.ledger.entry import EntrySealer, LedgerEntry
 from axis.ledger.events import LedgerEvent
-from axis.ledger.note import VerifierKey
-from axis.services.audit.evidence.container import (
-    MANIFEST_PATH,
-    SIGNATURES_PATH,
-    read_container,
-    write_container,
-)
-from axis.services.audit.evidence.create import create_evidence_package, load_evidence_signer
+from axis.ledger.note import VerifierKey, parse_verifier_key
+from axis.services.audit.evidence.container import MANIFEST_PATH, PAGE_PATH, SIGNATURES_PATH
+from axis.services.audit.evidence.create import create_evidence_package
+from axis.services.audit.evidence.seal import load_evidence_signer
+from axis.services.audit.evidence.summary import summarize_evidence
 from axis.services.audit.evidence.verify import verify_evidence
-from axis.services.audit.evidence.xades import sign_files
 from axis.services.installation.key_files import create_notary_key
 from axis.services.ledger.signing import load_log_signer
 from axis.services.ledger.timestamping import timestamp_latest_checkpoint
@@ -44,7 +47,7 @@ from axis.store.packages import insert_packages
 from axis.store.tables import METADATA
 from axis.workers.notary.process import sequence_pending_entries
 from cli import axis
-from tests.support.evidence import AT, make_seal, repacked
+from tests.support.evidence import AT, flip_bit, make_seal, read_container, repacked, sealed
 from tests.support.paths import CHECKOUT
 from tests.support.time_stamp_authority import DevelopmentTsa
 
@@ -52,6 +55,8 @@ BODY = b"<edXML>\xc4\x90</edXML>"
 PACKAGE = derive_package_id("vpcp", hashlib.sha256(BODY).digest())
 SIGN = "7816/VPCP-TTĐT"
 SCRIPT = CHECKOUT / "docs" / "verify_receipt.py"
+#: A container that release b09d604 made from the installation below, and its ledger key.
+EARLIER_RELEASE = Path(__file__).with_name("earlier_release") / "b09d604"
 
 
 @pytest.fixture(scope="module")
@@ -198,38 +203,59 @@ def test_what_is_changed_added_or_taken_out_breaks_the_seal(
 ) -> None:
     assert verify_evidence(repacked(container), [key])
     for name, content in read_container(container).items():
-        if name in (SIGNATURES_PATH, MANIFEST_PATH):
-            continue
-        changed = bytes([content[0] ^ 1]) + content[1:]
+        changed = flip_bit(content, random.Random(name).randrange(len(content) * 8))
         assert code_of(repacked(container, **{name: changed}), key) == "evidence.signature"
-        assert code_of(repacked(container, **{name: None}), key) == "evidence.signature"
+        code = "evidence.container-malformed" if name == SIGNATURES_PATH else "evidence.signature"
+        assert code_of(repacked(container, **{name: None}), key) == code
     assert code_of(repacked(container, **{"more.txt": b"x"}), key) == "evidence.signature"
 
 
-def test_no_changed_bit_of_the_signed_parts_of_the_signature_passes(
+def test_no_changed_bit_of_the_seal_passes(container: bytes, key: VerifierKey) -> None:
+    signatures = read_container(container)[SIGNATURES_PATH]
+    for bit in random.Random(3).sample(range(len(signatures) * 8), 100):
+        changed = repacked(container, **{SIGNATURES_PATH: flip_bit(signatures, bit)})
+        assert code_of(changed, key) == "evidence.signature"
+
+
+def test_a_file_of_an_earlier_release_verifies_until_a_signed_bit_changes() -> None:
+    path = EARLIER_RELEASE.with_suffix(".asice")
+    key = parse_verifier_key(EARLIER_RELEASE.with_suffix(".vkey").read_text())
+    evidence = verify_evidence(path, [key])
+    assert (len(evidence.receipts), len(evidence.packages), evidence.statement) == (1, 1, None)
+    assert [package.sender for package in summarize_evidence(evidence, "en")] == ["000.00.00.G22"]
+    signatures = read_container(path.read_bytes())[SIGNATURES_PATH]
+    start, end = signatures.index(b"<ds:SignedInfo"), signatures.index(b"</ds:SignedInfo>")
+    first, last = (signatures.index(tag) for tag in (b"<xades:SignedProp", b"</xades:SignedProp"))
+    value = signatures.index(b'Id="value">') + len(b'Id="value">')
+    spans = ((start, end), (first, last), (value, signatures.index(b"==", value) - 1))
+    bits = [bit for low, high in spans for bit in range(low * 8, high * 8)]
+    for bit in random.Random(3).sample(bits, 200):
+        changed = repacked(path.read_bytes(), **{SIGNATURES_PATH: flip_bit(signatures, bit)})
+        assert code_of(changed, key) == "evidence.signature"
+
+
+def test_a_new_seal_cannot_hide_a_change_to_the_page_or_a_missing_receipt(
     container: bytes, key: VerifierKey
 ) -> None:
     files = read_container(container)
-    signatures = files.pop(SIGNATURES_PATH)
-    files.pop(MANIFEST_PATH)
-    end = signatures.index(b"</ds:SignatureValue>")
-    start = signatures.index(b"<ds:SignedInfo")
-    for bit in random.Random(3).sample(range(start * 8, end * 8), 200):
-        content = bytearray(signatures)
-        content[bit // 8] ^= 1 << bit % 8
-        with pytest.raises(AxisError):
-            verify_evidence(write_container(files, bytes(content), AT), [key])
+    page = files.pop(PAGE_PATH)
+    rewritten = page.replace(b"ensure(await key.hasSignedFile(", b"void(await key.hasSignedFile(")
+    assert rewritten != page
+    fewer = {name: content for name, content in files.items() if not name.startswith("trust/")}
+    for forged in (
+        files | {PAGE_PATH: rewritten},
+        files | {"Index.HTM": rewritten},
+        fewer | {PAGE_PATH: page},
+    ):
+        assert code_of(sealed(forged), key) == "evidence.signature"
+    assert verify_evidence(sealed(files), [key]).statement is None
 
 
 def test_a_seal_of_somebody_else_and_a_package_without_a_proof_are_refused(
-    home: Settings, container: bytes, key: VerifierKey
+    container: bytes, key: VerifierKey
 ) -> None:
     assert code_of(container, key, seal_sha256="00" * 32) == "evidence.foreign"
-    seal = load_evidence_signer(home)
-    files = {"packages/other.edxml": b"other"}
-    content = write_container(
-        files, sign_files(files, {"packages/other.edxml": "text/xml"}, seal, AT), AT
-    )
+    content = sealed({"packages/other.edxml": b"other"})
     assert code_of(content, key) == "evidence.container-malformed"
 
 
@@ -238,18 +264,39 @@ def test_an_rsa_seal_verifies_too(tmp_path: Path, key: VerifierKey) -> None:
     settings = Settings(
         home=str(tmp_path), evidence=EvidenceSettings(key="seal.key", certificate="seal.pem")
     )
-    files = {"đơn vị & số.txt": b"text"}
-    signatures = sign_files(
-        files, {"đơn vị & số.txt": "text/plain"}, load_evidence_signer(settings), AT
+    content = sealed({"đơn vị & số.txt": b"text"}, load_evidence_signer(settings))
+    assert verify_evidence(content, [key]).receipts == {}
+
+
+@pytest.mark.parametrize("is_configured", [True, False])
+def test_signxml_accepts_the_configured_and_the_one_time_seal(
+    home: Settings, key: VerifierKey, is_configured: bool
+) -> None:
+    settings = home if is_configured else structs.replace(home, evidence=EvidenceSettings())
+    engine = open_engine(home.database_url)
+    content = create_evidence_package(engine, settings, SIGN, now=lambda: datetime.now(UTC))
+    engine.dispose()
+    statement = verify_evidence(content, [key]).statement
+    assert statement is not None
+    assert (statement.seal_subject is not None) == is_configured
+    files = read_container(content)
+    der = etree.fromstring(files[SIGNATURES_PATH]).findtext(".//{*}X509Certificate")
+    XAdESVerifier().verify(
+        files[SIGNATURES_PATH],
+        x509_cert=x509.load_der_x509_certificate(b64decode(der)),
+        uri_resolver=lambda uri: files[unquote(uri)],
+        expect_config=SignatureConfiguration(expect_references=len(files) - 1),
     )
-    assert verify_evidence(write_container(files, signatures, AT), [key]).receipts == {}
 
 
-def test_without_a_seal_there_is_no_courtroom_package(home: Settings, tmp_path: Path) -> None:
-    for evidence in (EvidenceSettings(), EvidenceSettings(key="absent", certificate="absent")):
+def test_an_incomplete_seal_is_not_replaced_by_a_one_time_seal(home: Settings) -> None:
+    engine = open_engine(home.database_url)
+    for evidence in (EvidenceSettings(key="seal.key"), EvidenceSettings(key="a", certificate="b")):
+        settings = structs.replace(home, evidence=evidence)
         with pytest.raises(AxisError) as refused:
-            load_evidence_signer(Settings(home=str(tmp_path), evidence=evidence))
+            create_evidence_package(engine, settings, SIGN, now=lambda: AT)
         assert refused.value.code == "evidence.no-seal"
+    engine.dispose()
 
 
 def test_what_is_no_container_is_refused_as_such(container: bytes, key: VerifierKey) -> None:

@@ -19,18 +19,16 @@ from pathlib import Path
 
 import pytest
 import sqlalchemy as sa
-from cryptography.hazmat.primitives.asymmetric import ec
 
 from axis.services.deliveries.mailbox import confirm_delivery, fetch_delivery
 from axis.services.installation.key_files import create_notary_key
 from axis.services.ledger.signing import get_tile_folder, load_log_signer
 from axis.services.ledger.witness_monitor import run_witness_round
-from axis.settings import EvidenceSettings, NotarySettings, Settings
+from axis.settings import NotarySettings, Settings
 from axis.store.deliveries import list_package_deliveries
 from axis.store.engine import transaction
 from axis.workers.notary.process import sequence_pending_entries
 from tests.support.documents import G22, H41, document, package
-from tests.support.evidence import make_seal
 from tests.support.installation import Installation, build
 from tests.support.paths import CHECKOUT
 from tests.support.time_stamp_authority import DevelopmentTsa
@@ -99,10 +97,8 @@ def desk(
         database=installed.settings.database,
         amqp=installed.settings.amqp,
         notary=notary,
-        evidence=EvidenceSettings(key="seal.key", certificate="seal.pem"),
     )
     create_notary_key(settings.path(settings.notary.key))
-    make_seal(home, ec.generate_private_key(ec.SECP256R1()))
     year = datetime.now(UTC).year
     sequence_pending_entries(sqlite_engine, settings)
     with closing(Served(tmp_path, logs=[load_log_signer(settings, year)])) as served:
@@ -143,8 +139,7 @@ def _lay_out(folder: Path, settings: Settings, body: bytes, tsa: DevelopmentTsa)
         f"home = '{settings.home}'\n"
         f"[database]\nurl = '{settings.database.url}'\n"
         f"[amqp]\nurl = '{settings.amqp.url}'\n"
-        f"[notary]\nwitness_quorum = 1\n"
-        "[evidence]\nkey = 'seal.key'\ncertificate = 'seal.pem'\n",
+        f"[notary]\nwitness_quorum = 1\n",
         encoding="utf-8",
     )
 

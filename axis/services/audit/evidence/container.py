@@ -1,31 +1,42 @@
-"""Read and write ASiC-E containers: ZIP files that begin with an uncompressed ``mimetype``."""
+"""Read and write ASiC-E containers: ZIP files that begin with an uncompressed ``mimetype``.
+
+Files are streamed in both directions, so their size does not affect the memory in use.
+"""
 
 from __future__ import annotations
 
-import io
+import hashlib
 import zipfile
-from collections.abc import Mapping
+import zlib
+from collections.abc import Iterable, Iterator
+from contextlib import contextmanager
 from datetime import datetime
-from pathlib import Path
-from typing import Final
+from typing import IO, Final
 from xml.sax.saxutils import quoteattr
 
 from axis.errors import AxisError
-from axis.formats.bounded import read_file
+from axis.formats.bounded import SMALL_FILE_BYTES
 
 MIMETYPE: Final = "application/vnd.etsi.asic-e+zip"
+MIMETYPE_PATH: Final = "mimetype"
 SIGNATURES_PATH: Final = "META-INF/signatures0.xml"
 MANIFEST_PATH: Final = "META-INF/manifest.xml"
+PAGE_PATH: Final = "index.html"
+
+#: Limits for reading. A circular to every commune has about 20,000 files for each status reported.
+MAX_FILES: Final = 200_000
+MAX_BYTES: Final = 4 << 30
 
 _ODF_NAMESPACE: Final = "urn:oasis:names:tc:opendocument:xmlns:manifest:1.0"
-_MAX_FILES: Final = 10_000
-_MAX_BYTES: Final = 1 << 30
 _DAMAGED_REASON: Final = "the file is not a ZIP archive, or is damaged or incomplete"
+_TOO_LARGE_REASON: Final = "the uncompressed content is too large"
 _MEDIA_TYPES: Final = {
     "edxml": "application/xml",
     "xml": "application/xml",
+    "html": "text/html",
     "json": "application/json",
     "txt": "text/plain",
+    "bin": "application/octet-stream",
     "pem": "application/x-pem-file",
     "crl": "application/pkix-crl",
     "cer": "application/pkix-cert",
@@ -39,80 +50,96 @@ def get_media_type(name: str) -> str:
     return _MEDIA_TYPES.get(name.rsplit(".", 1)[-1], "text/plain")
 
 
-def write_container(files: Mapping[str, bytes], signatures: bytes, at: datetime) -> bytes:
-    """Build an ASiC-E container deterministically and return its bytes."""
-    written = io.BytesIO()
-    with zipfile.ZipFile(written, "w") as archive:
-        _add_zip_entry(archive, "mimetype", MIMETYPE.encode(), at, zipfile.ZIP_STORED)
-        for name, content in files.items():
-            _add_zip_entry(archive, name, content, at, zipfile.ZIP_DEFLATED)
-        _add_zip_entry(archive, MANIFEST_PATH, _build_manifest(files), at, zipfile.ZIP_DEFLATED)
-        _add_zip_entry(archive, SIGNATURES_PATH, signatures, at, zipfile.ZIP_DEFLATED)
-    return written.getvalue()
+class ContainerWriter:
+    """A writer that adds files to a new container and keeps their digests."""
+
+    def __init__(self, archive: zipfile.ZipFile, at: datetime) -> None:
+        """Start the container in an empty archive. ``at`` is the time of all its files."""
+        self._archive = archive
+        self._at = at
+        self.digests: dict[str, bytes] = {}  #: the SHA-256 of each file, in the order of writing
+        self.add(MIMETYPE_PATH, MIMETYPE.encode())
+
+    def add(self, name: str, content: bytes) -> None:
+        """Add a file from memory."""
+        self.add_stream(name, [content])
+
+    def add_stream(self, name: str, chunks: Iterable[bytes]) -> None:
+        """Add a file of less than 2 GiB in chunks."""
+        info = zipfile.ZipInfo(name, self._at.timetuple()[:6])
+        info.compress_type = zipfile.ZIP_STORED if name == MIMETYPE_PATH else zipfile.ZIP_DEFLATED
+        info.external_attr = 0o644 << 16
+        digest = hashlib.sha256()
+        with self._archive.open(info, "w") as file:
+            for chunk in chunks:
+                digest.update(chunk)
+                file.write(chunk)
+        self.digests[name] = digest.digest()
 
 
-def load_container(path: Path) -> bytes:
-    """Read an ASiC-E container from disk, rejecting files that are not ZIP archives.
+@contextmanager
+def create_container(output: IO[bytes], at: datetime) -> Iterator[ContainerWriter]:
+    """Yield a writer for a new container in a seekable file."""
+    with zipfile.ZipFile(output, "w") as archive:
+        yield ContainerWriter(archive, at)
+
+
+class ContainerReader:
+    """A container whose structure has been checked, with the digests of its files."""
+
+    def __init__(self, archive: zipfile.ZipFile) -> None:
+        """Check the archive and hash each of its files."""
+        _check_structure(archive.infolist())
+        self._archive = archive
+        if self.read(MIMETYPE_PATH) != MIMETYPE.encode():
+            raise AxisError(
+                "evidence.container-malformed",
+                reason=f"the mimetype file does not contain {MIMETYPE}",
+            )
+        self.digests = {name: self._hash(name) for name in archive.namelist()}
+
+    def read(self, name: str, limit: int = SMALL_FILE_BYTES) -> bytes:
+        """Return the content of a file.
+
+        Raises:
+            AxisError: ``evidence.container-malformed``: it is missing or exceeds ``limit`` bytes.
+        """
+        try:
+            info = self._archive.getinfo(name)
+        except KeyError as error:
+            raise AxisError("evidence.container-malformed", reason=f"{name} is missing") from error
+        if info.file_size > limit:
+            raise AxisError("evidence.container-malformed", reason=_TOO_LARGE_REASON)
+        with _translate_zip_errors(), self._archive.open(info) as file:
+            return file.read(info.file_size)
+
+    def _hash(self, name: str) -> bytes:
+        digest = hashlib.sha256()
+        with _translate_zip_errors(), self._archive.open(name) as file:
+            while chunk := file.read(256 * 1024):
+                digest.update(chunk)
+        return digest.digest()
+
+
+@contextmanager
+def open_container(source: IO[bytes]) -> Iterator[ContainerReader]:
+    """Yield a reader for the container in a seekable file.
 
     Raises:
-        AxisError: it is too large, or not a ZIP file.
-        OSError: it cannot be read.
+        AxisError: ``evidence.container-malformed``: it is not such a container, or exceeds a limit.
     """
-    if path.is_file() and not zipfile.is_zipfile(path):
-        raise AxisError("evidence.container-malformed", reason=_DAMAGED_REASON)
-    return read_file(path, _MAX_BYTES)
+    with _translate_zip_errors():
+        archive = zipfile.ZipFile(source)
+    with archive:
+        yield ContainerReader(archive)
 
 
-def read_container(content: bytes) -> dict[str, bytes]:
-    """Extract all files except ``mimetype`` from an ASiC-E container.
-
-    Raises:
-        AxisError: ``evidence.container-malformed``: it is not such a container, or exceeds the size
-            limit.
-    """
-    try:
-        with zipfile.ZipFile(io.BytesIO(content)) as archive:
-            infos = archive.infolist()
-            names = [info.filename for info in infos]
-            if not infos or names[0] != "mimetype" or infos[0].compress_type or infos[0].extra:
-                raise AxisError(
-                    "evidence.container-malformed",
-                    reason="mimetype must be the first file in the archive and must be "
-                    "uncompressed",
-                )
-            if len(set(names)) != len(names) or len(names) > _MAX_FILES:
-                raise AxisError(
-                    "evidence.container-malformed",
-                    reason="the archive contains duplicate file names or too many files",
-                )
-            if sum(info.file_size for info in infos) > _MAX_BYTES:
-                raise AxisError(
-                    "evidence.container-malformed", reason="the uncompressed content is too large"
-                )
-            if any(name.startswith("/") or ".." in name.split("/") for name in names):
-                raise AxisError(
-                    "evidence.container-malformed", reason="a file path points outside the archive"
-                )
-            files = {name: archive.read(name) for name in names}
-    except (zipfile.BadZipFile, NotImplementedError, RuntimeError, EOFError, ValueError) as error:
-        raise AxisError("evidence.container-malformed", reason=_DAMAGED_REASON) from error
-    if files.pop("mimetype") != MIMETYPE.encode():
-        raise AxisError(
-            "evidence.container-malformed", reason=f"the mimetype file does not contain {MIMETYPE}"
-        )
-    return files
+def list_sealed_files(names: Iterable[str]) -> list[str]:
+    """Return the files that the seal must cover, which are all except the container's own."""
+    return [name for name in names if name not in (MIMETYPE_PATH, MANIFEST_PATH, SIGNATURES_PATH)]
 
 
-def _add_zip_entry(
-    archive: zipfile.ZipFile, name: str, content: bytes, at: datetime, method: int
-) -> None:
-    info = zipfile.ZipInfo(name, at.timetuple()[:6])
-    info.compress_type = method
-    info.external_attr = 0o644 << 16
-    archive.writestr(info, content)
-
-
-def _build_manifest(files: Mapping[str, bytes]) -> bytes:
+def build_manifest(names: Iterable[str]) -> bytes:
     """Build the OpenDocument manifest that an ASiC container with XAdES requires."""
     lines = [
         '<?xml version="1.0" encoding="UTF-8"?>',
@@ -122,6 +149,37 @@ def _build_manifest(files: Mapping[str, bytes]) -> bytes:
     lines += [
         f"<manifest:file-entry manifest:full-path={quoteattr(name)}"
         f' manifest:media-type="{get_media_type(name)}"/>'
-        for name in files
+        for name in names
     ]
     return "\n".join([*lines, "</manifest:manifest>", ""]).encode()
+
+
+def _check_structure(infos: list[zipfile.ZipInfo]) -> None:
+    names = [info.filename for info in infos]
+    if not infos or names[0] != MIMETYPE_PATH or infos[0].compress_type or infos[0].extra:
+        raise AxisError(
+            "evidence.container-malformed",
+            reason="mimetype must be the first file in the archive and must be uncompressed",
+        )
+    if len(set(names)) != len(names) or len(names) > MAX_FILES:
+        raise AxisError(
+            "evidence.container-malformed",
+            reason="the archive contains duplicate file names or too many files",
+        )
+    if sum(info.file_size for info in infos) > MAX_BYTES:
+        raise AxisError("evidence.container-malformed", reason=_TOO_LARGE_REASON)
+    if any(name.startswith("/") or ".." in name.split("/") for name in names):
+        raise AxisError(
+            "evidence.container-malformed", reason="a file path points outside the archive"
+        )
+    # zipfile does not limit the output of one decompression step for other methods.
+    if any(info.compress_type not in (zipfile.ZIP_STORED, zipfile.ZIP_DEFLATED) for info in infos):
+        raise AxisError("evidence.container-malformed", reason=_DAMAGED_REASON)
+
+
+@contextmanager
+def _translate_zip_errors() -> Iterator[None]:
+    try:
+        yield
+    except (zipfile.BadZipFile, zlib.error, RuntimeError, EOFError, ValueError, OSError) as error:
+        raise AxisError("evidence.container-malformed", reason=_DAMAGED_REASON) from error

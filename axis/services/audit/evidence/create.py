@@ -1,219 +1,257 @@
-"""Create the evidence package of a document."""
+"""Create the evidence file of a document."""
 
 from __future__ import annotations
 
-import hashlib
+import io
 import json
-from collections.abc import Callable, Iterable
+from collections.abc import Callable, Iterator
+from dataclasses import dataclass, field
 from datetime import datetime
-from pathlib import Path
-from typing import Final
+from functools import partial
+from typing import IO, Final
 
-import msgspec
 import sqlalchemy as sa
-from cryptography.hazmat.primitives.serialization import Encoding
 
+from axis import VIETNAM_TIMEZONE
 from axis.errors import AxisError
-from axis.formats.bounded import read_file
-from axis.ledger.entry import parse_leaf
-from axis.ledger.events import LedgerEvent
+from axis.ledger.checkpoint import verify_checkpoint
+from axis.ledger.note import NoteSigner
 from axis.ledger.timestamp import extract_timestamp_token
-from axis.services.audit.evidence.container import get_media_type, write_container
+from axis.services.audit.evidence import descriptions, materials
+from axis.services.audit.evidence.container import (
+    MANIFEST_PATH,
+    PAGE_PATH,
+    SIGNATURES_PATH,
+    ContainerWriter,
+    build_manifest,
+    create_container,
+    list_sealed_files,
+)
+from axis.services.audit.evidence.page import EmbeddedFiles, render_page
 from axis.services.audit.evidence.readme import README
-from axis.services.audit.evidence.xades import sign_files
-from axis.services.certificates.trust_source import open_trust_source
-from axis.services.certificates.trust_statement import collect_ocsp_responses
-from axis.services.ledger.cosigning import parse_witness
-from axis.services.ledger.receipts import LedgerReceipt, ReceiptSource
+from axis.services.audit.evidence.seal import (
+    append_ledger_signature,
+    create_one_time_signer,
+    has_configured_seal,
+    load_evidence_signer,
+)
+from axis.services.audit.evidence.statement import EvidenceStatement
+from axis.services.audit.evidence.xades import sign_digests
+from axis.services.ledger.receipts import ReceiptSource
 from axis.services.ledger.signing import load_log_signer
-from axis.services.ledger.timestamping import load_timestamp_roots, request_timestamp
+from axis.services.ledger.timestamping import request_timestamp
 from axis.services.search.trace.history import DocumentHistory, load_unambiguous_history
 from axis.settings import Settings
-from axis.store.attachments import read_report_files
 from axis.store.bodies import BodyStore, open_configured_body_store
-from axis.store.checkpoints import find_covering_timestamp, find_last_checkpoint
-from axis.store.engine import transaction
-from axis.store.revocation import find_crl, list_crl_versions
-from axis.store.trust import find_certificate_by_prefix
-from axis.trust.certificates import parse_der_certificate, parse_leaf_certificate
-from axis.trust.keys import load_key
-from axis.trust.path import get_path_validator
-from axis.trust.sign import Signer, create_signer
 
+#: The maximum total size of the packages in one container. Further packages are only named.
+MAX_PACKAGE_BYTES: Final = 2_000_000_000
 #: The maximum total size of the detached attachments in one container.
 MAX_ATTACHMENT_BYTES: Final = 128 * 1024 * 1024
+#: The maximum total size of the packages of which the page holds a copy.
+MAX_EMBEDDED_BYTES: Final = 8 * 1024 * 1024
+#: The maximum number of packages for one DocumentId: six statuses from each of 3,321 communes.
+#: Later statuses still have their receipts, but not their own packages.
+MAX_DOCUMENT_PACKAGES: Final = 20_000
+
+
+def load_evidence_history(engine: sa.Engine, document: str) -> DocumentHistory:
+    """Load the history of a document given by DocumentId, number or package id.
+
+    Raises:
+        AxisError: ``document.unknown``: no document has this id or number.
+        AxisError: ``document.ambiguous``: several documents have this number.
+    """
+    return load_unambiguous_history(engine, document, per_document=MAX_DOCUMENT_PACKAGES)
 
 
 def create_evidence_package(
     engine: sa.Engine, settings: Settings, document: str, *, now: Callable[[], datetime]
 ) -> bytes:
-    """Build the evidence package for a document given by DocumentId, number or package id.
-
-    Raises:
-        AxisError: ``document.unknown``: no document has this id or number.
-        AxisError: ``document.ambiguous``: several documents have this number.
-        AxisError: ``evidence.no-seal``: no seal certificate is configured.
-        AxisError: a body, a key or the tiles cannot be read.
-    """
-    seal = load_evidence_signer(settings)
-    history = load_unambiguous_history(engine, document)
-    at = now()
-    files = {"README.txt": README.format(document=document, at=at.isoformat()).encode()}
-    # 1. The packages themselves, each read by its digest.
-    bodies = open_configured_body_store(settings)
-    for package in history.packages:
-        if bodies.has(package.digest):
-            files[f"packages/{package.id}.edxml"] = bodies.read(package.digest)
-    files |= _collect_attachments(bodies, history)
-    # 2. The receipt of each ledger entry that a checkpoint covers.
-    receipts = [
-        receipt
-        for receipt in ReceiptSource(engine, settings).iter_receipts(history.entries, stamped=True)
-        if receipt.proof is not None
-    ]
-    for receipt in receipts:
-        name = receipt.name.removesuffix(".tlog-proof")
-        files[f"evidence/{name}.json"] = receipt.entry.leaf
-        files[f"evidence/{name}.tlog-proof"] = str(receipt.proof).encode()
-    # 3. The time stamps, and the certificates and keys needed for verification.
-    files |= _collect_timestamps(engine, receipts)
-    files |= _collect_signature_reports(engine, history)
-    files |= _collect_trust_material(engine, settings, history, receipts)
-    # 4. The seal (signature) over all files.
-    media_types = {name: get_media_type(name) for name in files}
-    signatures = sign_files(
-        files, media_types, seal, at, lambda data: _try_timestamp(settings, data)
-    )
-    return write_container(files, signatures, at)
+    """Return a document's evidence file in memory. See :func:`write_evidence_file`."""
+    output = io.BytesIO()
+    write_evidence_file(engine, settings, load_evidence_history(engine, document), output, at=now())
+    return output.getvalue()
 
 
-def load_evidence_signer(settings: Settings) -> Signer:
-    """Load the key and certificate that are used to sign evidence packages.
-
-    Raises:
-        AxisError: ``evidence.no-seal``: no seal certificate is configured.
-        AxisError: the key or the certificate cannot be used.
-    """
-    evidence = settings.evidence
-    if not evidence.key or not evidence.certificate:
-        raise AxisError("evidence.no-seal")
-    path = settings.path(evidence.certificate)
-    try:
-        certificate = parse_leaf_certificate(read_file(path), source=str(path))
-    except OSError as error:
-        raise AxisError("evidence.no-seal") from error
-    return create_signer(load_key(settings.path(evidence.key)), certificate)
-
-
-def _collect_attachments(bodies: BodyStore, history: DocumentHistory) -> dict[str, bytes]:
-    """Collect a document's separately uploaded attachments and build an index of them.
-
-    Attachments that exceed the size limit must be handed over separately. Their digests are in the
-    index, in the receipt and in the package that the sender signed.
-    """
-    files: dict[str, bytes] = {}
-    listed = []
-    remaining_bytes = MAX_ATTACHMENT_BYTES
-    for package_id, attachments in history.parts.items():
-        for attachment in attachments:
-            is_included = attachment.size_bytes <= remaining_bytes and bodies.has(attachment.digest)
-            name = f"attachments/{attachment.digest.hex()}.bin"
-            if is_included and name not in files:
-                files[name] = bodies.read(attachment.digest)
-                remaining_bytes -= attachment.size_bytes
-            listed.append(
-                {
-                    "package": str(package_id),
-                    "content_id": attachment.content_id,
-                    "name": attachment.name,
-                    "content_type": attachment.content_type,
-                    "size_bytes": attachment.size_bytes,
-                    "sha256": attachment.digest.hex(),
-                    "file": name if is_included else None,
-                }
-            )
-    if listed:
-        text = json.dumps(listed, ensure_ascii=False, indent=2)
-        files["attachments/index.json"] = f"{text}\n".encode()
-    return files
-
-
-def _collect_signature_reports(engine: sa.Engine, history: DocumentHistory) -> dict[str, bytes]:
-    """Collect the PDF signature reports that a document's ledger entries refer to.
-
-    The certificates and revocation data behind each report are included.
-    """
-    if not history.attachments:
-        return {}
-    leaves = (parse_leaf(entry.leaf) for entry in history.entries)
-    ids = {
-        bytes.fromhex(str(leaf.facts["report"]))
-        for leaf in leaves
-        if leaf.event == LedgerEvent.ATTACHMENT_CHECK and leaf.facts
-    }
-    with transaction(engine) as connection:
-        files = read_report_files(connection, ids)
-    index = {str(package_id): reports for package_id, reports in history.attachments.items()}
-    files["index.json"] = msgspec.json.format(msgspec.json.encode(index)) + b"\n"
-    return {f"signatures/{name}": content for name, content in files.items()}
-
-
-def _collect_timestamps(engine: sa.Engine, receipts: Iterable[LedgerReceipt]) -> dict[str, bytes]:
-    files = {}
-    with transaction(engine) as connection:
-        for receipt in receipts:
-            log, index = receipt.entry.log, receipt.entry.leaf_index
-            if log is None or index is None:
-                continue
-            timestamp = find_covering_timestamp(connection, log, index)
-            if timestamp is None or timestamp.token is None:
-                continue
-            checkpoint = find_last_checkpoint(connection, log, below=timestamp.size)
-            if checkpoint is not None:
-                name = f"timestamps/{log}-{checkpoint.size}"
-                files[f"{name}.tsr"] = timestamp.token
-                files[f"{name}.checkpoint"] = checkpoint.note.encode()
-    return files
-
-
-def _collect_trust_material(
+def write_evidence_file(
     engine: sa.Engine,
     settings: Settings,
     history: DocumentHistory,
-    receipts: Iterable[LedgerReceipt],
-) -> dict[str, bytes]:
-    logs = sorted({receipt.entry.log for receipt in receipts if receipt.entry.log is not None})
-    keys = "".join(f"{load_log_signer(settings, log).verifier}\n" for log in logs)
-    files = {"trust/axis.vkey": keys.encode()}
-    if settings.notary.witnesses:
-        witnesses = [str(parse_witness(text).key) for text in settings.notary.witnesses]
-        files["trust/witnesses.vkey"] = "".join(f"{key}\n" for key in witnesses).encode()
-    if settings.notary.tsa_url:
-        roots = b"".join(root.public_bytes(Encoding.PEM) for root in load_timestamp_roots(settings))
-        files["trust/tsa-roots.pem"] = roots
-    validator = get_path_validator(
-        open_trust_source(engine, settings).get_material(skip_unreadable=True)
-    )
-    with transaction(engine) as connection:
-        for digest in sorted({p.certificate for p in history.packages if p.certificate}):
-            try:
-                der = find_certificate_by_prefix(connection, digest.hex()).der
-            except AxisError:
-                continue  # the package itself contains the certificate
-            certificate = parse_der_certificate(der).x509
-            for about, response in collect_ocsp_responses(validator, certificate).items():
-                files[f"trust/crls/{about[:16]}.ors"] = response
-            pem = certificate.public_bytes(Encoding.PEM)
-            files[f"trust/certificates/{digest.hex()[:16]}.pem"] = pem
-        for url in list_crl_versions(connection):
-            if crl := find_crl(connection, url):
-                files[f"trust/crls/{hashlib.sha256(crl).hexdigest()[:16]}.crl"] = crl
-    for kind in ("anchors", "intermediates", "crls"):
-        folder: Path = settings.path(getattr(settings.trust, kind))
-        for path in sorted(folder.glob("*")) if folder.is_dir() else ():
-            if path.is_file() and path.suffix in {".pem", ".crt", ".cer", ".der", ".crl"}:
-                files[f"trust/{kind}/{path.name}"] = path.read_bytes()
-    return files
+    output: IO[bytes],
+    *,
+    at: datetime,
+    check_cancelled: Callable[[], None] = lambda: None,
+) -> int:
+    """Write the evidence file of a document to a seekable file, which is unusable after an error.
+
+    ``check_cancelled`` is called between steps and can stop the work with an exception.
+
+    Returns:
+        The number of ledger entries that are left out because the notary has not signed them yet.
+
+    Raises:
+        AxisError: ``evidence.not-signed``: the notary has signed no entry of the document yet.
+        AxisError: ``evidence.no-seal``: the seal is configured incompletely.
+        AxisError: a body, a key or the tiles cannot be read.
+    """
+    is_configured = has_configured_seal(settings)
+    seal = load_evidence_signer(settings) if is_configured else create_one_time_signer(at)
+    with create_container(output, at.astimezone(VIETNAM_TIMEZONE)) as container:
+        builder = _EvidenceBuilder(
+            engine=engine,
+            settings=settings,
+            bodies=open_configured_body_store(settings),
+            history=history,
+            presented=descriptions.select_presented_history(history),
+            container=container,
+            check_cancelled=check_cancelled,
+        )
+        # 1. The evidence, and everything that is needed to verify it.
+        container.add("README.txt", README.encode())
+        builder.add_receipts()
+        builder.add_packages()
+        builder.add_attachments()
+        builder.add_materials()
+        # 2. The page, which lists the digests of all files so far.
+        sealed = [*list_sealed_files(container.digests), PAGE_PATH]
+        container.add(MANIFEST_PATH, build_manifest(sealed))
+        page = builder.build_page(at, seal.certificate.subject if is_configured else None)
+        signer = builder.signers[max(builder.signers)]
+        container.add(PAGE_PATH, append_ledger_signature(PAGE_PATH, page, signer))
+        # 3. The seal over all files, including the page.
+        digests = {name: container.digests[name] for name in sealed}
+        signatures = sign_digests(digests, seal, at, partial(_try_timestamp, settings))
+        container.add(SIGNATURES_PATH, append_ledger_signature(SIGNATURES_PATH, signatures, signer))
+    return builder.unsigned_entries
+
+
+@dataclass(slots=True, kw_only=True)
+class _EvidenceBuilder:
+    """Adds the parts of an evidence file to its container, and collects the page's content."""
+
+    engine: sa.Engine
+    settings: Settings
+    bodies: BodyStore
+    history: DocumentHistory
+    presented: DocumentHistory
+    container: ContainerWriter
+    check_cancelled: Callable[[], None]
+    embedded: EmbeddedFiles = field(default_factory=EmbeddedFiles)
+    signers: dict[int, NoteSigner] = field(default_factory=dict)  #: by log
+    #: the log and index of one entry for each checkpoint in the receipts
+    checkpoints: dict[str, tuple[int, int]] = field(default_factory=dict)
+    #: the ids of the packages for which a receipt states the digest
+    proven: set[str] = field(default_factory=set)
+    unsigned_entries: int = 0
+
+    def add_receipts(self) -> None:
+        """Add the receipt of each ledger entry that a checkpoint covers."""
+        presented = {package.id for package in self.presented.packages}
+        source = ReceiptSource(self.engine, self.settings)
+        for receipt in source.iter_receipts(self.history.entries, stamped=True):
+            self.check_cancelled()
+            entry, proof = receipt.entry, receipt.proof
+            if proof is None or entry.log is None:
+                self.unsigned_entries += 1
+                continue
+            if entry.log not in self.signers:
+                self.signers[entry.log] = load_log_signer(self.settings, entry.log)
+            if proof.checkpoint not in self.checkpoints:
+                verify_checkpoint(proof.checkpoint, self.signers[entry.log].verifier)
+                self.checkpoints[proof.checkpoint] = (entry.log, proof.index)
+            # The first entry of a package records its acceptance or refusal, with its digest.
+            self.proven.add(str(entry.package_id))
+            name, content = f"evidence/{receipt.name}", str(proof).encode()
+            self.container.add(name, content)
+            if entry.package_id in presented:
+                self.embedded.add(name, content)
+        if not any(str(package_id) in self.proven for package_id in presented):
+            raise AxisError("evidence.not-signed")
+
+    def add_packages(self) -> None:
+        """Add the packages that have a receipt and have not been deleted."""
+        presented = {package.id for package in self.presented.packages}
+        remaining, embeddable = MAX_PACKAGE_BYTES, MAX_EMBEDDED_BYTES
+        for package in self.history.packages:
+            fits = package.size_bytes <= remaining
+            if not (fits and str(package.id) in self.proven and self.bodies.has(package.digest)):
+                continue
+            remaining -= package.size_bytes
+            name = f"packages/{package.id}.edxml"
+            self.container.add_stream(name, self._stream(package.digest))
+            if package.id in presented and package.size_bytes <= embeddable:
+                embeddable -= package.size_bytes
+                self.embedded.add(name, self.bodies.read(package.digest))
+
+    def add_attachments(self) -> None:
+        """Add the separately uploaded attachments and an index of them.
+
+        Attachments that exceed the size limit must be handed over separately. Their digests are in
+        the index, in the receipt and in the package that the sender signed.
+        """
+        listed = []
+        remaining = MAX_ATTACHMENT_BYTES
+        for package_id, parts in self.history.parts.items():
+            for part in parts if str(package_id) in self.proven else ():
+                name = f"attachments/{part.digest.hex()}.bin"
+                is_new = name not in self.container.digests
+                if is_new and part.size_bytes <= remaining and self.bodies.has(part.digest):
+                    self.container.add_stream(name, self._stream(part.digest))
+                    remaining -= part.size_bytes
+                listed.append(
+                    {
+                        "package": str(package_id),
+                        "content_id": part.content_id,
+                        "name": part.name,
+                        "content_type": part.content_type,
+                        "size_bytes": part.size_bytes,
+                        "sha256": part.digest.hex(),
+                        "file": name if name in self.container.digests else None,
+                    }
+                )
+        if listed:
+            text = json.dumps(listed, ensure_ascii=False, indent=2)
+            self.container.add("attachments/index.json", f"{text}\n".encode())
+
+    def add_materials(self) -> None:
+        """Add the signature reports, the timestamps, and the keys and certificates."""
+        engine, history = self.engine, self.history
+        for name, content in materials.collect_signature_reports(engine, history).items():
+            self.container.add(name, content)
+            if name.endswith(".json") and name != "signatures/index.json":
+                self.embedded.add(name, content)
+        for name, content in materials.collect_timestamps(
+            engine, self.checkpoints.values()
+        ).items():
+            self.container.add(name, content)
+        keys = [signer.verifier for signer in self.signers.values()]
+        for name, content in materials.iter_trust_material(engine, self.settings, history, keys):
+            if name not in self.container.digests:
+                self.container.add(name, content)
+
+    def build_page(self, at: datetime, seal_subject: str | None) -> bytes:
+        """Return the unsigned page for the files that have been added."""
+        packages = descriptions.describe_packages(self.engine, self.presented)
+        statement = EvidenceStatement(
+            created_at=at,
+            axis=self.settings.console.name,
+            operator=self.settings.console.operator,
+            keys=tuple(str(signer.verifier) for signer in self.signers.values()),
+            seal_subject=seal_subject,
+            manifest_sha256=self.container.digests[MANIFEST_PATH].hex(),
+            unsigned_entries=self.unsigned_entries,
+            packages=tuple(package for package in packages if package.id in self.proven),
+            offices=descriptions.load_party_names(self.engine, self.presented),
+            status_notes=descriptions.collect_status_notes(self.history),
+            labels=descriptions.build_labels(self.presented.entries),
+        )
+        return render_page(statement, self.embedded.finish(self.container.digests))
+
+    def _stream(self, digest: bytes) -> Iterator[bytes]:
+        for chunk in self.bodies.stream(digest):
+            self.check_cancelled()
+            yield chunk
 
 
 def _try_timestamp(settings: Settings, data: bytes) -> bytes | None:

@@ -1,48 +1,56 @@
-"""The README of evidence packages, in Vietnamese and English."""
+"""The README of evidence files, in Vietnamese and English."""
 
 from __future__ import annotations
 
 from typing import Final
 
 README: Final = """\
-GÓI CHỨNG CỨ CỦA VĂN BẢN {document}
-Thời điểm lập: {at}
+GÓI CHỨNG CỨ GỬI, NHẬN VĂN BẢN ĐIỆN TỬ                        (English below)
 
-Gói này chứa đầy đủ dữ liệu để kiểm chứng độc lập với Trục và đơn vị vận hành Trục:
-  packages/     bản sao nguyên vẹn của các gói tin, có chữ ký số của cơ quan gửi
-  attachments/  tệp đính kèm gửi riêng, liệt kê trong index.json
-                (tệp lớn được cung cấp riêng và đối chiếu bằng mã băm)
-  signatures/   kết quả kiểm tra chữ ký số của tệp PDF (index.json) và dữ liệu thu hồi đã dùng
-  evidence/     bản ghi sổ cái (.json) và bằng chứng ghi sổ (.tlog-proof) của từng bước
-  timestamps/   các điểm kiểm tra của sổ cái và dấu thời gian RFC 3161
-  trust/        khóa công khai của sổ cái và bên chứng kiến, chứng thư số, danh sách thu hồi
-  META-INF/     chữ ký niêm phong XAdES cho toàn bộ các tệp
-Cách kiểm chứng:
-  1. Kiểm tra chữ ký niêm phong bằng phần mềm bất kỳ hỗ trợ ASiC-E và XAdES.
-  2. Kiểm tra từng bằng chứng (khóa trong trust/ phải trùng với khóa đã công bố chính thức):
-     python3 verify_receipt.py trust/axis.vkey evidence/TỆP.tlog-proof [GÓI]
-     Chương trình này là tệp docs/verify_receipt.py trong mã nguồn của Trục.
-  3. Kiểm tra dấu thời gian:
-     openssl ts -verify -data timestamps/X.checkpoint -in timestamps/X.tsr -CAfile GỐC
-  4. Để kiểm tra toàn bộ, chạy lệnh: axis evidence verify TỆP --key KHÓA
+1. Mở tệp index.html bằng phiên bản mới của Chrome, Edge, Firefox hoặc Safari. Không cần kết nối
+   mạng. Trang cho biết ai gửi văn bản nào, cho ai, khi nào và ai đã ký tệp PDF.
+2. Khung màu xanh lá nghĩa là chứng cứ trên trang nguyên vẹn. Khung màu đỏ hoặc vàng nghĩa là chưa
+   thể sử dụng nội dung trên trang.
+3. Đối chiếu mã vân tay của khóa sổ cái trên trang với mã do đơn vị vận hành Trục công bố.
+4. Chọn chính gói chứng cứ này trên trang để kiểm tra các tệp còn lại.
 
-EVIDENCE FOR DOCUMENT {document}
-Created at {at}
+Dành cho người giám định
+Trang index.html không thể tự bảo đảm cho chương trình của chính nó. Lệnh sau kiểm chứng mọi tệp,
+kể cả trang này. KHÓA là khóa xác minh đã công bố chính thức, không phải bản sao trong trust/.
+  axis evidence verify GÓI --key KHÓA
+Có thể kiểm chứng từng phần mà không cần phần mềm Trục:
+  META-INF/     niêm phong XAdES; dùng phần mềm hỗ trợ ASiC-E (đổi đuôi tệp thành .asice nếu cần)
+  evidence/     biên nhận của từng bước; dùng phần mềm hỗ trợ định dạng c2sp.org/tlog-proof
+  packages/     bản sao nguyên vẹn của các gói tin; mã băm SHA-256 có trong biên nhận
+  attachments/  tệp đính kèm gửi riêng, liệt kê trong index.json (tệp lớn được cung cấp riêng)
+  signatures/   kết quả kiểm tra chữ ký số của tệp PDF và dữ liệu thu hồi đã dùng
+  timestamps/   dấu thời gian RFC 3161; kiểm chứng bằng lệnh
+                openssl ts -verify -data X.checkpoint -in X.tsr -CAfile CHỨNG-THƯ-GỐC
+  trust/        khóa công khai, chứng thư số và danh sách thu hồi
+Thư mục không có dữ liệu thì không xuất hiện trong gói.
 
-This archive can be verified without trusting the axis or its operator. It contains:
-  packages/     exact copies of the packages, signed by the sending office
+
+EVIDENCE OF SENDING AND RECEIPT
+
+1. Open index.html in a current version of Chrome, Edge, Firefox or Safari. It needs no network.
+   The page says who sent what to whom and when, and who signed the PDF files.
+2. A green banner means that the evidence on the page is intact. If the banner is red or yellow, do
+   not rely on the page.
+3. Compare the fingerprint of the ledger key on the page with the one that the operator published.
+4. Select this container on the page to check its other files.
+
+For technical experts
+The page cannot vouch for its own program. The following command verifies every file, including the
+page. KEY is the officially published verifier key, not the copy in trust/.
+  axis evidence verify CONTAINER --key KEY
+You can verify the parts without the axis:
+  META-INF/     the XAdES seal; use any ASiC-E program (rename the container to .asice if necessary)
+  evidence/     the receipt of each step; use any verifier for c2sp.org/tlog-proof
+  packages/     exact copies of the packages; their SHA-256 digests are in the receipts
   attachments/  detached attachments, listed in index.json (large files are supplied separately)
-  signatures/   signature reports for the PDF files (index.json) and the revocation data used
-  evidence/     the ledger entry (.json) and inclusion proof (.tlog-proof) for each step
-  timestamps/   ledger checkpoints and their RFC 3161 timestamps
-  trust/        public keys of the ledger and its witnesses, certificates and CRLs
-  META-INF/     the seal, a XAdES signature that covers every file
-To verify the archive:
-  1. Verify the seal with any program that supports ASiC-E and XAdES.
-  2. Verify each proof (the key in trust/ must match the officially published key):
-     python3 verify_receipt.py trust/axis.vkey evidence/FILE.tlog-proof [PACKAGE]
-     The script is docs/verify_receipt.py in the source code of the axis.
-  3. Verify the timestamps:
-     openssl ts -verify -data timestamps/X.checkpoint -in timestamps/X.tsr -CAfile ROOTS
-  4. To run all checks at once, use: axis evidence verify FILE --key KEY
+  signatures/   signature reports for the PDF files and the revocation data used
+  timestamps/   RFC 3161 timestamps; verify them with
+                openssl ts -verify -data X.checkpoint -in X.tsr -CAfile ROOTS
+  trust/        public keys, certificates and CRLs
+Folders without content are left out.
 """

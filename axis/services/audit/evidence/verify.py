@@ -1,175 +1,128 @@
-"""Verify an evidence package offline.
-
-The seal is verified with a different library from the one that created it.
-"""
+"""Verify an evidence file offline."""
 
 from __future__ import annotations
 
-import hashlib
-from collections.abc import Iterable, Mapping
+import io
+from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass
 from datetime import datetime
-from urllib.parse import unquote
+from pathlib import Path
+from typing import IO, Final
 
+import msgspec
 from cryptography import x509
-from cryptography.hazmat.primitives import hashes
-from lxml import etree
-from signxml.exceptions import SignXMLException
-from signxml.verifier import SignatureConfiguration
-from signxml.xades import XAdESVerifier  # type: ignore[attr-defined]
 
 from axis.errors import AxisError
+from axis.formats.bounded import read_file
+from axis.ledger.events import LedgerEvent
 from axis.ledger.note import VerifierKey
 from axis.ledger.receipt import VerifiedReceipt, verify_receipt
 from axis.ledger.timestamp import verify_timestamp_response
-from axis.services.audit.evidence.container import MANIFEST_PATH, SIGNATURES_PATH, read_container
-from axis.services.audit.evidence.xades import XMLDSIG_NAMESPACE
-from axis.trust.certificates import format_subject
+from axis.services.audit.evidence.container import (
+    MANIFEST_PATH,
+    PAGE_PATH,
+    SIGNATURES_PATH,
+    ContainerReader,
+    list_sealed_files,
+    open_container,
+)
+from axis.services.audit.evidence.page import parse_statement
+from axis.services.audit.evidence.seal import verify_ledger_signature
+from axis.services.audit.evidence.statement import EvidenceStatement
+from axis.services.audit.evidence.xades import verify_digests
 from axis.trust.extensions import strip_malformed_extensions
+from axis.trust.pdf.values import SignatureReport
+
+#: The maximum size of the page and of the seal, which are verified in memory.
+MAX_SIGNED_FILE_BYTES: Final = 128 * 1024 * 1024
+#: The maximum size of a container that is read from a pipe, and therefore into memory.
+_PIPE_BYTES: Final = 1 << 30
+#: The extensions of files that a browser would run.
+_PAGE_EXTENSIONS: Final = (".html", ".htm", ".xhtml", ".mht", ".mhtml", ".svg")
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class EvidenceVerification:
-    """The result of successfully verifying an evidence package."""
+    """The result of successfully verifying an evidence file."""
 
     seal_sha256: str  #: fingerprint of the certificate that sealed it
     seal_subject: str
     receipts: Mapping[str, VerifiedReceipt]  #: by file name
     packages: Mapping[str, str]  #: the SHA-256 of each package in hexadecimal, by file name
     stamped: Mapping[str, datetime]  #: the time of each timestamp, by file name
+    reports: Mapping[str, SignatureReport]  #: the PDF signature reports, by their SHA-256
+    #: None for a file without a page, whose seal the ledger key has not signed either
+    statement: EvidenceStatement | None
 
 
 def verify_evidence(
-    content: bytes,
+    content: bytes | Path,
     log_keys: Iterable[VerifierKey],
     *,
     witnesses: Iterable[VerifierKey] = (),
     seal_sha256: str | None = None,
     tsa_roots: Iterable[x509.Certificate] = (),
 ) -> EvidenceVerification:
-    """Verify an evidence package's signature, receipts and contents.
+    """Verify an evidence file's seal, page, receipts and contents.
 
     Args:
-        content: the file.
+        content: the file or its path.
         log_keys: the keys of the yearly logs.
         witnesses: the keys of known witnesses.
-        seal_sha256: required fingerprint (hexadecimal) of the seal's certificate; without it the
-            seal proves only integrity, and the caller must compare the fingerprint.
-        tsa_roots: trust anchors for time stamps; without any, time stamps are not verified.
+        seal_sha256: required fingerprint (hexadecimal) of the seal's certificate. If it is not
+            given and the result has no statement, the caller must compare the fingerprint.
+        tsa_roots: trust anchors for timestamps; without any, timestamps are not verified.
 
     Raises:
         AxisError: ``evidence.container-malformed``: it is not such a container.
-        AxisError: ``evidence.signature``: the seal does not cover all files.
+        AxisError: ``evidence.signature``: a file was changed, added or removed.
         AxisError: ``evidence.foreign``: another certificate made the seal.
-        AxisError: a receipt or time stamp in it is invalid.
+        AxisError: a receipt or timestamp in it is invalid.
+        OSError: the file cannot be opened.
     """
-    # 1. The container and its seal, which must cover every file.
-    files = read_container(content)
-    certificate = _verify_seal(files)
-    fingerprint = certificate.fingerprint(hashes.SHA256()).hex()
-    if seal_sha256 is not None and fingerprint != seal_sha256.lower().replace(":", ""):
-        raise AxisError("evidence.foreign", expected=seal_sha256, got=fingerprint)
-    # 2. Each receipt, with the key of its log.
-    keys = {key.name: key for key in log_keys}
-    receipts = {
-        name: _verify_receipt(file, keys, witnesses)
-        for name, file in files.items()
-        if name.endswith(".tlog-proof")
-    }
-    # 3. Each package, whose digest must be in a receipt.
-    packages = {
-        name: hashlib.sha256(file).hexdigest()
-        for name, file in files.items()
-        if name.startswith("packages/")
-    }
-    named = {receipt.values.get("body") for receipt in receipts.values()}
-    for name, digest in packages.items():
-        if f"sha256:{digest}" not in named:
-            raise AxisError("evidence.container-malformed", reason=f"no receipt covers {name}")
-    # 4. Each separate attachment, whose digest must be in a receipt and match its file name.
-    signed_for = {
-        part for receipt in receipts.values() for part in _list_attachment_digests(receipt)
-    }
-    for name, file in files.items():
-        if name.startswith("attachments/") and name.endswith(".bin"):
-            digest = hashlib.sha256(file).hexdigest()
-            if name != f"attachments/{digest}.bin" or f"sha256:{digest}" not in signed_for:
-                raise AxisError("evidence.container-malformed", reason=f"no receipt covers {name}")
-    # 5. Each signature report and the data that it used, which are named by their digests.
-    for name, file in files.items():
-        folder, _, rest = name.partition("/")
-        digest = hashlib.sha256(file).hexdigest()
-        if folder == "signatures" and rest != "index.json" and not rest.startswith(f"{digest}."):
-            raise AxisError(
-                "evidence.container-malformed",
-                reason=f"the digest of {name} does not match its file name",
-            )
-    # 6. Each time stamp, with its checkpoint.
-    roots = list(tsa_roots)
-    stamped = {
-        name: verify_timestamp_response(
-            file, _get_stamped_checkpoint(files, name), roots, repair=strip_malformed_extensions
+    keys, known_witnesses = list(log_keys), list(witnesses)
+    with _open_seekable(content) as source, open_container(source) as container:
+        # 1. The seal, which must cover every file.
+        digests = {name: container.digests[name] for name in list_sealed_files(container.digests)}
+        signatures = container.read(SIGNATURES_PATH, MAX_SIGNED_FILE_BYTES)
+        certificate = verify_digests(signatures, digests)
+        fingerprint = certificate.sha256.hex()
+        if seal_sha256 is not None and fingerprint != seal_sha256.lower().replace(":", ""):
+            raise AxisError("evidence.foreign", expected=seal_sha256, got=fingerprint)
+        # 2. Each receipt, with the key of its log.
+        receipts = {
+            name: _verify_receipt(container.read(name), keys, known_witnesses)
+            for name in digests
+            if name.endswith(".tlog-proof")
+        }
+        # 3. The page with its code, and the seal itself, which the ledger key must have signed.
+        statement = _verify_page(container, signatures, keys)
+        # 4. The packages, attachments and reports, and the timestamps.
+        _verify_contents(digests, list(receipts.values()))
+        return EvidenceVerification(
+            seal_sha256=fingerprint,
+            seal_subject=certificate.subject,
+            receipts=receipts,
+            packages={
+                n: digest.hex() for n, digest in digests.items() if n.startswith("packages/")
+            },
+            stamped=_verify_timestamps(container, list(tsa_roots)),
+            reports=_read_reports(container, receipts.values()),
+            statement=statement,
         )
-        for name, file in files.items()
-        if roots and name.endswith(".tsr")
-    }
-    return EvidenceVerification(
-        seal_sha256=fingerprint,
-        seal_subject=format_subject(certificate),
-        receipts=receipts,
-        packages=packages,
-        stamped=stamped,
-    )
 
 
-def _verify_seal(files: Mapping[str, bytes]) -> x509.Certificate:
-    signatures = files.get(SIGNATURES_PATH)
-    if signatures is None:
-        raise AxisError("evidence.container-malformed", reason=f"{SIGNATURES_PATH} is missing")
-    parser = etree.XMLParser(resolve_entities=False, no_network=True, load_dtd=False)
-    try:
-        root = etree.fromstring(signatures, parser)
-    except etree.XMLSyntaxError as error:
-        raise AxisError(
-            "evidence.signature", reason="the signature file is not well-formed XML"
-        ) from error
-    if b"<!DOCTYPE" in signatures:
-        raise AxisError(
-            "evidence.signature", reason="the signature file contains a DOCTYPE declaration"
-        )
-    certificates = root.findall(f".//{{{XMLDSIG_NAMESPACE}}}X509Certificate")
-    references = root.findall(f".//{{{XMLDSIG_NAMESPACE}}}Reference")
-    names = [unquote(r.get("URI", "")) for r in references if r.get("Type") is None]
-    if len(certificates) != 1 or sorted(names) != sorted(
-        files.keys() - {SIGNATURES_PATH, MANIFEST_PATH}
-    ):
-        raise AxisError(
-            "evidence.signature",
-            reason="the signature must have one certificate and cover exactly the files in "
-            "the archive",
-        )
-    pem = f"-----BEGIN CERTIFICATE-----\n{certificates[0].text}\n-----END CERTIFICATE-----\n"
-    try:
-        certificate = x509.load_pem_x509_certificate(pem.encode())
-        XAdESVerifier().verify(
-            signatures,
-            x509_cert=certificate,
-            uri_resolver=lambda uri: files.get(unquote(uri)),
-            expect_config=SignatureConfiguration(expect_references=len(references)),
-        )
-    except (SignXMLException, ValueError, TypeError, etree.LxmlError, KeyError) as error:
-        raise AxisError(
-            "evidence.signature",
-            reason="the signature or its certificate is malformed, or a signed file was modified",
-        ) from error
-    return certificate
+def _open_seekable(content: bytes | Path) -> IO[bytes]:
+    if isinstance(content, bytes):
+        return io.BytesIO(content)
+    return content.open("rb") if content.is_file() else io.BytesIO(read_file(content, _PIPE_BYTES))
 
 
 def _verify_receipt(
-    file: bytes, keys: Mapping[str, VerifierKey], witnesses: Iterable[VerifierKey]
+    file: bytes, keys: Sequence[VerifierKey], witnesses: Sequence[VerifierKey]
 ) -> VerifiedReceipt:
     refusal: AxisError | None = None
-    for key in keys.values():
+    for key in keys:
         try:
             return verify_receipt(file, key, witnesses)
         except AxisError as error:
@@ -179,14 +132,69 @@ def _verify_receipt(
     )
 
 
-def _list_attachment_digests(receipt: VerifiedReceipt) -> list[str]:
-    return str(receipt.values.get("parts") or "").split(",")
+def _verify_page(
+    container: ContainerReader, signatures: bytes, keys: Sequence[VerifierKey]
+) -> EvidenceStatement | None:
+    """Verify the ledger key's signatures and return the statement, or None if there is no page."""
+    if PAGE_PATH not in container.digests:
+        # Anyone can seal a container without a page, so it must not hold a page by another name.
+        for name in container.digests:
+            if name.lower().endswith(_PAGE_EXTENSIONS):
+                raise AxisError("evidence.signature", reason=f"the ledger key did not sign {name}")
+        return None
+    verify_ledger_signature(SIGNATURES_PATH, signatures, keys)
+    page = container.read(PAGE_PATH, MAX_SIGNED_FILE_BYTES)
+    verify_ledger_signature(PAGE_PATH, page, keys)
+    statement = parse_statement(page)
+    if container.digests.get(MANIFEST_PATH, b"").hex() != statement.manifest_sha256:
+        raise AxisError("evidence.signature", reason=f"the ledger key did not sign {MANIFEST_PATH}")
+    return statement
 
 
-def _get_stamped_checkpoint(files: Mapping[str, bytes], name: str) -> bytes:
-    checkpoint = files.get(name.removesuffix(".tsr") + ".checkpoint")
-    if checkpoint is None:
-        raise AxisError(
-            "evidence.container-malformed", reason=f"the checkpoint for timestamp {name} is missing"
+def _verify_contents(digests: Mapping[str, bytes], receipts: Sequence[VerifiedReceipt]) -> None:
+    """Check that receipts name the packages and attachments, and that file names are digests."""
+    bodies = {receipt.values.get("body") for receipt in receipts}
+    parts = {part for receipt in receipts for part in receipt.values.get("parts", "").split(",")}
+    for name, digest in digests.items():
+        folder, _, rest = name.partition("/")
+        value = f"sha256:{digest.hex()}"
+        is_attachment = folder == "attachments" and name.endswith(".bin")
+        if (folder == "packages" and value not in bodies) or (is_attachment and value not in parts):
+            raise AxisError("evidence.container-malformed", reason=f"no receipt covers {name}")
+        is_named_by_digest = is_attachment or (folder == "signatures" and rest != "index.json")
+        if is_named_by_digest and not rest.startswith(f"{digest.hex()}."):
+            raise AxisError(
+                "evidence.container-malformed",
+                reason=f"the digest of {name} does not match its file name",
+            )
+
+
+def _read_reports(
+    container: ContainerReader, receipts: Iterable[VerifiedReceipt]
+) -> dict[str, SignatureReport]:
+    """Return the signature reports whose digests are in receipts."""
+    digests = {
+        str(receipt.leaf.facts["report"])
+        for receipt in receipts
+        if receipt.leaf.event == LedgerEvent.ATTACHMENT_CHECK and receipt.leaf.facts
+    }
+    return {
+        digest: msgspec.json.decode(container.read(name), type=SignatureReport)
+        for digest in digests
+        if (name := f"signatures/{digest}.json") in container.digests
+    }
+
+
+def _verify_timestamps(
+    container: ContainerReader, roots: Sequence[x509.Certificate]
+) -> dict[str, datetime]:
+    return {
+        name: verify_timestamp_response(
+            container.read(name),
+            container.read(name.removesuffix(".tsr") + ".checkpoint"),
+            roots,
+            repair=strip_malformed_extensions,
         )
-    return checkpoint
+        for name in container.digests
+        if roots and name.endswith(".tsr")
+    }

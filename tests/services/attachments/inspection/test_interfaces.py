@@ -14,7 +14,6 @@ from msgspec.structs import replace
 from adapters.tools.signed_pdfs import create_pdf, sign_pdf
 from axis.envelope.detaching import UnsignedPackage
 from axis.sections import AttachmentSettings
-from axis.services.audit.evidence.container import read_container
 from axis.services.audit.evidence.create import create_evidence_package
 from axis.services.audit.evidence.verify import verify_evidence
 from axis.services.ledger.signing import load_log_signer
@@ -27,6 +26,7 @@ from axis.workers.scheduler.process import SchedulerProcess
 from tests.support.agent import FORM, receiver, sender, world
 from tests.support.attachments import PROGRAM, build_package, build_zip, check_all
 from tests.support.documents import G22, H41, document
+from tests.support.evidence import read_container
 from tests.support.gateway import issue_token
 from tests.support.vxp_fixtures import SYSTEM, client, gateway, own
 

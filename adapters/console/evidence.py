@@ -1,0 +1,58 @@
+"""The console's download of a document's evidence file."""
+
+from __future__ import annotations
+
+from pathlib import Path
+from typing import Final
+
+from adapters.console.request import ConsoleRequest
+from adapters.console.response import DownloadJob, FileDownload
+from axis.errors import AxisError
+from axis.formats.spelling import fold_diacritics
+from axis.services.accounts.access_log import DocumentAccess
+from axis.services.audit.evidence.access import require_history_in_scope
+from axis.services.audit.evidence.create import load_evidence_history, write_evidence_file
+
+MAX_REASON_LENGTH: Final = 200
+_MAX_NAME_LENGTH: Final = 60
+
+
+def download_evidence(visit: ConsoleRequest) -> FileDownload:
+    """Record the access as ``axis evidence make`` does, and return the evidence file."""
+    package_id = str(visit.get_path_uuid("package_id"))
+    why = visit.text("why", most=MAX_REASON_LENGTH)
+    if not why:
+        raise AxisError("evidence.no-reason")
+    engine, settings = visit.installation.engine, visit.installation.settings
+    history = load_evidence_history(engine, package_id)
+    if visit.scope is not None:
+        require_history_in_scope(history, visit.scope)
+    assert visit.record is not None  # noqa: S101  the application sets it
+    visit.recorded = visit.record(
+        DocumentAccess(
+            who=visit.person.name,
+            action="evidence make",
+            document=package_id,
+            criteria=["document"],
+            text=package_id,
+            why=why,
+        )
+    )
+    number = fold_diacritics(history.packages[0].sign or package_id)[:_MAX_NAME_LENGTH]
+    name = "".join(letter if letter.isascii() and letter.isalnum() else "-" for letter in number)
+
+    def prepare(job: DownloadJob) -> Path:
+        # Windows opens a .zip file without further software, but not an .asice file.
+        path = job.folder / f"chung-cu-{name}.zip"
+        with path.open("wb") as output:
+            write_evidence_file(
+                engine,
+                settings,
+                history,
+                output,
+                at=visit.now,
+                check_cancelled=job.raise_if_cancelled,
+            )
+        return path
+
+    return FileDownload(prepare=prepare, media="application/zip")

@@ -1,0 +1,151 @@
+// Runs the verification and decides what the banner says. Only `getVerdict` can report success.
+
+const FINGERPRINT_DIGITS = 64;
+
+class EvidencePage {
+  constructor() {
+    this.evidence = null; // the facts, once the page has passed every check that can run
+    this.error = null;
+    this.isSupported = true;
+    this.isBusy = true;
+    this.selection = null; // the result for the selected files
+    this.selectionError = null;
+    this.entered = ""; // the fingerprint that the reader has typed
+    this.views = [];
+    this.banner = element("div", { id: "verdict", role: "status" });
+    this.progress = element("progress", { "aria-labelledby": "verdict-title" });
+    this.pace = createPacer((fraction) => (this.progress.value = fraction));
+  }
+
+  async load(page) {
+    this.draw();
+    try {
+      const canUnpack = typeof DecompressionStream === "function";
+      this.isSupported = canUnpack && (await supportsEd25519());
+      if (canUnpack) this.evidence = await verifyPage(page, this.isSupported, this.pace);
+      this.views = this.evidence?.packages.map((item) => new PackageView(item, this.evidence.statement)) ?? [];
+      this.isBusy = false;
+      this.draw();
+    } catch (error) {
+      this.error = error instanceof EvidenceError ? error : new EvidenceError("badPage");
+      this.evidence = null;
+      this.isBusy = false;
+      this.draw();
+    }
+  }
+
+  async select(input) {
+    this.selection = this.selectionError = null;
+    this.isBusy = input.disabled = true;
+    this.progress.value = 0;
+    this.drawBanner();
+    try {
+      this.selection = await checkSelectedFiles([...input.files], this.evidence, this.pace);
+    } catch (error) {
+      this.selectionError = error;
+    }
+    this.isBusy = false;
+    this.draw();
+    document.getElementById("selection").focus();
+    this.banner.scrollIntoView({ block: "nearest" });
+  }
+
+  /** Returns the state, the title and the sentences of the banner. */
+  getVerdict() {
+    const explain = (error) => say(error.message, { file: isolate(error.file) });
+    if (this.isBusy) return ["checking", "checking", this.progress];
+    if (this.error) return ["invalid", "invalid", explain(this.error), say("invalidAdvice")];
+    if (!this.isSupported) return ["unverified", "unsupported", say("unsupportedDetail")];
+    if (this.selectionError) return ["invalid", "mismatch", explain(this.selectionError)];
+    if (this.entered.length >= FINGERPRINT_DIGITS && this.entered !== this.evidence.key.fingerprint) {
+      return ["invalid", "otherKey", say("otherKeyDetail")];
+    }
+    const { count = 0, hasContainer = false } = this.selection ?? {};
+    return [
+      "valid", "valid",
+      say("validDetail", { count: formatNumber(this.evidence.receiptCount) }),
+      count > 0 && !hasContainer && say("filesValid", { count: formatNumber(count) }),
+      say(hasContainer ? "containerValid" : "containerUnchecked"),
+    ];
+  }
+
+  drawBanner() {
+    const [state, title, ...sentences] = this.getVerdict();
+    const fingerprint = this.isSupported && this.evidence?.key.fingerprint;
+    this.banner.dataset.state = state;
+    // A browser refuses a changed style sheet, and the banner must be red even then.
+    this.banner.style.cssText = state === "invalid" ? "background: #b3141c; color: #fff" : "";
+    this.banner.replaceChildren(element("div", {},
+      element("h2", { id: "verdict-title" }, say(title)),
+      element("p", {}, joinNodes(sentences.filter(Boolean), " ")),
+      fingerprint && element("p", { class: "key" }, element("strong", {}, say("fingerprint")),
+        element("code", { id: "fingerprint" }, joinNodes(
+          fingerprint.match(/.{16}/g).map((row) => element("span", {}, row.match(/..../g).join(" "))), " ")),
+        say(this.entered === fingerprint ? "sameKey" : "compare"))));
+  }
+
+  draw() {
+    const statement = this.evidence?.statement;
+    const selected = this.selection?.digests ?? new Set();
+    document.documentElement.lang = language;
+    document.title = [pick(TEXTS.title), statement?.packages[0].number].filter(Boolean).join(" · ");
+    this.drawBanner();
+    document.body.replaceChildren(this.renderHeader(statement), element("main", {}, this.banner, statement && [
+      this.isSupported && this.renderChecks(),
+      statement.unsigned_entries > 0 && element("p", { class: "warning" },
+        say("unsigned", { count: formatNumber(statement.unsigned_entries) })),
+      this.views.map((view) => view.render(selected)),
+      this.renderLimits(statement),
+    ]));
+  }
+
+  renderHeader(statement) {
+    const other = language === "vi" ? "en" : "vi";
+    const switchLanguage = () => {
+      language = other;
+      this.draw();
+      document.getElementById("language").focus();
+    };
+    const issuers = [statement?.operator, statement?.axis].filter(Boolean);
+    return element("header", {},
+      element("div", {},
+        element("p", { class: "issuer" }, joinNodes(issuers.map(isolate), " · ")),
+        element("h1", {}, say("title")),
+        statement && element("p", {}, say("created", { time: formatTime(statement.created_at) }))),
+      element("div", { class: "actions screen-only" },
+        element("button", { type: "button", id: "language", lang: other, onclick: switchLanguage }, say("otherLanguage")),
+        element("button", { type: "button", onclick: () => window.print() }, say("print"))));
+  }
+
+  renderChecks() {
+    const oninput = (event) => {
+      this.entered = event.target.value.replace(/[\s:-]/g, "").toUpperCase();
+      this.drawBanner();
+    };
+    const onchange = (event) => this.isBusy || this.select(event.target);
+    return element("section", { class: "checks screen-only", "aria-label": pick(TEXTS.checks) },
+      element("label", {}, say("enterFingerprint"),
+        element("input", { id: "published", value: this.entered, spellcheck: "false", autocomplete: "off", oninput })),
+      element("label", {}, say("selectFiles"),
+        element("input", { id: "selection", type: "file", multiple: "", onchange }), note(say("staysLocal"))));
+  }
+
+  renderLimits({ seal_subject: subject }) {
+    const items = [
+      say("limitLedger"),
+      say("limitStatement"),
+      subject ? say("limitSeal", { subject: isolate(subject) }) : say("limitOneTimeSeal"),
+      say("limitCode"),
+    ];
+    return element("section", { class: "limits" },
+      element("h2", {}, say("limits")), element("ol", {}, items.map((item) => element("li", {}, item))));
+  }
+}
+
+document.addEventListener("DOMContentLoaded", () => {
+  const loaded = capturePage();
+  const page = new EvidencePage();
+  window.addEventListener("beforeprint", () => page.views.forEach((view) => view.redrawLists(true)));
+  window.addEventListener("afterprint", () => page.views.forEach((view) => view.redrawLists(false)));
+  page.load(loaded);
+});

@@ -1,0 +1,225 @@
+// Presents the facts. All text becomes text nodes, so no text of a user is parsed as markup.
+
+const MAX_ROWS = 100; // recipients that are listed until the reader asks for all
+const MAX_HISTORIES = 40; // recipients whose events are listed together
+const MAX_NAMED = 3; // recipients that are named in the first sentence
+let language = "vi";
+
+function element(tag, attributes, ...children) {
+  const node = document.createElement(tag);
+  for (const [name, value] of Object.entries(attributes)) {
+    if (name.startsWith("on")) node.addEventListener(name.slice(2), value);
+    else node.setAttribute(name, value);
+  }
+  for (const child of children.flat(Infinity)) if (child) node.append(child);
+  return node;
+}
+
+const pick = (pair) => pair[language === "vi" ? 1 : 0];
+const isolate = (text) => element("bdi", {}, text);
+const note = (...content) => element("small", {}, content);
+const joinNodes = (nodes, separator) => nodes.map((node, i) => [i > 0 && separator, node]);
+const fillTemplate = (template, values) =>
+  template.split(/\{(\w+)\}/).map((part, i) => (i % 2 ? values[part] : part));
+const say = (name, values = {}) => fillTemplate(pick(TEXTS[name]), values);
+const capitalize = (text) => text.charAt(0).toUpperCase() + text.slice(1);
+const formatNumber = (number) => String(number).replace(/\B(?=(\d{3})+$)/g, pick([",", "."]));
+const formatDay = (iso) => pick([iso, iso.split("-").reverse().join("/")]);
+const fold = (text) => text.toLowerCase().normalize("NFD").replace(/\p{M}/gu, "").replace(/đ/g, "d");
+
+function formatTime(iso) {
+  const local = new Date(Date.parse(iso) + 7 * 3600 * 1000).toISOString();
+  const day = formatDay(local.slice(0, 10)), clock = local.slice(11, 19);
+  return element("time", { datetime: iso }, pick([`${day} ${clock}`, `${clock} ngày ${day}`]));
+}
+
+function renderTable(headings, rows) {
+  const labels = headings.map((name) => pick(TEXTS[name]));
+  const renderCell = (cell, i) => element("td", { "data-label": labels[i] }, cell);
+  return element("table", { class: headings[0] },
+    element("thead", {}, element("tr", {}, labels.map((text) => element("th", { scope: "col" }, text)))),
+    element("tbody", {}, rows.map((cells) => element("tr", {}, cells.map(renderCell)))));
+}
+
+/** The section about one package. It keeps the reader's search while the page is redrawn. */
+class PackageView {
+  constructor(item, statement) {
+    this.item = item;
+    this.statement = statement;
+    this.words = "";
+    this.showsAll = false;
+  }
+
+  label(kind, code) {
+    const labels = this.statement.labels[kind];
+    return Object.hasOwn(labels, code) ? pick(labels[code]) : code;
+  }
+
+  name(code) {
+    return Object.hasOwn(this.statement.offices, code) ? this.statement.offices[code] : code;
+  }
+
+  office(code) {
+    return [isolate(this.name(code)), this.name(code) !== code && note(isolate(code))];
+  }
+
+  /** `selected` has the digests of the files that the reader has had checked. */
+  render(selected) {
+    const { item } = this;
+    return element("section", { class: "package" },
+      element("h2", {}, isolate(capitalize(pick(item.title))), " ", item.number && isolate(item.number)),
+      item.subject && element("p", { class: "subject" }, isolate(item.subject)),
+      element("p", { class: "lead" }, this.renderSentence()),
+      this.renderFields(selected),
+      item.attachments.length > 0 && element("h3", {}, say("attachments")),
+      item.attachments.map((attachment) => this.renderAttachment(attachment, selected)),
+      item.recipients.length > 0 && this.renderRecipientsHead(),
+      (this.lists = element("div", {}, this.renderLists(false))));
+  }
+
+  renderSentence() {
+    const { verdict, recipients, sender, isAccepted } = this.item;
+    const time = formatTime(verdict.time);
+    if (!isAccepted) return say("refused", { time, why: this.label("reasons", verdict.reason) });
+    const strong = (code) => element("strong", {}, isolate(this.name(code)));
+    const codes = [...new Set(recipients.filter((r) => r.isAddressed).map((r) => r.address))];
+    const named = codes.length > MAX_NAMED
+      ? element("strong", {}, say("manyRecipients", { count: formatNumber(codes.length) }))
+      : joinNodes(codes.map(strong), ", ");
+    return say(codes.length ? "sent" : "accepted", { sender: strong(sender), recipients: named, time });
+  }
+
+  renderFields(selected) {
+    const { item } = this;
+    const check = selected.has(item.sha256) ? "selectedMatch"
+      : item.isEmbedded ? "embeddedMatch" : item.isIncluded ? "notEmbedded" : "notIncluded";
+    const fields = {
+      [item.isAccepted ? "sender" : "claimedSender"]: item.sender && this.office(item.sender),
+      documentType: item.document_type && isolate(item.document_type),
+      issuedOn: item.issued_on && formatDay(item.issued_on),
+      documentId: item.verdict.values.doc && isolate(item.verdict.values.doc),
+      signer: item.signer && isolate(item.signer),
+      weak: item.verdict.weak,
+      digest: [element("code", {}, item.sha256), note(say(check))],
+    };
+    return element("dl", {}, Object.entries(fields).map(([name, value]) =>
+      value && element("div", {}, element("dt", {}, say(name)), element("dd", {}, value))));
+  }
+
+  renderAttachment({ name, sha256, size_bytes: size, is_pdf: isPdf, report }, selected) {
+    const word = (code) => this.label("signatures", code);
+    const isUnchecked = report?.signatures.length > 0 && !report.revocation_checked;
+    const renderSignature = (signature) => [
+      [
+        element("strong", {}, isolate(signature.signer ?? word("unknown"))),
+        signature.office_seal && note(word("seal"), signature.office && [": ", isolate(this.name(signature.office))]),
+        signature.organization && signature.organization !== signature.signer && note(isolate(signature.organization)),
+        signature.issuer && note(say("issuer", { issuer: isolate(signature.issuer) })),
+      ],
+      signature.time ? [formatTime(signature.time), note(word(signature.time_source ?? "signer"))] : "–",
+      [element("strong", {}, word(signature.status)), signature.weak && note(word("weak"))],
+    ];
+    return element("div", { class: "attachment" },
+      element("p", {}, element("strong", {}, isolate(name)),
+        size !== null && [" · ", say("bytes", { count: formatNumber(size) })],
+        note("SHA-256 ", element("code", {}, sha256)),
+        selected.has(sha256) && note(say("selectedMatch"))),
+      report && element("p", {}, say("report", {
+        status: element("strong", {}, word(report.status)),
+        why: [this.label("reasons", report.reason), isUnchecked && `; ${word("unchecked")}`],
+        time: formatTime(report.checked_at),
+      })),
+      isPdf && !report && element("p", {}, say("noReport")),
+      report?.signatures.length > 0
+        && renderTable(["signedBy", "signedAt", "result"], report.signatures.map(renderSignature)));
+  }
+
+  renderRecipientsHead() {
+    const counts = new Map();
+    for (const { outcome } of this.item.recipients) {
+      const text = this.label("outcomes", outcome.event);
+      counts.set(text, (counts.get(text) ?? 0) + 1);
+    }
+    const oninput = (event) => {
+      this.words = event.target.value.trim();
+      this.redrawLists(false);
+    };
+    return [
+      element("h3", {}, say("recipients")),
+      element("ul", { class: "counts" }, [...counts].sort((a, b) => b[1] - a[1]).map(([text, count]) =>
+        element("li", {}, `${capitalize(text)}: `, element("strong", {}, formatNumber(count))))),
+      this.item.recipients.length > 10 && element("label", { class: "screen-only" },
+        say("filter"), element("input", { type: "search", value: this.words, oninput })),
+    ];
+  }
+
+  redrawLists(isPrinting) {
+    this.lists.replaceChildren(element("div", {}, this.renderLists(isPrinting)));
+  }
+
+  renderLists(isPrinting) {
+    const all = this.item.recipients;
+    const words = fold(this.words);
+    const matching = !words ? all : all.filter(({ office, address, outcome }) => fold(
+      [office, address, this.name(office), this.name(address), this.label("outcomes", outcome.event)].join("\n"),
+    ).includes(words));
+    const shown = this.showsAll || isPrinting ? matching : matching.slice(0, MAX_ROWS);
+    const traced = new Set(matching.length <= MAX_HISTORIES ? matching.map((r) => r.delivery) : []);
+    const events = this.item.receipts.filter(({ values }) => !values.delivery || traced.has(values.delivery));
+    const count = formatNumber(matching.length);
+    const onclick = () => {
+      this.showsAll = true;
+      this.redrawLists(false);
+    };
+    return [
+      words && element("p", { role: "status" },
+        say("matching", { words: isolate(this.words), count, total: formatNumber(all.length) })),
+      shown.length > 0 && renderTable(["recipient", "outcome", "statuses"], shown.map((r) => this.renderRecipient(r))),
+      shown.length < matching.length && element("button", { type: "button", onclick }, say("showAll", { count })),
+      element("h3", {}, say("history")),
+      renderTable(["time", "event", "entry"], events.map((receipt) => [
+        formatTime(receipt.time), this.renderEvent(receipt), `${receipt.origin.split("/").pop()}/${receipt.index}`,
+      ])),
+      traced.size < matching.length && element("p", { class: "screen-only" }, say("narrow")),
+    ];
+  }
+
+  renderRecipient({ office, address, outcome, statuses }) {
+    const renderStatus = (receipt) => element("div", {}, this.label("statuses", receipt.status),
+      note(formatTime(receipt.time)), this.statusNote(receipt) && note(this.statusNote(receipt)));
+    return [
+      [this.office(office), office !== address && note(say("insteadOf", { office: isolate(this.name(address)) }))],
+      [
+        element("strong", {}, this.label("outcomes", outcome.event)),
+        note(formatTime(outcome.time)),
+        outcome.kind === "ConsignmentRedirected" && outcome.values.served
+          ? note(say("redirectedTo", { office: isolate(this.name(outcome.values.served)) }))
+          : outcome.reason && note(this.label("reasons", outcome.reason)),
+      ],
+      statuses.length > 0 ? statuses.map(renderStatus) : say("noStatus"),
+    ];
+  }
+
+  statusNote({ status, values }) {
+    const text = status && this.statement.status_notes[values.body];
+    return text && ["“", isolate(text), "”"];
+  }
+
+  renderEvent(receipt) {
+    const { events, events_by_reason: byReason } = this.statement.labels;
+    const { from, to, served, system, who, why } = receipt.values;
+    const name = (code) => isolate(code ? this.name(code) : "–");
+    const template = pick(byReason[receipt.reason] ?? events[receipt.event] ?? [receipt.kind, receipt.kind]);
+    return [
+      fillTemplate(capitalize(template), {
+        by: from ? name(from) : isolate(system ?? "–"),
+        to: name(to),
+        served: name(served),
+        status: this.label("statuses", receipt.status),
+        kind: this.label("requests", receipt.facts?.kind),
+        why: [this.label("reasons", receipt.reason), why && [" (", isolate(who ?? system ?? "–"), ": ", isolate(why), ")"]],
+      }),
+      this.statusNote(receipt) && note(this.statusNote(receipt)),
+    ];
+  }
+}

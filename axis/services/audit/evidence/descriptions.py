@@ -1,0 +1,151 @@
+"""Describe the packages, offices and codes of a document for the statement of its evidence file."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Mapping
+from dataclasses import replace
+from datetime import datetime
+from typing import Final
+
+import sqlalchemy as sa
+
+from axis.delivery.causes import describe_reason
+from axis.delivery.values import Package
+from axis.directory.snapshot import Directory
+from axis.ledger.entry import StoredLedgerEntry, parse_leaf
+from axis.ledger.opening import verify_entry_opening
+from axis.services.audit.evidence.materials import load_signing_certificates
+from axis.services.audit.evidence.statement import (
+    OUTCOME_TEXTS,
+    AttachmentDescription,
+    PackageDescription,
+    TextPair,
+)
+from axis.services.search.trace.history import DocumentHistory
+from axis.services.search.trace.timeline import (
+    BUSINESS_STATUS_LABELS,
+    EVENT_TEXTS,
+    REQUEST_KIND_LABELS,
+    TEXTS_BY_REASON,
+    build_timelines,
+)
+from axis.store.directory import load_directory
+from axis.store.engine import transaction
+from axis.trust.attachments import translate_status
+from axis.trust.pdf.values import SignatureStatus
+
+#: The words of :func:`translate_status` that describe a PDF signature.
+_SIGNATURE_WORDS: Final = ("unchecked", "seal", "timestamp", "signer", "weak", "unknown")
+
+
+def select_presented_history(history: DocumentHistory) -> DocumentHistory:
+    """Return the part of a history that the page presents.
+
+    A status is an entry of the delivery that it is about. Its own package, and the delivery of that
+    package to the document's sender, would multiply the size of the page.
+    """
+    packages = tuple(package for package in history.packages if package.about_delivery_id is None)
+    ids = {package.id for package in packages}
+    return replace(
+        history,
+        packages=packages,
+        deliveries=tuple(d for d in history.deliveries if d.package_id in ids),
+        entries=tuple(entry for entry in history.entries if entry.package_id in ids),
+    )
+
+
+def describe_packages(engine: sa.Engine, history: DocumentHistory) -> list[PackageDescription]:
+    """Return the descriptions of the packages of a history."""
+    certificates = load_signing_certificates(engine, history.packages)
+    headers = replace(history, entries=(), deliveries=())
+    english = build_timelines(headers, lang="en", name_of=str)
+    vietnamese = build_timelines(headers, lang="vi", name_of=str)
+    descriptions = []
+    for package, en, vi in zip(history.packages, english, vietnamese, strict=True):
+        certificate = certificates.get(package.certificate or b"")
+        descriptions.append(
+            PackageDescription(
+                id=str(package.id),
+                title=(en.title, vi.title),
+                number=package.sign,
+                subject=package.subject,
+                document_type=package.document_type,
+                issued_on=package.issued_on,
+                sender=None if package.accepted else package.sender,
+                signer=certificate.subject if certificate else None,
+                size_bytes=package.size_bytes,
+                attachments=_describe_attachments(history, package),
+            )
+        )
+    return descriptions
+
+
+def collect_status_notes(history: DocumentHistory) -> dict[str, str]:
+    """Return the texts of the statuses, such as the reason for a refusal, by package digest."""
+    return {
+        f"sha256:{package.digest.hex()}": package.subject
+        for package in history.packages
+        if package.about_delivery_id is not None and package.subject
+    }
+
+
+def load_party_names(engine: sa.Engine, history: DocumentHistory) -> dict[str, str]:
+    """Return the name that each office in a history had when it first took part, by code."""
+    first_seen: dict[str, datetime] = {}
+    for entry in history.entries:
+        values = verify_entry_opening(entry.leaf, entry.salt, entry.opening)
+        for code in filter(None, map(values.get, ("from", "to", "served"))):
+            if code not in first_seen:
+                first_seen[code] = datetime.fromisoformat(parse_leaf(entry.leaf).time)
+    for package in history.packages:
+        if package.sender:
+            first_seen.setdefault(package.sender, package.decided_at)
+    with transaction(engine) as connection:
+        directory = load_directory(connection)
+    names = {code: _find_office_name(directory, code, at) for code, at in first_seen.items()}
+    return {code: name for code, name in names.items() if name}
+
+
+def build_labels(entries: Iterable[StoredLedgerEntry]) -> dict[str, dict[str, TextPair]]:
+    """Return the texts for the codes in ledger entries. They are the same as in ``axis trace``."""
+    reasons = sorted({reason for entry in entries if (reason := parse_leaf(entry.leaf).reason)})
+    labels: dict[str, Mapping[str, TextPair]] = {
+        "events": {event.value: texts for event, texts in EVENT_TEXTS.items()},
+        "events_by_reason": TEXTS_BY_REASON,
+        "outcomes": OUTCOME_TEXTS,
+        "statuses": BUSINESS_STATUS_LABELS,
+        "requests": REQUEST_KIND_LABELS,
+        "reasons": {r: (describe_reason(r, "en"), describe_reason(r, "vi")) for r in reasons},
+        "signatures": {
+            word: (translate_status(word, "en"), translate_status(word, "vi"))
+            for word in (*SignatureStatus, *_SIGNATURE_WORDS)
+        },
+    }
+    return {kind: {str(code): texts[code] for code in texts} for kind, texts in labels.items()}
+
+
+def _describe_attachments(
+    history: DocumentHistory, package: Package
+) -> tuple[AttachmentDescription, ...]:
+    """Describe the inspected attachments, and the detached ones that were never inspected."""
+    described = {
+        part.content_id: AttachmentDescription(
+            name=part.name or part.content_id, sha256=part.digest.hex(), size_bytes=part.size_bytes
+        )
+        for part in history.parts.get(package.id, ())
+    }
+    for report in history.attachments.get(package.id, ()):
+        described[report.content_id] = AttachmentDescription(
+            name=report.label,
+            sha256=report.sha256,
+            size_bytes=report.size_bytes,
+            is_pdf=report.status is not None,
+        )
+    return tuple(described.values())
+
+
+def _find_office_name(directory: Directory, code: str, at: datetime) -> str | None:
+    office = directory.find(code, at)
+    if office is None and (holders := directory.get_code_holders(code)):
+        office = directory.get_office(holders[-1].office_id, at)
+    return office.name if office else None

@@ -1,0 +1,75 @@
+"""The statement of an evidence file: the names and texts that the ledger does not record.
+
+Events, times and office codes are never part of it. The page and ``axis evidence verify`` derive
+them from the verified receipts.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from datetime import date, datetime
+from typing import Final
+
+import msgspec
+
+from axis.ledger.events import LedgerEvent
+
+TextPair = tuple[str, str]  #: English and Vietnamese
+
+_PENDING: Final = ("waiting to be fetched", "đang chờ nơi nhận tải về")
+
+#: The state in which an event leaves a delivery. Other events do not change the state.
+OUTCOME_TEXTS: Final[Mapping[str, TextPair]] = {
+    LedgerEvent.CONTENT_HANDOVER: ("received", "đã nhận"),
+    LedgerEvent.CONTENT_FETCH: ("fetched but not confirmed", "đã tải về, chưa xác nhận"),
+    LedgerEvent.RELAY_ACCEPTANCE: ("passed on to a peer", "đã chuyển sang trục liên kết"),
+    LedgerEvent.CONTENT_CONSIGNMENT: _PENDING,
+    LedgerEvent.CONSIGNMENT_RELEASED: _PENDING,
+    LedgerEvent.CONSIGNMENT_HELD: ("held", "tạm giữ"),
+    LedgerEvent.CONSIGNMENT_PARKED: ("parked", "tạm dừng"),
+    LedgerEvent.CONSIGNMENT_REDIRECTED: ("redirected", "đã chuyển hướng"),
+    LedgerEvent.CONSIGNMENT_RECALLED: ("stopped before delivery", "đã dừng chuyển phát"),
+    LedgerEvent.CONTENT_HANDOVER_FAILURE: ("refused by its system", "hệ thống nhận từ chối"),
+    LedgerEvent.CONTENT_CONSIGNMENT_FAILURE: ("not delivered", "không chuyển phát được"),
+}
+
+
+class AttachmentDescription(msgspec.Struct, frozen=True, kw_only=True):
+    """The name of an attachment, which the ledger knows only by its digest."""
+
+    name: str
+    sha256: str
+    size_bytes: int | None
+    is_pdf: bool = False
+
+
+class PackageDescription(msgspec.Struct, frozen=True, kw_only=True):
+    """The header fields of a package, as the axis read them when it validated the package."""
+
+    id: str
+    title: TextPair  #: such as "document" or "recall"
+    number: str | None
+    subject: str | None
+    document_type: str | None
+    issued_on: date | None
+    sender: str | None  #: only for a refused package, whose ledger entry names no sender
+    signer: str | None  #: the subject of the certificate that signed the package
+    size_bytes: int
+    attachments: tuple[AttachmentDescription, ...]
+
+
+class EvidenceStatement(msgspec.Struct, frozen=True, kw_only=True):
+    """What the axis states about a document when it creates the evidence file."""
+
+    created_at: datetime
+    axis: str
+    operator: str
+    keys: tuple[str, ...]  #: the verifier keys of the logs; they differ only in their names
+    seal_subject: str | None  #: None for a one-time seal
+    manifest_sha256: str  #: the seal of an ASiC container does not cover its manifest
+    unsigned_entries: int  #: entries that are left out because no checkpoint covers them yet
+    #: oldest first; statuses are left out, because they are events of a delivery
+    packages: tuple[PackageDescription, ...]
+    offices: dict[str, str]  #: the name of each office when it first took part, by code
+    status_notes: dict[str, str]  #: the text of each status, by the digest of its package
+    labels: dict[str, dict[str, TextPair]]  #: texts for codes, by the kind of code

@@ -1,0 +1,129 @@
+"""Summarise a verified evidence file: who sent what to whom, and what each recipient did."""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from collections.abc import Mapping, Sequence
+from dataclasses import dataclass, replace
+from datetime import datetime
+from typing import Final
+
+from axis.errors import Lang
+from axis.ledger.events import LedgerEvent
+from axis.ledger.receipt import VerifiedReceipt
+from axis.services.audit.evidence.statement import OUTCOME_TEXTS, PackageDescription
+from axis.services.audit.evidence.verify import EvidenceVerification
+from axis.services.search.trace.timeline import BUSINESS_STATUS_LABELS
+from axis.trust.attachments import describe_signature, translate_status
+
+_VERDICTS: Final = (LedgerEvent.SUBMISSION_ACCEPTANCE, LedgerEvent.SUBMISSION_REJECTION)
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class RecipientSummary:
+    """The last recorded state of one delivery."""
+
+    office: str
+    outcome: str
+    at: datetime
+    statuses: tuple[str, ...] = ()  #: the statuses that were reported for the delivery
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class PackageSummary:
+    """The sender, the recipients and the PDF signers of one package."""
+
+    title: str
+    sender: str
+    is_accepted: bool
+    at: datetime
+    recipients: Sequence[RecipientSummary]
+    signatures: Sequence[str]  #: one line for each signature, or for each file without any
+
+
+def summarize_evidence(evidence: EvidenceVerification, lang: Lang) -> list[PackageSummary]:
+    """Return a summary of each package except the statuses, in the order of the ledger.
+
+    A file without a statement has no names, so its offices are given by their codes.
+    """
+    by_package: dict[str, list[VerifiedReceipt]] = defaultdict(list)
+    for receipt in sorted(
+        evidence.receipts.values(), key=lambda r: (r.signed.checkpoint.origin, r.index)
+    ):
+        by_package[receipt.values.get("package", "")].append(receipt)
+    statuses = {r.values.get("body") for r in evidence.receipts.values() if r.leaf.status}
+    statement = evidence.statement
+    offices = statement.offices if statement else {}
+    described = {package.id: package for package in statement.packages} if statement else {}
+    summaries = []
+    for package_id, receipts in by_package.items():
+        verdict = next((r for r in reversed(receipts) if r.leaf.event in _VERDICTS), None)
+        if verdict is None or verdict.values.get("body") in statuses:
+            continue
+        package = described.get(package_id)
+        sender = verdict.values.get("from") or (package and package.sender) or "–"
+        summaries.append(
+            PackageSummary(
+                title=_format_title(package, lang) if package else verdict.values.get("doc", "–"),
+                sender=_format_office(sender, offices),
+                is_accepted=verdict.leaf.event == LedgerEvent.SUBMISSION_ACCEPTANCE,
+                at=datetime.fromisoformat(verdict.leaf.time),
+                recipients=_summarize_recipients(receipts, offices, lang),
+                signatures=_list_signatures(evidence, receipts, package, lang),
+            )
+        )
+    return summaries
+
+
+def _summarize_recipients(
+    receipts: Sequence[VerifiedReceipt], offices: Mapping[str, str], lang: Lang
+) -> list[RecipientSummary]:
+    recipients: dict[str, RecipientSummary] = {}
+    for receipt in receipts:
+        leaf, values = receipt.leaf, receipt.values
+        delivery = values.get("delivery", "")
+        known = recipients.get(delivery)
+        if leaf.event in OUTCOME_TEXTS:
+            office = known.office if known else _format_office(values.get("to", "–"), offices)
+            if "served" in values and leaf.event != LedgerEvent.CONSIGNMENT_REDIRECTED:
+                office = _format_office(values["served"], offices)
+            is_sent_again = leaf.event == LedgerEvent.CONTENT_CONSIGNMENT
+            recipients[delivery] = RecipientSummary(
+                office=office,
+                outcome=OUTCOME_TEXTS[leaf.event][lang == "vi"],
+                at=datetime.fromisoformat(leaf.time),
+                statuses=known.statuses if known and not is_sent_again else (),
+            )
+        elif known and leaf.status:
+            labels = BUSINESS_STATUS_LABELS.get(leaf.status, (leaf.status, leaf.status))
+            recipients[delivery] = replace(known, statuses=(*known.statuses, labels[lang == "vi"]))
+    return list(recipients.values())
+
+
+def _list_signatures(
+    evidence: EvidenceVerification,
+    receipts: Sequence[VerifiedReceipt],
+    package: PackageDescription | None,
+    lang: Lang,
+) -> list[str]:
+    names = {f"sha256:{a.sha256}": a.name for a in package.attachments} if package else {}
+    latest = {
+        receipt.values["parts"]: evidence.reports.get(str(receipt.leaf.facts["report"]))
+        for receipt in receipts
+        if receipt.leaf.event == LedgerEvent.ATTACHMENT_CHECK and receipt.leaf.facts
+    }
+    lines = []
+    for digest, report in latest.items():
+        if report is not None:
+            lines.append(f"{names.get(digest, digest)}: {translate_status(report.status, lang)}")
+            lines += [f"- {describe_signature(signature, lang)}" for signature in report.signatures]
+    return lines
+
+
+def _format_title(package: PackageDescription, lang: Lang) -> str:
+    name = " ".join(filter(None, (package.title[lang == "vi"], package.number)))
+    return f"{name}: {package.subject}" if package.subject else name
+
+
+def _format_office(code: str, offices: Mapping[str, str]) -> str:
+    return f"{offices[code]} ({code})" if code in offices else code
