@@ -31,7 +31,8 @@ from axis.workers.serve.supervise import ProcessSupervisor
 START_TIMEOUT_S: Final = 60.0
 #: Days for which the hourly statistics are computed, as the scheduler does in operation.
 _STATISTICS_DAYS: Final = 2
-_ACCOUNT_NAME: Final = "bench"
+#: The id of the first province in the generated directory.
+FIRST_PROVINCE_ID: Final = f"{0:020x}"
 _SESSION_TIMEOUTS: Final = SessionTimeouts(idle=timedelta(hours=1), whole=timedelta(hours=1))
 
 
@@ -40,6 +41,7 @@ def measure_pages(
     home: Path,
     paths: Mapping[str, Callable[[int], str]],
     *,
+    province_paths: Mapping[str, Callable[[int], str]],
     asked: int,
     measure: Callable[[Callable[[int], object], int], Mapping[str, float]],
     say: Callable[..., None],
@@ -53,6 +55,7 @@ def measure_pages(
         home: folder for keys and settings.
         paths: name of a page → function that returns path and query below ``/console`` for the
             n-th request.
+        province_paths: the same for an account that is limited to the first province.
         asked: number of requests for each page.
         measure: calls a function that often and returns percentiles in milliseconds.
         say: reports progress.
@@ -73,28 +76,23 @@ def measure_pages(
     with transaction(engine) as connection:
         for back in range(_STATISTICS_DAYS * 24):
             save_hourly_traffic(connection, hour - timedelta(hours=back), now=now)
-        create_openid_account(
-            connection,
-            _ACCOUNT_NAME,
-            ConsoleAccountKind.OPERATOR,
-            office_id=None,
-            by=_ACCOUNT_NAME,
-            now=now,
-        )
-    secret = begin_session(engine, _ACCOUNT_NAME, terms=_SESSION_TIMEOUTS, now=now)
+    national = _sign_in(engine, "bench", None, now)
+    provincial = _sign_in(engine, "bench-province", FIRST_PROVINCE_ID, now)
+    pages = [(name, path, national) for name, path in paths.items()]
+    pages += [(f"{name}, province", path, provincial) for name, path in province_paths.items()]
     supervisor = ProcessSupervisor(settings, {"gateway": serve_gateway})
     supervisor.start()
     try:
         with httpx.Client(
             base_url=f"http://127.0.0.1:{settings.gateway.port}/console",
-            cookies={"axis-console": secret},
             timeout=START_TIMEOUT_S,
             trust_env=False,
         ) as client:
             _wait_for_gateway(client)
             wrong: list[str] = []
             results: dict[str, Any] = {}
-            for name, path in paths.items():
+            for name, path, secret in pages:
+                client.cookies.set("axis-console", secret)
                 say("measuring console page: {name}", name=name)
 
                 def ask(number: int, name: str = name, path: Callable[[int], str] = path) -> None:
@@ -109,6 +107,15 @@ def measure_pages(
             return results | ({"wrong": wrong[:10]} if wrong else {})
     finally:
         supervisor.stop()
+
+
+def _sign_in(engine: sa.Engine, name: str, province_id: str | None, now: datetime) -> str:
+    """Create an operator's account and return the secret of a session for it."""
+    with transaction(engine) as connection:
+        create_openid_account(
+            connection, name, ConsoleAccountKind.OPERATOR, office_id=province_id, by=name, now=now
+        )
+    return begin_session(engine, name, terms=_SESSION_TIMEOUTS, now=now)
 
 
 def _wait_for_gateway(client: httpx.Client) -> None:

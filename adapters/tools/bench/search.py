@@ -60,6 +60,7 @@ def run_search_bench(
                     engine,
                     home,
                     _build_page_paths(engine),
+                    province_paths=_build_document_paths(engine, sender="H01%"),
                     asked=bench.asked,
                     measure=time_calls_ms,
                     say=say,
@@ -156,29 +157,40 @@ def _build_page_paths(engine: sa.Engine) -> dict[str, Callable[[int], str]]:
 
     Each function takes a request number and returns the URL to request.
     """
-    rng = random.Random(2027)  # noqa: S311  only picks test queries
-    with open_read_connection(engine) as connection:
-        packages = connection.execute(
-            sa.text("select id, sign from package where accepted order by digest limit 100")
-        ).all()
-
-    def search(**fields: str) -> str:
-        return f"/search?{urlencode(fields)}"
-
     return {
         "overview": lambda _: "/",
         "wall": lambda _: "/wall",
         "connections": lambda _: "/reach",
         "connections, one province": lambda n: f"/reach?province=H{n % 34 + 1:02}",
-        "search, number": lambda n: search(q=packages[n % len(packages)].sign, all="1"),
-        "search, words": lambda _: search(q=" ".join(rng.choices(SUBJECT_WORDS[4:40], k=2))),
-        "search, nothing asked": lambda _: "/search",
-        "document": lambda n: f"/document/{packages[n % len(packages)].id}",
-        "stuck": lambda _: "/stuck",
+        **_build_document_paths(engine, sender="%"),
         "offices": lambda _: "/offices",
         "office": lambda n: f"/offices/H{n % 34 + 1:02}",
         "systems": lambda _: "/systems",
         "certificates": lambda _: "/certificates",
         "ledger": lambda _: "/ledger",
         "reports": lambda _: "/reports",
+    }
+
+
+def _build_document_paths(engine: sa.Engine, *, sender: str) -> dict[str, Callable[[int], str]]:
+    """Return the URL-generating functions of the pages that show documents.
+
+    ``sender`` is an SQL pattern for the office codes whose documents are opened.
+    """
+    rng = random.Random(2027)  # noqa: S311  only picks test queries
+    query = "select id, sign from package where accepted and sender like :sender order by digest"
+    with open_read_connection(engine) as connection:
+        packages = connection.execute(sa.text(f"{query} limit 100"), {"sender": sender}).all()
+    states = list(DocumentStatusFilter)
+
+    def search(**fields: str) -> str:
+        return f"/search?{urlencode(fields)}"
+
+    return {
+        "search, number": lambda n: search(q=packages[n % len(packages)].sign, all="1"),
+        "search, words": lambda _: search(q=" ".join(rng.choices(SUBJECT_WORDS[4:40], k=2))),
+        "search, state": lambda n: search(state=states[n % len(states)]),
+        "search, nothing asked": lambda _: "/search",
+        "document": lambda n: f"/document/{packages[n % len(packages)].id}",
+        "stuck": lambda _: "/stuck",
     }
