@@ -182,6 +182,7 @@ def show_document(visit: ConsoleRequest) -> ConsoleResponse:
         ),
         told=sections,
         first=first,
+        is_partial=scope is not None and not scope.has_sent(package),
         wanted=wanted,
         system_name=make_system_name_lookup(get_current_directory(visit)),
         how=lambda action: get_page_label(action, visit.lang),

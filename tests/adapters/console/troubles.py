@@ -109,7 +109,8 @@ def _add_offices(troubles: Troubles) -> None:
     troubles.run("office", "contact", H14, "--phone", FOREIGN_PHONE)
     troubles.run("system", "add", FOREIGN_SYSTEM, "--name", FOREIGN_SYSTEM_NAME)
     world = troubles.world
-    world.now = datetime.now(UTC)
+    # Each step advances the clock, and the changes must already be in effect for the console.
+    world.now = datetime.now(UTC) - timedelta(seconds=10)
     world.assign(FOREIGN_SYSTEM, H14)
     world.assign("nghean", SUCCESSOR)
     world.reorganise(
