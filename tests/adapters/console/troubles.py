@@ -116,6 +116,7 @@ def _add_offices(troubles: Troubles) -> None:
     world.reorganise(
         "split", DIVIDED, SUCCESSOR, FOREIGN_COMMUNE, document_types={"tờ trình": SUCCESSOR}
     )
+    world.now = datetime.now(UTC)
 
 
 def _send_documents(troubles: Troubles) -> None:

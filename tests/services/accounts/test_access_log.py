@@ -395,9 +395,10 @@ def test_a_person_is_told_what_is_held_why_and_how_long(with_reader: CommandLine
         for lang in ("en", "vi")
     }
     for rows in held.values():
-        assert [row["records"] for row in rows] == [1, 0, 1, 0, 1, 0, 1, 0, 0, 0, 0]
+        # The last row counts the one document, whose content this installation does not have.
+        assert [row["records"] for row in rows] == [1, 0, 1, 0, 1, 0, 1, 0, 0, 0, 0, 1]
     kept = {row["kept"] for row in held["en"]}
-    assert kept == {"no time limit", "1826 days"}
+    assert kept == {"no time limit", "1826 days", "until the content's retention period ends"}
     for en, vi in zip(held["en"], held["vi"], strict=True):
         assert en["what"] != vi["what"]
         assert en["purpose"] != vi["purpose"]

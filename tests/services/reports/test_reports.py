@@ -75,7 +75,7 @@ def test_each_office_is_measured_by_what_it_sent_and_what_it_took() -> None:
         line("20 09:00", state=DeliveryState.EXPIRED),
         line("20 09:00", due_on=FRIDAY, status_code="06"),
         line("20 09:00", due_on=FRIDAY, status_code="05"),
-        now="23 12:00",
+        now="23 11:59",
     )
     assert figures["sender"] == DeadlineCompliance(sent=8, sent_late=1)
     assert figures["receiver"] == DeadlineCompliance(
