@@ -15,6 +15,7 @@ from axis.directory.values import (
     OfficeLevel,
     OfficeState,
     ReceiveMethod,
+    SplitRuleKind,
     SuccessionKind,
     SystemState,
 )
@@ -67,6 +68,10 @@ _LABELS: Final[Sequence[tuple[object, LabelPair]]] = (
     (SuccessionKind.RECODE, ("đổi mã định danh", "code change")),
     (SuccessionKind.MOVE, ("thay đổi cơ quan cấp trên", "change of parent")),
     (SuccessionKind.CLOSE, ("giải thể", "closure")),
+    (SplitRuleKind.SUBUNIT, ("theo đơn vị trực thuộc", "by subunit")),
+    (SplitRuleKind.DOCUMENT_TYPE, ("theo loại văn bản", "by document type")),
+    (SplitRuleKind.DEFAULT, ("mặc định", "default")),
+    (SplitRuleKind.HOLD, ("tạm giữ, chờ quyết định của", "held for a decision by")),
     (ReceiveMethod.POLL, ("truy vấn định kỳ", "polling")),
     (ReceiveMethod.AMQP, ("AMQP", "AMQP")),
     (ReceiveMethod.WEBHOOK, ("webhook", "webhook")),

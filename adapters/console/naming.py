@@ -45,6 +45,22 @@ def make_office_lookup_by_code(directory: Directory, at: datetime) -> Callable[[
     return name
 
 
+def make_visible_office_lookup(
+    visit: ConsoleRequest, directory: Directory, at: datetime
+) -> Callable[[str], OfficeLabel]:
+    """Return a lookup by office id that does not name the offices outside the user's province."""
+    name, scope = make_office_lookup_by_id(directory, at), visit.scope
+    current = get_current_directory(visit)
+    hidden = OfficeLabel(visit.say("cơ quan ngoài tỉnh", "an office outside the province"), "")
+
+    def name_if_visible(office_id: str) -> OfficeLabel:
+        # An office that the current directory lacks is one that the user is adding.
+        is_foreign = scope is not None and office_id not in scope
+        return hidden if is_foreign and current.get_record(office_id) else name(office_id)
+
+    return name_if_visible
+
+
 def make_system_name_lookup(directory: Directory) -> Callable[[str], str]:
     """Return a function that maps a system id to the system's display name."""
 

@@ -55,6 +55,10 @@ _STEPS_BY_ERROR_CODE: Final[Mapping[str, _NextStepTemplate]] = {
         "q",
         "code",
     ),
+    "directory.successor-missing": _NextStepTemplate(
+        "Kiểm tra mã và ngày có hiệu lực. Nếu là cơ quan thành lập mới, hãy nhập cả tên.",
+        "Check the code and the effective date. To create a new office, also enter its name.",
+    ),
     "directory.later-facts": _NextStepTemplate(*_REVOKE_CHANGE_TEXTS, "/offices", "q", "office"),
     "access.secret-weak": _NextStepTemplate(
         "Nhập khóa dài hơn hoặc để trống để tạo khóa mới.",

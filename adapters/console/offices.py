@@ -2,50 +2,40 @@
 
 from __future__ import annotations
 
-from collections import Counter
-from collections.abc import Callable, Iterable
+from collections import defaultdict
+from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass
-from datetime import UTC, datetime, timedelta
-from functools import lru_cache
+from datetime import UTC, date, datetime, timedelta
+from functools import lru_cache, partial
 from typing import Final
 
 from adapters.console.labels import get_label
 from adapters.console.naming import (
-    OfficeLabel,
     get_current_directory,
-    make_office_lookup_by_id,
     make_system_name_lookup,
+    make_visible_office_lookup,
 )
-from adapters.console.render import format_date, render_page
+from adapters.console.office_actions import list_office_actions
+from adapters.console.office_facts import describe_fact, describe_rule
+from adapters.console.render import render_page
 from adapters.console.request import ConsoleRequest
 from adapters.console.response import ConsoleResponse
 from axis import VIETNAM_TIMEZONE
 from axis.directory.errors import OfficeUnknownError
-from axis.directory.records import OfficeRecord, SnapshotFact, get_office_at, get_status_at
+from axis.directory.records import OfficeRecord, find_valid_fact, get_office_at, get_status_at
 from axis.directory.snapshot import Directory
 from axis.directory.values import (
-    MAX_TIMESTAMP,
-    ActingFact,
-    CodeFact,
     CodeScheme,
-    ContactFact,
-    NameFact,
     Office,
-    OfficeFact,
-    OfficeKind,
     OfficeLevel,
     OfficeState,
-    ParentFact,
-    RuleFact,
-    StandingFact,
     SuccessionFact,
     SuccessionKind,
-    SystemFact,
     from_micros,
     parse_timestamp,
     to_micros,
 )
-from axis.errors import AxisError, Lang
+from axis.errors import AxisError
 from axis.services.offices.queries import get_office_history
 from axis.services.reports.locations import get_office_snapshot
 
@@ -77,31 +67,28 @@ class ChangeDate:
 def show_offices(visit: ConsoleRequest) -> ConsoleResponse:
     """Show the office directory page for a given date.
 
-    The page lists the top-level offices or the search results, and that day's successions.
+    The page lists the top-level offices or the search results, and that day's successions. For a
+    province's account, it lists only the province and the offices directly below it.
     """
-    snapshot = visit.installation.offices.current()
+    snapshot, scope = visit.installation.offices.current(), visit.scope
     directory, at = snapshot.directory, _parse_requested_time(visit)
-    text = visit.text("q")
-    found = (
-        snapshot.names.search(text, at, limit=MAX_ROWS_SHOWN + 1, closed=True)
-        if text
-        else _list_root_offices(directory, at)
+    if text := visit.text("q"):
+        within = scope.office_ids if scope else None
+        found = snapshot.names.search(
+            text, at, limit=MAX_ROWS_SHOWN + 1, closed=True, within=within
+        )
+        found.sort(key=lambda office: office.state == OfficeState.CLOSED)
+    elif scope is not None:
+        province = directory.get_office(scope.province.office_id, at) or scope.province
+        found = [province, *_list_children(visit, directory, province.office_id, at)]
+    else:
+        found = _list_root_offices(directory, at)
+    by_day = (
+        _group_successions(filter(None, map(directory.get_record, sorted(scope.office_ids))))
+        if scope
+        else _group_all_successions(directory)
     )
-    found = sorted(found, key=lambda office: office.state == OfficeState.CLOSED) if text else found
-    change_dates = _list_succession_dates(directory)
-    on_day = at.astimezone(VIETNAM_TIMEZONE).date()
-    successions = (
-        [
-            _build_succession_row(directory, fact)
-            for record in directory.iter_records()
-            for fact in record.successions
-            if fact.successor_id != fact.office_id
-            and (on := from_micros(fact.effective)) is not None
-            and on.astimezone(VIETNAM_TIMEZONE).date() == on_day
-        ]
-        if any(turn.at.astimezone(VIETNAM_TIMEZONE).date() == on_day for turn in change_dates)
-        else []
-    )
+    successions = by_day.get(at.astimezone(VIETNAM_TIMEZONE).date(), ())
     return render_page(
         visit,
         "offices.html",
@@ -109,10 +96,10 @@ def show_offices(visit: ConsoleRequest) -> ConsoleResponse:
         more=len(found) > MAX_ROWS_SHOWN,
         at=at,
         is_now=not visit.text("at"),
-        turns=change_dates,
-        moved=successions[:MAX_ROWS_SHOWN],
+        turns=[_build_change_date(day, len(by_day[day])) for day in sorted(by_day)],
+        moved=[_build_succession_row(directory, fact) for fact in successions[:MAX_ROWS_SHOWN]],
         moved_in_all=len(successions),
-        count=len(directory),
+        count=len(scope.office_ids if scope else directory),
         province_of=lambda office: (
             get_office_snapshot(directory, office.office_id, at=at).province_name
         ),
@@ -122,64 +109,62 @@ def show_offices(visit: ConsoleRequest) -> ConsoleResponse:
 
 def show_office_details(visit: ConsoleRequest) -> ConsoleResponse:
     """Show all details of one office at a given time."""
-    directory, at = get_current_directory(visit), _parse_requested_time(visit)
-    code = visit.names["code"]
-    record = _find_office_record(directory, code, at)
-    found = get_office_at(record, to_micros(at))
-    children = [
-        child
-        for child_id in directory.iter_children(record.office_id, at)
-        if (child := directory.get_office(child_id, at)) is not None
-        and child.state != OfficeState.CLOSED
-    ]
+    directory, at, scope = get_current_directory(visit), _parse_requested_time(visit), visit.scope
+    record, t = _find_office_record(directory, visit.names["code"], at), to_micros(at)
+    if scope is not None:
+        scope.require_offices([record.office_id])
+    found, name = get_office_at(record, t), make_visible_office_lookup(visit, directory, at)
+    children = _list_children(visit, directory, record.office_id, at)
     _, history = get_office_history(
         visit.installation.engine, record.office_id, at, directory=directory
     )
-    outgoing = [_build_succession_row(directory, f) for f in record.successions]
+    outgoing = [_build_succession_row(directory, fact) for fact in record.successions]
+    own = [row for row in outgoing if row.after and row.after.office_id == record.office_id]
     incoming = [
         _build_succession_row(directory, fact)
         for earlier in directory.iter_predecessors(record.office_id)
         for fact in earlier.successions
         if fact.successor_id == record.office_id and fact.office_id != record.office_id
     ]
-    timestamps = [
-        *record.iter_change_times(),
-        *(to_micros(succession.at) for succession in incoming),
-    ]
+    timestamps = [*record.iter_change_times(), *(to_micros(row.at) for row in incoming)]
+    ancestors = _list_ancestors(directory, found, at)
     return render_page(
         visit,
         "office.html",
         office=found,
         at=at,
         is_now=not visit.text("at"),
-        above=_list_ancestors(directory, found, at),
-        children=sorted(children, key=_get_office_sort_key)[:MAX_ROWS_SHOWN],
+        above=[office for office in ancestors if scope is None or office.office_id in scope],
+        children=children[:MAX_ROWS_SHOWN],
         child_count=len(children),
         system=directory.get_office_system(record.office_id, at),
         scheme=lambda name: get_label(CodeScheme(name), visit.lang),
         codes=[(fact, from_micros(fact.start), from_micros(fact.end)) for fact in record.codes],
         names=[(fact, from_micros(fact.start), from_micros(fact.end)) for fact in record.names],
-        contacts=[fact for fact in record.contacts if fact.start <= to_micros(at) < fact.end],
-        onward=[
-            succession
-            for succession in outgoing
-            if succession.after is None or succession.after.office_id != record.office_id
-        ],
-        changed=[
-            succession
-            for succession in outgoing
-            if succession.after and succession.after.office_id == record.office_id
-        ],
+        contact=find_valid_fact(record.contacts, t),
+        rules=[describe_rule(r, visit.lang, name) for r in record.rules if r.start <= t < r.end],
+        actions=list_office_actions(visit, directory, record),
+        onward=[row for row in outgoing if row not in own],
+        changed=own,
         back=incoming,
         turns=_build_change_dates(timestamps),
         history=[change for change in history if change.corrected is None][-MAX_ROWS_SHOWN:],
-        says=lambda fact: _describe_fact(
-            fact,
-            visit.lang,
-            make_office_lookup_by_id(directory, at),
-            make_system_name_lookup(directory),
+        says=partial(
+            describe_fact, lang=visit.lang, name=name, system=make_system_name_lookup(directory)
         ),
     )
+
+
+def _list_children(
+    visit: ConsoleRequest, directory: Directory, office_id: str, at: datetime
+) -> list[Office]:
+    children = (
+        directory.get_office(child_id, at)
+        for child_id in directory.iter_children(office_id, at)
+        if visit.scope is None or child_id in visit.scope
+    )
+    shown = (child for child in children if child and child.state != OfficeState.CLOSED)
+    return sorted(shown, key=_get_office_sort_key)
 
 
 def _parse_requested_time(request: ConsoleRequest) -> datetime:
@@ -221,19 +206,18 @@ def _list_root_offices(directory: Directory, at: datetime) -> list[Office]:
 
 @lru_cache(maxsize=2)
 def _list_root_candidates(directory: Directory) -> tuple[OfficeRecord, ...]:
-    """Return the offices that have ever been top-level offices."""
-    return tuple(
-        record
-        for record in directory.iter_records()
-        if any(_is_root_office(record, t) for t in _collect_change_times(record))
-    )
-
-
-def _collect_change_times(record: OfficeRecord) -> set[int]:
-    """Return the times at which an office's status or parent offices change."""
-    spans = [(fact.start, fact.end) for fact in record.standings]
-    spans += [(fact.start, fact.end) for fact in record.parents]
-    return {timestamp for span in spans for timestamp in span}
+    """Return the offices that lack a parent at some time before they close."""
+    candidates = []
+    for record in directory.iter_records():
+        if not record.standings:
+            continue
+        last, covered = record.standings[-1], record.standings[0].start
+        for parent in record.parents:
+            if parent.start <= covered:
+                covered = parent.end
+        if covered < last.end and (covered < last.start or last.state != OfficeState.CLOSED):
+            candidates.append(record)
+    return tuple(candidates)
 
 
 def _is_root_office(record: OfficeRecord, t: int) -> bool:
@@ -287,73 +271,27 @@ def _build_change_dates(timestamps: Iterable[int]) -> list[ChangeDate]:
     }
     if days:
         days.add(min(days) - timedelta(days=1))  # the state before the first change
-    return [
-        ChangeDate(at=parse_timestamp(day.isoformat()), text=day.isoformat())
-        for day in sorted(days)
-    ]
+    return [_build_change_date(day) for day in sorted(days)]
+
+
+def _build_change_date(day: date, count: int = 0) -> ChangeDate:
+    return ChangeDate(at=parse_timestamp(day.isoformat()), text=day.isoformat(), count=count)
 
 
 @lru_cache(maxsize=2)
-def _list_succession_dates(directory: Directory) -> list[ChangeDate]:
-    days: Counter[str] = Counter()
-    for record in directory.iter_records():
+def _group_all_successions(directory: Directory) -> Mapping[date, Sequence[SuccessionFact]]:
+    return _group_successions(directory.iter_records())
+
+
+def _group_successions(records: Iterable[OfficeRecord]) -> Mapping[date, Sequence[SuccessionFact]]:
+    """Group the successions between different offices by their effective date."""
+    by_time: dict[int, list[SuccessionFact]] = defaultdict(list)
+    for record in records:
         for fact in record.successions:
-            at = from_micros(fact.effective)
-            if at is not None and fact.successor_id != fact.office_id:
-                days[at.astimezone(VIETNAM_TIMEZONE).date().isoformat()] += 1
-    return [ChangeDate(at=parse_timestamp(day), text=day, count=days[day]) for day in sorted(days)]
-
-
-def _describe_fact(
-    fact: SnapshotFact, lang: Lang, name: Callable[[str], OfficeLabel], system: Callable[[str], str]
-) -> str:
-    """Format one recorded attribute of an office as a line of text."""
-    match fact:
-        case OfficeFact():
-            pair, text = ("loại cơ quan", "kind"), get_label(OfficeKind(fact.kind), lang)
-        case NameFact():
-            pair, text = ("tên", "name"), fact.name
-        case StandingFact():
-            level, state = (
-                get_label(OfficeLevel(fact.level), lang),
-                get_label(OfficeState(fact.state), lang),
-            )
-            pair, text = ("cấp và trạng thái", "level and state"), f"{level}, {state}"
-        case CodeFact():
-            pair, text = (
-                ("mã định danh", "code"),
-                f"{fact.code} ({get_label(CodeScheme(fact.scheme), lang)})",
-            )
-        case ParentFact():
-            pair, text = ("cơ quan cấp trên", "parent office"), str(name(fact.parent_id))
-        case ActingFact():
-            pair, text = ("hệ thống", "system"), system(fact.system_id)
-        case ContactFact():
-            pair, text = (
-                ("thông tin liên hệ", "contact"),
-                f"{fact.email} {fact.phone} {fact.address}",
-            )
-        case SuccessionFact():
-            to = str(name(fact.successor_id)) if fact.successor_id else "–"
-            kind = get_label(SuccessionKind(fact.kind), lang)
-            pair, text = ("kế thừa", "succession"), f"{kind}: {name(fact.office_id)} → {to}"
-        case RuleFact():
-            to = str(name(fact.successor_id)) if fact.successor_id else "–"
-            pair, text = ("quy tắc chuyển văn bản", "rule"), f"{fact.kind} {fact.matches} → {to}"
-        case _:
-            pair, text = ("hệ thống", "system"), fact.name
-    span = ""
-    for at, (vi, en) in zip(
-        _get_validity_period(fact), (("từ", "from"), ("đến", "until")), strict=False
-    ):
-        if from_micros(at) is not None:
-            span += f", {vi if lang == 'vi' else en} {format_date(from_micros(at))}"
-    return f"{pair[0] if lang == 'vi' else pair[1]}: {text}{span}"
-
-
-def _get_validity_period(fact: SnapshotFact) -> tuple[int, ...]:
-    if isinstance(fact, (OfficeFact, SystemFact)):
-        return ()
-    if isinstance(fact, SuccessionFact):
-        return fact.effective, MAX_TIMESTAMP
-    return fact.start, fact.end
+            if fact.successor_id != fact.office_id:
+                by_time[fact.effective].append(fact)
+    by_day: dict[date, list[SuccessionFact]] = {}
+    for t, facts in by_time.items():
+        if (at := from_micros(t)) is not None:
+            by_day.setdefault(at.astimezone(VIETNAM_TIMEZONE).date(), []).extend(facts)
+    return by_day

@@ -24,6 +24,7 @@ from adapters.console import (
     systems,
 )
 from adapters.console.admin import accounts, approvals, enrollments, quarantine
+from adapters.console.admin.directory import groups, imports
 from adapters.console.admin.index import ADMIN_FORMS, show_admin_index
 from adapters.console.admin.office_fields import OFFICE_LOOKUP, suggest_offices
 from adapters.console.admin.workflow import handle_admin_form
@@ -100,9 +101,9 @@ PAGE_ROUTES: Final = (
         kinds=(ConsoleAccountKind.OPERATOR,),
         is_scoped=True,
     ),
-    PageRoute("/offices", offices.show_offices),
-    PageRoute("/offices/{code}", offices.show_office_details),
     PageRoute("/reach", reach.show_reachability, kinds=_STAFF, is_scoped=True),
+    PageRoute("/offices", offices.show_offices, is_scoped=True),
+    PageRoute("/offices/{code}", offices.show_office_details, is_scoped=True),
     PageRoute("/systems", systems.show_systems, kinds=_STAFF, is_scoped=True),
     PageRoute("/systems/{system_id}", systems.show_system, kinds=_STAFF, is_scoped=True),
     PageRoute("/certificates", certificates.show_certificates, kinds=_STAFF, is_scoped=True),
@@ -117,6 +118,8 @@ PAGE_ROUTES: Final = (
     ),
     PageRoute("/admin", show_admin_index, kinds=_STAFF, is_scoped=True),
     PageRoute("/admin/accounts", accounts.show_accounts, kinds=_STAFF, is_scoped=True),
+    PageRoute(groups.LIST_PATH, groups.show_groups, kinds=_STAFF, is_scoped=True),
+    PageRoute(imports.TEMPLATE_PATH, imports.download_template, kinds=_STAFF, is_scoped=True),
     PageRoute(OFFICE_LOOKUP, suggest_offices, kinds=_STAFF, is_scoped=True),
     PageRoute("/admin/enrollments", enrollments.show_enrollments, kinds=_STAFF, is_scoped=True),
     PageRoute(

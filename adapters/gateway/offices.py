@@ -82,7 +82,7 @@ class GatewayDirectoryCache:
         if listed is None:
             return _build_indexed_directory(list_changed_offices(self._engine))
         changed = reload_offices(self._engine, listed.directory)
-        return listed if changed is None else _build_indexed_directory(changed)
+        return listed if changed is None else _update_indexed_directory(listed, changed)
 
     def get_changes_since(self, since: int) -> tuple[Directory, Mapping[str, int]]:
         """Return the current directory and the offices changed since the given version.
@@ -99,3 +99,11 @@ class GatewayDirectoryCache:
 
 def _build_indexed_directory(offices: OfficeChangeSet) -> IndexedDirectory:
     return IndexedDirectory(offices.directory, OfficeNameIndex(offices.directory), offices.versions)
+
+
+def _update_indexed_directory(old: IndexedDirectory, changed: OfficeChangeSet) -> IndexedDirectory:
+    directory, touched = changed.directory, {**old.touched, **changed.versions}
+    for office_id in changed.versions:
+        if directory.get_record(office_id) is None:  # its addition was revoked
+            del touched[office_id]
+    return IndexedDirectory(directory, old.names.advance(directory, changed.versions), touched)

@@ -80,13 +80,17 @@ def set_(
     """
     from axis.directory.codes import split_codes
     from axis.formats.reading import read_table_file
-    from axis.services.offices.groups import read_group_members, save_office_group
+    from axis.services.offices.groups import (
+        collect_member_codes,
+        read_group_members,
+        save_office_group,
+    )
 
+    table = None
     if list_ is not None:
         with report_import_problems(session, as_json=as_json):
             table = read_group_members(read_table_file(list_), source=list_.name)
         print_import_warnings(table.remarks, session.lang)
-        member += tuple(line.cells["code"] for line in table.lines)
     _, version = save_office_group(
         session.engine,
         group_id,
@@ -95,7 +99,7 @@ def set_(
         at=datetime.now(UTC),
         name=name,
         rule=rule,
-        members=dict.fromkeys(code for text in member for code in split_codes(text)),
+        members=collect_member_codes(member, table),
         left_out=[code for text in left_out for code in split_codes(text)],
     )
     if as_json:

@@ -6,9 +6,11 @@ undelivered documents that will be redirected or held, and the certificates of o
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Iterator
+from collections import Counter
+from collections.abc import Iterable, Iterator, Mapping
 from dataclasses import dataclass
 from datetime import datetime, timedelta
+from enum import StrEnum
 
 from axis.directory.errors import RecipientUnknownError
 from axis.directory.records import (
@@ -16,11 +18,17 @@ from axis.directory.records import (
     find_valid_fact,
     get_code_at,
     get_name_at,
-    get_office_at,
     get_status_at,
 )
 from axis.directory.snapshot import Directory
-from axis.directory.values import HeldAddress, OfficeState, ResolvedAddress, from_micros, to_micros
+from axis.directory.values import (
+    HeldAddress,
+    OfficeState,
+    ResolvedAddress,
+    SplitRuleKind,
+    from_micros,
+    to_micros,
+)
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -102,6 +110,61 @@ class ReorganisationPreview:
     expiring: tuple[ClosingOfficeCertificate, ...]
 
 
+class DeliveryOutlook(StrEnum):
+    """The way in which a pending delivery continues."""
+
+    ROUTED = "routed"
+    BY_RULE = "by-rule"  #: the document's type or subunit decides among the successors
+    HELD = "held"
+    NO_SYSTEM = "no-system"  #: held until the receiving office has a connected system
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class ReroutedDeliveries:
+    """The pending deliveries of one office that continue differently after a change."""
+
+    office_id: str
+    outlook: DeliveryOutlook
+    to_office_id: str | None  #: the receiving office after the change, if it is known
+    count: int
+
+
+def preview_pending_deliveries(
+    before: Directory, after: Directory, pending: Mapping[tuple[str, str], int], on: datetime
+) -> tuple[ReroutedDeliveries, ...]:
+    """Return the pending deliveries that a change reroutes, holds or releases at the time ``on``.
+
+    ``pending`` counts the deliveries by receiving office and written address.
+    """
+    counts: Counter[tuple[str, DeliveryOutlook, str | None]] = Counter()
+    for (office_id, address), count in pending.items():
+        old, new = (_predict_route(d, office_id, address, on) for d in (before, after))
+        if old != new:
+            counts[office_id, *new] += count
+    return tuple(
+        ReroutedDeliveries(office_id=office_id, outlook=outlook, to_office_id=to, count=count)
+        for (office_id, outlook, to), count in counts.most_common()
+    )
+
+
+def _predict_route(
+    directory: Directory, office_id: str, address: str, on: datetime
+) -> tuple[DeliveryOutlook, str | None]:
+    try:
+        resolved = directory.resolve_through(address, office_id, on)
+    except RecipientUnknownError:
+        return DeliveryOutlook.HELD, None
+    record, t = directory.get_record(office_id), to_micros(on)
+    kinds = {rule.kind for rule in (record.rules if record else ()) if rule.start <= t < rule.end}
+    if resolved.by_rule and kinds & {SplitRuleKind.SUBUNIT, SplitRuleKind.DOCUMENT_TYPE}:
+        return DeliveryOutlook.BY_RULE, None
+    if isinstance(resolved, HeldAddress):
+        return DeliveryOutlook.HELD, None
+    system = directory.get_office_system(resolved.office_id, on)
+    outlook = DeliveryOutlook.ROUTED if system and system.connected else DeliveryOutlook.NO_SYSTEM
+    return outlook, resolved.office_id
+
+
 def preview_reorganisation(
     before: Directory,
     after: Directory,
@@ -110,16 +173,19 @@ def preview_reorganisation(
     grace: timedelta,
     undelivered: Iterable[UndeliveredDocument] = (),
     certificates: Iterable[OfficeCertificateRef] = (),
+    office_ids: Iterable[str] | None = None,
 ) -> ReorganisationPreview:
     """Preview a reorganisation by comparing the directory before and after it.
 
-    The comparison is made at the time ``on``.
+    The comparison is made at the time ``on``. If the caller knows the ``office_ids`` that changed,
+    the other offices are not compared.
     """
     t = to_micros(on)
+    records = after.iter_records() if office_ids is None else map(after.get_record, office_ids)
     touched = [
         (old, new)
-        for new in after.iter_records()
-        if (old := before.get_record(new.office_id)) != new
+        for new in records
+        if new is not None and (old := before.get_record(new.office_id)) != new
     ]
     rehomed = tuple(_iter_reassignments(before, after, touched, on))
     lost = tuple(
@@ -131,7 +197,7 @@ def preview_reorganisation(
     return ReorganisationPreview(
         lost_codes=lost,
         rehomed=rehomed,
-        idle_systems=_list_idle_systems(before, after, on),
+        idle_systems=_list_idle_systems(after, touched, t),
         redirections=tuple(_iter_redirections(after, undelivered, on)),
         expiring=tuple(_iter_expiring_certificates(after, certificates, t, grace)),
     )
@@ -169,18 +235,24 @@ def _iter_reassignments(
             )
 
 
-def _list_idle_systems(before: Directory, after: Directory, on: datetime) -> tuple[str, ...]:
-    return tuple(sorted(_find_systems_in_use(before, on) - _find_systems_in_use(after, on)))
+def _list_idle_systems(
+    after: Directory, touched: Iterable[tuple[OfficeRecord | None, OfficeRecord]], t: int
+) -> tuple[str, ...]:
+    idle = {system for old, _ in touched if old and (system := _find_system_in_use(old, t))}
+    for record in after.iter_records():
+        if not idle:
+            break
+        for acting in record.actings:
+            if acting.system_id in idle:
+                idle.discard(_find_system_in_use(record, t))
+    return tuple(sorted(idle))
 
 
-def _find_systems_in_use(directory: Directory, on: datetime) -> set[str]:
-    t = to_micros(on)
-    busy = set()
-    for record in directory.iter_records():
-        acting = find_valid_fact(record.actings, t)
-        if acting is not None and get_office_at(record, t).state != OfficeState.CLOSED:
-            busy.add(acting.system_id)
-    return busy
+def _find_system_in_use(record: OfficeRecord, t: int) -> str:
+    """Return the id of an office's system, or "" if it has none or is closed."""
+    acting, status = find_valid_fact(record.actings, t), get_status_at(record, t)
+    is_closed = status is not None and status.state == OfficeState.CLOSED
+    return "" if acting is None or is_closed else acting.system_id
 
 
 def _iter_redirections(

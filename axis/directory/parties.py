@@ -170,6 +170,11 @@ class ReorganisationResolver:
                 example=get_code_at(example, self.act.at) if example else "",
             )
 
+    def _refuse_own_ancestor(self, into: OfficeRecord, old: OfficeRecord) -> None:
+        """Refuse a successor below the merged office, because it would become its own ancestor."""
+        if self.draft.get_record(into.office_id) is not None:
+            self._resolve_parent(get_code_at(into, self.act.at), old)
+
     def _refuse_cycle(self, into: OfficeRecord, olds: Sequence[OfficeRecord]) -> None:
         for old in olds:
             if old.office_id != into.office_id and self._has_succession_path(into.office_id, [old]):

@@ -59,6 +59,7 @@ class Directory:
         holders: dict[str, tuple[CodeFact, ...]],
         systems: dict[str, System],
         instants: set[int],
+        relations: OfficeRelationIndex | None = None,
     ) -> None:
         self.version = version
         self._instants = instants
@@ -66,7 +67,7 @@ class Directory:
         self._records = records
         self._holders = holders
         self._systems = systems
-        self._below: OfficeRelationIndex | None = None
+        self._below = relations
 
     @classmethod
     def build(cls, version: int, facts: DirectoryFacts) -> Self:
@@ -117,6 +118,7 @@ class Directory:
             dict(self._holders),
             dict(self._systems),
             set(self._instants),
+            OfficeRelationIndex(self._below) if self._below else None,
         )
 
     def get_period_index(self, at: datetime) -> int:
@@ -274,32 +276,35 @@ class Directory:
         """Yield the ids of an office's direct children at the given time."""
         t = to_micros(at)
         for child_id in self._get_relation_index().children.get(office_id, {}):
-            parent = find_valid_fact(self._records[child_id].parents, t)
+            child = self._records.get(child_id)
+            parent = find_valid_fact(child.parents, t) if child else None
             if parent and parent.parent_id == office_id:
                 yield child_id
 
     def iter_all_children(self, office_id: str) -> Iterator[str]:
         """Yield the ids of all past, present and future direct children of an office."""
         for child_id in self._get_relation_index().children.get(office_id, {}):
-            if any(fact.parent_id == office_id for fact in self._records[child_id].parents):
+            child = self._records.get(child_id)
+            if child and any(fact.parent_id == office_id for fact in child.parents):
                 yield child_id
 
     def iter_predecessors(self, office_id: str) -> Iterator[OfficeRecord]:
         """Yield the records of all predecessors of an office."""
         for old_id in self._get_relation_index().predecessors.get(office_id, {}):
-            record = self._records[old_id]
-            if any(fact.successor_id == office_id for fact in record.successions):
+            record = self._records.get(old_id)
+            if record and any(fact.successor_id == office_id for fact in record.successions):
                 yield record
 
     def _get_relation_index(self) -> OfficeRelationIndex:
         """Return the index of child and predecessor offices, building it on first use."""
         if self._below is None:
-            self._below = OfficeRelationIndex()
+            index = OfficeRelationIndex()
             for record in self._records.values():
                 for parent in record.parents:
-                    self._below.add_fact(parent)
+                    index.add_fact(parent)
                 for onward in record.successions:
-                    self._below.add_fact(onward)
+                    index.add_fact(onward)
+            self._below = index  # other threads must never see a partial index
         return self._below
 
     def __len__(self) -> int:
@@ -365,8 +370,9 @@ class DirectoryDraft(Directory):
         holders: dict[str, tuple[CodeFact, ...]],
         systems: dict[str, System],
         instants: set[int],
+        relations: OfficeRelationIndex | None = None,
     ) -> None:
-        super().__init__(version, records, holders, systems, instants)
+        super().__init__(version, records, holders, systems, instants, relations)
         self._added: dict[SnapshotFact, None] = {}
         self._retired: dict[SnapshotFact, None] = {}
 
@@ -408,7 +414,9 @@ class DirectoryDraft(Directory):
 
         The draft must not be used afterwards.
         """
-        return Directory(version, self._records, self._holders, self._systems, self._instants)
+        return Directory(
+            version, self._records, self._holders, self._systems, self._instants, self._below
+        )
 
     def _add_fact(self, fact: OfficeDetailFact) -> None:
         record, name = self._records[fact.office_id], RECORD_FIELD_BY_FACT_TYPE[type(fact)]

@@ -123,6 +123,7 @@ class _ReorganisationPlanner(ReorganisationResolver):
             return
         for old in olds:
             if old.office_id != into.office_id:
+                self._refuse_own_ancestor(into, old)
                 self._add_successions(old, [into])
                 self._close(old)
                 self._move_children(old, into)
@@ -131,7 +132,7 @@ class _ReorganisationPlanner(ReorganisationResolver):
     def _split(self, olds: Sequence[OfficeRecord]) -> None:
         (old, *others) = olds
         into = [self._resolve_successor(successor, olds) for successor in self.act.new]
-        if others or len(into) < 2:
+        if others or len({successor.code for successor in self.act.new}) < max(len(into), 2):
             self._add_problem(
                 "directory.nothing-to-change", kind=self.act.kind, code=" ".join(self.act.old)
             )

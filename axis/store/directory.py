@@ -441,6 +441,7 @@ def find_changed_offices(connection: sa.Connection, *, since: int, until: int) -
 
 
 _UNFINISHED_STATES = ("held", "routed", "fetched", "parked")
+_MAX_IDS_PER_QUERY: Final = 10_000
 
 
 def list_unfinished_deliveries(connection: sa.Connection) -> list[UndeliveredDocument]:
@@ -459,13 +460,38 @@ def list_unfinished_deliveries(connection: sa.Connection) -> list[UndeliveredDoc
     ]
 
 
-def list_bound_certificates(connection: sa.Connection) -> list[OfficeCertificateRef]:
-    """Return the certificates that are bound to an office and not revoked."""
+def count_unfinished_deliveries(
+    connection: sa.Connection, office_ids: Collection[str]
+) -> dict[tuple[str, str], int]:
+    """Count the unfinished deliveries to some offices, by office id and written address."""
+    c, wanted = DELIVERY.c, set(office_ids)
+    rows = connection.execute(
+        sa.select(c.office_id, c.address, sa.func.count())
+        .where(c.state.in_(_UNFINISHED_STATES), _narrow_to_offices(c.office_id, wanted))
+        .group_by(c.office_id, c.address)
+    )
+    return {(key, address): count for key, address, count in rows if key in wanted}
+
+
+def _narrow_to_offices(
+    column: sa.ColumnElement[str], office_ids: Collection[str] | None
+) -> sa.ColumnElement[bool]:
+    """Select the given offices, or all offices if there are too many ids for one statement."""
+    if office_ids is None or len(office_ids) > _MAX_IDS_PER_QUERY:
+        return sa.true()
+    return column.in_(office_ids)
+
+
+def list_bound_certificates(
+    connection: sa.Connection, office_ids: Collection[str] | None = None
+) -> list[OfficeCertificateRef]:
+    """Return the certificates that are not revoked, of the given offices or of all offices."""
     from axis.directory.dry_run import OfficeCertificateRef
 
-    c = CERTIFICATE_BINDING.c
+    c, wanted = CERTIFICATE_BINDING.c, None if office_ids is None else set(office_ids)
     rows = connection.execute(
         sa.select(c.certificate_sha256, c.office_id)
+        .where(_narrow_to_offices(c.office_id, wanted))
         .join(CERTIFICATE, CERTIFICATE.c.sha256 == c.certificate_sha256)
         .where(CERTIFICATE.c.revoked_at.is_(None), c.valid_to.is_(None))
         .order_by(c.id)
@@ -473,4 +499,5 @@ def list_bound_certificates(connection: sa.Connection) -> list[OfficeCertificate
     return [
         OfficeCertificateRef(certificate=row.certificate_sha256.hex(), office_id=row.office_id)
         for row in rows
+        if wanted is None or row.office_id in wanted
     ]

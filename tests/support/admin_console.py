@@ -68,6 +68,7 @@ class Client:
 
     app: ConsoleApp
     session: str
+    lang: str = "en"
 
     def get(self, path: str, **query: str) -> Page:
         return self.request("GET", path, params=query or None)
@@ -87,7 +88,7 @@ class Client:
             await self.app(scope | {"state": {}}, receive, send)
 
         async def exchange() -> httpx.Response:
-            cookies = {"axis-console": self.session, "axis-lang": "en"}
+            cookies = {"axis-console": self.session, "axis-lang": self.lang}
             async with httpx.AsyncClient(
                 transport=httpx.ASGITransport(call_app), base_url="http://console", cookies=cookies
             ) as client:
@@ -131,9 +132,13 @@ class AdminConsole:
 
 def build_admin_console(home: Path, engine: sa.Engine) -> AdminConsole:
     """Create the standard test installation and its console. Nothing connects to a broker."""
-    axis = build(home, engine, "amqp://broker.invalid/", now=datetime.now(UTC))
+    return open_admin_console(build(home, engine, "amqp://broker.invalid/", now=datetime.now(UTC)))
+
+
+def open_admin_console(axis: Installation) -> AdminConsole:
+    """Create the console of an existing test installation."""
     gateway = structs.replace(axis.settings.gateway, rate="100000/minute")
     settings = axis.settings = structs.replace(axis.settings, gateway=gateway)
     write_key_file(settings.path(settings.access.key), secrets.token_bytes(32))
-    services = GatewayServices(settings, engine)
+    services = GatewayServices(settings, axis.engine)
     return AdminConsole(axis, services, ConsoleApp(services, GatewayRateLimiter(gateway)))

@@ -13,7 +13,14 @@ from adapters.console.admin import (
     systems,
 )
 from adapters.console.admin.approvals import list_visible_requests
-from adapters.console.admin.directory import offices
+from adapters.console.admin.directory import (
+    groups,
+    imports,
+    offices,
+    reorganisations,
+    reversal,
+    routing_rules,
+)
 from adapters.console.admin.forms import AdminForm
 from adapters.console.labels import LabelPair
 from adapters.console.render import render_page
@@ -22,6 +29,11 @@ from adapters.console.response import ConsoleResponse
 
 ADMIN_FORMS: Final[tuple[AdminForm, ...]] = (
     *offices.FORMS,
+    *reorganisations.FORMS,
+    *routing_rules.FORMS,
+    *imports.FORMS,
+    *reversal.FORMS,
+    *groups.FORMS,
     *systems.FORMS,
     *credentials.FORMS,
     *certificates.FORMS,
@@ -35,6 +47,7 @@ _LIST_PAGES: Final[tuple[tuple[str, LabelPair, LabelPair, bool], ...]] = (
     ("/systems", systems.SECTION, ("Danh sách hệ thống", "List of systems"), True),
     ("/certificates", certificates.SECTION, certificates.LIST_TITLE, True),
     ("/admin/enrollments", enrollments.SECTION, enrollments.LIST_TITLE, True),
+    (groups.LIST_PATH, groups.SECTION, ("Danh sách nhóm", "List of groups"), True),
     ("/admin/accounts", accounts.SECTION, ("Danh sách tài khoản", "List of accounts"), True),
     ("/admin/quarantine", quarantine.SECTION, ("Tệp bị chặn", "Blocked files"), False),
 )

@@ -2,10 +2,12 @@
 
 from __future__ import annotations
 
+from collections.abc import Iterable
 from datetime import datetime
 
 import sqlalchemy as sa
 
+from axis.directory.codes import split_codes
 from axis.directory.column_names import OFFICE_COLUMNS
 from axis.directory.groups import OfficeGroups, expand_group
 from axis.directory.values import GroupFact, Office
@@ -17,6 +19,7 @@ from axis.store.directory_groups import load_office_groups, save_office_group
 from axis.store.engine import transaction
 
 __all__ = [
+    "collect_member_codes",
     "list_group_members",
     "list_groups",
     "load_groups",
@@ -39,6 +42,12 @@ def read_group_members(data: bytes, *, source: str) -> ParsedTable:
     if problems:
         raise TableRefusedError.from_problems(problems.sorted(), source=source)
     return table
+
+
+def collect_member_codes(texts: Iterable[str], table: ParsedTable | None) -> list[str]:
+    """Return the distinct office codes in some lists of codes and in a table of members."""
+    listed = [line.cells["code"] for line in table.lines] if table else []
+    return list(dict.fromkeys(code for text in (*texts, *listed) for code in split_codes(text)))
 
 
 def load_groups(engine: sa.Engine) -> OfficeGroups:

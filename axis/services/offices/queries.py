@@ -168,7 +168,7 @@ def list_changed_offices(
 
 
 def reload_offices(engine: sa.Engine, known: Directory) -> OfficeChangeSet | None:
-    """Reload all offices, or return None if the directory snapshot is still current.
+    """Update a snapshot and list the offices that changed, or return None if it is current.
 
     Raises:
         DatabaseUnavailableError: the database cannot be reached.
@@ -177,7 +177,7 @@ def reload_offices(engine: sa.Engine, known: Directory) -> OfficeChangeSet | Non
         directory = refresh_directory(connection, known)
         if directory is known:
             return None
-        versions = find_changed_offices(connection, since=0, until=directory.version)
+        versions = find_changed_offices(connection, since=known.version, until=directory.version)
     return OfficeChangeSet(directory=directory, versions=versions)
 
 

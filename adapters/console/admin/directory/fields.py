@@ -18,6 +18,7 @@ from axis.errors import AxisError
 from axis.formats.spelling import clean_up_text
 
 SECTION: Final = ("Cơ quan", "Offices")
+REORGANISATION_SECTION: Final = ("Sắp xếp tổ chức", "Reorganisations")
 OFFICE_LABEL: Final = ("Cơ quan", "Office")
 PARENT_LABEL: Final = ("Cơ quan cấp trên", "Parent office")
 LEVEL_LABEL: Final = ("Cấp", "Level")
@@ -37,6 +38,7 @@ START_FIELD: Final = FormField(
         "If you leave this empty, the change takes effect immediately.",
     ),
 )
+OPTIONAL_BASIS_FIELD: Final = FormField("basis", BASIS_LABEL, required=False)
 
 _NEW_CODE_PATTERN: Final = re.compile(r"[0-9A-Za-z][0-9A-Za-z._-]{0,63}")
 

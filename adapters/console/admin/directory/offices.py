@@ -7,27 +7,34 @@ from functools import partial
 from typing import Final
 
 from adapters.console.admin.directory.changes import find_visible_office, preview_change
+from adapters.console.admin.directory.effects import build_effects_plan
 from adapters.console.admin.directory.fields import (
     CODE_LABEL,
     LEVEL_LABEL,
     NAME_LABEL,
+    OFFICE_FIELD,
+    OPTIONAL_BASIS_FIELD,
     PARENT_LABEL,
     SECTION,
+    START_FIELD,
     format_office,
     link_office,
     list_choices,
     read_name,
     read_new_code,
+    read_start,
 )
 from adapters.console.admin.forms import ActionPlan, AdminForm, FieldKind, FormField, FormInput
 from adapters.console.admin.office_fields import build_office_field
 from adapters.console.labels import get_label
+from adapters.console.naming import get_current_directory
 from adapters.console.render import format_date
 from adapters.console.request import ConsoleRequest
-from axis.directory.values import Office, OfficeKind, OfficeLevel, OfficeState
+from axis.directory.records import find_valid_fact
+from axis.directory.values import Office, OfficeKind, OfficeLevel, OfficeState, to_micros
 from axis.errors import AxisError
 from axis.formats.spelling import clean_up_text
-from axis.services.offices.changes import add_office
+from axis.services.offices.changes import add_office, set_office_contact, set_office_state
 
 _CONTACT_FIELDS: Final = (
     FormField("email", ("Thư điện tử", "Email"), required=False),
@@ -96,6 +103,59 @@ def _list_next_steps(request: ConsoleRequest, office: Office) -> list[tuple[str,
     return [(request.say(vi, en), request.link(path, office=office.code)) for path, vi, en in steps]
 
 
+def _prefill_contact(request: ConsoleRequest) -> Mapping[str, str]:
+    try:
+        office = find_visible_office(request, request.text("code"))
+    except AxisError:
+        return {}  # the preview reports the problem
+    record = get_current_directory(request).get_record(office.office_id)
+    contact = find_valid_fact(record.contacts if record else (), to_micros(request.now))
+    return {field.name: getattr(contact, field.name, "") for field in _CONTACT_FIELDS}
+
+
+def _prepare_contact(request: ConsoleRequest, given: FormInput) -> ActionPlan:
+    office, start = find_visible_office(request, given["code"]), read_start(request, given)
+    service = partial(
+        set_office_contact,
+        request.installation.engine,
+        given["code"],
+        email=clean_up_text(given["email"]),
+        phone=clean_up_text(given["phone"]),
+        address=clean_up_text(given["address"]),
+        start=start,
+        by=request.person.name,
+        now=request.now,
+    )
+    named = format_office(office)
+    summary = request.say(
+        f"Thông tin liên hệ của {named} sẽ được thay thế.",
+        f"The contact details of {named} will be replaced.",
+    )
+    return build_effects_plan(preview_change(request, service), summary, start)
+
+
+def _prepare_state(state: OfficeState, request: ConsoleRequest, given: FormInput) -> ActionPlan:
+    office, start = find_visible_office(request, given["code"]), read_start(request, given)
+    service = partial(
+        set_office_state,
+        request.installation.engine,
+        given["code"],
+        state,
+        start=start,
+        basis=given["basis"],
+        by=request.person.name,
+        now=request.now,
+    )
+    named = format_office(office)
+    if state is OfficeState.SUSPENDED:
+        summary = request.say(f"{named} sẽ tạm ngừng hoạt động.", f"{named} will be suspended.")
+    else:
+        summary = request.say(f"{named} sẽ hoạt động trở lại.", f"{named} will become active.")
+    return build_effects_plan(
+        preview_change(request, service), summary, start, basis=given["basis"]
+    )
+
+
 FORMS: Final = (
     AdminForm(
         path="/admin/office/add",
@@ -140,6 +200,49 @@ FORMS: Final = (
         ),
         prepare=_prepare_add,
         prefill=_prefill_add,
+        is_scoped=True,
+    ),
+    AdminForm(
+        path="/admin/office/contact",
+        command="office contact",
+        section=SECTION,
+        title=("Cập nhật thông tin liên hệ", "Set contact details"),
+        description=(
+            "Đơn vị vận hành Trục dùng thông tin này để liên lạc. Ô để trống sẽ xóa giá trị cũ.",
+            "The operator uses these details to reach the office. An empty field clears its value.",
+        ),
+        fields=(OFFICE_FIELD, *_CONTACT_FIELDS, START_FIELD),
+        prepare=_prepare_contact,
+        prefill=_prefill_contact,
+        is_scoped=True,
+    ),
+    AdminForm(
+        path="/admin/office/suspend",
+        command="office suspend",
+        section=SECTION,
+        title=("Tạm ngừng cơ quan", "Suspend an office"),
+        description=(
+            "Văn bản gửi tới cơ quan sẽ được tạm giữ cho đến khi cơ quan hoạt động trở lại.",
+            "Documents for the office are held until it is resumed.",
+        ),
+        fields=(OFFICE_FIELD, START_FIELD, OPTIONAL_BASIS_FIELD),
+        prepare=partial(_prepare_state, OfficeState.SUSPENDED),
+        is_scoped=True,
+    ),
+    AdminForm(
+        path="/admin/office/resume",
+        command="office resume",
+        section=SECTION,
+        title=("Cho cơ quan hoạt động trở lại", "Resume an office"),
+        description=(
+            (
+                "Áp dụng cho cơ quan đang tạm ngừng hoặc chưa hoạt động. Văn bản đang tạm giữ sẽ "
+                "được chuyển tiếp tự động."
+            ),
+            "Activate a suspended or planned office. Its held documents are then released.",
+        ),
+        fields=(OFFICE_FIELD, START_FIELD, OPTIONAL_BASIS_FIELD),
+        prepare=partial(_prepare_state, OfficeState.ACTIVE),
         is_scoped=True,
     ),
 )

@@ -1,0 +1,131 @@
+"""The form that decides which successor receives the documents for a divided office."""
+
+from __future__ import annotations
+
+from functools import partial
+from typing import Any, Final
+
+from adapters.console.admin.directory.changes import find_visible_office, preview_change
+from adapters.console.admin.directory.effects import build_effects_plan
+from adapters.console.admin.directory.fields import (
+    REORGANISATION_SECTION,
+    START_FIELD,
+    format_office,
+    read_start,
+)
+from adapters.console.admin.forms import ActionPlan, AdminForm, FormField, FormInput
+from adapters.console.admin.office_fields import build_office_field
+from adapters.console.naming import get_current_directory
+from adapters.console.request import ConsoleRequest
+from axis.directory.reorganisations import parse_name_code_pairs
+from axis.errors import AxisError
+from axis.formats.spelling import clean_up_text
+from axis.services.offices.changes import set_successor_rules
+
+_DEFAULT_FIELD: Final = build_office_field(
+    "default",
+    ("Nơi nhận mặc định", "Default successor"),
+    required=False,
+    note=(
+        "Cơ quan kế thừa nhận các văn bản không khớp với quy tắc nào khác.",
+        "This successor receives the documents that match no other rule.",
+    ),
+)
+_HOLD_FIELD: Final = FormField(
+    "hold",
+    ("Người quyết định nơi nhận", "Person who decides"),
+    required=False,
+    help=(
+        "Thay cho nơi nhận mặc định: văn bản được tạm giữ để người này chọn nơi nhận.",
+        "Instead of a default successor, documents are held until this person chooses one.",
+    ),
+)
+_PAIR_FIELDS: Final = (
+    FormField(
+        "document_types",
+        ("Quy tắc theo loại văn bản", "Rules by document type"),
+        required=False,
+        help=("Ví dụ: Báo cáo=H49.7; Tờ trình=H49.8", "For example: Báo cáo=H49.7; Tờ trình=H49.8"),
+        max_length=4000,
+    ),
+    FormField(
+        "subunits",
+        ("Quy tắc theo đơn vị trực thuộc cũ", "Rules by former subunit"),
+        required=False,
+        help=("Ví dụ: Thôn Đông=H49.7", "For example: Thôn Đông=H49.7"),
+        max_length=4000,
+    ),
+)
+RULE_FIELDS: Final = (_DEFAULT_FIELD, _HOLD_FIELD, *_PAIR_FIELDS)
+
+
+def read_rules(request: ConsoleRequest, given: FormInput) -> dict[str, Any]:
+    """Return the values of ``RULE_FIELDS`` under the names that the services expect."""
+    say = request.say
+    if given["default"] and given["hold"]:
+        reason = say("không dùng cùng với nơi nhận mặc định", "it excludes a default successor")
+        raise AxisError("console.field-invalid", field=say(*_HOLD_FIELD.label), reason=reason)
+    rules: dict[str, Any] = {"default": given["default"], "hold": given["hold"]}
+    for field in _PAIR_FIELDS:
+        try:
+            rules[field.name] = parse_name_code_pairs(clean_up_text(given[field.name]))
+        except ValueError as error:
+            reason = say("cần ghi TÊN=MÃ", "expected NAME=CODE")
+            raise AxisError(
+                "console.field-invalid", field=say(*field.label), reason=reason
+            ) from error
+    return rules
+
+
+def _prepare(request: ConsoleRequest, given: FormInput) -> ActionPlan:
+    office, start = find_visible_office(request, given["code"]), read_start(request, given)
+    record = get_current_directory(request).get_record(office.office_id)
+    successors = {fact.successor_id for fact in record.successions} if record else set()
+    if not successors - {None, office.office_id}:
+        raise AxisError(
+            "console.field-invalid",
+            field=request.say(*_DIVIDED_OFFICE_FIELD.label),
+            reason=request.say("cơ quan này không có cơ quan kế thừa", "it has no successors"),
+        )
+    service = partial(
+        set_successor_rules,
+        request.installation.engine,
+        given["code"],
+        start=start,
+        by=request.person.name,
+        now=request.now,
+        **read_rules(request, given),
+    )
+    named = format_office(office)
+    summary = request.say(
+        f"Quy tắc chuyển văn bản của {named} sẽ thay đổi.",
+        f"The routing rules of {named} will change.",
+    )
+    return build_effects_plan(preview_change(request, service), summary, start)
+
+
+_DIVIDED_OFFICE_FIELD: Final = build_office_field(
+    "code", ("Cơ quan đã chia tách", "Divided office"), with_closed=True
+)
+
+FORMS: Final = (
+    AdminForm(
+        path="/admin/office/rule",
+        command="office rule",
+        section=REORGANISATION_SECTION,
+        title=("Đặt quy tắc cho cơ quan đã chia tách", "Set the rules for a divided office"),
+        description=(
+            (
+                "Quy tắc mới thay thế quy tắc cũ cho cùng trường hợp. Văn bản đang tạm giữ được "
+                "chuyển tiếp tự động khi khớp với một quy tắc."
+            ),
+            (
+                "A new rule replaces the earlier rule for the same case. Held documents are "
+                "released automatically when a rule matches them."
+            ),
+        ),
+        fields=(_DIVIDED_OFFICE_FIELD, *RULE_FIELDS, START_FIELD),
+        prepare=_prepare,
+        is_scoped=True,
+    ),
+)
