@@ -209,7 +209,10 @@ def _iter_lost_codes(
     kept = {fact.code for fact in new.codes if fact.start <= t < fact.end}
     for fact in old.codes:
         if fact.start <= t < fact.end and fact.code not in kept:
-            resolved = after.resolve(fact.code, on)
+            try:
+                resolved = after.resolve(fact.code, on)
+            except RecipientUnknownError:  # the change that assigned the code is being revoked
+                resolved = None
             served = resolved.code if isinstance(resolved, ResolvedAddress) else None
             yield LostOfficeCode(code=fact.code, name=get_name_at(old, t), served_by=served)
 

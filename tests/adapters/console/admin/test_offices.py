@@ -112,7 +112,7 @@ def test_preview_predicts_what_the_scheduler_does_with_pending_deliveries(tmp_pa
     def carry_out(kind, **values):
         preview = registrar.preview(f"/admin/office/{kind}", **values)
         assert preview.confirm().status == 200
-        world.scheduler(after=timedelta(minutes=5)).run_round()
+        world.scheduler(after=timedelta(minutes=5)).release_deliveries()
         (state,) = {delivery.state for key in sent for delivery in world.deliveries(key).values()}
         (row,) = [row for row in read_rows(preview) if row[1:2] == ["2"]]
         return row[-1], state
