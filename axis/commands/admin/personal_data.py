@@ -75,13 +75,10 @@ def _search_contents(session: CommandSession, name: str) -> dict[str, int]:
     from axis.envelope.limits import PackageLimits
     from axis.services.accounts.named_officials import count_named_officials
     from axis.services.installation.resources import open_body_store
-    from axis.store.search import extract_search_words
 
-    words, settings = extract_search_words(name), session.settings
-    if not words:
-        return {}
+    settings = session.settings
     limits = PackageLimits(package_bytes=settings.limits.package_bytes)
     with show_progress_bar(translate("Reading packages")) as progress:
         return count_named_officials(
-            session.engine, open_body_store(settings), words, limits=limits, progress=progress
+            session.engine, open_body_store(settings), name, limits=limits, progress=progress
         )

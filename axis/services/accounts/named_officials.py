@@ -6,7 +6,7 @@ These names are not copied to the database, so every stored package is read.
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Callable, Iterator, Sequence
+from collections.abc import Callable, Iterator
 from typing import Final
 from uuid import UUID
 
@@ -20,6 +20,7 @@ from axis.formats.spelling import contains_all_words
 from axis.store.bodies import BodyStore
 from axis.store.engine import transaction
 from axis.store.personal_data import count_stored_packages, list_stored_packages
+from axis.store.search import extract_search_words
 
 _BATCH_SIZE: Final = 500
 
@@ -27,7 +28,7 @@ _BATCH_SIZE: Final = 500
 def count_named_officials(
     engine: sa.Engine,
     bodies: BodyStore,
-    words: Sequence[str],
+    name: str,
     *,
     limits: PackageLimits,
     progress: Callable[[int, int], None],
@@ -40,6 +41,9 @@ def count_named_officials(
     Raises:
         DatabaseUnavailableError: the database cannot be reached.
     """
+    words = extract_search_words(name)
+    if not words:
+        return {}
     with transaction(engine) as connection:
         total = count_stored_packages(connection)
     counts = Counter(signers=0, officials=0)
