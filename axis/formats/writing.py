@@ -30,6 +30,7 @@ _MIN_COLUMN_WIDTH, _MAX_COLUMN_WIDTH = 9, 60
 #: The height of a line, and how many characters fit on a printed page.
 _LINE_HEIGHT_PT: Final = 15
 _PAGE_WIDTH: Final = 190
+MAX_ROW_HEIGHT_PT: Final = 409  #: Excel's limit
 _WRAPPED_CELL: Final = {"text_wrap": True, "valign": "top", "border": 1, "border_color": "#BFBFBF"}
 
 #: Leading apostrophes match too, so that reading returns exactly the written text.
@@ -158,7 +159,7 @@ def _compute_row_height(row: Sequence[object], widths: Sequence[int]) -> int:
         for value, width in zip(row, widths, strict=True)
         if isinstance(value, str) and len(value) > width - 2
     ]
-    return _LINE_HEIGHT_PT * max([1, *lines])
+    return min(_LINE_HEIGHT_PT * max([1, *lines]), MAX_ROW_HEIGHT_PT)
 
 
 def _compute_column_width(heading: str, values: Iterable[object]) -> int:

@@ -38,7 +38,7 @@ class TableRow:
     label: str
     values: Sequence[TableValue]
     code: str = ""
-    remark: str = ""  #: printed below the row
+    remark: str = ""  #: printed below the row, in detail sections
     group: str = ""  #: consecutive rows of a group are printed below its name
 
 

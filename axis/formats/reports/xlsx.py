@@ -5,7 +5,6 @@ from __future__ import annotations
 import io
 import textwrap
 from collections.abc import Mapping, Sequence
-from dataclasses import replace
 from datetime import UTC
 from typing import Any, Final, NamedTuple
 
@@ -32,7 +31,7 @@ from axis.formats.reports.layout import (
     paginate,
 )
 from axis.formats.reports.xlsx_charts import FONT, ChartWriter
-from axis.formats.writing import create_workbook, write_sheet
+from axis.formats.writing import MAX_ROW_HEIGHT_PT, create_workbook, write_sheet
 
 #: A strip is one row of the sheet. Its height is in points, and it is drawn at a row number.
 _Row = Strip[int]
@@ -171,12 +170,8 @@ class _ReportSheetWriter:
         for number, line in enumerate(lines, start=1):
             style = {**_CELL, "bold": line.is_total}
             styles = [{**style, "align": "center"}] + [style] * (len(spans) - 1)
-            parts = [self._lay_out_row(list(map(_Cell, line.cells, spans, styles)))]
-            if line.remark:
-                remark = _Cell(line.remark, len(self._widths) - 1, {**_CELL, "italic": True})
-                parts.append(self._lay_out_row([_Cell("", 1, _CELL), remark]))
-            is_kept = not allows_break_after(number, len(lines))
-            rows += [*keep_with_next(parts[:-1]), replace(parts[-1], keeps_with_next=is_kept)]
+            row = self._lay_out_row(list(map(_Cell, line.cells, spans, styles)))
+            rows += [row] if allows_break_after(number, len(lines)) else keep_with_next([row])
         return rows
 
     def _lay_out_chart(self, block: BarChart | ColumnChart) -> list[_Row]:
@@ -214,7 +209,7 @@ class _ReportSheetWriter:
             _estimate_height(cell, sum(self._widths[first : first + cell.span]))
             for first, cell in zip(firsts, cells, strict=True)
         )
-        return Strip(max(heights), draw)
+        return Strip(min(max(heights), MAX_ROW_HEIGHT_PT), draw)
 
 
 def _estimate_height(cell: _Cell, width_px: int) -> float:

@@ -35,6 +35,10 @@ _DAILY_SUMMARY: Final = (
 _PERIOD_SUMMARY: Final = (
     *("documents", "sent_late", "came", "in_time", "late", "not_taken", "asked", "unanswered"),
 )
+_NO_TIME_NOTE: Final = (
+    "Dấu gạch ngang (–): không đủ số lượt đã nhận để tính.",
+    "A dash (–) means that too few deliveries were confirmed to calculate the time.",
+)
 #: Columns with text, which is printed below the row.
 _TEXT_COLUMNS: Final = ("why", "owners")
 #: The key and the heading of the label that names a row, for each kind of grouping.
@@ -106,6 +110,8 @@ def _build_period_details(sheet: ReportSheet) -> list[Section]:
         if rows:
             table = _build_table(sheet, sheet.by, rows, sheet.total, part.columns)
             blocks = [table, *_explain_columns(sheet, part.columns)]
+            if part is DELIVERY_TIME_COLUMNS:
+                blocks.append(Paragraph(choose_text(_NO_TIME_NOTE, sheet.lang), is_note=True))
         sections.append(Section(title=part.title(sheet.lang), blocks=blocks, is_detail=True))
     return sections
 
@@ -118,6 +124,7 @@ def _build_daily_details(sheet: ReportSheet) -> list[Section]:
         Section(
             title=choose_text(("Tổng hợp theo loại thông điệp", "Summary by type"), sheet.lang),
             blocks=[by_type, *_explain_columns(sheet, columns)],
+            is_detail=True,
         )
     ]
     for total in sheet.types if sheet.by is not ReportGrouping.TYPE else ():
