@@ -26,8 +26,15 @@ END
 ./run axis office import var/practice/offices.csv
 ./run axis system add practice --name "eOffice thử nghiệm"
 ./run axis system assign practice P01 P02
-./run axis cert init-ca var/practice/ca
-cp -r var/practice/ca/anchors var/practice/ca/intermediates var/practice/ca/crls var/axis/certs/
+# Other offices depend on the CAs that are already trusted, including those of earlier runs. Each
+# run's CA therefore has its own name and its own files.
+ca=practice-$(date +%Y%m%d%H%M%S)-$$
+./run axis cert init-ca var/practice/ca --name "$ca"
+for kind in anchors intermediates crls; do
+    for file in var/practice/ca/"$kind"/*; do
+        cp "$file" "var/axis/certs/$kind/$ca-${file##*/}"
+    done
+done
 ./run axis cert issue var/practice/ca --name "Cơ quan gửi thử" --code P01
 ./run axis cert issue var/practice/ca --name "Cơ quan nhận thử" --code P02
 ./run axis cert register var/practice/ca/offices/P01.pem --office P01
