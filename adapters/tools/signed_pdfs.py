@@ -12,6 +12,7 @@ from asn1crypto import keys, x509
 from cryptography.hazmat.primitives.serialization import Encoding, NoEncryption, PrivateFormat
 
 from axis.formats.pdf import ReportPdf
+from axis.formats.spelling import fold_diacritics
 from axis.trust.certificates import Certificate
 from axis.trust.keys import PrivateKey
 
@@ -21,6 +22,7 @@ with warnings.catch_warnings():
     from pyhanko.pdf_utils.reader import PdfFileReader
     from pyhanko.pdf_utils.writer import copy_into_new_writer
     from pyhanko.sign import fields, signers, timestamps
+    from pyhanko.stamp import TextStampStyle
     from pyhanko_certvalidator.registry import SimpleCertificateStore
 
 # pyHanko warns when a copy destroys signatures, which is the purpose of resave_pdf.
@@ -70,10 +72,13 @@ def sign_pdf(
         signing_key=keys.PrivateKeyInfo.load(private),
         cert_registry=SimpleCertificateStore(),  # type: ignore[no-untyped-call]
     )
+    # The stamp's font has no Vietnamese letters, and its text is a format string.
+    holder = fold_diacritics(signer.subject_name or "").title().replace("%", "%%")
     pdf_signer = _DatedPdfSigner(
         signers.PdfSignatureMetadata(field_name=name, **options),
         signer=signer,
         timestamper=timestamper,
+        stamp_style=TextStampStyle(stamp_text=f"Signed by {holder}\n%(ts)s"),
         new_field_spec=fields.SigFieldSpec(
             name, box=(340, 640 - 60 * number, 560, 690 - 60 * number)
         ),

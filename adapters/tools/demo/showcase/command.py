@@ -12,7 +12,8 @@ from pathlib import Path
 import click
 
 from adapters.tools.demo.showcase import registration
-from adapters.tools.demo.showcase.run import HISTORY_DAYS, LOG_FILE, open_showcase
+from adapters.tools.demo.showcase.processes import LOG_FILE
+from adapters.tools.demo.showcase.run import HISTORY_DAYS, open_showcase
 from adapters.tools.demo.showcase.signin import LINK_LIFETIME, issue_signin_links
 from axis.commands.support.language import translate
 from axis.commands.support.output import print_message
@@ -33,7 +34,7 @@ def run_showcase(home: Path, lang: Lang) -> None:
         signal.signal(number, _interrupt_once)
     began = time.monotonic()
     try:
-        with open_showcase(home, progress=_print_progress) as showcase:
+        with open_showcase(home, days=HISTORY_DAYS, progress=_print_progress) as showcase:
             seconds = round(time.monotonic() - began)
             print_message("the showcase is ready after {seconds} s", seconds=seconds)
             _print_instructions(home, showcase.links, lang)

@@ -99,7 +99,7 @@ class DocumentWriter:
     ) -> OutgoingPackage:
         """Write a typical document from an office whose system is not in ``offline``."""
         while True:
-            sender, recipients, topics = _choose_route(random)
+            sender, recipients, topics = _choose_route(random, now)
             if get_system_id(sender) not in offline and self.can_sign(sender, now):
                 return self.write(sender, recipients, random.choice(topics), now, as_pdf=as_pdf)
 
@@ -189,17 +189,20 @@ def _build_organization(code: str) -> EnvelopeOrganization:
     return EnvelopeOrganization(organ_id=OrganId(code), organ_name=name)
 
 
-def _choose_route(random: Random) -> tuple[str, Sequence[str], Sequence[DocumentTopic]]:
+def _choose_route(
+    random: Random, now: datetime
+) -> tuple[str, Sequence[str], Sequence[DocumentTopic]]:
     """Return a sender, its recipients and the topics that suit them."""
     ministry = random.choice(country.MINISTRIES)
-    weights = [len(offices) for offices in _SUBORDINATES.values()]
-    (province,) = random.choices(country.PROVINCES, weights)
-    below = _SUBORDINATES[province]
-    routes = {
-        3: (ministry, country.PROVINCES, CENTRAL_TOPICS),
-        12: (ministry, random.sample(country.PROVINCES, random.randint(1, 3)), CENTRAL_TOPICS),
-        30: (province, random.sample(below, random.randint(1, len(below))), PROVINCIAL_TOPICS),
-        38: (random.choice(below), [province], UPWARD_TOPICS),
-        17: (province, [ministry], UPWARD_TOPICS),
-    }  # by percentage of all documents
-    return routes[random.choices(list(routes), list(routes))[0]]
+    sizes = [len(offices) for offices in _SUBORDINATES.values()]
+    (province,) = random.choices(country.PROVINCES, sizes)
+    below, local = _SUBORDINATES[province], now.astimezone(VIETNAM_TIMEZONE)
+    is_office_time = local.weekday() < 5 and 8 <= local.hour < 17
+    routes = (
+        (ministry, country.PROVINCES, CENTRAL_TOPICS),
+        (ministry, random.sample(country.PROVINCES, random.randint(1, 3)), CENTRAL_TOPICS),
+        (province, random.sample(below, random.randint(1, len(below))), PROVINCIAL_TOPICS),
+        (random.choice(below), [province], UPWARD_TOPICS),
+        (province, [ministry], UPWARD_TOPICS),
+    )
+    return random.choices(routes, weights=(2 if is_office_time else 0, 12, 32, 37, 17))[0]

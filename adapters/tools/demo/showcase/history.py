@@ -45,6 +45,8 @@ _NEXT_STATUSES: Final = {
     StatusCode.REGISTERED: (StatusCode.ASSIGNED, 0.15, 6),
     StatusCode.ASSIGNED: (StatusCode.COMPLETED, 0.7, 72),
 }
+#: Offices always register documents of this priority, and process them faster.
+_PROMPT_PRIORITY: Final = 3
 
 
 class PendingDelivery(NamedTuple):
@@ -181,6 +183,8 @@ class HistorySimulation:
     ) -> None:
         if after in _NEXT_STATUSES:
             code, probability, hours = _NEXT_STATUSES[after]
+            if document.priority >= _PROMPT_PRIORITY:
+                probability, hours = 2 * probability + 0.1, hours / 10
             if self._random.random() < probability:
                 at = self.axis.now + HOUR * self._random.uniform(0.05, hours)
                 self._statuses.append(_DueStatus(at, document, reporter, code))

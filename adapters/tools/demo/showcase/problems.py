@@ -19,7 +19,12 @@ from adapters.tools.demo.showcase.country import HOME_PROVINCE, OFFICES, get_sys
 from adapters.tools.demo.showcase.documents import OutgoingPackage
 from adapters.tools.demo.showcase.history import HOUR, HistorySimulation
 from adapters.tools.demo.showcase.registration import OPERATOR, PROVINCIAL_REGISTRAR
-from adapters.tools.demo.showcase.subjects import PROVINCIAL_TOPICS, UPWARD_TOPICS, DocumentTopic
+from adapters.tools.demo.showcase.subjects import (
+    CENTRAL_TOPICS,
+    PROVINCIAL_TOPICS,
+    UPWARD_TOPICS,
+    DocumentTopic,
+)
 from axis import VIETNAM_TIMEZONE
 from axis.delivery.operator_actions import ActionRequest, OperatorAction
 from axis.delivery.states import DeliveryEvent
@@ -41,6 +46,7 @@ APPROVED_COMMAND: Final = "cert revoke"
 FEATURED_TOPIC: Final = DocumentTopic(
     "Công điện", "V/v tập trung khắc phục hậu quả thiên tai, ổn định đời sống nhân dân", 3
 )
+_ROAD_TOPIC: Final = DocumentTopic("Công điện", "V/v khắc phục sạt lở trên các tuyến quốc lộ", 1)
 _FEATURED_RECIPIENTS: Final = (country.DISCONNECTED_PROVINCE, "H37", "H38", HOME_PROVINCE, "H60")
 _REVOKED_OFFICE: Final = "H41.108"
 _REFUSING_OFFICE: Final = "H41.109"
@@ -69,8 +75,8 @@ def schedule_problems(history: HistorySimulation) -> None:
         (last + HOUR * 1.1, _park_delivery),
         (last + HOUR * 2.2, _send_signed_decision),
         (last + HOUR * 6.1, _refuse_delivery),
-        (last + HOUR * 6.6, _disconnect_province),
-        (last + HOUR * 7.4, _send_featured_document),
+        (last + HOUR * 4.9, _disconnect_province),
+        (last + HOUR * 6.4, _send_featured_document),
         (end - HOUR * 3.1, _request_enrollment),
         (end - HOUR * 2.4, _send_script),
         (end - HOUR * 1.6, _request_approval),
@@ -114,6 +120,8 @@ def _send_featured_document(history: HistorySimulation) -> None:
     history.send(
         write(country.GOVERNMENT_OFFICE, _FEATURED_RECIPIENTS, FEATURED_TOPIC, now, as_pdf=True),
         write("G18", _FEATURED_RECIPIENTS[:3], topic, now),
+        write("G17", _FEATURED_RECIPIENTS[:2], _ROAD_TOPIC, now),
+        write("G12", country.PROVINCES, CENTRAL_TOPICS[0], now),
     )
     history.axis.check_attachments()
 

@@ -4,29 +4,25 @@ from __future__ import annotations
 
 import fcntl
 import logging
-import multiprocessing
-import os
 import shutil
 import sqlite3
-import threading
 from collections.abc import Callable, Iterator, Mapping
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import ExitStack, closing, contextmanager
 from dataclasses import dataclass
 from datetime import UTC, datetime, timedelta
-from functools import partial
 from pathlib import Path
 from typing import Final
 
 import sqlalchemy as sa
 from msgspec.structs import replace
 
-from adapters import processes as adapter_processes
 from adapters.tools.country import issue_tokens
 from adapters.tools.demo.showcase.country import SYSTEM_OFFICES
 from adapters.tools.demo.showcase.documents import DocumentWriter
 from adapters.tools.demo.showcase.history import HistorySimulation
 from adapters.tools.demo.showcase.problems import APPROVED_COMMAND, schedule_problems
+from adapters.tools.demo.showcase.processes import run_processes, shift_clock
 from adapters.tools.demo.showcase.registration import AUTHORITY_FOLDER, register_country
 from adapters.tools.demo.showcase.replay import ReplayedAxis
 from adapters.tools.demo.showcase.signin import (
@@ -39,19 +35,14 @@ from adapters.tools.demo.showcase.traffic import LiveTraffic
 from axis.errors import AxisError
 from axis.operations.embedded.ports import find_free_ports
 from axis.operations.embedded.rabbitmq import PrivateRabbitMQ
-from axis.sections import ApprovalSettings, MetricSettings
+from axis.sections import ApprovalSettings, DoctorSettings, MetricSettings
 from axis.services.installation.resources import get_console_url, open_database
 from axis.settings import AmqpSettings, ConsoleSettings, HubSettings, Settings, TrustSettings
 from axis.workers.serve.prepare import prepare_installation, write_running_settings
-from axis.workers.serve.processes import get_on_demand_targets, get_process_targets
-from axis.workers.serve.startup import initialize_process
-from axis.workers.serve.supervise import ProcessSupervisor
 
 HISTORY_DAYS: Final = 14
-LOG_FILE: Final = "axis.log"
 #: This file marks a folder as a showcase's, and is locked while the showcase runs.
 _LOCK_FILE: Final = "showcase.lock"
-_START_TIMEOUT_S: Final = 300.0
 _CONSOLE_SETTINGS: Final = ConsoleSettings(
     operator="Trung tâm vận hành Trục (dữ liệu mô phỏng – simulated data)",
     notice="Dữ liệu mô phỏng, không có giá trị pháp lý · Simulated data",
@@ -87,6 +78,7 @@ def open_showcase(
     *,
     days: int = HISTORY_DAYS,
     broker_url: str | None = None,
+    clock_shift: timedelta = timedelta(0),
     progress: ProgressCallback = lambda _days: None,
 ) -> Iterator[Showcase]:
     """Run a new showcase until the context ends.
@@ -97,6 +89,8 @@ def open_showcase(
         home: its folder. The files of an earlier showcase are deleted.
         days: the length of the history; at least 1.
         broker_url: an empty virtual host; by default, the showcase starts its own RabbitMQ.
+        clock_shift: added to the clock of this process and of the axis, for example to show a
+            working day at night. It requires the ``time-machine`` package.
         progress: called after each day of the history.
 
     Raises:
@@ -106,8 +100,9 @@ def open_showcase(
         NoRabbitMQError: there is no RabbitMQ on this machine.
     """
     with ExitStack() as stack:
-        stack.enter_context(_claim_folder(home))
-        settings = build_settings(home)
+        stack.enter_context(claim_folder(home))
+        stack.enter_context(shift_clock(clock_shift))
+        settings = build_settings(home, clock_shift)
         if broker_url is None:
             # RabbitMQ starts on another core while the history is written.
             broker = PrivateRabbitMQ(home / "rabbitmq", disposable=True, management=True)
@@ -124,18 +119,20 @@ def open_showcase(
         engine = open_database(settings.database_url)
         stack.callback(engine.dispose)
         tokens = issue_tokens(engine, settings, SYSTEM_OFFICES)
-        stack.enter_context(_run_processes(engine, settings))
-        stack.enter_context(LiveTraffic(settings, writer, tokens).run_in_thread())
+        traffic = LiveTraffic(settings, writer, tokens)
+        stack.enter_context(run_processes(engine, settings, traffic, clock_shift))
         stack.enter_context(serve_signin_links(engine, settings))
         links = issue_signin_links(settings.path(""), datetime.now(UTC))
         yield Showcase(settings=settings, engine=engine, links=links)
 
 
-def build_settings(home: Path) -> Settings:
+def build_settings(home: Path, clock_shift: timedelta = timedelta(0)) -> Settings:
     """Return the showcase's settings, which ignore all settings files and environment variables."""
     return Settings(
         home=str(home.absolute()),
         console=_CONSOLE_SETTINGS,
+        # A laptop may be busy with other work, and RabbitMQ's clock is never shifted.
+        doctor=DoctorSettings(answer_s=20, clock_s=20 + abs(clock_shift.total_seconds())),
         metrics=MetricSettings(port=0),
         people=ApprovalSettings(two_persons=(APPROVED_COMMAND,)),
         trust=TrustSettings(authority=AUTHORITY_FOLDER),
@@ -176,7 +173,7 @@ def _disable_sync(connection: sqlite3.Connection, _record: object) -> None:
 
 
 @contextmanager
-def _claim_folder(home: Path) -> Iterator[None]:
+def claim_folder(home: Path) -> Iterator[None]:
     """Lock the showcase's folder and delete the files of an earlier showcase."""
     lock_path = home / _LOCK_FILE
     if home.exists() and not lock_path.exists() and (home.is_file() or any(home.iterdir())):
@@ -194,40 +191,3 @@ def _claim_folder(home: Path) -> Iterator[None]:
             else:
                 path.unlink()
         yield
-
-
-@contextmanager
-def _run_processes(engine: sa.Engine, settings: Settings) -> Iterator[None]:
-    """Run the processes of ``axis serve``, and wait until the gateway accepts connections."""
-    listening = multiprocessing.get_context("spawn").Event()
-    supervisor = ProcessSupervisor(
-        settings,
-        get_process_targets(settings, adapter_processes, listening=listening),
-        before=_initialize_process,
-        on_demand=partial(get_on_demand_targets, adapters=adapter_processes, engine=engine),
-    )
-    with ExitStack() as stack:
-        stack.callback(supervisor.stop)
-        supervisor.start()
-        stop = threading.Event()
-        watcher = threading.Thread(target=supervisor.watch, args=(stop,), name="supervisor")
-        watcher.start()
-        stack.callback(watcher.join)
-        stack.callback(stop.set)
-        if not listening.wait(_START_TIMEOUT_S):
-            raise AxisError(
-                "sandbox.not-started",
-                server="gateway",
-                folder=settings.home,
-                reason=f"the server was not ready after {_START_TIMEOUT_S:.0f} s",
-                log=settings.path(LOG_FILE).read_text(encoding="utf-8")[-4000:],
-            )
-        yield
-
-
-def _initialize_process(settings: Settings, process: str) -> None:
-    """Detach a process from the terminal, so that its log does not hide the sign-in links."""
-    os.setsid()  # Ctrl-C then reaches only the showcase, which stops its systems before the axis
-    with settings.path(LOG_FILE).open("ab") as log:
-        os.dup2(log.fileno(), 2)
-    initialize_process(settings, process)

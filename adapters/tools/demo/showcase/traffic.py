@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import asyncio
+import itertools
 import logging
 import threading
 from collections.abc import Iterator, Mapping
@@ -26,7 +27,7 @@ log = logging.getLogger(__name__)
 
 #: The average interval between two documents. More traffic would dwarf the history in charts.
 _DOCUMENT_INTERVAL_S: Final = 40.0
-_PDF_SHARE: Final = 0.2
+_PDF_INTERVAL: Final = 5  #: every fifth document is a signed PDF file
 _RETRY_DELAY_S: Final = 10.0
 _STOP_POLL_S: Final = 0.1
 
@@ -40,6 +41,8 @@ class LiveTraffic:
         self._settings, self._writer, self._tokens = settings, writer, tokens
         self._random = Random()  # noqa: S311  it only chooses documents
         self._clients: dict[str, AsyncClient] = {}
+        #: Set when the axis has accepted the first document.
+        self.has_begun = threading.Event()
 
     @contextmanager
     def run_in_thread(self) -> Iterator[None]:
@@ -74,15 +77,21 @@ class LiveTraffic:
                     await asyncio.sleep(_STOP_POLL_S)
 
     async def _send_forever(self) -> None:
-        random, as_pdf = self._random, False
-        while True:
-            package = self._writer.write_random(
-                random, datetime.now(UTC), offline=OFFLINE_SYSTEMS, as_pdf=as_pdf
+        random = self._random
+        for number in itertools.count():
+            # In a thread, because the library that signs PDF files runs an event loop of its own.
+            package = await asyncio.to_thread(
+                self._writer.write_random,
+                random,
+                datetime.now(UTC),
+                offline=OFFLINE_SYSTEMS,
+                as_pdf=number % _PDF_INTERVAL == 0,
             )
             with _log_refusal(package.system_id):
-                await self._clients[package.system_id].submit(package.content)
+                sent = await self._clients[package.system_id].submit(package.content)
+                if sent.state == "accepted":
+                    self.has_begun.set()
             await asyncio.sleep(_DOCUMENT_INTERVAL_S * random.uniform(0.3, 1.7))
-            as_pdf = random.random() < _PDF_SHARE
 
     async def _receive_forever(self, system_id: str) -> None:
         client = self._clients[system_id]

@@ -15,6 +15,7 @@ from adapters.tools.demo.steps import DemoReporter
 from axis.envelope.package import parse_package
 from axis.envelope.values import DocumentEnvelope
 from cli import axis
+from tests.support.processes import processes_below
 
 
 def test_every_step_of_the_demo_is_as_it_should_be(tmp_path: Path) -> None:
@@ -86,18 +87,3 @@ def test_papers_made_from_the_samples_keep_their_texts_and_attachments(shared: P
     assert [attachment.sha256 for attachment in envelope.attachments] == [
         attachment.sha256 for attachment in original.attachments
     ]
-
-
-def processes_below(folder: Path) -> list[str]:
-    """Return the command lines of processes that use a folder."""
-    found = []
-    for entry in Path("/proc").iterdir():
-        if not entry.name.isdigit() or int(entry.name) == os.getpid():
-            continue
-        try:
-            command = (entry / "cmdline").read_bytes().replace(b"\0", b" ").decode(errors="replace")
-        except OSError:
-            continue
-        if str(folder) in command:
-            found.append(command)
-    return found

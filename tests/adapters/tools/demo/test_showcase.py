@@ -1,0 +1,239 @@
+"""The showcase starts separately, shows each kind of problem, signs visitors in and stops."""
+
+from __future__ import annotations
+
+import json
+import os
+import re
+import signal
+import subprocess
+import sys
+import time
+from collections.abc import Iterator
+from dataclasses import dataclass
+from datetime import UTC, datetime, timedelta
+from pathlib import Path
+
+import httpx
+import pytest
+import sqlalchemy as sa
+from click.testing import CliRunner
+
+from adapters.tools.demo.showcase import country, registration
+from adapters.tools.demo.showcase.history import compute_hourly_documents
+from adapters.tools.demo.showcase.run import claim_folder
+from adapters.tools.demo.showcase.signin import LINK_LIFETIME, SESSION_COOKIE, issue_signin_links
+from axis import VIETNAM_TIMEZONE
+from axis.delivery.workdays import WorkdayCalendar
+from axis.errors import AxisError
+from axis.services.installation.resources import get_console_url, open_database
+from axis.settings import load_settings
+from cli import axis
+from tests.support.paths import CHECKOUT
+from tests.support.processes import processes_below
+
+#: The real command, with a shorter history.
+COMMAND = (
+    "import cli, adapters.tools.demo.showcase.command as showcase; "
+    "showcase.HISTORY_DAYS = 2; cli.main()"
+)
+
+
+@dataclass(frozen=True)
+class RunningShowcase:
+    home: Path
+    links: dict[str, str]
+    engine: sa.Engine
+    url: str
+
+    def run(self, *words: str) -> str:
+        """Run a command that must succeed, and return its output."""
+        done = CliRunner().invoke(axis, ["--config", str(self.home / "axis.toml"), *words])
+        assert done.exit_code == 0, (done.output, done.exception)
+        return done.stdout
+
+    def list_rows(self, *words: str) -> list[dict]:
+        return [json.loads(line) for line in self.run(*words, "--json").splitlines()]
+
+    def select(self, query: str) -> set:
+        with self.engine.connect() as connection:
+            return set(connection.scalars(sa.text(query)))
+
+
+def start_command(folder: Path) -> subprocess.Popen[str]:
+    """Start the command with variables that point to another installation."""
+    other = {"AXIS_CONFIG": "other/axis.toml", "AXIS_HOME": "other", "AXIS_GATEWAY_HOST": "invalid"}
+    return subprocess.Popen(
+        [sys.executable, "-c", COMMAND, "--lang", "en", "demo", "--showcase"],
+        cwd=folder,
+        env=os.environ | other | {"PYTHONPATH": str(CHECKOUT)},
+        stdout=subprocess.PIPE,
+        stderr=subprocess.STDOUT,
+        text=True,
+        start_new_session=True,
+    )
+
+
+def parse_links(output: str) -> dict[str, str]:
+    links = re.findall(r"http://127\.0\.0\.1:\d+/\S+", output)
+    assert len(links) == len(registration.ACCOUNTS), output
+    return dict(zip(registration.ACCOUNTS, links, strict=True))
+
+
+def press_button(link: str, origin: str | None = None) -> httpx.Response:
+    headers = {"origin": link.rpartition("/")[0] if origin is None else origin}
+    return httpx.post(link, headers=headers, trust_env=False, timeout=60)
+
+
+@pytest.fixture
+def showcase(tmp_path: Path) -> Iterator[RunningShowcase]:
+    home = tmp_path / "var" / "showcase"
+    with start_command(tmp_path) as process:
+        try:
+            assert process.stdout is not None
+            output = ""
+            while "Ctrl-C" not in output and (line := process.stdout.readline()):
+                output += line
+            links, settings = parse_links(output), load_settings(home / "axis.toml")
+            engine = open_database(settings.database_url)
+            yield RunningShowcase(home, links, engine, get_console_url(settings))
+            engine.dispose()
+        finally:
+            os.killpg(process.pid, signal.SIGINT)  # as a terminal does on Ctrl-C
+            rest, _ = process.communicate(timeout=120)
+    assert (process.returncode, len(rest.splitlines())) == (0, 1), rest
+    assert not processes_below(tmp_path)
+    assert [path.name for path in tmp_path.iterdir()] == ["var"]
+    assert list(home.parent.iterdir()) == [home]
+    for url in (links["operator"], get_console_url(settings)):
+        with pytest.raises(httpx.ConnectError):
+            httpx.get(url, trust_env=False)
+
+
+# One test, because workers would each start a showcase of their own for several tests.
+@pytest.mark.system
+@pytest.mark.rabbitmq
+@pytest.mark.timeout(900)
+def test_the_showcase_works_from_its_links_until_ctrl_c(showcase: RunningShowcase, tmp_path: Path):
+    check_links_sign_in(showcase)
+    check_links_refuse_misuse(showcase)
+    check_problems(showcase)
+    check_traffic_and_records(showcase)
+    check_samples(showcase)
+    with start_command(tmp_path) as second:
+        fresh = parse_links(second.communicate()[0])
+    assert second.returncode == 0
+    assert fresh["auditor"] != showcase.links["auditor"]
+    assert press_button(fresh["auditor"]).status_code == 303
+
+
+def check_links_sign_in(showcase: RunningShowcase) -> None:
+    notice = load_settings(showcase.home / "axis.toml").console.notice
+    for name, link in showcase.links.items():
+        shown = httpx.get(link, trust_env=False)
+        assert (shown.status_code, dict(shown.cookies)) == (200, {})
+        pressed = press_button(link)
+        assert pressed.headers["location"] == f"{showcase.url}/"
+        cookies = {SESSION_COOKIE: pressed.cookies[SESSION_COOKIE]}
+        page = httpx.get(f"{showcase.url}/account", cookies=cookies, trust_env=False, timeout=60)
+        assert page.status_code == 200
+        assert name in page.text
+        assert notice in page.text
+    accounts = showcase.list_rows("console", "account", "list")
+    assert {row["name"]: (row["role"], row["office"]) for row in accounts} == {
+        "operator": ("operator", None),
+        "registrar": ("registrar", None),
+        "registrar-nghe-an": ("registrar", "H41"),
+        "auditor": ("auditor", None),
+    }
+
+
+def check_links_refuse_misuse(showcase: RunningShowcase) -> None:
+    link = showcase.links["operator"]
+    server, _, token = link.rpartition("/")
+    expired = issue_signin_links(showcase.home, datetime.now(UTC) - LINK_LIFETIME)["operator"]
+    refused = [
+        press_button(link, "https://other.example"),
+        press_button(link, "null"),
+        httpx.post(link, trust_env=False),
+        press_button(f"{server}/{'x' * len(token)}"),
+        press_button(expired),
+    ]
+    assert [answer.status_code for answer in refused] == [403, 403, 403, 404, 404]
+    assert not any(answer.cookies for answer in refused)
+    stored = "".join(f"{file} {file.read_text()}" for file in (showcase.home / "links").iterdir())
+    assert token not in stored
+
+
+def check_problems(showcase: RunningShowcase) -> None:
+    causes = showcase.select("select held_reason from delivery where held_reason is not null")
+    assert causes == {"no-system", "rule", "by-operator", "quarantined", "refused-by-system"}
+    refusals = showcase.select("select refusal ->> 'code' from package where not accepted")
+    assert refusals == {"recipient.unknown", "signature.digest-mismatch"}
+    waiting = "select address from delivery where state = 'routed'"
+    assert showcase.select(waiting) >= {country.LATE_OFFICE, country.NEVER_CONNECTED_OFFICE}
+    assert country.DISCONNECTED_PROVINCE in showcase.select(f"{waiting} and lane = 'express'")
+    silent = showcase.select("select system_id from system_call where checked_at > answered_at")
+    assert country.get_system_id(country.DISCONNECTED_PROVINCE) in silent
+    assert [row["state"] for row in showcase.list_rows("enrollment", "list")] == ["requested"]
+    assert [row["command"] for row in showcase.list_rows("admin", "requests")] == ["cert revoke"]
+    assert len(showcase.list_rows("cert", "expiring")) == 1
+
+
+def check_traffic_and_records(showcase: RunningShowcase) -> None:
+    live = (
+        "select id from package where kind = 'status' "
+        "and decided_at > (select max(created_at) from access_token)"
+    )
+    deadline = time.monotonic() + 300
+    while not showcase.select(live):
+        assert time.monotonic() < deadline, "no system has answered a new document"
+        time.sleep(0.5)
+    showcase.run("audit", "consistency")
+    showcase.run("ledger", "verify")
+    (found,) = showcase.list_rows("search", "on dinh doi song nhan dan")
+    evidence = str(showcase.home / "evidence.asice")
+    showcase.run("evidence", "make", found["package_id"], "--output", evidence, "--why", "thử")
+
+
+def check_samples(showcase: RunningShowcase) -> None:
+    commune, file = registration.SAMPLE_COMMUNE, showcase.home / "commune.csv"
+    file.write_text(country.format_office_list([commune]), encoding="utf-8")
+    for offices in (registration.get_sample_list(showcase.home), file):
+        showcase.run("office", "import", str(offices))
+    certificate = str(registration.get_sample_certificate(showcase.home))
+    showcase.run("cert", "register", certificate, "--office", commune.code)
+    showcase.run("cert", "check")
+
+
+def test_a_new_showcase_deletes_the_files_of_the_previous_one(tmp_path: Path):
+    with claim_folder(tmp_path):
+        (tmp_path / "bodies").mkdir()
+        (tmp_path / "axis.db").touch()
+        with pytest.raises(AxisError) as caught, claim_folder(tmp_path):
+            pass
+        assert caught.value.code == "showcase.running"
+        assert (tmp_path / "axis.db").exists()
+    with claim_folder(tmp_path):
+        assert [path.name for path in tmp_path.iterdir()] == ["showcase.lock"]
+
+
+def test_the_showcase_leaves_a_folder_with_other_files_alone(tmp_path: Path):
+    (tmp_path / "axis.db").touch()
+    with pytest.raises(AxisError) as caught, claim_folder(tmp_path):
+        pass
+    assert caught.value.code == "showcase.foreign-folder"
+    assert [path.name for path in tmp_path.iterdir()] == ["axis.db"]
+
+
+def test_the_showcase_cannot_be_combined_with_another_demo():
+    assert CliRunner().invoke(axis, ["demo", "--showcase", "--two-axes"]).exit_code == 2
+
+
+def test_traffic_is_highest_in_the_office_hours_of_working_days():
+    tuesday = datetime(2026, 3, 3, tzinfo=VIETNAM_TIMEZONE)
+    night, morning, lunch, sunday = (
+        compute_hourly_documents(tuesday + timedelta(hours=hours), WorkdayCalendar())
+        for hours in (3, 9, 12, 5 * 24 + 9)
+    )
+    assert morning > 5 * max(night, lunch, sunday)
