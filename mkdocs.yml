@@ -34,6 +34,7 @@ validation:
 nav:
   - Start:
       - project/readme.md
+      - showcase.md
       - tutorial.md
   - Concepts:
       - concepts.md

@@ -2,8 +2,6 @@
 
 from __future__ import annotations
 
-import os
-import shutil
 import uuid
 from collections.abc import Iterator
 from datetime import UTC, datetime
@@ -17,16 +15,12 @@ from axis.operations.embedded.rabbitmq import PrivateRabbitMQ
 from axis.store.engine import open_engine
 from tests.adapters.console.troubles import Troubles, build_troubles
 from tests.adapters.console.world import World, world_of
+from tests.support.chromium import find_chromium, launch_chromium
 from tests.support.installation import build
 from tests.support.paths import CHECKOUT
 
 #: Folder for screenshots of the pages.
 SCREENSHOTS = CHECKOUT / "var" / "screenshots"
-_QUIET = (
-    "--headless", "--no-sandbox", "--disable-gpu", "--disable-quic", "--no-first-run",
-    "--disable-background-networking", "--disable-component-update", "--disable-sync",
-    "--hide-scrollbars", "--lang=vi-VN",
-)  # fmt: skip
 
 
 @pytest.fixture(scope="session")
@@ -71,8 +65,7 @@ def own_troubles(cheap_passwords: None, tmp_path: Path) -> Troubles:
 @pytest.fixture(scope="module")
 def browser(pytestconfig: pytest.Config) -> Iterator[Browser]:
     """Debian's Chromium, never a downloaded one."""
-    known = ("chromium", "chromium-browser", "google-chrome")
-    path = next((found for name in known if (found := shutil.which(name))), None)
+    path = find_chromium()
     if path is None:
         reason = "no chromium on this machine (apt-get install chromium)"
         if pytestconfig.getoption("--require-servers"):
@@ -80,8 +73,6 @@ def browser(pytestconfig: pytest.Config) -> Iterator[Browser]:
         pytest.skip(reason)
     SCREENSHOTS.mkdir(parents=True, exist_ok=True)
     with sync_playwright() as playwright:
-        browser = playwright.chromium.launch(
-            executable_path=path, args=list(_QUIET), env={**os.environ, "LANGUAGE": "vi"}
-        )
+        browser = launch_chromium(playwright, path)
         yield browser
         browser.close()
