@@ -33,7 +33,7 @@ FORMATS: Final[Mapping[FileKind, tuple[str, ...]]] = {
     FileKind.AUDIT_EXPORT: ("xlsx", "csv", "jsonl", "parquet"),
 }
 GROUPINGS: Final[Mapping[FileKind, tuple[str, ...]]] = {
-    FileKind.REPORT: ("office", "province", "level"),
+    FileKind.REPORT: ("auto", "province", "office", "level"),
     FileKind.STATISTICS: ("office", "level"),
 }
 MAX_DAYS: Final[Mapping[FileKind, int]] = {
@@ -107,6 +107,8 @@ def read_file_order(visit: ConsoleRequest, kind: FileKind) -> FileOrder:
     by = _read_choice(visit, "by", GROUPINGS[kind]) if kind in GROUPINGS else ""
     scope = _read_scope(visit)
     if kind is FileKind.REPORT:
+        if by == "auto":
+            by = "office" if scope else "province"
         length = PeriodKind(_read_choice(visit, "period", tuple(PeriodKind)))
         period = get_period_containing(length, _require_date(visit, "day"))
         return FileOrder(

@@ -47,7 +47,7 @@ DAY = SENT.astimezone(VIETNAM_TIMEZONE).date()
 REPORT_DAY = (SENT.astimezone(VIETNAM_TIMEZONE) + timedelta(hours=7)).date()
 FILES = (
     *(
-        {"file": "report", "period": period, "day": str(day), "format": form}
+        {"file": "report", "period": period, "day": str(day), "by": "office", "format": form}
         for period, day in (("daily", REPORT_DAY), ("weekly", DAY), ("monthly", DAY))
         for form in ("pdf", "xlsx")
     ),
