@@ -106,6 +106,9 @@ def write_sheet(
     """
     cell = _WRAPPED_CELL if wraps else {}
     bold = book.add_format({**cell, "bold": True, "text_wrap": True, "valign": "top"})
+    right = book.add_format(
+        {**cell, "bold": True, "text_wrap": True, "valign": "top", "align": "right"}
+    )
     number = book.add_format({**cell, "num_format": "#,##0"})
     plain = book.add_format(cell) if wraps else None
     time = book.add_format({"num_format": "dd/mm/yyyy hh:mm:ss", "align": "center"})
@@ -122,7 +125,8 @@ def write_sheet(
     ]
     for place, (heading, width) in enumerate(zip(headings, widths, strict=True)):
         sheet.set_column(place, place, width)
-        sheet.write_string(top, place, heading, bold)
+        is_numeric = bool(first) and isinstance(first[0][place], int | float)
+        sheet.write_string(top, place, heading, right if is_numeric else bold)
     sheet.set_row(top, _compute_row_height(headings, widths))
     last = top
     for last, row in enumerate(chain(first, ahead), start=top + 1):

@@ -31,7 +31,7 @@ from axis.services.reports.statistics.files import write_statistics_file
 from axis.store.audit_statistics import get_local_midnight
 
 #: Maximum number of rows of the statistics and of an audit export.
-MAX_ROWS: Final = 100_000
+MAX_ROWS: Final = 50_000
 #: Maximum time to read the rows of these files. The supplied reverse proxy waits for 120 s.
 MAX_PREPARATION_S: Final = 100
 
@@ -92,6 +92,7 @@ def _write_statistics(
         by=by,
         period=(since, until),
         area=order.scope.province.name if order.scope else "",
+        operator=visit.installation.settings.console.operator,
         lang=visit.lang,
     )
     return path

@@ -131,6 +131,8 @@ def hours(
             return
         write_statistics_file(
             session.engine, output, rows, form=form, by=grouping, period=(begin, end),
-            area=scope.province.name if scope else "", lang="vi" if session.lang == "vi" else "en",
+            area=", ".join(filter(None, (scope.province.name if scope else "", code, kind))),
+            operator=session.settings.console.operator,
+            lang="vi" if session.lang == "vi" else "en",
         )  # fmt: skip
     print_line(str(output))

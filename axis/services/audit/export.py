@@ -174,7 +174,8 @@ def export_audit_rows(
     files = earlier.files if earlier else []
     # 3. Write the parts; after a crash, the last, incomplete part is written again.
     rows = _iter_rows(engine, directory, parameters, files[-1].until if files else 0, progress)
-    _write_part_files(rows, parameters, folder, files)
+    layout = _build_layout(parameters, settings.console.operator)
+    _write_part_files(rows, parameters, layout, folder, files)
     # 4. Write and sign the manifest.
     manifest = ExportManifest(
         kind=MANIFEST_KIND,
@@ -196,9 +197,23 @@ def export_audit_rows(
     return AuditExport(manifest, signer.verifier)
 
 
+def _build_layout(parameters: _ExportParameters, operator: str) -> ExportLayout:
+    if parameters.lang is None:
+        return ExportLayout(lang=None)
+    notes = describe_selection(
+        parameters.choice,
+        operator=operator,
+        log=parameters.log,
+        size=parameters.size,
+        lang=parameters.lang,
+    )
+    return ExportLayout(lang=parameters.lang, notes=notes)
+
+
 def _write_part_files(
     source: Iterator[ExportRow],
     parameters: _ExportParameters,
+    layout: ExportLayout,
     folder: Path,
     files: list[ExportFile],
 ) -> None:
@@ -207,11 +222,6 @@ def _write_part_files(
     Each file is appended to ``files`` as soon as it is complete.
     """
     start = files[-1].until if files else 0
-    lang = parameters.lang
-    notes = describe_selection(
-        parameters.choice, log=parameters.log, size=parameters.size, lang=lang or "vi"
-    )
-    layout = ExportLayout(lang=lang, notes=notes)
     while start < parameters.size:
         name = f"part-{len(files):05}.{parameters.format}"
         counter = _RowCounter(islice(source, parameters.part_rows))
@@ -224,7 +234,7 @@ def _write_part_files(
         digest = hash_file(folder / name)
         files.append(ExportFile(name=name, rows=counter.count, sha256=digest, until=start))
         state = _ExportProgress(
-            identity=parameters.identity, files=files, size=parameters.size, lang=lang
+            identity=parameters.identity, files=files, size=parameters.size, lang=layout.lang
         )
         write_durably(folder / _PROGRESS_FILE, msgspec.json.encode(state))
 

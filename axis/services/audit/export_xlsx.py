@@ -19,10 +19,10 @@ _PRINTED_COLUMNS: Final[Mapping[str, tuple[str, str, int]]] = {
     "sign": ("Document number", "Số, ký hiệu", 20),
     "kind_label": ("Message type", "Loại thông điệp", 17),
     "event_label": ("Event", "Sự kiện", 30),
-    "sender_name": ("Sender", "Cơ quan gửi", 36),
-    "served_name": ("Receiving office", "Cơ quan nhận", 36),
-    "state_label": ("Delivery state at export", "Trạng thái chuyển phát khi xuất dữ liệu", 26),
-    "status_label": ("Status", "Trạng thái xử lý", 24),
+    "sender_name": ("Sender", "Cơ quan gửi", 32),
+    "served_name": ("Receiving office", "Cơ quan nhận", 32),
+    "state_label": ("Delivery state at export", "Trạng thái chuyển phát khi xuất dữ liệu", 22),
+    "status_label": ("Status", "Trạng thái xử lý", 22),
     "reason_label": ("Cause", "Nguyên nhân", 40),
 }
 #: The columns that follow them, for filtering and for finding a row's proof.
@@ -73,7 +73,9 @@ def _iter_cells(rows: Iterable[ExportRow]) -> Iterator[list[object]]:
         yield cells
 
 
-def describe_selection(choice: ExportFilter, *, log: int, size: int, lang: Lang) -> list[str]:
+def describe_selection(
+    choice: ExportFilter, *, operator: str, log: int, size: int, lang: Lang
+) -> list[str]:
     """Return the lines that tell a reader which rows an export contains."""
 
     def say(vi: str, en: str) -> str:
@@ -86,6 +88,7 @@ def describe_selection(choice: ExportFilter, *, log: int, size: int, lang: Lang)
         period.append(say("đến hết ngày ", "to the end of ") + f"{choice.end:%d/%m/%Y}")
     days = " ".join(period) or say("không giới hạn", "not limited")
     criteria = {
+        say("Đơn vị vận hành Trục", "Operator"): operator,
         say("Cơ quan và các đơn vị trực thuộc", "Office and its subordinates"): (
             choice.branch and f"{choice.branch.name} ({choice.branch.code})"
         ),

@@ -75,10 +75,18 @@ _WEAKNESS_LABELS: Final[Mapping[str, tuple[str, str]]] = {
         "chứng thư số thế hệ thứ nhất (G1)",
     ),
 }
+#: The reasons that are neither delivery causes nor error codes.
+_REASON_LABELS: Final[Mapping[str, tuple[str, str]]] = {
+    "due-soon": ("a reply is due soon", "sắp đến hạn trả lời"),
+    "late-remind": ("overdue", "quá hạn"),
+    "late-escalate": ("still overdue after a reminder", "vẫn quá hạn sau khi được nhắc"),
+    "registered": ("the recipient has registered the document", "nơi nhận đã vào sổ văn bản đến"),
+}
 _LABELS_BY_COLUMN: Final[Mapping[str, Mapping[str, tuple[str, str]]]] = {
     "event": {get_event_name(event): pair for event, pair in EVENT_LABELS.items()},
     "state": {state.value: pair for state, pair in DELIVERY_STATE_LABELS.items()},
     "status": BUSINESS_STATUS_LABELS,
+    "reason": _REASON_LABELS,
     "weak": _WEAKNESS_LABELS,
 }
 
@@ -88,7 +96,7 @@ def describe_value(column: str, value: str | None, lang: Lang) -> str | None:
     """Return the readable form of a code in an export column, or the code if it has none."""
     if value is None:
         return None
-    if column == "reason":
+    if column == "reason" and value not in _REASON_LABELS:
         return describe_reason(value, lang)
     labels = _load_type_labels() if column == "kind" else _LABELS_BY_COLUMN[column]
     return labels.get(value, (value, value))[lang == "vi"]

@@ -29,11 +29,12 @@ from axis.services.audit import export
 from axis.services.audit.export import export_audit_rows
 from axis.services.audit.export_xlsx import XLSX_COLUMNS
 from axis.services.audit.formats import ExportLayout
-from axis.services.audit.labels import EVENT_LABELS
+from axis.services.audit.labels import EVENT_LABELS, describe_value
 from axis.services.audit.manifest import ExportManifest, load_export_signer, verify_export
 from axis.services.audit.rows import EXPORT_COLUMNS, READABLE_COLUMNS, ExportFilter, ExportRow
 from axis.services.installation.key_files import create_notary_key, create_salt_key
 from axis.services.ledger.checkpoints import get_latest_checkpoint
+from axis.services.search.trace.timeline import TEXTS_BY_REASON
 from axis.settings import Settings
 from axis.store import ledger
 from axis.store.engine import open_engine, transaction
@@ -157,8 +158,9 @@ def test_every_form_says_the_same(filled: sa.Engine, settings: Settings, tmp_pat
     ] == [[row[name] for name in shared] for row in rows]
 
 
-def test_every_event_has_a_label() -> None:
+def test_every_event_and_reason_has_a_label() -> None:
     assert set(EVENT_LABELS) == set(LedgerEvent)
+    assert all(describe_value("reason", reason, "vi") != reason for reason in TEXTS_BY_REASON)
 
 
 @pytest.mark.parametrize("form", export.EXPORT_WRITERS)

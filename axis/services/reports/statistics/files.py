@@ -54,6 +54,7 @@ def write_statistics_file(
     by: StatisticsGrouping,
     period: tuple[datetime, datetime],
     area: str = "",
+    operator: str = "",
     lang: Lang,
 ) -> None:
     """Write statistics rows to a file, which is replaced only when it is complete.
@@ -66,6 +67,7 @@ def write_statistics_file(
         by: the grouping of the rows.
         period: the start and the exclusive end, for the title.
         area: the name of the selected office or province, for the title.
+        operator: the body that operates the axis, for the title.
         lang: the language of a workbook.
 
     Raises:
@@ -75,7 +77,7 @@ def write_statistics_file(
     try:
         partial.touch()  # fail before the rows are counted
         if form == "xlsx":
-            above = _describe_statistics(period, area, lang)
+            above = [*_describe_statistics(period, lang), *filter(None, (area, operator))]
             _write_workbook(partial, _iter_cells(engine, rows, lang), by, above, lang)
         elif form == "csv":
             with partial.open("w", encoding="utf-8-sig", newline="") as text:
@@ -92,13 +94,13 @@ def write_statistics_file(
             partial.unlink()
 
 
-def _describe_statistics(period: tuple[datetime, datetime], area: str, lang: Lang) -> list[str]:
+def _describe_statistics(period: tuple[datetime, datetime], lang: Lang) -> list[str]:
     since, until = (f"{at.astimezone(VIETNAM_TIMEZONE):%H:%M %d/%m/%Y}" for at in period)
     if lang == "vi":
         title, times = "Số liệu thống kê theo giờ", f"Từ {since} đến {until} (giờ Việt Nam, UTC+7)"
     else:
         title, times = "Hourly statistics", f"From {since} to {until} (Vietnam time, UTC+7)"
-    return [title, times, *([area] if area else [])]
+    return [title, times]
 
 
 def _iter_cells(engine: sa.Engine, rows: Iterable[Row], lang: Lang) -> Iterator[dict[str, object]]:
