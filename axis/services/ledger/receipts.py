@@ -246,10 +246,13 @@ class ReceiptSource:
             AxisError: ``ledger.tile-missing``: this machine does not have the log's tiles.
             AxisError: ``ledger.opening-mismatch``: the stored entry was modified.
         """
+        last: _StampedLookup | None = None
         for entry in entries:
             signed = None
-            if entry.log is not None and entry.leaf_index is not None:
-                signed = self._find_checkpoint(entry.log, entry.leaf_index, stamped=stamped)
+            if (log := entry.log) is not None and (index := entry.leaf_index) is not None:
+                if stamped and (last is None or not last.applies_to(log, index)):
+                    last = _StampedLookup(log, index, self._find_stamped_checkpoint(log, index))
+                signed = (last.signed if last else None) or self._find_checkpoint(log, index)
             if entry.leaf_index is None or signed is None:
                 yield LedgerReceipt(entry=entry, proof=None)
                 continue
@@ -276,13 +279,8 @@ class ReceiptSource:
         receipts = list(self.iter_receipts(entries[skip : skip + limit]))
         return ReceiptPage(receipts=receipts, count=len(entries))
 
-    def _find_checkpoint(
-        self, log: int, leaf_index: int, *, stamped: bool
-    ) -> SignedCheckpoint | None:
+    def _find_checkpoint(self, log: int, leaf_index: int) -> SignedCheckpoint | None:
         """Return a checkpoint that covers a ledger entry, or None if there is none yet."""
-        first = self._find_stamped_checkpoint(log, leaf_index) if stamped else None
-        if first is not None:
-            return first
         with self._lock:
             newest = self._newest.get(log)
             now = time.monotonic()
@@ -316,6 +314,19 @@ class ReceiptSource:
                 )
                 if signed is not None
             ]
+
+
+class _StampedLookup(NamedTuple):
+    """The earliest timestamped checkpoint that covers an entry, if there is one."""
+
+    log: int
+    leaf_index: int
+    signed: SignedCheckpoint | None
+
+    def applies_to(self, log: int, leaf_index: int) -> bool:
+        """Return whether a lookup for another entry would have the same result."""
+        is_later = log == self.log and leaf_index >= self.leaf_index
+        return is_later and (self.signed is None or leaf_index < self.signed.size)
 
 
 class _CheckpointCache(NamedTuple):

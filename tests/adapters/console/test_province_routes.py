@@ -23,7 +23,12 @@ from tests.support.admin_console import Client, Page
 from tests.support.documents import H14, H41
 
 #: The routes without a GET method that province accounts may use. Each has its own test.
-TESTED_ACTIONS = {"/signout", "/stuck/act", "/admin/approvals/{request_id}"}
+TESTED_ACTIONS = {
+    "/document/{package_id}/evidence",
+    "/signout",
+    "/stuck/act",
+    "/admin/approvals/{request_id}",
+}
 #: The query fields without which a page cannot be opened.
 REQUIRED_FIELDS = {"/stuck/preview": {"act": "redirect", "state": "held"}}
 PROTECTED_ROUTES = [route for route in PAGE_ROUTES if not route.is_public]

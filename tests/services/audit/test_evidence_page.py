@@ -238,15 +238,8 @@ def test_the_selected_container_must_have_exactly_the_original_files(
         assert reader.select({"a.zip": damaged}) == "invalid"
         assert reader.is_red()
     with monkeypatch.context() as patch:
-        patch.setattr(zipfile, "ZIP64_LIMIT", 5000)
-        patch.setattr(zipfile.ZipFile, "open", open_with_zip64)
+        patch.setattr(zipfile, "ZIP64_LIMIT", 5000)  # the headers of a very large archive
         assert reader.select({"a.zip": repacked(container)}) == "valid"
-
-
-def open_with_zip64(archive, name, mode="r", pwd=None, original=zipfile.ZipFile.open):
-    """Write the headers of an archive of several gigabytes."""
-    is_wide = mode == "w" and name.filename != "mimetype"
-    return original(archive, name, mode, pwd, force_zip64=is_wide)
 
 
 def test_single_files_and_a_package_too_large_for_the_page_can_be_checked(

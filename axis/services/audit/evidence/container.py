@@ -27,6 +27,8 @@ PAGE_PATH: Final = "index.html"
 MAX_FILES: Final = 200_000
 MAX_BYTES: Final = 4 << 30
 
+#: Larger files are stored as they are. Compressing them takes long and saves only a quarter.
+_MAX_COMPRESSED_BYTES: Final = 32 * 1024 * 1024
 _ODF_NAMESPACE: Final = "urn:oasis:names:tc:opendocument:xmlns:manifest:1.0"
 _DAMAGED_REASON: Final = "the file is not a ZIP archive, or is damaged or incomplete"
 _TOO_LARGE_REASON: Final = "the uncompressed content is too large"
@@ -62,12 +64,14 @@ class ContainerWriter:
 
     def add(self, name: str, content: bytes) -> None:
         """Add a file from memory."""
-        self.add_stream(name, [content])
+        self.add_stream(name, [content], len(content))
 
-    def add_stream(self, name: str, chunks: Iterable[bytes]) -> None:
-        """Add a file of less than 2 GiB in chunks."""
+    def add_stream(self, name: str, chunks: Iterable[bytes], size_bytes: int) -> None:
+        """Add a file of the given size in chunks."""
         info = zipfile.ZipInfo(name, self._at.timetuple()[:6])
-        info.compress_type = zipfile.ZIP_STORED if name == MIMETYPE_PATH else zipfile.ZIP_DEFLATED
+        is_stored = name == MIMETYPE_PATH or size_bytes > _MAX_COMPRESSED_BYTES
+        info.compress_type = zipfile.ZIP_STORED if is_stored else zipfile.ZIP_DEFLATED
+        info.file_size = size_bytes
         info.external_attr = 0o644 << 16
         digest = hashlib.sha256()
         with self._archive.open(info, "w") as file:

@@ -179,7 +179,7 @@ class _EvidenceBuilder:
                 continue
             remaining -= package.size_bytes
             name = f"packages/{package.id}.edxml"
-            self.container.add_stream(name, self._stream(package.digest))
+            self.container.add_stream(name, self._stream(package.digest), package.size_bytes)
             if package.id in presented and package.size_bytes <= embeddable:
                 embeddable -= package.size_bytes
                 self.embedded.add(name, self.bodies.read(package.digest))
@@ -197,7 +197,7 @@ class _EvidenceBuilder:
                 name = f"attachments/{part.digest.hex()}.bin"
                 is_new = name not in self.container.digests
                 if is_new and part.size_bytes <= remaining and self.bodies.has(part.digest):
-                    self.container.add_stream(name, self._stream(part.digest))
+                    self.container.add_stream(name, self._stream(part.digest), part.size_bytes)
                     remaining -= part.size_bytes
                 listed.append(
                     {
