@@ -204,7 +204,7 @@ def _print_package(package: PackageSummary) -> None:
     if len(package.recipients) > MAX_LISTED_RECIPIENTS:
         counts = Counter(recipient.outcome for recipient in package.recipients)
         print_result(
-            "all {count} recipients: {outcomes}",
+            "all {count} deliveries: {outcomes}",
             count=len(package.recipients),
             outcomes="; ".join(f"{outcome}: {count}" for outcome, count in counts.most_common()),
         )
