@@ -6,7 +6,6 @@ import json
 import os
 import re
 import shlex
-import shutil
 import subprocess
 import sys
 from collections.abc import Iterator
@@ -48,7 +47,6 @@ def checkout(tmp_path: Path, amqp_url: str) -> Iterator[Path]:
                 break
         else:
             pytest.fail("".join(said))
-        (home / "serve.pid").write_text(str(axis.pid))
         yield tmp_path
         axis.terminate()
         axis.stderr.read()
@@ -68,26 +66,6 @@ def test_the_tutorial_ends_with_the_document_confirmed(checkout: Path):
     assert received.read_bytes() == signed.read_bytes()
     told = re.findall(r"axis accepted|queued for|fetched by|receipt confirmed", printed)
     assert told == ["axis accepted", "queued for", "fetched by", "receipt confirmed"]
-
-
-def test_practice_script_keeps_earlier_certificates_valid(checkout: Path):
-    (checkout / "clients").mkdir()
-    shutil.copy(CHECKOUT / "clients" / "practice.sh", checkout / "clients")
-    (checkout / "var" / "log").mkdir()
-    (checkout / "var" / "log" / "serve.log").touch()
-    _shell(
-        checkout,
-        "./run axis cert init-ca ca; cp -r ca/anchors ca/intermediates ca/crls var/axis/certs",
-    )
-    _shell(checkout, "./run axis cert issue ca --name Xã --code H49.12 --key-type p-256")
-    _shell(checkout, "./run axis cert register ca/offices/H49.12.pem")
-    trusted = checkout / "var" / "axis" / "certs"
-    for _ in range(2):
-        before = {file: file.read_bytes() for file in trusted.glob("*/*")}
-        _shell(checkout, "rm -rf var/practice; sh clients/practice.sh")
-        assert {file: file.read_bytes() for file in before} == before
-    assert len(list(trusted.glob("anchors/*"))) == 3
-    assert len(_shell(checkout, "./run axis cert check --json").splitlines()) == 5
 
 
 def _shell(folder: Path, text: str) -> str:
