@@ -83,6 +83,7 @@ def show_system(visit: ConsoleRequest) -> ConsoleResponse:
         is_managed=is_managed,
         offices=select_page(visit, offices),
         credentials=_list_credentials(visit, system_id) if is_managed else [],
+        used_at=credentials.list_credential_uses(visit.installation.engine, system_id),
         scope_labels=SCOPE_LABELS,
         server_steps=SERVER_STEPS,
     )

@@ -32,9 +32,12 @@ class SystemActivityRecorder:
         self._engine = engine
         self._last: dict[str, LastSystemActivity] = {}
         self._fresh: set[str] = set()  #: systems with activity since the last flush
+        self._uses: dict[str, dict[str, datetime]] = {}  #: by system id and credential id
 
-    def record_request(self, system_id: str, door: str, at: datetime) -> None:
-        """Record a request from an authenticated system."""
+    def record_request(self, system_id: str, door: str, at: datetime, credential: str = "") -> None:
+        """Record a request from an authenticated system, and the id of the credential it used."""
+        if credential:
+            self._uses.setdefault(system_id, {})[credential] = at
         last = self._last.get(system_id)
         new = (
             LastSystemActivity(at=at, door=door)
@@ -70,10 +73,14 @@ class SystemActivityRecorder:
         If the write fails, the activity is kept for the next attempt.
         """
         fresh, self._fresh = self._fresh, set()
+        calls = {system_id: self._last[system_id] for system_id in fresh}
+        uses = {
+            (system_id, credential): at
+            for system_id in fresh
+            for credential, at in self._uses.get(system_id, {}).copy().items()
+        }
         try:
-            record_last_requests(
-                self._engine, {system_id: self._last[system_id] for system_id in fresh}
-            )
+            record_last_requests(self._engine, calls, uses)
         except DatabaseUnavailableError as error:
             self._fresh |= fresh
             log.info("could not record system activity; will retry", extra={"code": error.code})

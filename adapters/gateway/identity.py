@@ -65,7 +65,9 @@ async def authenticate_request(
         limits.record_failed_auth(address)
         raise
     limits.enforce_rate_limit(caller.system_id)
-    installation.calls.record_request(caller.system_id, "rest", installation.now())
+    installation.calls.record_request(
+        caller.system_id, "rest", installation.now(), caller.credential
+    )
     return caller
 
 

@@ -123,7 +123,7 @@ class AxisVxpBackend:
             self._limits.record_failed_auth(address)
             raise
         self._limits.enforce_rate_limit(signed.system_id)
-        self._installation.calls.record_request(signed.system_id, API_NAME, now)
+        self._installation.calls.record_request(signed.system_id, API_NAME, now, signed.secret_id)
         return signed
 
     # --- sending ---

@@ -10,11 +10,13 @@ from uuid import UUID
 import sqlalchemy as sa
 
 from axis.errors import AxisError
+from axis.store.bulk import build_upsert
 from axis.store.tables.access import (
     ACCESS_CERTIFICATE,
     ACCESS_SECRET,
     ACCESS_TOKEN,
     ACCESS_VERSION,
+    CREDENTIAL_USE,
     IDEMPOTENCY_KEY,
 )
 from axis.store.tables.trust import CERTIFICATE
@@ -222,6 +224,35 @@ def mark_client_certificate_revoked(
         .values(revoked_at=at)
     )
     return result.rowcount > 0
+
+
+def save_credential_uses(
+    connection: sa.Connection, uses: Mapping[tuple[str, str], datetime]
+) -> None:
+    """Record the last use of credentials, by system ID and credential ID.
+
+    An older time never replaces a newer one.
+    """
+    if not uses:
+        return
+    new = build_upsert(connection, CREDENTIAL_USE)
+    connection.execute(
+        new.on_conflict_do_update(
+            index_elements=["system_id", "credential"],
+            set_={"used_at": new.excluded.used_at},
+            where=new.excluded.used_at > CREDENTIAL_USE.c.used_at,
+        ),
+        [  # always in the same order, so that two processes do not deadlock
+            {"system_id": system_id, "credential": credential, "used_at": at}
+            for (system_id, credential), at in sorted(uses.items())
+        ],
+    )
+
+
+def select_credential_uses(connection: sa.Connection, system_id: str) -> Mapping[str, datetime]:
+    """Return the last use of a system's credentials, by credential ID."""
+    query = sa.select(CREDENTIAL_USE).where(CREDENTIAL_USE.c.system_id == system_id)
+    return {row.credential: row.used_at for row in connection.execute(query)}
 
 
 def claim_idempotency_key(

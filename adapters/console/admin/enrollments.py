@@ -202,7 +202,7 @@ def _prepare_approve(request: ConsoleRequest, given: FormInput) -> ActionPlan:
     return ActionPlan(
         apply=apply,
         summary=say(
-            f"Dấu vân tay khóa trùng khớp. {named} sẽ được kết nối qua hệ thống {system_id} và ký "
+            f"Mã vân tay của khóa trùng khớp. {named} sẽ được kết nối qua hệ thống {system_id} và ký "
             "văn bản bằng chứng thư số này.",
             f"The key fingerprint matches. {named} will be connected through the system "
             f"{system_id} and will sign with this certificate.",
@@ -362,14 +362,14 @@ FORMS: Final = (
         section=SECTION,
         title=("Phê duyệt đăng ký kết nối", "Approve an enrollment"),
         description=(
-            "Hãy gọi điện cho cơ quan và nhập dấu vân tay khóa mà cơ quan đọc cho bạn.",
+            "Hãy gọi điện cho cơ quan và nhập mã vân tay của khóa mà cơ quan đọc cho bạn.",
             "Call the office and enter the key fingerprint that it reads out to you.",
         ),
         fields=(
             _ID_FIELD,
             FormField(
                 "fingerprint",
-                ("Dấu vân tay khóa", "Key fingerprint"),
+                ("Mã vân tay của khóa", "Key fingerprint"),
                 help=("Ví dụ: 9c41-e2aa-07b1-55d0-f3c2.", "For example 9c41-e2aa-07b1-55d0-f3c2."),
                 max_length=40,
             ),

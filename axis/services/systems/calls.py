@@ -7,10 +7,12 @@ nothing.
 from __future__ import annotations
 
 from collections.abc import Mapping
+from datetime import datetime
 
 import sqlalchemy as sa
 
 from axis.delivery.reach import LastSystemActivity
+from axis.store.access import save_credential_uses
 from axis.store.engine import transaction
 from axis.store.errors import DatabaseUnavailableError
 from axis.store.systems import save_last_requests
@@ -18,15 +20,21 @@ from axis.store.systems import save_last_requests
 __all__ = ["DatabaseUnavailableError", "record_last_requests"]
 
 
-def record_last_requests(engine: sa.Engine, calls: Mapping[str, LastSystemActivity]) -> None:
+def record_last_requests(
+    engine: sa.Engine,
+    calls: Mapping[str, LastSystemActivity],
+    credential_uses: Mapping[tuple[str, str], datetime] | None = None,
+) -> None:
     """Record each system's latest API request, unless a newer one is already stored.
 
     Args:
         engine: the database.
         calls: the last request of each system, by system id.
+        credential_uses: the last use of each credential, by system id and credential id.
 
     Raises:
         DatabaseUnavailableError: the outcome is unknown; the call is safe to repeat.
     """
     with transaction(engine) as connection:
         save_last_requests(connection, calls)
+        save_credential_uses(connection, credential_uses or {})

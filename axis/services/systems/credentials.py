@@ -255,6 +255,15 @@ def release_client_certificate(
         return sha256, access.mark_client_certificate_revoked(connection, sha256, system_id, at=now)
 
 
+def list_credential_uses(engine: sa.Engine, system_id: str) -> Mapping[str, datetime]:
+    """Return when each credential of a system was last used, by credential id.
+
+    The id of a client certificate is the first 12 digits of its SHA-256.
+    """
+    with transaction(engine) as connection:
+        return access.select_credential_uses(connection, system_id)
+
+
 def _require_system(connection: sa.Connection, system_id: str) -> None:
     if not has_system(connection, system_id):
         raise AxisError("system.unknown", system_id=system_id)

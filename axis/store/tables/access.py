@@ -75,6 +75,15 @@ ACCESS_CERTIFICATE = sa.Table(
     sa.Column("revoked_at", UtcTimestamp),
 )
 
+#: The last use of each credential. It has its own table, so that it never blocks a revocation.
+CREDENTIAL_USE = sa.Table(
+    "credential_use",
+    METADATA,
+    sa.Column("system_id", sa.String(64), primary_key=True),
+    sa.Column("credential", sa.String(16), primary_key=True),  # AuthenticatedCaller.credential
+    sa.Column("used_at", UtcTimestamp, nullable=False),
+)
+
 #: The package of each recent Idempotency-Key.
 IDEMPOTENCY_KEY = sa.Table(
     "idempotency_key",

@@ -23,6 +23,7 @@ from adapters.rest.app import build_operation_table
 from axis.directory.systems import plan_system_update
 from axis.directory.values import SystemState
 from axis.errors import AxisError
+from axis.services.systems.credentials import list_credential_uses
 from axis.settings import GatewaySettings
 from axis.store.access import insert_client_certificate, revoke_system_tokens
 from axis.store.directory_changes import update_directory
@@ -318,6 +319,8 @@ async def test_a_client_certificate_proves_which_system_calls(
         known = gateway.of(None, verify=_tls(keys, "client"))
         me = (await known.get("/v1/me")).json()
         assert (me["system_id"], me["proof"]) == ("khac", "certificate")
+        await gateway.installation.in_thread(gateway.installation.calls.flush)
+        assert list(list_credential_uses(axis_on_postgresql.engine, "khac")) == [sha256.hex()[:12]]
         # A valid certificate without a system gives no access; neither does a missing one.
         for name in ("other", None):
             stranger = gateway.of(None, verify=_tls(keys, name))

@@ -5,6 +5,8 @@ from datetime import timedelta
 import pytest
 
 from adapters.console.paging import PAGE_SIZE
+from adapters.console.render import format_short_datetime
+from adapters.gateway.calls import SystemActivityRecorder
 from axis.directory.change import DirectoryChange
 from axis.directory.systems import SystemChangePlan
 from axis.directory.values import ReceiveMethod, SystemFact, SystemState
@@ -133,6 +135,19 @@ def test_rotation_shortens_the_old_token_and_revocation_ends_it(console):
     with pytest.raises(AxisError) as refused:
         read_credentials(console).by_token(text, now())
     assert refused.value.code == "access.expired"
+
+
+def test_page_shows_the_latest_use_of_each_credential(console):
+    registrar, at = console.sign_in("hoa"), now()
+    for _ in range(2):
+        registrar.carry_out("/admin/token/new", system_id="nghean")
+    used, _ = list_tokens(console.axis.engine, "nghean")
+    for age in (2, 1, 3):  # three gateways write in any order
+        recorder = SystemActivityRecorder(console.axis.engine)
+        recorder.record_request("nghean", "rest", at - timedelta(days=age), used.id)
+        recorder.flush()
+    unused_cell, used_cell = registrar.get("/systems/nghean").find("//tbody/tr/td[4]/text()")
+    assert used_cell == format_short_datetime(at - timedelta(days=1)) != unused_cell
 
 
 def test_generated_secret_is_shown_once_and_can_be_revoked(console):
