@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass
+from functools import lru_cache
 from typing import Final, Generic, TypeVar
 
 from adapters.console.request import ConsoleRequest
@@ -11,6 +12,8 @@ from axis.formats.spelling import fold_diacritics
 
 PAGE_SIZE: Final = 50
 T = TypeVar("T")
+#: The same names are searched again and again.
+_fold_name: Final = lru_cache(maxsize=32_768)(fold_diacritics)
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -39,7 +42,7 @@ def read_search(request: ConsoleRequest) -> Callable[..., bool] | None:
     words = fold_diacritics(request.text("q")).split()
 
     def matches(*texts: str) -> bool:
-        folded = fold_diacritics(" ".join(texts))
+        folded = " ".join(map(_fold_name, texts))
         return all(word in folded for word in words)
 
     return matches if words else None

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections.abc import Sequence
 from dataclasses import dataclass
 from typing import Final
 
@@ -15,14 +15,14 @@ from adapters.console.admin.system_access import (
 from adapters.console.admin.systems import SERVER_STEPS
 from adapters.console.connections import load_visible_connections
 from adapters.console.labels import LabelPair
-from adapters.console.naming import OfficeLabel, get_current_directory
+from adapters.console.naming import OfficeLabel, get_current_directory, make_system_name_lookup
 from adapters.console.paging import read_search, select_page
 from adapters.console.render import render_page
 from adapters.console.request import ConsoleRequest
 from adapters.console.response import ConsoleResponse
 from axis.delivery.reach import SystemReachability
 from axis.services.systems import credentials
-from axis.services.systems.registry import SystemStatus, list_systems
+from axis.services.systems.registry import SystemStatus, list_failing_systems, list_systems
 from axis.trust.access.values import DEFAULT_SCOPES, AccessScope, CredentialValidity
 
 #: Maximum number of expired and revoked credentials on a system's page. The newest are shown.
@@ -43,23 +43,29 @@ class CredentialRow:
 
 def show_systems(visit: ConsoleRequest) -> ConsoleResponse:
     """List the eOffice systems, with failing and disconnected systems first."""
-    visible = list_visible_systems(visit)
-    statuses = [status for status in _list_statuses(visit) if status.system.system_id in visible]
+    found, failing = (
+        load_visible_connections(visit),
+        list_failing_systems(visit.installation.engine),
+    )
+    reach = {system_id: state.reach for system_id, state in found.systems.items()}
+    system_ids = list(list_visible_systems(visit))
     if matches := read_search(visit):
-        statuses = [s for s in statuses if matches(s.system.system_id, s.system.name)]
-    reach = _find_reachability(visit)
-    statuses.sort(
-        key=lambda status: (
-            status.health is None,
-            reach.get(status.system.system_id) is not SystemReachability.SILENT,
-            -status.waiting,
-            status.system.system_id,
+        name_of = make_system_name_lookup(found.directory)
+        system_ids = [key for key in system_ids if matches(key, name_of(key))]
+    system_ids.sort(
+        key=lambda key: (
+            key not in failing,
+            reach.get(key) is not SystemReachability.SILENT,
+            -found.backlog[key].deliveries if key in found.backlog else 0,
+            key,
         )
     )
+    page = select_page(visit, system_ids)
     return render_page(
         visit,
         "systems.html",
-        page=select_page(visit, statuses),
+        page=page,
+        rows=_list_statuses(visit, page.rows),
         reach=reach,
         managed=list_managed_systems(visit),
     )
@@ -68,7 +74,8 @@ def show_systems(visit: ConsoleRequest) -> ConsoleResponse:
 def show_system(visit: ConsoleRequest) -> ConsoleResponse:
     """Show a system. A province sees only its own part of a system that it shares."""
     system_id = require_visible_system(visit, visit.names["system_id"]).system_id
-    status = next(s for s in _list_statuses(visit) if s.system.system_id == system_id)
+    (status,) = _list_statuses(visit, [system_id])
+    connection = load_visible_connections(visit).systems.get(system_id)
     is_managed = system_id in list_managed_systems(visit)
     offices = sorted(
         OfficeLabel(office.code, office.name)
@@ -79,7 +86,7 @@ def show_system(visit: ConsoleRequest) -> ConsoleResponse:
         visit,
         "system.html",
         row=status,
-        reach=_find_reachability(visit).get(system_id),
+        reach=connection.reach if connection else None,
         is_managed=is_managed,
         offices=select_page(visit, offices),
         credentials=_list_credentials(visit, system_id) if is_managed else [],
@@ -89,17 +96,14 @@ def show_system(visit: ConsoleRequest) -> ConsoleResponse:
     )
 
 
-def _list_statuses(visit: ConsoleRequest) -> list[SystemStatus]:
+def _list_statuses(visit: ConsoleRequest, system_ids: Sequence[str]) -> list[SystemStatus]:
     return list_systems(
         visit.installation.engine,
         visit.now,
         directory=get_current_directory(visit),
+        system_ids=system_ids,
         office_ids=visit.scope.office_ids if visit.scope else None,
     )
-
-
-def _find_reachability(visit: ConsoleRequest) -> Mapping[str, SystemReachability]:
-    return {key: state.reach for key, state in load_visible_connections(visit).systems.items()}
 
 
 def _list_credentials(visit: ConsoleRequest, system_id: str) -> list[CredentialRow]:

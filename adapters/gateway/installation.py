@@ -35,6 +35,7 @@ from axis.delivery.states import DeliveryEvent
 from axis.delivery.values import Delivery, DeliveryWithBody, ListedDelivery, Package
 from axis.errors import AxisError, Refusal
 from axis.ledger.entry import EntrySealer
+from axis.services.certificates.registry import create_certificate_cache
 from axis.services.certificates.trust_source import open_trust_source
 from axis.services.deliveries.mailbox_batch import (
     DeliveryBodyRequest,
@@ -115,6 +116,7 @@ class GatewayServices:
         self.connection_checks = PendingConnectionChecks(engine)
         self.offices = GatewayDirectoryCache(engine)
         self.types = create_type_cache(engine)
+        self.certificates = create_certificate_cache(engine)
         self.trust = open_trust_source(engine, settings)
         self.verdicts = VerdictWaiter(self._wrap_in_thread(partial(load_verdicts, engine)))
         self.arrivals = MailboxWatcher(

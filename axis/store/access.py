@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Mapping
+from collections.abc import Collection, Iterable, Mapping
 from datetime import datetime, timedelta
 from typing import Any, Final
 from uuid import UUID
@@ -74,6 +74,14 @@ def select_tokens(connection: sa.Connection, *, system_id: str | None = None) ->
         _row_to_token(row)
         for row in connection.execute(_build_credentials_query(ACCESS_TOKEN, system_id))
     ]
+
+
+def select_tokens_of_systems(
+    connection: sa.Connection, system_ids: Collection[str]
+) -> list[StoredToken]:
+    """Return the access tokens of some systems, including expired and revoked tokens."""
+    query = sa.select(ACCESS_TOKEN).where(ACCESS_TOKEN.c.system_id.in_(system_ids))
+    return [_row_to_token(row) for row in connection.execute(query)]
 
 
 def find_token(connection: sa.Connection, token_id: str) -> StoredToken | None:

@@ -155,12 +155,17 @@ def save_last_requests(connection: sa.Connection, calls: Mapping[str, LastSystem
     )
 
 
-def list_last_requests(connection: sa.Connection) -> Mapping[str, LastSystemActivity]:
-    """Return the last API request of every system that has made one."""
+def list_last_requests(
+    connection: sa.Connection, system_ids: Collection[str] | None = None
+) -> Mapping[str, LastSystemActivity]:
+    """Return the last API request of each system (by default, of all) that has made one."""
     names = [field.name for field in fields(LastSystemActivity)]
+    query = sa.select(SYSTEM_CALL.c.system_id, *(SYSTEM_CALL.c[name] for name in names))
+    if system_ids is not None:
+        query = query.where(SYSTEM_CALL.c.system_id.in_(system_ids))
     return {
-        row.system_id: LastSystemActivity(**{name: getattr(row, name) for name in names})
-        for row in connection.execute(sa.select(SYSTEM_CALL))
+        system_id: LastSystemActivity(**dict(zip(names, values, strict=True)))
+        for system_id, *values in connection.execute(query)
     }
 
 

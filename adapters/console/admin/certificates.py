@@ -15,6 +15,7 @@ from adapters.console.admin.forms import (
     FormInput,
 )
 from adapters.console.admin.system_access import (
+    list_all_certificates,
     require_managed_certificate,
     require_unshared_certificate,
 )
@@ -27,7 +28,6 @@ from axis.services.certificates.registry import (
     CertificatePathChecker,
     register_certificate,
     revoke_certificate,
-    select_certificates,
 )
 from axis.trust.certificates import (
     Certificate,
@@ -92,7 +92,7 @@ def preview_registration(
     """
     say, installation = request.say, request.installation
     check_key_usage(parse_path_certificate(certificate.x509))
-    for known in select_certificates(installation.engine, None):
+    for known in list_all_certificates(request):
         if known.sha256 == certificate.sha256:
             require_unshared_certificate(request, known)
             require_unrevoked_certificate(known)

@@ -14,7 +14,6 @@ from adapters.console.request import ConsoleRequest
 from axis.directory.scope import ProvinceScope
 from axis.directory.values import System
 from axis.errors import AxisError
-from axis.services.certificates.registry import select_certificates
 from axis.services.systems.credentials import list_client_certificates
 from axis.services.systems.enrollment.steps import list_enrollments
 from axis.trust.registry import RegisteredCertificate
@@ -67,9 +66,15 @@ def require_unreserved_id(request: ConsoleRequest, system_id: str) -> None:
         raise AxisError("system.id-taken", system_id=system_id)
 
 
+def list_all_certificates(request: ConsoleRequest) -> Sequence[RegisteredCertificate]:
+    """Return the certificates of all provinces, including those that were just changed."""
+    request.installation.certificates.expire()
+    return request.installation.certificates.get_value()
+
+
 def list_visible_certificates(request: ConsoleRequest) -> Sequence[RegisteredCertificate]:
     """Return the certificates of the account's offices, ordered by expiry."""
-    certificates, scope = select_certificates(request.installation.engine, None), request.scope
+    certificates, scope = list_all_certificates(request), request.scope
     if scope is None:
         return certificates
     return [c for c in certificates if any(binding.office_id in scope for binding in c.bindings)]

@@ -7,6 +7,7 @@ is raised if it matches no certificate or more than one.
 from __future__ import annotations
 
 import hashlib
+from collections.abc import Sequence
 from dataclasses import dataclass
 from datetime import datetime
 from typing import Literal
@@ -16,6 +17,7 @@ import sqlalchemy as sa
 from axis.directory.snapshot import Directory
 from axis.errors import AxisError, FaultCategory
 from axis.services.certificates.trust_source import TrustSource
+from axis.services.installation.cache import CachedValue
 from axis.store import trust
 from axis.store.directory import load_directory
 from axis.store.engine import transaction
@@ -81,6 +83,21 @@ def list_certificates(
         return trust.select_registered_certificates(
             connection, office_id=office_id, expiring_before=expiring_before
         ), directory
+
+
+def create_certificate_cache(engine: sa.Engine) -> CachedValue[Sequence[RegisteredCertificate]]:
+    """Create a cache of all certificates, ordered by expiry, that reloads after each change."""
+    version = -1
+
+    def reload(known: Sequence[RegisteredCertificate] | None) -> Sequence[RegisteredCertificate]:
+        nonlocal version
+        with transaction(engine) as connection:
+            newest = trust.select_registry_version(connection)
+            if known is None or newest != version:
+                known, version = trust.select_registered_certificates(connection), newest
+        return known
+
+    return CachedValue(reload)
 
 
 def find_certificate(engine: sa.Engine, digest: str) -> tuple[RegisteredCertificate, Directory]:

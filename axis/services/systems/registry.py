@@ -28,7 +28,7 @@ from axis.directory.systems import (
 )
 from axis.directory.values import Office, ReceiveMethod, System, SystemState, to_micros
 from axis.errors import AxisError
-from axis.store.access import select_tokens
+from axis.store.access import select_tokens, select_tokens_of_systems
 from axis.store.directory import load_directory
 from axis.store.directory_changes import update_directory
 from axis.store.engine import transaction
@@ -61,9 +61,10 @@ def list_systems(
     now: datetime,
     *,
     directory: Directory | None = None,
+    system_ids: Sequence[str] | None = None,
     office_ids: Collection[str] | None = None,
 ) -> list[SystemStatus]:
-    """Return the status of every registered system.
+    """Return the status of the given registered systems in their order, or else of all systems.
 
     With ``office_ids``, only these offices and their deliveries are counted.
 
@@ -73,7 +74,13 @@ def list_systems(
     with transaction(engine) as connection:
         if directory is None:
             directory = load_directory(connection)
-        return _load_system_statuses(connection, directory, now, office_ids)
+        return _load_system_statuses(connection, directory, now, system_ids, office_ids)
+
+
+def list_failing_systems(engine: sa.Engine) -> Collection[str]:
+    """Return the ids of the systems whose notifications fail."""
+    with transaction(engine) as connection:
+        return list_queue_health(connection).keys()
 
 
 def resolve_system_id(engine: sa.Engine, written: str) -> str:
@@ -229,13 +236,19 @@ def _load_system_statuses(
     connection: sa.Connection,
     directory: Directory,
     now: datetime,
+    system_ids: Sequence[str] | None = None,
     office_ids: Collection[str] | None = None,
 ) -> list[SystemStatus]:
-    health, calls = list_queue_health(connection), list_last_requests(connection)
+    health, calls = list_queue_health(connection), list_last_requests(connection, system_ids)
     waiting = count_unconfirmed_by_system(connection, office_ids)
     webhooks = {webhook.system_id: webhook for webhook in list_webhooks(connection)}
     expiries: dict[str, list[datetime | None]] = {}
-    for token in select_tokens(connection):
+    tokens = (
+        select_tokens(connection)
+        if system_ids is None
+        else select_tokens_of_systems(connection, system_ids)
+    )
+    for token in tokens:
         term = token.term
         if term.revoked_at is None and (term.expires_at is None or term.expires_at > now):
             expiries.setdefault(token.system_id, []).append(term.expires_at)
@@ -246,13 +259,13 @@ def _load_system_statuses(
         if (office_ids is None or record.office_id in office_ids)
         and (acting := find_valid_fact(record.actings, t))
     )
-    statuses = []
-    for system_id, system in directory.get_systems().items():
+    systems, statuses = directory.get_systems(), []
+    for system_id in systems if system_ids is None else system_ids:
         count, oldest = waiting.get(system_id, (0, None))
         ends = expiries.get(system_id, [])
         statuses.append(
             SystemStatus(
-                system=system,
+                system=systems[system_id],
                 offices=offices[system_id],
                 waiting=count,
                 oldest=oldest,

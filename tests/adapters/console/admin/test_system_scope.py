@@ -9,6 +9,7 @@ from axis.services.systems.credentials import list_secrets, list_tokens
 from axis.services.systems.enrollment.request import compute_key_fingerprint
 from axis.services.systems.registry import add_system
 from axis.services.systems.webhooks.endpoints import set_webhook
+from tests.support.batch_axis import BUILDING
 from tests.support.documents import G22, H14, H41
 from tests.support.installation_template import read_rows
 from tests.support.system_admin import (
@@ -183,3 +184,20 @@ def test_province_sees_and_decides_only_its_own_enrollments(console, national):
     assert client.get(f"/admin/enrollments/{foreign.id}/request").codes == [unknown]
     assert client.get("/admin/enrollments").find("//th//small/text()") == [COMMUNE]
     assert len(national.get("/admin/enrollments").find("//tbody/tr")) == 2
+
+
+def test_backlog_of_a_shared_system_counts_only_the_own_offices(own_troubles):
+    own_troubles.run("system", "assign", "khac", COMMUNE)
+    own_troubles.world.now = now()
+    own_troubles.send("to a ministry", BUILDING)
+    national, provincial = (own_troubles.users[name] for name in ("national", "auditor"))
+    national.app._installation.offices.expire()
+    counts = [
+        [
+            int(cell.text_content())
+            for cell in user.get("/systems").find("//tr[@id='khac']/td[@class='n']")
+        ]
+        for user in (national, provincial)
+    ]
+    # The ministry has two deliveries. The commune's one is held until the scheduler releases it.
+    assert counts == [[3, 3], [1, 1]]
