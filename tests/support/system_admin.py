@@ -7,6 +7,7 @@ import tomllib
 from datetime import UTC, datetime
 
 import msgspec
+import sqlalchemy as sa
 from cryptography.hazmat.primitives.serialization import Encoding
 
 from adapters.agent import enrollment
@@ -15,7 +16,7 @@ from axis.services.ledger.signing import create_missing_keys
 from axis.services.offices.queries import load_current_directory
 from axis.services.systems.credentials import load_credentials
 from axis.services.systems.enrollment.request import verify_enrollment_request
-from axis.services.systems.enrollment.steps import submit_enrollment_request
+from axis.services.systems.enrollment.steps import offer_enrollment, submit_enrollment_request
 from axis.store.engine import transaction
 from axis.store.ledger import insert_log
 from axis.trust.access.credentials import CredentialSnapshot
@@ -91,11 +92,26 @@ class EnrollingAgent:
             sent = enrollment._build_request_with_csr(self.key, self.bundle, self.token)
         else:
             sent = enrollment.build_request_with_certificate(self.bundle.code, signer, self.token)
-        fields = {"request": None, "certificate": None} | sent
-        return submit_enrollment_request(
-            self.engine,
-            self.bundle.code,
-            lambda: verify_enrollment_request(**fields, now=now()),
-            now=now(),
-            token_days=365,
-        )
+        return _submit_request(self.engine, self.bundle.code, sent)
+
+
+def request_enrollment(engine: sa.Engine, office: str, system_id: str) -> str:
+    """Create an enrollment whose signing request waits for approval, and return its id."""
+    code = offer_enrollment(
+        engine, office_code=office, system_id=system_id, by="test", now=now(), days=7
+    )
+    bundle = enrollment.AgentEnrollmentBundle(url="", office=office, code=code.text, log_key="")
+    key, token = generate_key(KeyKind.P256), generate_token().text
+    _submit_request(engine, code.text, enrollment._build_request_with_csr(key, bundle, token))
+    return code.id
+
+
+def _submit_request(engine: sa.Engine, code: str, sent: dict[str, str]):
+    fields = {"request": None, "certificate": None} | sent
+    return submit_enrollment_request(
+        engine,
+        code,
+        lambda: verify_enrollment_request(**fields, now=now()),
+        now=now(),
+        token_days=365,
+    )

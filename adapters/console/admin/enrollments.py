@@ -202,8 +202,8 @@ def _prepare_approve(request: ConsoleRequest, given: FormInput) -> ActionPlan:
     return ActionPlan(
         apply=apply,
         summary=say(
-            f"Mã vân tay của khóa trùng khớp. {named} sẽ được kết nối qua hệ thống {system_id} và ký "
-            "văn bản bằng chứng thư số này.",
+            f"Mã vân tay của khóa trùng khớp. {named} sẽ được kết nối qua hệ thống {system_id} "
+            "và ký văn bản bằng chứng thư số này.",
             f"The key fingerprint matches. {named} will be connected through the system "
             f"{system_id} and will sign with this certificate.",
         ),

@@ -42,6 +42,7 @@ def list_identifiers(troubles: Troubles, document: str, code: str) -> list[str]:
         query = sa.select(PACKAGE.c.certificate).where(PACKAGE.c.id == package.id)
         certificate = connection.scalar(query).hex()
     values = (code, package.id, package.system_id, history.entries[0].entry_id, certificate)
+    values += (troubles.enrollments[code],)
     return [*map(str, (*values, package.sender_office, package.sign, history.deliveries[0].id))]
 
 

@@ -33,6 +33,7 @@ from tests.support.batch_axis import BUILDING, UNCONNECTED, World, build_country
 from tests.support.commands import call
 from tests.support.documents import G22, H14, H41, document, package
 from tests.support.installation import SYSTEM_OF
+from tests.support.system_admin import request_enrollment
 
 #: Communes of H41. The divided one has a successor in each province.
 DIVIDED, SUCCESSOR = "000.01.01.H41", "000.02.02.H41"
@@ -48,6 +49,7 @@ class Troubles:
 
     world: World
     packages: dict[str, UUID] = field(default_factory=dict)
+    enrollments: dict[str, str] = field(default_factory=dict)  #: ids by office code
     users: dict[str, Client] = field(default_factory=dict)
 
     def delivery(self, name: str, address: str) -> Delivery:
@@ -85,6 +87,8 @@ def build_troubles(home: Path) -> Troubles:
     _add_offices(troubles)
     _send_documents(troubles)
     _send_foreign_documents(troubles)
+    for code in (H41, H14):
+        troubles.enrollments[code] = request_enrollment(world.engine, code, f"agent-{code[-3:]}")
     check_all(axis, world.now)
     sequence_pending_entries(world.engine, settings)
     SearchIndexer(world.engine).run_round(world.now)
