@@ -5,16 +5,17 @@ from __future__ import annotations
 import shlex
 from collections.abc import Mapping
 from dataclasses import dataclass
-from datetime import date
+from datetime import date, datetime, time, timedelta
 from enum import StrEnum
 from typing import Final
 
 from adapters.console.naming import get_current_directory
 from adapters.console.request import ConsoleRequest
+from axis import VIETNAM_TIMEZONE
 from axis.directory.scope import ProvinceScope, build_province_scope, require_province
 from axis.errors import AxisError
 from axis.services.reports.periods import PeriodKind, ReportingPeriod, get_period_containing
-from axis.store.statistics import MAX_PERIOD
+from axis.services.reports.statistics.feed import MAX_STATISTICS_DAYS
 
 
 class FileKind(StrEnum):
@@ -37,7 +38,7 @@ GROUPINGS: Final[Mapping[FileKind, tuple[str, ...]]] = {
     FileKind.STATISTICS: ("office", "level"),
 }
 MAX_DAYS: Final[Mapping[FileKind, int]] = {
-    FileKind.STATISTICS: MAX_PERIOD.days,
+    FileKind.STATISTICS: MAX_STATISTICS_DAYS,
     FileKind.AUDIT_REPORT: 366,
     FileKind.AUDIT_EXPORT: 366,
 }
@@ -56,6 +57,12 @@ class FileOrder:
     period: ReportingPeriod | None = None  #: set for a daily, weekly or monthly report
     by: str = ""
     why: str = ""
+
+    @property
+    def bounds(self) -> tuple[datetime, datetime]:
+        """The start of the first day and the end of the last day, in Vietnam time."""
+        since = datetime.combine(self.first, time(), VIETNAM_TIMEZONE)
+        return since, since + (self.last - self.first) + timedelta(days=1)
 
     @property
     def stem(self) -> str:

@@ -5,12 +5,8 @@ from __future__ import annotations
 import shutil
 import time
 from collections.abc import Callable, Iterator, Mapping
-from contextlib import contextmanager
-from datetime import timedelta
 from pathlib import Path
 from typing import Final
-
-import sqlalchemy as sa
 
 from adapters.console.downloads.order import FileKind, FileOrder
 from adapters.console.naming import get_current_directory
@@ -22,13 +18,12 @@ from axis.services.audit.export import export_audit_rows
 from axis.services.audit.export_source import ProgressCallback
 from axis.services.audit.period_report import create_audit_report
 from axis.services.audit.rows import ExportFilter
-from axis.services.installation.resources import open_database
+from axis.services.installation.resources import open_audit_database
 from axis.services.reports.creation import create_period_report
 from axis.services.reports.rendering import ReportFormat
 from axis.services.reports.scope import ReportGrouping
 from axis.services.reports.statistics.feed import Row, StatisticsGrouping, stream_hourly_statistics
 from axis.services.reports.statistics.files import write_statistics_file
-from axis.store.audit_statistics import get_local_midnight
 
 #: Maximum number of rows of the statistics and of an audit export.
 MAX_ROWS: Final = 50_000
@@ -74,7 +69,7 @@ def _write_statistics(
     visit: ConsoleRequest, order: FileOrder, path: Path, progress: ProgressCallback
 ) -> Path:
     engine, by = visit.installation.engine, StatisticsGrouping(order.by)
-    since, until = map(get_local_midnight, (order.first, order.last + timedelta(days=1)))
+    since, until = order.bounds
     rows = stream_hourly_statistics(
         engine,
         get_current_directory(visit),
@@ -108,7 +103,7 @@ def _limit_rows(rows: Iterator[Row]) -> Iterator[Row]:
 def _write_audit_report(
     visit: ConsoleRequest, order: FileOrder, path: Path, _: ProgressCallback
 ) -> Path:
-    with _open_audit_database(visit) as engine:
+    with open_audit_database(visit.installation.settings, visit.installation.engine) as engine:
         content = create_audit_report(
             engine,
             visit.installation.settings,
@@ -131,7 +126,7 @@ def _write_audit_export(
     """Write the export with its signed manifest, and pack its folder into a ZIP file."""
     folder, directory = path.with_name(order.stem), get_current_directory(visit)
     branch = build_province_branch(directory, order.scope) if order.scope else None
-    with _open_audit_database(visit) as engine:
+    with open_audit_database(visit.installation.settings, visit.installation.engine) as engine:
         export_audit_rows(
             engine,
             visit.installation.settings,
@@ -147,20 +142,6 @@ def _write_audit_export(
             progress=progress,
         )
     return Path(shutil.make_archive(str(folder), "zip", folder.parent, folder.name))
-
-
-@contextmanager
-def _open_audit_database(visit: ConsoleRequest) -> Iterator[sa.Engine]:
-    """Yield the database with the auditors' login, if the settings name one."""
-    settings = visit.installation.settings
-    if not settings.audit.database_url:
-        yield visit.installation.engine
-        return
-    engine = open_database(settings.audit_database_url)
-    try:
-        yield engine
-    finally:
-        engine.dispose()
 
 
 _WRITERS: Final[

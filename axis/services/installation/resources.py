@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+from collections.abc import Iterator
+from contextlib import contextmanager
 from typing import TYPE_CHECKING
 
 from axis.errors import AxisError
@@ -133,3 +135,16 @@ def get_console_url(settings: Settings) -> str:
     host = f"[{gateway.host}]" if ":" in gateway.host else gateway.host
     scheme = "https" if gateway.tls_certificate else "http"
     return f"{scheme}://{host}:{gateway.port}/console"
+
+
+@contextmanager
+def open_audit_database(settings: Settings, engine: sa.Engine) -> Iterator[sa.Engine]:
+    """Yield the database with the auditors' login, or ``engine`` if the settings name none."""
+    if not settings.audit.database_url:
+        yield engine
+        return
+    auditing = open_database(settings.audit_database_url)
+    try:
+        yield auditing
+    finally:
+        auditing.dispose()

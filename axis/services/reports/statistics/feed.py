@@ -29,6 +29,7 @@ from axis.store.statistics import (
 )
 
 HOUR: Final = timedelta(hours=1)
+MAX_STATISTICS_DAYS: Final = MAX_PERIOD.days
 #: The period whose counts are held in memory if they are counted for every office.
 OFFICE_WINDOW: Final = timedelta(hours=3)
 
