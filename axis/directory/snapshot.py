@@ -342,11 +342,13 @@ class Directory:
 
     def list_all_system_offices(self, system_id: str) -> list[OfficeRecord]:
         """Return the offices that are assigned to a system at any time, past or future."""
-        return [
-            record
+        found = {
+            record.office_id: record
             for record in self.iter_records()
-            if any(acting.system_id == system_id for acting in record.actings)
-        ]
+            for acting in record.actings
+            if acting.system_id == system_id
+        }
+        return list(found.values())
 
     def can_act_for(self, system_id: str, office_id: str, at: datetime) -> bool:
         """Return whether a system may send and receive for an office at the given time."""

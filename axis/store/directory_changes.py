@@ -264,13 +264,9 @@ def list_office_history(connection: sa.Connection, office_id: str) -> list[FactH
     for kind, (table, _) in FACT_TABLES.items():
         if "office_id" not in table.c:
             continue
-        # Two conditions, so that each uses its partial index: valid facts, and corrected ones.
-        own = sa.or_(
-            sa.and_(table.c.office_id == office_id, table.c.until_version.is_(None)),
-            sa.and_(table.c.office_id == office_id, table.c.until_version.is_not(None)),
-        )
-        if "successor_id" in table.c:
-            own = sa.or_(own, table.c.successor_id == office_id)
+        own = _select_history_rows(connection, table, office_id)
+        if own is None:
+            continue
         versions = connection.execute(
             sa.select(table.c.since_version, table.c.until_version)
             .where(own)
@@ -287,6 +283,24 @@ def list_office_history(connection: sa.Connection, office_id: str) -> list[FactH
         )
         for fact, since, until in found
     ]
+
+
+def _select_history_rows(
+    connection: sa.Connection, table: sa.Table, office_id: str
+) -> sa.ColumnElement[bool] | None:
+    """Return the condition for an office's rows in a table, or None if it has none."""
+    c = table.c
+    if "id" not in c:
+        return c.office_id == office_id
+    # Each condition has its own partial index. SQLite would scan the table for their disjunction.
+    conditions = [
+        sa.and_(c.office_id == office_id, c.until_version.is_(None)),
+        sa.and_(c.office_id == office_id, c.until_version > 0),
+    ]
+    if "successor_id" in c:
+        conditions.append(c.successor_id == office_id)
+    ids = set(connection.scalars(sa.union_all(*(sa.select(c.id).where(w) for w in conditions))))
+    return c.id.in_(ids) if ids else None
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

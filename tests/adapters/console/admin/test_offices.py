@@ -222,3 +222,10 @@ def test_group_is_created_and_changed_from_its_list(console):
     assert preview.confirm().status == 200
     members = list_group_members(console.axis.engine, "xa-41", datetime.now(UTC))
     assert {office.code for office in members} == {"H41.1", "H41.2", "H41.1.1"}
+
+
+def test_new_office_goes_below_the_current_holder_of_a_reused_code(console):
+    registrar = console.sign_in("tu", province=H41)
+    registrar.carry_out(MERGE, codes="H41.2, H41.3", into="H41.2", name="UBND xã Mới", **DECISION)
+    registrar.carry_out(ADD, code="H41.2.1", name="Phòng Văn hóa", parent_code="H41.2")
+    assert find(console, "H41.2.1").parent_id == find(console, "H41.2").office_id
