@@ -20,8 +20,9 @@ from axis.delivery.workdays import WorkdayCalendar
 from axis.directory.values import OfficeLevel
 from axis.errors import FaultCategory, Refusal, load_error_catalogue
 from axis.services.accounts.console_accounts import ConsoleAccountKind
-from axis.services.deliveries.backlog import count_live_backlog
+from axis.services.deliveries.backlog import list_largest_backlogs
 from axis.services.deliveries.stuck import DeliveryFilter
+from axis.services.deliveries.summary import summarize_all_deliveries
 from axis.services.deliveries.totals import DeliveryGrouping
 from axis.services.reports.health import load_axis_health
 from axis.services.reports.statistics.traffic import TrafficTotals, load_traffic_overview
@@ -60,26 +61,29 @@ def show_wall_display(visit: ConsoleRequest) -> ConsoleResponse:
 
 def _render_overview(request: ConsoleRequest, template: str) -> ConsoleResponse:
     installation = request.installation
-    chosen = DeliveryFilter(within=get_recipient_limit(request))
-    backlog = count_live_backlog(installation.engine, chosen)
+    engine, within = installation.engine, get_recipient_limit(request)
+    backlog = summarize_all_deliveries(
+        engine, installation.settings, now=request.now, within=within
+    )
+    largest = list_largest_backlogs(engine, within=within, limit=_MAX_LISTED_OFFICES)
     every_cause = len(DELIVERY_CAUSES) + len(WAITING_CAUSES)
     totals = build_stuck_totals(
-        request, chosen, DeliveryGrouping.CAUSE, most=every_cause, is_brief=True
+        request, DeliveryFilter(), DeliveryGrouping.CAUSE, most=every_cause, is_brief=True
     )
     causes = {line.group.code: line.group.count for line in totals.lines}
     name = make_office_lookup_by_id(get_current_directory(request), request.now)
     return render_page(
         request,
         template,
-        health=load_axis_health(installation.engine, installation.settings, now=request.now),
+        health=load_axis_health(engine, installation.settings, now=request.now),
         connections=summarize_connections(load_visible_connections(request)),
         backlog=backlog,
-        waiting=[(name(key), count) for key, count in backlog.offices[:_MAX_LISTED_OFFICES]],
+        waiting=[(name(key), count) for key, count in largest],
         totals=totals,
         stuck_new=sum(count.new for count in causes.values()),
         refused_by_systems=causes.get("refused-by-system"),
         may_act=request.person.kind is ConsoleAccountKind.OPERATOR,
-        **_load_national_values(request, backlog.deliveries),
+        **_load_national_values(request, backlog.pending),
     )
 
 

@@ -1,8 +1,8 @@
-"""Count the unfinished deliveries of each system, using only their partial index."""
+"""Count the unfinished deliveries of systems and offices, using only their partial index."""
 
 from __future__ import annotations
 
-from collections.abc import Collection, Mapping
+from collections.abc import Mapping
 from datetime import datetime
 from typing import NamedTuple
 
@@ -10,9 +10,8 @@ import sqlalchemy as sa
 
 from axis.delivery.lanes import PriorityLane
 from axis.delivery.states import DeliveryState
-from axis.store.deliveries import UNFINISHED_STATE_VALUES
+from axis.store.delivery_search import DeliveryFilter, build_delivery_conditions
 from axis.store.tables.delivery import DELIVERY
-from axis.store.visibility import build_membership_filter
 
 
 class SystemBacklog(NamedTuple):
@@ -24,12 +23,10 @@ class SystemBacklog(NamedTuple):
 
 
 def count_backlog_by_system(
-    connection: sa.Connection, office_ids: Collection[str] | None = None
+    connection: sa.Connection, within: frozenset[str] | None = None
 ) -> Mapping[str, SystemBacklog]:
     """Count each system's unfinished deliveries, optionally only those to the given offices."""
     c = DELIVERY.c
-    # The states are literals, because a partial index cannot match parameters.
-    states = [sa.literal_column(f"'{state}'", sa.String) for state in UNFINISHED_STATE_VALUES]
     not_fetched = sa.case((c.state != DeliveryState.FETCHED.value, c.routed_at))
     query = (
         sa.select(
@@ -38,9 +35,22 @@ def count_backlog_by_system(
             sa.func.count(sa.case((c.lane == PriorityLane.EXPRESS.value, 1))),
             sa.func.min(not_fetched, type_=c.routed_at.type),
         )
-        .where(c.state.in_(states), c.system_id.is_not(None))
+        .where(*build_delivery_conditions(DeliveryFilter(within=within)), c.system_id.is_not(None))
         .group_by(c.system_id)
     )
-    if office_ids is not None:
-        query = query.where(build_membership_filter(c.office_id, office_ids))
     return {system_id: SystemBacklog(*counts) for system_id, *counts in connection.execute(query)}
+
+
+def select_largest_backlogs(
+    connection: sa.Connection, within: frozenset[str] | None, *, limit: int
+) -> list[tuple[str, int]]:
+    """Return the offices with the most unfinished deliveries, and their counts."""
+    office_id, count = DELIVERY.c.office_id, sa.func.count()
+    query = (
+        sa.select(office_id, count)
+        .where(*build_delivery_conditions(DeliveryFilter(within=within)))
+        .group_by(office_id)
+        .order_by(count.desc(), office_id)
+        .limit(limit)
+    )
+    return [(key, number) for key, number in connection.execute(query)]

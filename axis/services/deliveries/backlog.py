@@ -1,36 +1,20 @@
-"""Count the deliveries that are unfinished at this moment."""
+"""Find the recipients with the most pending deliveries at this moment."""
 
 from __future__ import annotations
 
-from collections.abc import Sequence
-from dataclasses import dataclass
-
 import sqlalchemy as sa
 
-from axis.store.delivery_search import DeliveryFilter, count_by_office
+from axis.store.backlog import select_largest_backlogs
 from axis.store.engine import transaction
 
 
-@dataclass(frozen=True, slots=True, kw_only=True)
-class LiveBacklog:
-    """The deliveries that are in transit, held or parked."""
-
-    deliveries: int
-    urgent: int
-    offices: Sequence[tuple[str, int]]  #: id and count of each recipient, the largest first
-
-
-def count_live_backlog(engine: sa.Engine, chosen: DeliveryFilter) -> LiveBacklog:
-    """Count the unfinished deliveries that match a filter.
+def list_largest_backlogs(
+    engine: sa.Engine, *, within: frozenset[str] | None, limit: int
+) -> list[tuple[str, int]]:
+    """Return the id and backlog of the offices with the most pending deliveries, largest first.
 
     Raises:
         DatabaseUnavailableError: the database cannot be reached.
     """
     with transaction(engine) as connection:
-        counts = count_by_office(connection, chosen)
-    offices = [(count.key or "", count.deliveries) for count in counts]
-    return LiveBacklog(
-        deliveries=sum(count.deliveries for count in counts),
-        urgent=sum(count.urgent for count in counts),
-        offices=sorted(offices, key=lambda office: (-office[1], office[0])),
-    )
+        return select_largest_backlogs(connection, within, limit=limit)

@@ -9,6 +9,7 @@ from collections import Counter, defaultdict
 from collections.abc import Collection, Sequence
 from dataclasses import dataclass, field
 from datetime import datetime, timedelta
+from functools import cache
 from statistics import median
 from typing import Final
 
@@ -152,11 +153,11 @@ def sum_daily_periods(
     current = truncate_to_hour(now)
     periods, week_ago = [TrafficTotals() for _ in range(COMPARISON_WINDOW.days)], TrafficTotals()
     for hour, bucket, count in buckets:
-        age = current - hour
-        if 0 <= age.days < len(periods):
-            periods[-1 - age.days].add_bucket(bucket, count)
-        if age.days == _WEEK.days:
-            share = (now - current) / HOUR if age == _WEEK else 1
+        age = (current - hour).days
+        if 0 <= age < len(periods):
+            periods[-1 - age].add_bucket(bucket, count)
+        if age == _WEEK.days:
+            share = (now - current) / HOUR if hour == current - _WEEK else 1
             week_ago.add_bucket(bucket, round(count * share))
     return periods, week_ago
 
@@ -176,13 +177,14 @@ def compare_hourly_traffic(
     waiting = {row.hour: row.waiting for row in left}
     # An hour without documents has no count, so it is zero if its day has any count.
     counted = {at.astimezone(VIETNAM_TIMEZONE).date() for at in came}
+    is_working_day = cache(days.is_working_day)
     current, hours = truncate_to_hour(now), []
     for at in (current - HOUR * back for back in reversed(range(24))):
         local = at.astimezone(VIETNAM_TIMEZONE)
         alike = [
             earlier
             for earlier in (local - _DAY * back for back in range(1, COMPARISON_WINDOW.days + 1))
-            if days.is_working_day(earlier.date()) is days.is_working_day(local.date())
+            if is_working_day(earlier.date()) is is_working_day(local.date())
             and earlier >= current - COMPARISON_WINDOW
         ]
         count, confirmed = came.get(at, (0, 0))
