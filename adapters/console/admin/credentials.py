@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections.abc import Sequence
 from datetime import timedelta
 from typing import Final
 
@@ -125,13 +126,10 @@ def _prepare_secret(request: ConsoleRequest, given: FormInput) -> ActionPlan:
 def _prepare_revocation(request: ConsoleRequest, given: FormInput) -> ActionPlan:
     say, engine = request.say, request.installation.engine
     system = require_managed_system(request, given["system_id"])
-    known: list[StoredToken] | list[SharedSecret]
-    if "token_id" in given.values:
-        kind, revoke = "token", credentials.revoke_token
-        known = credentials.list_tokens(engine, system.system_id)
-    else:
-        kind, revoke = "secret", credentials.revoke_secret
-        known = credentials.list_secrets(engine, system.system_id)
+    kind = "token" if "token_id" in given.values else "secret"
+    list_known = credentials.list_tokens if kind == "token" else credentials.list_secrets
+    revoke = credentials.revoke_token if kind == "token" else credentials.revoke_secret
+    known: Sequence[StoredToken | SharedSecret] = list_known(engine, system.system_id)
     key = given[f"{kind}_id"]
     found = next((item for item in known if item.id == key), None)
     if found is None:
