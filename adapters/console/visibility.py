@@ -2,9 +2,13 @@
 
 from __future__ import annotations
 
+from collections.abc import Mapping
+from functools import lru_cache
+
 from adapters.console.naming import get_current_directory
 from adapters.console.request import ConsoleRequest
 from axis.delivery.visibility import DocumentScope
+from axis.directory.snapshot import Directory
 from axis.services.accounts.console_accounts import ConsoleAccountKind
 
 
@@ -15,9 +19,19 @@ def build_document_scope(visit: ConsoleRequest) -> DocumentScope | None:
     province = visit.scope
     if province is None:
         return None
-    directory = get_current_directory(visit)
-    owned = (key for key in directory.get_systems() if province.owns_system(directory, key))
+    offices = _index_offices_by_system(get_current_directory(visit))
+    owned = (key for key, served in offices.items() if served <= province.office_ids)
     return DocumentScope(office_ids=province.office_ids, system_ids=frozenset(owned))
+
+
+@lru_cache(maxsize=1)
+def _index_offices_by_system(directory: Directory) -> Mapping[str, set[str]]:
+    """Return the offices that each system has ever served. This reads the whole directory."""
+    offices: dict[str, set[str]] = {}
+    for record in directory.iter_records():
+        for acting in record.actings:
+            offices.setdefault(acting.system_id, set()).add(record.office_id)
+    return offices
 
 
 def get_recipient_limit(visit: ConsoleRequest) -> frozenset[str] | None:
