@@ -20,7 +20,6 @@ from adapters.tools.demo.showcase.registration import (
     AUDITOR,
     OPERATOR,
     PROVINCIAL_REGISTRAR,
-    get_sample_list,
 )
 from adapters.tools.demo.showcase.run import Showcase, open_showcase
 from axis import VIETNAM_TIMEZONE
@@ -50,18 +49,15 @@ def _open_featured_document(page: Page, showcase: Showcase) -> None:
     page.wait_for_url("**/document/*")
 
 
-def _preview_office_list(page: Page, showcase: Showcase) -> None:
-    page.goto(f"{showcase.url}/admin/office/import")
-    page.set_input_files("input[type=file]", get_sample_list(showcase.settings.path("")))
-    with page.expect_navigation():
-        page.click("main .actions button")
+def _open_administration(page: Page, showcase: Showcase) -> None:
+    page.goto(f"{showcase.url}/admin")
 
 
 SCREENSHOTS: Final = (
     Screenshot("overview", OPERATOR.name, lambda page, at: page.goto(f"{at.url}/")),
     Screenshot("wall", AUDITOR.name, lambda page, at: page.goto(f"{at.url}/wall"), 1920, 1080),
     Screenshot("document", AUDITOR.name, _open_featured_document),
-    Screenshot("import", PROVINCIAL_REGISTRAR.name, _preview_office_list, height=700),
+    Screenshot("administration", PROVINCIAL_REGISTRAR.name, _open_administration),
 )
 
 
