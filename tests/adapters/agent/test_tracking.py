@@ -58,6 +58,8 @@ def test_a_refusal_reaches_the_clerk_and_the_letter_can_be_sent_again(
     sender: Office, world: Running
 ) -> None:
     send_letter(sender)
+    # Until it is fetched, the relay may change the delivery's state by notifying the recipient.
+    end_delivery(world, find_waiting(world, "nghean"), DeliveryEvent.FETCH)
     assert [track(sender), track(sender)] == [1, 0]
     assert (sender.names("rejected"), list_codes(sender)) == ([], [])
     with world.client("nghean") as client:
