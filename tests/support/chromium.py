@@ -1,12 +1,17 @@
-"""Start the machine's own Chromium, never a downloaded one."""
+"""Start the machine's own Chromium, never a downloaded one, and check pages in it."""
 
 from __future__ import annotations
 
 import os
 import shutil
 
-from playwright.sync_api import Browser, Playwright
+from axe_playwright_python.sync_playwright import Axe
+from playwright.sync_api import Browser, Page, Playwright
 
+from tests.support.paths import CHECKOUT
+
+SCREENSHOTS = CHECKOUT / "var" / "screenshots"
+WIDE, SMALL = {"width": 1366, "height": 900}, {"width": 390, "height": 844}
 _NAMES = ("chromium", "chromium-browser", "google-chrome")
 _QUIET = (
     "--headless", "--no-sandbox", "--disable-gpu", "--disable-quic", "--no-first-run",
@@ -25,3 +30,17 @@ def launch_chromium(playwright: Playwright, path: str) -> Browser:
     return playwright.chromium.launch(
         executable_path=path, args=list(_QUIET), env={**os.environ, "LANGUAGE": "vi"}
     )
+
+
+def check_page(page: Page, name: str) -> None:
+    """Save screenshots in both widths; check for overflow and for violations of axe's rules."""
+    for viewport in (SMALL, WIDE):
+        page.set_viewport_size(viewport)
+        page.screenshot(path=SCREENSHOTS / f"{name}-{viewport['width']}.png", full_page=True)
+        assert page.evaluate("document.documentElement.scrollWidth") <= viewport["width"], name
+    found = Axe().run(page).response["violations"]
+    page.emulate_media(color_scheme="dark")
+    found += Axe().run(page, options={"runOnly": ["color-contrast"]}).response["violations"]
+    page.emulate_media(color_scheme="light")
+    violations = [(item["id"], [node["target"] for node in item["nodes"]][:5]) for item in found]
+    assert violations == [], name

@@ -17,10 +17,6 @@ from tests.adapters.console.troubles import Troubles, build_troubles
 from tests.adapters.console.world import World, world_of
 from tests.support.chromium import find_chromium, launch_chromium
 from tests.support.installation import build
-from tests.support.paths import CHECKOUT
-
-#: Folder for screenshots of the pages.
-SCREENSHOTS = CHECKOUT / "var" / "screenshots"
 
 
 @pytest.fixture(scope="session")
@@ -71,7 +67,6 @@ def browser(pytestconfig: pytest.Config) -> Iterator[Browser]:
         if pytestconfig.getoption("--require-servers"):
             pytest.fail(reason, pytrace=False)
         pytest.skip(reason)
-    SCREENSHOTS.mkdir(parents=True, exist_ok=True)
     with sync_playwright() as playwright:
         browser = launch_chromium(playwright, path)
         yield browser

@@ -9,17 +9,14 @@ from datetime import timedelta
 
 import pytest
 import sqlalchemy as sa
-from axe_playwright_python.sync_playwright import Axe
 from playwright.sync_api import Browser, BrowserContext, Page, expect
 
 from axis.delivery.states import DeliveryState
 from axis.store.engine import transaction
 from axis.store.tables.console import CONSOLE_SESSION
-from tests.adapters.console.conftest import SCREENSHOTS
 from tests.adapters.console.world import SCRIPT, UNCONNECTED, World
+from tests.support.chromium import SMALL, WIDE, check_page
 from tests.support.documents import H14, H41
-
-WIDE, SMALL = {"width": 1280, "height": 900}, {"width": 390, "height": 844}
 
 
 class Visitor:
@@ -67,27 +64,9 @@ def visitor(world: World, browser: Browser) -> Iterator[Visitor]:
     assert visitor.errors == []
 
 
-def _look(page: Page, name: str) -> None:
-    """Save screenshots in both widths; check for overflow and for violations of axe's rules."""
-    for width, viewport in (("1280", WIDE), ("390", SMALL)):
-        page.set_viewport_size(viewport)
-        page.screenshot(path=SCREENSHOTS / f"{name}-{width}.png", full_page=True)
-        assert page.evaluate("document.documentElement.scrollWidth") <= viewport["width"], name
-    page.set_viewport_size(WIDE)
-    found = Axe().run(page).response["violations"]
-    page.emulate_media(color_scheme="dark")
-    found += Axe().run(page, options={"runOnly": ["color-contrast"]}).response["violations"]
-    page.emulate_media(color_scheme="light")
-    said = [
-        (violation["id"], [node["target"] for node in violation["nodes"]][:5])
-        for violation in found
-    ]
-    assert said == [], name
-
-
 def test_every_page_looks_right_on_a_desk_and_on_a_telephone(visitor: Visitor) -> None:
     world = visitor.world
-    _look(visitor.go("/signin"), "signin")
+    check_page(visitor.go("/signin"), "signin")
     visitor.sign_in("hoa")
     pages = {
         "overview": "/",
@@ -115,7 +94,7 @@ def test_every_page_looks_right_on_a_desk_and_on_a_telephone(visitor: Visitor) -
     }
     for name, path in pages.items():
         page = visitor.go(path)
-        _look(page, name)
+        check_page(page, name)
         assert page.evaluate("window.hacked") is None
         assert re.search("[à-ỹ]", page.inner_text("main")), name
     assert page.evaluate("document.fonts.check('1em Roboto')")
@@ -238,10 +217,10 @@ def test_an_operator_acts_in_bulk_with_a_preview_and_a_reason(visitor: Visitor) 
     page.get_by_role("button", name="Xem trước").click()
     expect(page.get_by_role("heading", level=1)).to_contain_text("Tạm dừng")
     assert page.locator("tbody tr").count() == before
-    _look(page, "stuck-preview")
+    check_page(page, "stuck-preview")
     page.get_by_role("button", name="Xác nhận").click()
     expect(page.get_by_text("Đã xử lý 4 lượt chuyển phát")).to_be_visible()
-    _look(page, "stuck-done")
+    check_page(page, "stuck-done")
     assert visitor.world.deliveries("script")[H14].state is DeliveryState.PARKED
     act = visitor.world.command("admin", "acts", "--command", "park")[0]
     assert (act["who"], act["command"]) == ("hoa", "park")
@@ -334,4 +313,4 @@ def test_a_download_shows_its_progress_and_leaves_the_page_usable(visitor: Visit
     section.locator("[name=until]").fill("2020-01-01")
     section.locator("[type=submit]").click()
     expect(section.get_by_role("alert")).to_contain_text("download.period")
-    _look(page, "downloads-refused")
+    check_page(page, "downloads-refused")

@@ -24,7 +24,8 @@ from axis.services.audit.evidence.create import create_evidence_package
 from axis.services.audit.evidence.page import EmbeddedFiles, parse_statement, render_page
 from axis.services.audit.evidence.seal import append_ledger_signature
 from axis.services.ledger.signing import load_log_signer
-from tests.adapters.console.conftest import SCREENSHOTS, browser
+from tests.adapters.console.conftest import browser
+from tests.support.chromium import SCREENSHOTS
 from tests.support.evidence import MARKUP, Case, build_case, flip_bit, read_container, repacked
 
 __all__ = ["browser"]

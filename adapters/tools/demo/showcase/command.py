@@ -16,7 +16,7 @@ from adapters.tools.demo.showcase.processes import LOG_FILE
 from adapters.tools.demo.showcase.run import HISTORY_DAYS, open_showcase
 from adapters.tools.demo.showcase.signin import LINK_LIFETIME, issue_signin_links
 from axis.commands.support.language import translate
-from axis.commands.support.output import print_message
+from axis.commands.support.output import print_line, print_message
 from axis.errors import AxisError, Lang
 from axis.workers.process import restrict_file_permissions
 
@@ -99,6 +99,7 @@ def _print_instructions(home: Path, links: Mapping[str, str], lang: Lang) -> Non
 
 def _print_section(heading: str, rows: Mapping[str, str]) -> None:
     width = max(map(len, rows))
-    click.echo(f"\n{click.wrap_text(heading, width=100)}")
+    click.echo()
+    click.echo(click.wrap_text(heading, width=100))
     for label, value in rows.items():
-        click.echo(f"  {label:{width}}  {value}")
+        print_line(f"  {label:{width}}  {value}")

@@ -9,16 +9,17 @@ from functools import partial
 from typing import Final
 from uuid import uuid4
 
-from cryptography import x509
-from cryptography.hazmat.primitives import hashes
-from cryptography.hazmat.primitives.asymmetric import ec
 from cryptography.hazmat.primitives.serialization import Encoding, PublicFormat
 
 from adapters.tools.demo.showcase import country
 from adapters.tools.demo.showcase.country import HOME_PROVINCE, OFFICES, get_system_id
 from adapters.tools.demo.showcase.documents import OutgoingPackage
 from adapters.tools.demo.showcase.history import HOUR, HistorySimulation
-from adapters.tools.demo.showcase.registration import OPERATOR, PROVINCIAL_REGISTRAR
+from adapters.tools.demo.showcase.registration import (
+    AUTHORITY_FOLDER,
+    OPERATOR,
+    PROVINCIAL_REGISTRAR,
+)
 from adapters.tools.demo.showcase.subjects import (
     CENTRAL_TOPICS,
     PROVINCIAL_TOPICS,
@@ -38,6 +39,7 @@ from axis.services.deliveries.actions import apply_operator_action
 from axis.services.offices.changes import reorganise_offices
 from axis.services.systems.enrollment.request import VerifiedEnrollmentRequest
 from axis.services.systems.enrollment.steps import offer_enrollment, submit_enrollment_request
+from axis.trust.pki import KeyKind, issue_certificate
 from axis.trust.roles import REQUIRED_ROLES
 
 #: The command that needs a second person's approval in the showcase.
@@ -209,14 +211,15 @@ def _request_enrollment(history: HistorySimulation) -> None:
         now=axis.now,
         days=14,
     )
-    key = ec.generate_private_key(ec.SECP256R1())
-    name = x509.Name([x509.NameAttribute(x509.NameOID.COMMON_NAME, office.name)])
-    csr = x509.CertificateSigningRequestBuilder().subject_name(name).sign(key, hashes.SHA256())
+    authority = axis.settings.path(AUTHORITY_FOLDER)
+    key, certificate = issue_certificate(
+        authority, name=office.name, code=office.code, now=axis.now, kind=KeyKind.P256
+    )
     request = VerifiedEnrollmentRequest(
         spki=key.public_key().public_bytes(Encoding.DER, PublicFormat.SubjectPublicKeyInfo),
         token_digest=None,
-        certificate=None,
-        request_pem=csr.public_bytes(Encoding.PEM).decode(),
+        certificate=certificate,
+        request_pem=None,
     )
     token_days = axis.settings.access.token_days
     submit_enrollment_request(

@@ -33,6 +33,7 @@ from adapters.tools.demo.showcase.registration import ACCOUNTS, ShowcaseAccount
 from axis.services.accounts.sessions import begin_session
 from axis.services.installation.resources import get_console_url
 from axis.settings import Settings
+from axis.structs import prepare_struct_type
 
 LINK_LIFETIME: Final = timedelta(hours=12)
 SESSION_COOKIE: Final = get_session_cookie_name(secure=False)
@@ -93,7 +94,7 @@ def _find_account(home: Path, path: str, now: datetime) -> ShowcaseAccount | Non
     match = _LINK_PATH.fullmatch(path)
     if match is None or not (file := _get_link_file(home, match[1])).exists():
         return None
-    link = msgspec.json.decode(file.read_bytes(), type=_StoredLink)
+    link = msgspec.json.decode(file.read_bytes(), type=prepare_struct_type(_StoredLink))
     return ACCOUNTS[link.account] if now < link.expires_at else None
 
 

@@ -18,6 +18,7 @@ import httpx
 import pytest
 import sqlalchemy as sa
 from click.testing import CliRunner
+from playwright.sync_api import Browser, Page, sync_playwright
 
 from adapters.tools.demo.showcase import country, registration
 from adapters.tools.demo.showcase.history import compute_hourly_documents
@@ -29,6 +30,7 @@ from axis.errors import AxisError
 from axis.services.installation.resources import get_console_url, open_database
 from axis.settings import load_settings
 from cli import axis
+from tests.support.chromium import WIDE, check_page, find_chromium, launch_chromium
 from tests.support.paths import CHECKOUT
 from tests.support.processes import processes_below
 
@@ -112,6 +114,7 @@ def showcase(tmp_path: Path) -> Iterator[RunningShowcase]:
 
 # One test, because workers would each start a showcase of their own for several tests.
 @pytest.mark.system
+@pytest.mark.browser
 @pytest.mark.rabbitmq
 @pytest.mark.timeout(900)
 def test_the_showcase_works_from_its_links_until_ctrl_c(showcase: RunningShowcase, tmp_path: Path):
@@ -119,7 +122,11 @@ def test_the_showcase_works_from_its_links_until_ctrl_c(showcase: RunningShowcas
     check_links_refuse_misuse(showcase)
     check_problems(showcase)
     check_traffic_and_records(showcase)
-    check_samples(showcase)
+    with sync_playwright() as playwright, launch_chromium(playwright, find_chromium()) as browser:
+        check_registrar_connects_a_commune(
+            showcase, sign_in(browser, showcase, "registrar-nghe-an")
+        )
+        check_auditor_downloads_files(showcase, sign_in(browser, showcase, "auditor"))
     with start_command(tmp_path) as second:
         fresh = parse_links(second.communicate()[0])
     assert second.returncode == 0
@@ -191,19 +198,78 @@ def check_traffic_and_records(showcase: RunningShowcase) -> None:
         time.sleep(0.5)
     showcase.run("audit", "consistency")
     showcase.run("ledger", "verify")
-    (found,) = showcase.list_rows("search", "on dinh doi song nhan dan")
-    evidence = str(showcase.home / "evidence.asice")
-    showcase.run("evidence", "make", found["package_id"], "--output", evidence, "--why", "thử")
 
 
-def check_samples(showcase: RunningShowcase) -> None:
-    commune, file = registration.SAMPLE_COMMUNE, showcase.home / "commune.csv"
-    file.write_text(country.format_office_list([commune]), encoding="utf-8")
-    for offices in (registration.get_sample_list(showcase.home), file):
-        showcase.run("office", "import", str(offices))
-    certificate = str(registration.get_sample_certificate(showcase.home))
-    showcase.run("cert", "register", certificate, "--office", commune.code)
+def sign_in(browser: Browser, showcase: RunningShowcase, account: str) -> Page:
+    page = browser.new_page(viewport=WIDE, locale="vi-VN", reduced_motion="reduce")
+    page.set_default_timeout(120_000)
+    page.goto(showcase.links[account])
+    page.get_by_role("button").click()
+    page.wait_for_url(f"{showcase.url}/")
+    return page
+
+
+def follow(page: Page, path: str) -> None:
+    """Click the page's first link to a path of the console."""
+    page.locator(f":is(nav.menu, main) a[href^='/console{path}']").first.click()
+
+
+def submit_form(page: Page, look: str = "", **fields: str | Path) -> None:
+    """Fill in an administration form, and confirm its preview."""
+    for name, value in {**fields, "why": "Quyết định 12/QĐ-UBND"}.items():
+        field = page.locator(f"#field-{name}")
+        field.set_input_files(value) if isinstance(value, Path) else field.fill(value)
+    for step, button in (("form", "Xem trước"), ("preview", "Xác nhận")):
+        if look:
+            check_page(page, f"{look}-{step}")
+        with page.expect_navigation() as navigation:
+            page.get_by_role("button", name=button).click()
+        assert navigation.value.status == 200, page.inner_text("main")
+    if look:
+        check_page(page, f"{look}-result")
+
+
+def check_registrar_connects_a_commune(showcase: RunningShowcase, page: Page) -> None:
+    commune = registration.SAMPLE_COMMUNE
+    follow(page, "/admin")
+    follow(page, "/admin/office/add")
+    submit_form(page, code=commune.code, name=commune.name)
+    follow(page, "/admin/system/add")
+    submit_form(page, system_id="xa-hung-nguyen")
+    follow(page, "/admin/token/new")
+    submit_form(page, "token")
+    headers = {"authorization": f"Bearer {page.inner_text('dl.secrets code')}"}
+    follow(page, "/admin/certificate/register")
+    submit_form(page, file=registration.get_sample_certificate(showcase.home))
+    assert len(showcase.list_rows("cert", "list", "--office", commune.code)) == 1
     showcase.run("cert", "check")
+    mailbox = showcase.url.replace("/console", "/v1/mailbox")
+    assert httpx.get(mailbox, headers=headers, trust_env=False, timeout=60).status_code == 200
+    follow(page, "/admin")
+    follow(page, "/admin/office/import")
+    submit_form(page, "import", source=registration.get_sample_list(showcase.home))
+    showcase.run("office", "show", "H41.121")
+    follow(page, "/admin")
+    follow(page, "/admin/enrollments")
+    follow(page, "/admin/enrollment/approve")
+    submit_form(page, fingerprint=showcase.list_rows("enrollment", "list")[0]["fingerprint"])
+    assert [row["state"] for row in showcase.list_rows("enrollment", "list")] == ["approved"]
+
+
+def check_auditor_downloads_files(showcase: RunningShowcase, page: Page) -> None:
+    follow(page, "/downloads")
+    with page.expect_download() as report:
+        page.locator("#report button[type=submit]").click()
+    assert report.value.path().read_bytes().startswith(b"%PDF-")
+    page.get_by_role("searchbox").fill("on dinh doi song nhan dan")
+    page.keyboard.press("Enter")
+    follow(page, "/document/")
+    page.locator("form[action$='/evidence'] input[name=why]").fill("Quyết định 7/QĐ-TTr")
+    with page.expect_download() as evidence:
+        page.keyboard.press("Enter")
+    path = showcase.home / evidence.value.suggested_filename
+    evidence.value.save_as(path)
+    showcase.run("evidence", "verify", str(path), "--key", showcase.run("ledger", "key").strip())
 
 
 def test_a_new_showcase_deletes_the_files_of_the_previous_one(tmp_path: Path):
