@@ -67,14 +67,7 @@ CONTACT_COLUMNS: Final = (
         *("Telephone", "E-mail", "Contact of"),
     ),
     (
-        *(
-            "Tỉnh, thành phố",
-            "Mã",
-            "Cơ quan",
-            "Lượt chuyển phát",
-            "Khẩn",
-            "Lâu nhất (giờ Việt Nam)",
-        ),
+        *("Tỉnh, thành phố", "Mã", "Cơ quan", "Lượt giao", "Khẩn", "Lâu nhất (giờ Việt Nam)"),
         *("Điện thoại", "Thư điện tử", "Đầu mối thuộc"),
     ),
 )

@@ -317,7 +317,7 @@ def list_document_packages(
 
     Statuses come last, so that the statuses of a circular cannot displace a later recall.
     """
-    is_status = sa.case((PACKAGE.c.kind == "status", 1), else_=0)
+    is_status = sa.case((PACKAGE.c.status_code.is_not(None), 1), else_=0)
     query = (
         sa.select(PACKAGE)
         .where(PACKAGE.c.document_id == document_id)

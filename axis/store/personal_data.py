@@ -18,6 +18,7 @@ from axis.store.tables.delivery import PACKAGE
 from axis.store.tables.delivery_tracking import REMINDER
 from axis.store.tables.directory import OFFICE_CONTACT
 from axis.store.tables.trust import CERTIFICATE
+from axis.structs import prepare_struct_type
 from axis.trust.pdf.values import SignatureReport
 
 #: The columns that define an account; :func:`_list_actor_columns` yields the other columns that
@@ -66,7 +67,7 @@ def count_packages_by_certificate_name(connection: sa.Connection, words: Sequenc
 def count_pdf_files_by_signer(connection: sa.Connection, words: Sequence[str]) -> int:
     """Count the distinct checked PDF files with a signer whose name contains all given words."""
     query = sa.select(SIGNATURE_REPORT.c.digest, SIGNATURE_REPORT.c.report)
-    decoder = msgspec.json.Decoder(SignatureReport)
+    decoder = msgspec.json.Decoder(prepare_struct_type(SignatureReport))
     return len(
         {
             digest

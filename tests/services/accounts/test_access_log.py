@@ -232,14 +232,14 @@ def test_nobody_orders_in_the_name_of_another_by_a_variable(
 def test_whole_documents_need_a_keeper_and_a_reason(with_reader: CommandLine) -> None:
     words = ("evidence", "make", SIGN, "--output", str(with_reader.home / "x.asice"))
     assert with_reader.refusal("lan", *words, "--why", "tòa án").facts["role"] == "keeper"
-    assert with_reader.refusal("hoa", *words, "--why", "tòa án").code == "evidence.no-seal"
+    assert with_reader.refusal("hoa", *words, "--why", "tòa án").code == "evidence.not-signed"
     (look,) = list_document_accesses(with_reader.engine, SIGN, limit=9)
     assert (look.who, look.action, look.why) == ("hoa", "evidence make", "tòa án")
 
 
 def test_evidence_without_a_reason_is_recorded_as_not_stated(with_reader: CommandLine) -> None:
     result = with_reader("hoa", "evidence", "make", SIGN, "--output", str(with_reader.home / "x"))
-    assert result.exception.code == "evidence.no-seal"
+    assert result.exception.code == "evidence.not-signed"
     assert "--why" in result.stderr
     (look,) = list_document_accesses(with_reader.engine, SIGN, limit=9)
     assert look.why == "not stated"
@@ -251,7 +251,7 @@ def test_without_administrators_reading_needs_no_role_and_is_recorded(
 ) -> None:
     add_document(command_line.engine)
     words = ("evidence", "make", SIGN, "--output", str(command_line.home / "x.asice"))
-    assert command_line.refusal("root", *words).code == "evidence.no-seal"
+    assert command_line.refusal("root", *words).code == "evidence.not-signed"
     assert command_line("root", "trace", SIGN).exit_code == 0
     assert [look.action for look in list_document_accesses(command_line.engine, SIGN, limit=9)] == [
         "trace",

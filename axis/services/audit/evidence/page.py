@@ -20,6 +20,7 @@ import msgspec
 from axis.errors import AxisError
 from axis.services.audit.evidence.container import PAGE_PATH
 from axis.services.audit.evidence.statement import EvidenceStatement
+from axis.structs import prepare_struct_type
 
 _SCRIPTS: Final = (
     "sha256.js",
@@ -75,7 +76,9 @@ def parse_statement(page: bytes) -> EvidenceStatement:
     """
     start = page.find(_STATEMENT_TAG) + len(_STATEMENT_TAG)
     try:
-        return msgspec.json.decode(page[start : page.find(_END_TAG, start)], type=EvidenceStatement)
+        return msgspec.json.decode(
+            page[start : page.find(_END_TAG, start)], type=prepare_struct_type(EvidenceStatement)
+        )
     except msgspec.DecodeError as error:
         raise AxisError(
             "evidence.container-malformed", reason=f"the statement in {PAGE_PATH} is unreadable"

@@ -30,6 +30,7 @@ from axis.services.audit.evidence.page import parse_statement
 from axis.services.audit.evidence.seal import verify_ledger_signature
 from axis.services.audit.evidence.statement import EvidenceStatement
 from axis.services.audit.evidence.xades import verify_digests
+from axis.structs import prepare_struct_type
 from axis.trust.extensions import strip_malformed_extensions
 from axis.trust.pdf.values import SignatureReport
 
@@ -179,7 +180,7 @@ def _read_reports(
         if receipt.leaf.event == LedgerEvent.ATTACHMENT_CHECK and receipt.leaf.facts
     }
     return {
-        digest: msgspec.json.decode(container.read(name), type=SignatureReport)
+        digest: msgspec.json.decode(container.read(name), type=prepare_struct_type(SignatureReport))
         for digest in digests
         if (name := f"signatures/{digest}.json") in container.digests
     }

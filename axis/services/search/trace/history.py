@@ -305,7 +305,7 @@ def _load_related_packages(
     known_documents: set[str] = set()
     known_cases: set[tuple[str, str]] = set()
     fresh = {package.id: package for package in named}
-    while fresh and sum(p.kind != "status" for p in family.values()) < MAX_HISTORY_PACKAGES:
+    while fresh and sum(p.status_code is None for p in family.values()) < MAX_HISTORY_PACKAGES:
         family |= fresh
         documents = {package.document_id for package in fresh.values() if package.document_id}
         for document_id in sorted(documents - known_documents):

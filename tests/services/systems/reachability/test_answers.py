@@ -34,7 +34,7 @@ def rows(world: Running) -> dict[str, int]:
         return {
             table.name: connection.scalar(sa.select(sa.func.count()).select_from(table)) or 0
             for table in METADATA.tables.values()
-            if table is not SYSTEM_CALL
+            if table.name not in (SYSTEM_CALL.name, "credential_use")
         }
 
 
