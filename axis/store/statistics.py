@@ -482,7 +482,7 @@ def _count_sent_packages(
     *,
     levels: sa.Subquery | None = None,
     only_refused: bool = False,
-) -> Sequence[sa.Row[Any]]:
+) -> Sequence[Sequence[Any]]:
     at = PACKAGE.c.decided_at
     hour = _truncate_to_hour(connection, at).label("hour")
     # The sender of a refused package may be unknown; then only its code as written is available.
@@ -522,7 +522,7 @@ def _count_incoming_deliveries(
     office_id: str | None,
     *,
     levels: sa.Subquery | None = None,
-) -> Sequence[sa.Row[Any]]:
+) -> Sequence[Sequence[Any]]:
     at = DELIVERY.c.routed_at
     hour = _truncate_to_hour(connection, at).label("hour")
     office: sa.ColumnElement[str] = DELIVERY.c.office_id

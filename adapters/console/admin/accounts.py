@@ -62,6 +62,7 @@ def show_accounts(request: ConsoleRequest) -> ConsoleResponse:
         "admin/accounts.html",
         accounts=list_visible_accounts(request),
         roles=list_roles(request.installation.engine),
+        kinds=ConsoleAccountKind,
         role_labels=ROLE_LABELS,
         office_of=make_office_lookup_by_id(get_current_directory(request), request.now),
     )

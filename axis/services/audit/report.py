@@ -275,7 +275,7 @@ def _build_data_sheets(
         ("Số liệu", "Figures"), ("Từng cơ quan", "Offices"), ("Từng ngày", "Days")
     )
     unknown, total = translate(_UNKNOWN_SENDER, ("Tổng cộng", "Total"))
-    office_rows = [
+    office_rows: list[Sequence[str | int]] = [
         (place.code, place.name or unknown, place.province_name, *_sum_counts(lines))
         for place, lines in group_report_lines(report.lines, ReportScope(), ReportGrouping.OFFICE)
     ]
