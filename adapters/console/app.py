@@ -16,7 +16,6 @@ from starlette.types import ASGIApp, Receive, Scope, Send
 
 from adapters.console.download_sender import DownloadSender
 from adapters.console.files import serve_static_file
-from adapters.console.naming import get_current_directory
 from adapters.console.pages import PAGE_ROUTES, PageRoute
 from adapters.console.render import render_error_page
 from adapters.console.request import ConsoleRequest, parse_cookies, parse_form_fields, read_form
@@ -34,7 +33,6 @@ from adapters.gateway.identity import get_client_address
 from adapters.gateway.installation import GatewayServices
 from adapters.gateway.limits import GatewayRateLimiter
 from adapters.gateway.refusals import as_refusal
-from axis.directory.scope import build_province_scope
 from axis.errors import AxisError, FaultCategory, Lang
 from axis.ledger.entry import EntrySealer
 from axis.services.accounts.access_log import DocumentAccess, record_access
@@ -177,10 +175,10 @@ class ConsoleApp:
         if user.must_change and request.path not in ("/account", "/signout"):
             return redirect(request.link("/account"))
         if user.province_id is not None:
+            offices = self._installation.offices
             if request.method == "POST":  # a change is never authorised by an outdated directory
-                self._installation.offices.expire()
-            directory = get_current_directory(request)
-            request.scope = build_province_scope(directory, user.province_id, request.now)
+                offices.expire()
+            request.scope = offices.get_province_scope(user.province_id, request.now)
             if not page.is_scoped:
                 raise AxisError("signin.other-province", province=request.scope.province.name)
         response = page.make(request)

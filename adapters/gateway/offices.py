@@ -9,6 +9,7 @@ from typing import TYPE_CHECKING, NamedTuple
 
 from axis.delivery.values import Package
 from axis.directory.ownership import FormerSystemIndex, can_read_sent_package
+from axis.directory.scope import ProvinceScope, build_province_scope
 from axis.directory.search import OfficeNameIndex
 from axis.directory.snapshot import Directory
 from axis.services.installation.cache import CachedValue
@@ -33,6 +34,8 @@ class GatewayDirectoryCache:
     def __init__(self, engine: Engine) -> None:
         self._engine = engine
         self._listed = CachedValue(self._reload)
+        #: by province: the directory's version and period, and the scope that was built for them
+        self._scopes: dict[str, tuple[tuple[int, int], ProvinceScope]] = {}
         self._former_systems: FormerSystemIndex | None = None
         self._former_systems_lock = threading.Lock()
 
@@ -49,6 +52,16 @@ class GatewayDirectoryCache:
     def expire(self) -> None:
         """Make the next call of :meth:`current` check the database. Call this in a thread."""
         self._listed.expire()
+
+    def get_province_scope(self, province_id: str, at: datetime) -> ProvinceScope:
+        """Return the scope of a province in the current directory. Call this in a thread."""
+        directory = self.current().directory
+        period = directory.version, directory.get_period_index(at)
+        cached = self._scopes.get(province_id)
+        if cached is None or cached[0] != period:
+            cached = period, build_province_scope(directory, province_id, at)
+            self._scopes[province_id] = cached
+        return cached[1]
 
     def can_read_package(self, system_id: str, package: Package, *, at: datetime) -> bool:
         """Return whether a system may read a package as its sender. Call this in a thread.

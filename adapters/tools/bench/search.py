@@ -60,7 +60,8 @@ def run_search_bench(
                     engine,
                     home,
                     _build_page_paths(engine),
-                    province_paths=_build_document_paths(engine, sender="H01%"),
+                    province_paths={"overview": lambda _: "/"}
+                    | _build_document_paths(engine, sender="H01%"),
                     asked=bench.asked,
                     measure=time_calls_ms,
                     say=say,
