@@ -399,3 +399,17 @@ async def test_contradictory_statuses_in_one_batch_get_one_yes_and_one_no(
     assert [answer.accepted for answer in answers] == [True, False]
     assert answers[1].refusal is not None
     assert answers[1].refusal.code == "status.registered-before"
+
+
+async def test_statuses_do_not_displace_a_later_change_from_a_full_history(
+    axis: Installation,
+) -> None:
+    paper = document(to=(H41, H14))
+    recall = replace(change(BusinessType.RECALL, paper), document_id=paper.document_id)
+    async with axis.running():
+        packages = [await send(axis, paper)]
+        for code in (H41, H14):
+            assert (await report(axis, "01", paper, by=code)).accepted
+        packages.append(await send(axis, recall))
+    history = load_document_history(axis.engine, str(packages[0].id), per_document=2)
+    assert [package.id for package in history.packages] == [package.id for package in packages]
