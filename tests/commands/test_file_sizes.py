@@ -16,6 +16,8 @@ from tests.support.policy_commands import Call, axis
 
 __all__ = ["axis"]
 
+LEDGER_KEY = "axis.example/ledger/2026+48ff05ba+AbmBSgST4Z7VcjbKe7w+WL5gchczEiseUISYg5gXS/5g"
+
 
 @pytest.fixture
 def files(tmp_path: Path) -> None:
@@ -38,7 +40,8 @@ def files(tmp_path: Path) -> None:
         ("send large --system old-eoffice", "envelope.too-large"),
         ("office import large", "table.too-large"),
         ("receipt verify small.edxml --key large", "file.too-large"),
-        ("evidence verify large --key large", "evidence.container-malformed"),
+        ("evidence verify small.edxml --key large", "file.too-large"),
+        (f"evidence verify large --key {LEDGER_KEY}", "evidence.container-malformed"),
     ],
 )
 @pytest.mark.usefixtures("files")
