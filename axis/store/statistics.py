@@ -433,7 +433,7 @@ def count_hourly_by_level(
     found: dict[tuple[datetime, str, str], HourlyCount] = {}
     refused: list[HourlyCount] = []
 
-    def of(row: sa.Row[Any]) -> HourlyCount:
+    def of(row: sa.Row[*tuple[Any, ...]]) -> HourlyCount:
         key = (row.hour, row.office_id, row.type)
         new = HourlyCount(hour=row.hour, office_id="", level=row.office_id, type=row.type)
         return found.setdefault(key, new)
@@ -482,7 +482,7 @@ def _count_sent_packages(
     *,
     levels: sa.Subquery | None = None,
     only_refused: bool = False,
-) -> Sequence[Sequence[Any]]:
+) -> Sequence[sa.Row[*tuple[Any, ...]]]:
     at = PACKAGE.c.decided_at
     hour = _truncate_to_hour(connection, at).label("hour")
     # The sender of a refused package may be unknown; then only its code as written is available.
@@ -522,7 +522,7 @@ def _count_incoming_deliveries(
     office_id: str | None,
     *,
     levels: sa.Subquery | None = None,
-) -> Sequence[Sequence[Any]]:
+) -> Sequence[sa.Row[*tuple[Any, ...]]]:
     at = DELIVERY.c.routed_at
     hour = _truncate_to_hour(connection, at).label("hour")
     office: sa.ColumnElement[str] = DELIVERY.c.office_id
