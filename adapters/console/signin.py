@@ -17,7 +17,6 @@ from axis.services.accounts.console_accounts import authenticate_with_password, 
 from axis.services.accounts.errors import PasswordWeakError, SigninDeniedError
 from axis.services.accounts.passwords import MIN_PASSWORD_LENGTH
 from axis.services.accounts.sessions import SessionTimeouts, begin_session, sign_out
-from axis.services.installation.key_files import read_key_file
 from axis.settings import Settings
 
 if TYPE_CHECKING:
@@ -72,14 +71,13 @@ def handle_sign_in(visit: ConsoleRequest) -> ConsoleResponse:
         response = render_page(visit, "signin.html", **values)
         return ConsoleResponse(body=response.body, headers=(form_cookie,))
     installation = visit.installation
-    settings = installation.settings
     try:
         account = authenticate_with_password(
             installation.engine,
             visit.text("name", most=64),
             visit.get_password("password"),
             visit.text("code", most=16),
-            key=lambda: read_key_file(settings.path(settings.access.key)),
+            key=installation.read_access_key,
             now=visit.now,
         )
     except SigninDeniedError as error:

@@ -111,7 +111,7 @@ class GatewayServices:
         self.engine = engine
         self.bodies = open_body_store(settings)
         self.appends = UploadAppendTracker()
-        self.callers = CallerAuthenticator(engine, self._read_secret_key)
+        self.callers = CallerAuthenticator(engine, self.read_access_key)
         self.calls = SystemActivityRecorder(engine)
         self.connection_checks = PendingConnectionChecks(engine)
         self.offices = GatewayDirectoryCache(engine)
@@ -394,7 +394,8 @@ class GatewayServices:
         record_pending_packages(self.engine, notices)
         return [None for _ in notices]
 
-    def _read_secret_key(self) -> bytes:
+    def read_access_key(self) -> bytes:
+        """Read the key that encrypts shared secrets and authenticator secrets."""
         return read_key_file(self.settings.path(self.settings.access.key))
 
     def _on_verdict(self, notice: VerdictNotice) -> None:

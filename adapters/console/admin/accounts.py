@@ -32,7 +32,6 @@ from axis.services.accounts.console_accounts import (
     reset_account,
 )
 from axis.services.accounts.passwords import build_totp_uri
-from axis.services.installation.key_files import read_key_file
 from axis.trust.roles import AdminRole
 
 if TYPE_CHECKING:
@@ -86,7 +85,7 @@ def _prepare_add(request: ConsoleRequest, given: FormInput) -> ActionPlan:
             kind,
             office=code if is_viewer else None,
             province=None if is_viewer else code,
-            key=None if given["openid"] else _read_access_key(request),
+            key=None if given["openid"] else request.installation.read_access_key(),
             by=request.person.name,
             now=request.now,
         )
@@ -121,7 +120,7 @@ def _prepare_reset(request: ConsoleRequest, given: FormInput) -> ActionPlan:
     say, name = request.say, _require_account(request, given["name"])
 
     def apply() -> ActionResult:
-        key = _read_access_key(request)
+        key = request.installation.read_access_key()
         credentials = reset_account(request.installation.engine, name, key=key)
         message = say(f"Đã cấp lại mật khẩu cho {name}.", f"The account {name} was reset.")
         return _build_result(request, message, credentials)
@@ -187,11 +186,6 @@ def _require_account(request: ConsoleRequest, name: str) -> str:
     if all(account.name != name for account in list_visible_accounts(request)):
         raise AxisError("signin.account-unknown", name=name)
     return name
-
-
-def _read_access_key(request: ConsoleRequest) -> bytes:
-    settings = request.installation.settings
-    return read_key_file(settings.path(settings.access.key))
 
 
 def _build_result(
