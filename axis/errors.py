@@ -10,7 +10,7 @@ from __future__ import annotations
 
 import re
 import tomllib
-from collections.abc import Mapping
+from collections.abc import Iterator, Mapping
 from dataclasses import dataclass, field
 from datetime import datetime
 from enum import StrEnum
@@ -189,18 +189,41 @@ class AxisError(Exception):
 #: The error classes that define their own code, by code.
 _ERROR_CLASSES: Final[dict[str, type[AxisError]]] = {}
 _CATALOGUE_FILES: Final = [Path(__file__).with_name("errors.toml")]
+#: The line that starts an entry in a catalogue file, such as ``["access.denied"]``.
+_TABLE_HEADER: Final = re.compile(r"""\n[ \t]*\[ *["']?([^"'\]\s]+)["']? *\]""")
+
+
+class _ErrorCatalogue(Mapping[str, ErrorEntry]):
+    """The catalogue entries by code. Each entry is parsed when it is first read.
+
+    A command needs only a few entries, and parsing all of them would slow it down noticeably.
+    """
+
+    def __init__(self, tables: Mapping[str, str]) -> None:
+        self._tables = tables
+        self._entries: dict[str, ErrorEntry] = {}
+
+    def __getitem__(self, code: str) -> ErrorEntry:
+        if code not in self._entries:
+            row = tomllib.loads(self._tables[code])
+            self._entries[code] = ErrorEntry(**{**row, "fault": FaultCategory(row["fault"])})
+        return self._entries[code]
+
+    def __iter__(self) -> Iterator[str]:
+        return iter(sorted(self._tables))
+
+    def __len__(self) -> int:
+        return len(self._tables)
 
 
 @cache
 def load_error_catalogue() -> Mapping[str, ErrorEntry]:
     """Return the catalogue entries of all error codes."""
-    rows: dict[str, Any] = {}
+    tables: dict[str, str] = {}
     for file in _CATALOGUE_FILES:
-        rows |= tomllib.loads(file.read_text(encoding="utf-8"))
-    return {
-        code: ErrorEntry(**{**row, "fault": FaultCategory(row["fault"])})
-        for code, row in sorted(rows.items())
-    }
+        _, *parts = _TABLE_HEADER.split("\n" + file.read_text(encoding="utf-8"))
+        tables.update(zip(parts[::2], parts[1::2], strict=True))
+    return _ErrorCatalogue(tables)
 
 
 def register_error_catalogue(file: Path) -> None:

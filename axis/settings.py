@@ -127,6 +127,7 @@ class IntakeSettings(SettingsSection, frozen=True):
     waiting: int = 100_000  #: maximum number of packages in the intake queue
     free_bytes: int = 1024 * 1024 * 1024  #: minimum free space on the disk that stores bodies
     retry_after_s: int = 30  #: retry delay that is returned to senders
+    inline_bytes: int = 48 * 1024  #: largest package that travels through RabbitMQ; 0: none
 
 
 class GatewaySettings(SettingsSection, frozen=True):
@@ -212,6 +213,24 @@ class VxpApiSettings(SettingsSection, frozen=True):
     sent_days: int = 30  #: period that getSentEdocList covers if no dates are given
 
 
+class PortalSettings(SettingsSection, frozen=True):
+    """Settings for the synchronization of dossiers with the National Public Service Portal."""
+
+    session_minutes: int = 60  #: lifetime of a session; some clients use one for 10 minutes
+    bind_sessions: bool = True  #: accept a session only from the address that logged in
+    default_dstcode: str = ""  #: destination of calls without a dstcode; empty: they are refused
+    routes: tuple[str, ...] = ()  #: entries DSTCODE=OFFICE that send calls to another office
+    early_clients: tuple[str, ...] = ()  #: systems that expect "00" instead of "0" for a success
+    forward_url: str = ""  #: the Portal's URL, up to /mapi; empty: calls stay in the mailbox
+    forward_system: str = ""  #: the system from whose mailbox calls are forwarded
+    forward_user: str = ""  #: the user name with which the axis logs in to the Portal
+    forward_password_file: str = ""  #: path of the file with that user's password
+    forward_ca: str = ""  #: PEM file of additional CAs trusted for the Portal's certificate
+    forward_timeout_s: float = 30.0  #: timeout for the Portal's response
+    retry_first_s: float = 2.0  #: initial retry delay after a failed attempt; doubles each time
+    retry_most_s: float = 60.0  #: maximum retry delay
+
+
 class WebhookSenderSettings(SettingsSection, frozen=True):
     """Settings for the webhook sender, which pushes deliveries to systems' endpoints."""
 
@@ -293,6 +312,7 @@ class Settings(SettingsSection, frozen=True):
     attachments: AttachmentSettings = AttachmentSettings()
     hub: HubSettings = HubSettings()
     vxp: VxpApiSettings = VxpApiSettings()
+    portal: PortalSettings = PortalSettings()
     courier: WebhookSenderSettings = WebhookSenderSettings()
     peer: PeerSettings = PeerSettings()
     clock: SchedulerSettings = SchedulerSettings()
@@ -377,7 +397,7 @@ _SERVICE_VARIABLE_PATTERN: Final = re.compile(
 )
 
 #: Environment variables that control commands and are not settings.
-_COMMAND_VARIABLES = frozenset({"AXIS_CONFIG", "AXIS_LANG"})
+_COMMAND_VARIABLES = frozenset({"AXIS_CONFIG", "AXIS_LANG", "AXIS_PKCS11_MODULE"})
 
 
 def load_settings(path: Path | None = None, *, anew: bool = False) -> Settings:

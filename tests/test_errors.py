@@ -4,11 +4,14 @@ from __future__ import annotations
 
 import copy
 import pickle
+import tomllib
+from pathlib import Path
 
 import pytest
 
 from axis.errors import (
     AxisError,
+    ErrorEntry,
     ErrorLocation,
     FaultCategory,
     Refusal,
@@ -62,6 +65,14 @@ def test_an_error_that_is_caught_keeps_its_class_between_processes():
     error = DatabaseUnavailableError(host="db")
     assert type(pickle.loads(pickle.dumps(error))) is DatabaseUnavailableError
     assert type(refusal_to_error(error.refusal)) is DatabaseUnavailableError
+
+
+def test_the_catalogue_has_the_same_entries_as_its_files_parsed_whole():
+    rows = {}
+    for folder in ("axis", "adapters"):
+        file = Path(__file__).parents[1] / folder / "errors.toml"
+        rows |= tomllib.loads(file.read_text(encoding="utf-8"))
+    assert dict(load_error_catalogue()) == {code: ErrorEntry(**row) for code, row in rows.items()}
 
 
 def test_the_catalogue_is_sorted_and_complete():
