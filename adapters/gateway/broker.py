@@ -17,7 +17,7 @@ from aiormq.channel import Channel
 
 from axis.broker.connection import CONNECTION_ERRORS, open_channel, open_connection
 from axis.broker.errors import BusUnavailableError, NoticeUnreadableError, UnsafeQueueError
-from axis.broker.notices import VerdictNotice, parse_notice
+from axis.broker.notices import VerdictBatchNotice, VerdictNotice, parse_notice
 from axis.broker.outage import add_jitter
 from axis.broker.publisher import NoticePublisher
 from axis.broker.topology import declare_topology
@@ -142,8 +142,9 @@ class BrokerConnection:
             return
         with suppress(NoticeUnreadableError):
             notice = parse_notice(message.body, queue=self._reply_to or "")
-            if isinstance(notice, VerdictNotice):
-                self._on_verdict(notice)
+            for each in notice.verdicts if isinstance(notice, VerdictBatchNotice) else [notice]:
+                if isinstance(each, VerdictNotice):
+                    self._on_verdict(each)
 
     def _build_unavailable_error(self) -> IntakeBusyError:
         return IntakeBusyError(

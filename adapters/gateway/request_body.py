@@ -63,6 +63,9 @@ async def read_body_chunks(
             raise AxisError("http.body-too-large", limit=limit)
         if clock() - began > patience_s and size < MIN_BYTES_PER_S * (clock() - began):
             raise AxisError("http.too-slow", limit=int(patience_s))
+        if not gathered and piece and (len(piece) >= CHUNK_BYTES // 2 or not more):
+            yield piece  # without copying it
+            continue
         gathered += piece
         if len(gathered) >= CHUNK_BYTES:
             yield bytes(gathered)

@@ -1,8 +1,8 @@
 """Define and serialise notices, the small messages that are sent through RabbitMQ.
 
-A notice contains ids, digests and routes, but never a body. It is only a pointer: its consumer
-reads the actual state from the database and the body store. Only a verdict notice may include its
-result, which the relay has already recorded.
+A notice contains ids, digests and routes. Its consumer reads the actual state from the database
+and the body store. There are two exceptions: an intake notice may carry a small package, and a
+verdict notice may include its result, which the relay has already recorded.
 """
 
 from __future__ import annotations
@@ -24,20 +24,23 @@ _JSON_NULL: Final = msgspec.Raw(b"null")
 
 
 class IntakeNotice(msgspec.Struct, frozen=True, kw_only=True, tag="intake", tag_field="type"):
-    """A notice that an uploaded package has been stored and awaits validation."""
+    """A notice that an uploaded package awaits validation."""
 
     package_id: UUID
     system_id: str
     digest: str  #: SHA-256 of the body, hex
     size_bytes: int
     door: str
-    received_at: datetime  #: when the last byte was durable
+    received_at: datetime  #: when the upload began
     reply_to: str | None = None  #: queue of the API that waits for the verdict
     relayed: str | None = None  #: the ledger entry under which another axis forwarded it
     forwarded_to: tuple[str, ...] | None = None  #: the addresses for which it was forwarded
     routed_at: datetime | None = None  #: when the peer last routed it to these addresses
     reports_for: str | None = None  #: for a status, the address to which the peer has applied it
     stored: bool = True  #: false if the body was over the size limit and not kept
+    content: bytes | None = None  #: a small body, which the relay must store
+    checksum: bytes | None = None  #: of a stored body; see :mod:`axis.trust.inspection.files`
+    reads_batches: bool = False  #: ``reply_to`` understands a :class:`VerdictBatchNotice`
 
 
 class DeliveryNotice(msgspec.Struct, frozen=True, kw_only=True, tag="delivery", tag_field="type"):
@@ -67,8 +70,20 @@ class VerdictNotice(msgspec.Struct, frozen=True, kw_only=True, tag="verdict", ta
     result: msgspec.Raw = _JSON_NULL  #: see :func:`decode_result`
 
 
-Notice = IntakeNotice | DeliveryNotice | VerdictNotice
+class VerdictBatchNotice(msgspec.Struct, frozen=True, tag="verdicts", tag_field="type"):
+    """All verdicts of one batch for one gateway."""
 
+    verdicts: list[VerdictNotice]
+
+
+Notice = IntakeNotice | DeliveryNotice | VerdictNotice | VerdictBatchNotice
+
+
+class _SizedNotice(msgspec.Struct):
+    size_bytes: int
+
+
+_size_decoder = msgspec.json.Decoder(prepare_struct_type(_SizedNotice))
 _encoder = msgspec.json.Encoder()
 _decoder: msgspec.json.Decoder[Notice] = msgspec.json.Decoder(prepare_struct_type(Notice))
 _result_decoder: msgspec.json.Decoder[VerdictResult | None] = msgspec.json.Decoder(
@@ -93,6 +108,14 @@ def parse_notice(body: bytes, *, queue: str) -> Notice:
         raise NoticeUnreadableError(queue=queue, reason=str(error)) from error
     except UnicodeDecodeError as error:
         raise NoticeUnreadableError(queue=queue, reason="the message is not valid UTF-8") from error
+
+
+def read_package_size(body: bytes) -> int:
+    """Return the package size in a notice without decoding the rest, or 0 if there is none."""
+    try:
+        return _size_decoder.decode(body).size_bytes
+    except (msgspec.MsgspecError, UnicodeDecodeError):
+        return 0
 
 
 def parse_delivery_notice(body: bytes, *, queue: str) -> DeliveryNotice:

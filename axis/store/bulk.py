@@ -104,7 +104,7 @@ class InsertBatch(NamedTuple):
 
 #: Up to this many rows are inserted with one statement. That is faster than COPY, which needs two
 #: round trips for each table and pays off only for many rows.
-MAX_ROWS_WITHOUT_COPY: Final = 32
+MAX_ROWS_WITHOUT_COPY: Final = 100
 
 
 def insert_batches(connection: sa.Connection, new: Sequence[InsertBatch]) -> None:

@@ -6,7 +6,6 @@ SQLite: a lock on a file next to the database, which the kernel releases when th
 
 from __future__ import annotations
 
-import fcntl
 import os
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager
@@ -27,6 +26,7 @@ _ADVISORY_KEYS: Final = {
     "notary": 0x61786973_6E6F7461,  #: "axisnota"
     "clock": 0x61786973_636C6F63,  #: "axiscloc"
     "init": 0x61786973_696E6974,  #: "axisinit"
+    "portal": 0x61786973_706F7274,  #: "axisport"
 }
 
 
@@ -70,7 +70,7 @@ class RoleLock:
 def hold_role_lock(engine: sa.Engine, office: str = "notary") -> Iterator[RoleLock]:
     """Hold the lock for a process role while the ``with`` block runs.
 
-    The role is ``notary``, ``clock`` (the scheduler) or ``init``.
+    The role is ``notary``, ``clock`` (the scheduler), ``init`` or ``portal`` (the forwarder).
 
     Raises:
         NotaryBusyError: another process or thread holds the lock.
@@ -158,6 +158,8 @@ def _hold_advisory_lock(engine: sa.Engine, number: int) -> Iterator[RoleLock]:
 
 @contextmanager
 def _hold_file_lock(path: Path) -> Iterator[None]:
+    import fcntl  # missing on Windows, where the agent imports this module
+
     handle = os.open(path, os.O_RDWR | os.O_CREAT | os.O_CLOEXEC, 0o600)
     try:
         try:

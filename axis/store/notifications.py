@@ -10,7 +10,6 @@ from typing import Any, Final
 from uuid import UUID
 
 import sqlalchemy as sa
-from sqlalchemy.dialects import postgresql
 
 from axis.delivery.lanes import PriorityLane
 from axis.delivery.states import DeliveryState
@@ -261,7 +260,7 @@ def _build_mailbox_query(system: sa.ColumnElement[str]) -> sa.Select[Any]:
 
 
 _SYSTEMS_PARAMETER: Final = sa.func.unnest(
-    sa.bindparam("systems", type_=postgresql.ARRAY(sa.String))
+    sa.bindparam("systems", type_=sa.ARRAY(sa.String))
 ).table_valued("name", name="systems")
 _SELECT_MAILBOX: Final = _build_mailbox_query(sa.bindparam("system", type_=sa.String))
 _MAILBOX_SUBQUERY: Final = _build_mailbox_query(_SYSTEMS_PARAMETER.c.name).lateral("waiting")

@@ -398,7 +398,7 @@ def insert_answered_documents(
     """Record which documents each accepted package replies to.
 
     Args:
-        answers: package → the DocumentIds in its ResponseFor.
+        answers: package → the names of the documents in its ResponseFor.
     """
     insert_rows(
         connection,

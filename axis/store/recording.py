@@ -10,7 +10,7 @@ import sqlalchemy as sa
 
 from axis.delivery.document import Document
 from axis.delivery.values import Delivery, Package
-from axis.envelope.screening import ScreenedAttachment
+from axis.envelope.findings import ScreenedAttachment
 from axis.envelope.values import BusinessType
 from axis.ledger.entry import SealedLedgerEntry
 from axis.store.attachments import build_attachment_rows, insert_archive_members, insert_attachments
@@ -38,7 +38,7 @@ class PackageRecords:
     document: Document | None = None  #: the document that the package starts
     parts: tuple[PackageAttachmentRecord, ...] = ()  #: attachments that were uploaded separately
     attachments: tuple[ScreenedAttachment, ...] = ()  #: inline and detached attachments
-    answers: frozenset[str] = frozenset()  #: the DocumentIds that the document replies to
+    answers: frozenset[str] = frozenset()  #: the names of the documents that it replies to
     message: MessageRecord | None = None  #: set for message types other than edXML's own
     stories: frozenset[tuple[str, str]] = frozenset()  #: the message type and key of each case
 

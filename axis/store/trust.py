@@ -16,6 +16,7 @@ from axis.store.tables.trust import (
     SIGNATURE_POLICY,
     TRUST_VERSION,
 )
+from axis.store.trust_version import increment_registry_version
 from axis.trust.certificates import Certificate
 from axis.trust.material import TrustMaterial
 from axis.trust.names import hide_identity_numbers
@@ -232,18 +233,6 @@ def select_signature_policies(connection: sa.Connection) -> list[SystemSignature
         )
         for row in rows
     ]
-
-
-def increment_registry_version(connection: sa.Connection) -> None:
-    """Increment the version of the certificate registry.
-
-    The update locks the version row, which serialises changes to the registry.
-    """
-    result = connection.execute(
-        sa.update(TRUST_VERSION).values(version=TRUST_VERSION.c.version + 1)
-    )
-    if result.rowcount == 0:
-        connection.execute(sa.insert(TRUST_VERSION).values(id=1, version=1))
 
 
 def count_weak_signatures(

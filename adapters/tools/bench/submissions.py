@@ -112,13 +112,13 @@ def run_submission_bench(
         asyncio.Runner(loop_factory=get_event_loop_factory()) as runner,
     ):
         runner.run(axis.wait_until_ready())
-        ours = _get_gateway_target(axis, where)
+        ours = get_gateway_target(axis, where)
         total += WARM_UP_PACKAGES
         signed = generate_packages(
             axis.country, axis.signer, count=total, size_bytes=bench.size_bytes
         )
-        made = (_build_submission(package, receipts=bench.receipts) for package in signed)
-        runner.run(_send_requests(ours, list(islice(made, WARM_UP_PACKAGES)), connections=4))
+        made = (build_submission(package, receipts=bench.receipts) for package in signed)
+        runner.run(send_requests(ours, list(islice(made, WARM_UP_PACKAGES)), connections=4))
         rows = []
         for connections in bench.connections:
             say("signing {count} packages …", count=bench.docs)
@@ -128,14 +128,14 @@ def run_submission_bench(
                 count=bench.docs,
                 connections=connections,
             )
-            row, responses = _measure_requests(runner, ours, fresh, connections)
+            row, responses = measure_requests(runner, ours, fresh, connections)
             row = {"connections": connections, "package_bytes": len(fresh[0].body), **row}
             if bench.receipts:
                 fetches = [_build_receipt_request(reply) for reply in responses.right]
-                row["receipts"], _ = _measure_requests(runner, ours, fetches, connections)
+                row["receipts"], _ = measure_requests(runner, ours, fetches, connections)
             if bench.beside is not None:
                 prepared = list(islice(others, bench.docs))
-                row["beside"], _ = _measure_requests(runner, bench.beside, prepared, connections)
+                row["beside"], _ = measure_requests(runner, bench.beside, prepared, connections)
             rows.append(row)
         return _build_results(bench, rows, _count_stored_records(runner, axis), total)
 
@@ -163,7 +163,7 @@ def read_requests(source: Path, path: str, count: int) -> list[BenchHttpRequest]
     return requests
 
 
-def _build_submission(package: bytes, *, receipts: bool) -> BenchHttpRequest:
+def build_submission(package: bytes, *, receipts: bool) -> BenchHttpRequest:
     digest = hashlib.sha256(package).hexdigest().encode()
     return BenchHttpRequest(
         "POST",
@@ -179,7 +179,7 @@ def _build_receipt_request(reply: BenchHttpResponse) -> BenchHttpRequest:
     return BenchHttpRequest("GET", reply.json()["links"]["receipts"], (_RECEIPT_PREFIX,))
 
 
-def _get_gateway_target(axis: HttpBenchInstallation, where: BenchServers) -> BenchTarget:
+def get_gateway_target(axis: HttpBenchInstallation, where: BenchServers) -> BenchTarget:
     gateway = axis.settings.gateway
     return BenchTarget(
         host=gateway.host,
@@ -190,7 +190,7 @@ def _get_gateway_target(axis: HttpBenchInstallation, where: BenchServers) -> Ben
     )
 
 
-def _measure_requests(
+def measure_requests(
     runner: asyncio.Runner,
     target: BenchTarget,
     requests: Sequence[BenchHttpRequest],
@@ -198,7 +198,7 @@ def _measure_requests(
 ) -> tuple[dict[str, Any], ResponseStatistics]:
     """Send the requests and return the statistics and the responses."""
     with ResourceMonitor(target.pids) as watch:
-        responses = runner.run(_send_requests(target, requests, connections=connections))
+        responses = runner.run(send_requests(target, requests, connections=connections))
         time.sleep(SETTLE_TIME_S)
         used = watch.summarise_usage(units=len(requests))["cpu_ms"]
     del used["others"]
@@ -211,7 +211,7 @@ def _measure_requests(
     return results, responses
 
 
-async def _send_requests(
+async def send_requests(
     target: BenchTarget, requests: Iterable[BenchHttpRequest], *, connections: int
 ) -> ResponseStatistics:
     """Send the requests over parallel connections.

@@ -33,6 +33,7 @@ from axis.ledger.entry import EntrySealer
 from axis.services.attachments.inspection.quarantine import quarantine_deliveries
 from axis.services.documents.events import load_documents, save_event
 from axis.services.packages.changes import prepare_change
+from axis.services.packages.dossier_calls import list_dossier_locks, refuse_conflicting_calls
 from axis.services.packages.originals import prepare_originals
 from axis.services.packages.records import build_accepted_records, build_refused_records
 from axis.services.packages.revision_order import check_revision_order
@@ -212,13 +213,17 @@ def _commit_once(
 ) -> RecordedBatch:
     validated = {package.notice.package_id: package for package in batch}
     documents = _get_document_keys(validated.values())
-    if changed := _get_changed_document_ids(validated.values()):
-        lock_document_ids(connection, changed | {name for name, _ in documents})
+    changed = _get_changed_document_ids(validated.values())
+    if locks := changed | list_dossier_locks(validated.values()):
+        lock_document_ids(connection, locks | {name for name, _ in documents})
     old, earlier = find_verdicts_and_predecessors(connection, validated, documents)
     revalidated = _lock_resent_refusals(connection, validated, old)
     fresh = {key: package for key, package in validated.items() if key not in old} | revalidated
     ordered = check_revision_order(connection, list(fresh.values()), types)
     validated |= ordered.batch
+    validated |= refuse_conflicting_calls(
+        connection, (validated[k] for k in validated if k in fresh)
+    )
     new = [validated[key] for key in validated if key in fresh]
     progress = _BatchProgress(validated, judged_again=revalidated.keys())
 

@@ -1,13 +1,17 @@
-"""Receive a package from an API, store its body and publish its intake notice."""
+"""Receive a package from an API and publish its intake notice.
+
+A small package may travel inside the notice, and the relay then stores it together with the rest
+of its batch. Any other package is stored here before the notice is published.
+"""
 
 from __future__ import annotations
 
 import asyncio
 import hashlib
-from collections.abc import AsyncIterable, AsyncIterator, Awaitable, Callable
+from collections.abc import AsyncIterable, AsyncIterator, Awaitable, Callable, Iterable
 from dataclasses import dataclass, replace
 from datetime import datetime
-from typing import Final
+from typing import Final, NamedTuple
 from uuid import UUID
 
 from axis.broker.notices import IntakeNotice, encode_notice
@@ -16,17 +20,20 @@ from axis.broker.topology import get_intake_queue
 from axis.delivery.ids import derive_package_id
 from axis.services.packages.backpressure import IntakeBackpressure
 from axis.services.packages.peer_headers import NO_PEER_HEADERS, PeerHeaders
-from axis.services.packages.urgency import SCANNED_BYTES, PriorityScanner
+from axis.services.packages.urgency import PriorityScanner
 from axis.store.bodies import BodyStore, StoredBody
+from axis.store.bodies.errors import BodyCorruptError
+from axis.trust.inspection.files import PackageChecksum
 
-#: Bodies up to this size (the majority) are assembled in memory and stored in one call. It must be
-#: at least the number of bytes that :class:`PriorityScanner` reads.
-MAX_BUFFERED_BYTES: Final = 2 * SCANNED_BYTES
+#: Bodies up to this size (the majority) are assembled in memory and stored in one call.
+MAX_BUFFERED_BYTES: Final = 512 * 1024
+#: An inspection process reads larger bodies from their files, if the store has files.
+MAX_PIPED_BYTES: Final = 32 * 1024
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class SubmissionTicket:
-    """An unsigned acknowledgement that a package was stored for validation."""
+    """An unsigned acknowledgement that a package was queued for validation."""
 
     package_id: UUID
     digest: bytes
@@ -48,6 +55,8 @@ async def submit_package(
     admit: Callable[[SubmissionTicket], Awaitable[None]] | None = None,
     relayed: str | None = None,
     peer: PeerHeaders = NO_PEER_HEADERS,
+    inline_bytes: int = 0,
+    reads_batches: bool = False,
 ) -> SubmissionTicket:
     """Store a package from an authenticated system and queue it for validation.
 
@@ -55,6 +64,10 @@ async def submit_package(
     like any other. ``admit`` may refuse a package by its digest and size before it is kept.
     ``relayed`` is the ledger entry under which another axis forwarded the package, and
     ``peer`` says why it did so.
+
+    A package of up to ``inline_bytes`` is not stored, but carried in ``ticket.notice``. Unless its
+    verdict arrives, the caller must call :func:`store_carried_bodies` before it tells the sender
+    that the package is safe.
 
     Raises:
         IntakeBusyError: ``backpressure`` refuses more packages now; nothing was read or accepted.
@@ -66,13 +79,21 @@ async def submit_package(
     if backpressure is not None:
         await backpressure.check()
     # 1. Store the bytes and hash them meanwhile. A crash leaves a file that nothing refers to.
-    scanner = PriorityScanner()
+    scanner, checksum = PriorityScanner(), PackageChecksum()
+
+    async def watch_chunks() -> AsyncIterator[bytes]:
+        async for chunk in pieces:
+            scanner.feed(chunk)
+            checksum.update(chunk)
+            yield chunk
 
     async def admit_body(body: StoredBody) -> None:
         if admit is not None:
             await admit(_build_ticket(system_id, body))
 
-    body, stored = await _store_body(pieces, bodies, max_bytes, scanner, admit_body)
+    body, stored, content = await _receive_body(
+        watch_chunks(), bodies, admit_body, max_bytes=max_bytes, inline_bytes=inline_bytes
+    )
     # 2. Publish. The package will now be validated, because RabbitMQ has the notice on disk.
     ticket = _build_ticket(system_id, body)
     notice = IntakeNotice(
@@ -88,9 +109,30 @@ async def submit_package(
         routed_at=peer.routed_at,
         reports_for=peer.reports_for,
         stored=stored,
+        content=content,
+        checksum=checksum.finish() if body.size_bytes > MAX_PIPED_BYTES else None,
+        reads_batches=reads_batches,
     )
     await publisher.publish(encode_notice(notice), routing_key=get_intake_queue(scanner.lane))
     return replace(ticket, notice=notice)
+
+
+def store_carried_bodies(bodies: BodyStore, notices: Iterable[IntakeNotice]) -> None:
+    """Store the packages that these notices carry, so that they survive the loss of a queue.
+
+    Raises:
+        BodyStoreFullError: the body store cannot write.
+        BodyCorruptError: a notice's content does not have its digest; nothing was stored.
+    """
+    carried = {}
+    for notice in notices:
+        if notice.content is not None:
+            digest = hashlib.sha256(notice.content).digest()
+            if digest.hex() != notice.digest:
+                raise BodyCorruptError(digest=notice.digest, got=digest.hex())
+            carried[digest] = notice.content
+    if carried:
+        bodies.put_all(carried)
 
 
 def _build_ticket(system_id: str, body: StoredBody) -> SubmissionTicket:
@@ -101,23 +143,24 @@ def _build_ticket(system_id: str, body: StoredBody) -> SubmissionTicket:
     )
 
 
-async def _store_body(
-    chunks: AsyncIterable[bytes],
-    bodies: BodyStore,
-    max_bytes: int,
-    scanner: PriorityScanner,
-    admit: Callable[[StoredBody], Awaitable[None]],
-) -> tuple[StoredBody, bool]:
-    """Store a package body and return its digest and size.
+class _ReceivedBody(NamedTuple):
+    body: StoredBody
+    is_kept: bool = True  #: False if it was too large
+    content: bytes | None = None  #: set if it is to be carried instead of stored
 
-    The second return value is False if the body was too large to be stored.
-    """
+
+async def _receive_body(
+    source: AsyncIterator[bytes],
+    bodies: BodyStore,
+    admit: Callable[[StoredBody], Awaitable[None]],
+    *,
+    max_bytes: int,
+    inline_bytes: int,
+) -> _ReceivedBody:
     # A small body is assembled in memory and stored at once; a large one is streamed.
     buffered: list[bytes] = []
     size = 0
-    source = aiter(chunks)
     async for chunk in source:
-        scanner.feed(chunk)
         buffered.append(chunk)
         size += len(chunk)
         if size > MAX_BUFFERED_BYTES:
@@ -125,12 +168,15 @@ async def _store_body(
     else:
         if size <= max_bytes:
             whole = b"".join(buffered)
-            digest = hashlib.sha256(whole).digest()
-            await admit(StoredBody(digest=digest, size_bytes=size))
-            return await asyncio.to_thread(bodies.put, whole), True
+            body = StoredBody(digest=hashlib.sha256(whole).digest(), size_bytes=size)
+            await admit(body)
+            if 0 < size <= inline_bytes:
+                bodies.room.require_space()
+                return _ReceivedBody(body, content=whole)
+            return _ReceivedBody(await asyncio.to_thread(bodies.put, whole, digest=body.digest))
     with await asyncio.to_thread(bodies.create_writer) as writer:
         is_too_large = False
-        async for chunk in _chain_chunks(buffered, source):  # the scanner has read enough
+        async for chunk in _chain_chunks(buffered, source):
             is_too_large = is_too_large or writer.size_bytes + len(chunk) > max_bytes
             if is_too_large:
                 writer.hash_only(chunk)
@@ -139,8 +185,8 @@ async def _store_body(
         received = StoredBody(digest=writer.digest, size_bytes=writer.size_bytes)
         await admit(received)
         if is_too_large:
-            return received, False
-        return await asyncio.to_thread(writer.commit), True
+            return _ReceivedBody(received, is_kept=False)
+        return _ReceivedBody(await asyncio.to_thread(writer.commit))
 
 
 async def _chain_chunks(buffered: list[bytes], rest: AsyncIterable[bytes]) -> AsyncIterator[bytes]:

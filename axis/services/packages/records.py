@@ -16,6 +16,7 @@ from axis.delivery.document import (
 )
 from axis.delivery.ids import derive_delivery_id
 from axis.delivery.lanes import PriorityLane
+from axis.delivery.replies import list_answered_names
 from axis.delivery.states import DeliveryState
 from axis.delivery.values import Delivery, Package
 from axis.envelope.values import CustomMessage, DocumentEnvelope, Envelope, StatusEnvelope
@@ -109,9 +110,7 @@ def build_accepted_records(
             for part in admission.parts
         ),
         attachments=admission.attachments,
-        answers=frozenset(
-            answered_id for answered_id in envelope.answers if len(answered_id) <= MAX_NAME_LENGTH
-        ),
+        answers=list_answered_names(envelope),
         message=_build_message_record(judged, admission),
         stories=frozenset(case for case in envelope.stories if len(case[1]) <= MAX_NAME_LENGTH),
     )

@@ -22,7 +22,7 @@ from axis.directory.snapshot import Directory
 from axis.envelope.errors import EnvelopeError
 from axis.envelope.limits import PackageLimits
 from axis.envelope.types.registry import TypeRegistry
-from axis.envelope.values import CustomMessage, DocumentEnvelope, StatusEnvelope
+from axis.envelope.values import CustomMessage, DocumentEnvelope, Envelope, StatusEnvelope
 from axis.errors import AxisError, Refusal
 from axis.trust.inspection.inspect import PackageInspection
 from axis.trust.registry import CertificateRegistry
@@ -107,6 +107,7 @@ def validate_package(
                 notice=notice, inspection=None, admission=None, refusal=inspected
             )
         inspection = inspected
+        _check_api(notice, inspection.envelope, reference)
         admission = admit_package(
             inspection,
             system_id=notice.system_id,
@@ -151,3 +152,10 @@ def validate_package(
         else None,
         offices={code: find_offices_for_code(directory, code, now) for code in codes},
     )
+
+
+def _check_api(notice: IntakeNotice, envelope: Envelope, reference: ReferenceData) -> None:
+    """Refuse a package that bypasses the API which creates and checks packages of its type."""
+    api = reference.types.rules_of(envelope).send.api
+    if api not in (None, notice.door) and not reference.directory.is_peer(notice.system_id):
+        raise AxisError("type.wrong-api", type=envelope.type, api=api)

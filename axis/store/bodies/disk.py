@@ -6,13 +6,12 @@ synced. A crash before that leaves at most a file in ``incoming/``, which nothin
 
 from __future__ import annotations
 
-import fcntl
 import hashlib
 import os
 import secrets
 import tempfile
 from collections.abc import Collection, Iterator, Mapping, Sequence
-from contextlib import contextmanager, suppress
+from contextlib import ExitStack, contextmanager, suppress
 from pathlib import Path
 from typing import IO, Final
 from uuid import UUID
@@ -31,6 +30,7 @@ from axis.trust.file_modes import restrict_to_owner
 
 INCOMING_FOLDER: Final = "incoming"
 _FOLDER_DIGITS: Final = 2  #: hex digits of the digest in each folder name
+_NEW_FILE_FLAGS: Final = os.O_WRONLY | os.O_CREAT | os.O_EXCL  # Python adds O_CLOEXEC
 
 
 class DiskBodyWriter(TemporaryFileWriter):
@@ -101,34 +101,52 @@ class DiskBodyStore:
             file = tempfile.NamedTemporaryFile(dir=self.root / INCOMING_FOLDER, delete=False)  # noqa: SIM115
         return DiskBodyWriter(self, file)
 
-    def put(self, body: bytes) -> StoredBody:
-        """Store an in-memory body durably.
+    def put(self, body: bytes, *, digest: bytes | None = None) -> StoredBody:
+        """Store an in-memory body durably. A caller that has just hashed it passes its digest.
 
         Raises:
             BodyStoreFullError: the disk is full, read-only or failing.
         """
-        # The steps of a writer in as few system calls as possible: this runs for every package.
-        self.room.require_space()
-        digest = hashlib.sha256(body).digest()
-        # Paths are plain strings, because path objects would take a fifth of the processor time.
-        file = f"{self.root}/{INCOMING_FOLDER}/{secrets.token_hex(16)}"
-        with self._translate_write_errors():
-            descriptor = os.open(file, os.O_WRONLY | os.O_CREAT | os.O_EXCL | os.O_CLOEXEC, 0o600)
-            try:
-                # 1. Write and sync. A crash here leaves a temporary file in incoming/.
-                try:
-                    rest = memoryview(body)
-                    while rest:
-                        rest = rest[os.write(descriptor, rest) :]
-                    os.fsync(descriptor)
-                finally:
-                    os.close(descriptor)
-                # 2. Rename. The bytes are on disk already, so the new name never shows half a body.
-                self.adopt_file(file, digest)
-            except BaseException:
-                Path(file).unlink(missing_ok=True)
-                raise
+        digest = digest or hashlib.sha256(body).digest()
+        self.put_all({digest: body})
         return StoredBody(digest=digest, size_bytes=len(body))
+
+    def put_all(self, bodies: Mapping[bytes, bytes]) -> None:
+        """Store several bodies durably under the given digests.
+
+        Each step is done for all bodies before the next. The first sync of a step then commits the
+        file system's journal for all of them, and the other syncs find little to do.
+
+        Raises:
+            BodyStoreFullError: the disk is full, read-only or failing.
+        """
+        self.room.require_space()
+        files: dict[bytes, str] = {}
+        with self._translate_write_errors():
+            try:
+                # 1. Write and sync. A crash here leaves temporary files in incoming/.
+                with ExitStack() as stack:
+                    descriptors = []
+                    for digest, body in bodies.items():
+                        # Paths are strings, because path objects would take a fifth of the time.
+                        file = f"{self.root}/{INCOMING_FOLDER}/{secrets.token_hex(16)}"
+                        descriptors.append(os.open(file, _NEW_FILE_FLAGS, 0o600))
+                        stack.callback(os.close, descriptors[-1])
+                        files[digest], rest = file, memoryview(body)
+                        while rest:
+                            rest = rest[os.write(descriptors[-1], rest) :]
+                    for descriptor in descriptors:
+                        os.fsync(descriptor)
+                # 2. Rename. The bytes are on disk already, so a new name never shows half a body.
+                self._adopt_files(files)
+            except BaseException:
+                for file in files.values():
+                    Path(file).unlink(missing_ok=True)
+                raise
+
+    def get_local_path(self, digest: bytes) -> Path:
+        """Return the file in which a body would be stored."""
+        return self.get_path(digest)
 
     def read(self, digest: bytes) -> bytes:
         """Read a body and verify it against its digest.
@@ -154,24 +172,25 @@ class DiskBodyStore:
                 results.append(error)
         return results
 
-    def stream(self, digest: bytes, *, start: int = 0) -> Iterator[bytes]:
+    def stream(self, digest: bytes, *, start: int = 0, verify: bool = True) -> Iterator[bytes]:
         """Yield a body in chunks of at most 256 KiB, starting at byte ``start``.
 
         With ``start=0`` the digest is checked after the last chunk, so callers must discard the
-        chunks if the iteration ends with an error. With another start nothing is checked, and the
-        receiver must compare the digest of the assembled bytes.
+        chunks if the iteration ends with an error. With another start, or without ``verify``,
+        nothing is checked, and the receiver must compare the digest of the assembled bytes.
 
         Raises:
             BodyMissingError: the body is not in the store.
             BodyCorruptError: the bytes do not match the digest.
         """
-        hasher = hashlib.sha256()
+        hasher, verifies = hashlib.sha256(), verify and start == 0
         with self._open_body(digest) as file:
             file.seek(start)
             while chunk := _read_file(file, READ_CHUNK_BYTES):
-                hasher.update(chunk)
+                if verifies:
+                    hasher.update(chunk)
                 yield chunk
-        if start == 0 and hasher.digest() != digest:
+        if verifies and hasher.digest() != digest:
             raise BodyCorruptError(digest=digest.hex(), got=hasher.hexdigest())
 
     def check(self, digest: bytes) -> int:
@@ -237,31 +256,36 @@ class DiskBodyStore:
 
         The file must already be synced and on the same disk.
         """
-        root, name = str(self.root), digest.hex()
-        parent = f"{root}/{name[:2]}"
-        folder = f"{parent}/{name[2:4]}"
+        self._adopt_files({digest: file})
+
+    def _adopt_files(self, files: Mapping[bytes, str | Path]) -> None:
+        root = str(self.root)
+        inner: dict[str, None] = {}
+        outer: dict[str, None] = {}  #: parents of folders that may not be durable yet
         with translate_disk_errors():
-            is_new = folder not in self._folders
             try:
-                if parent not in self._folders:
-                    self.check_mounted()
-                    _make_folder(parent)
-                if is_new:
-                    _make_folder(folder)
-                os.replace(file, f"{folder}/{name}")  # noqa: PTH105  see put()
+                for digest, file in files.items():
+                    name = digest.hex()
+                    parent = f"{root}/{name[:2]}"
+                    folder = f"{parent}/{name[2:4]}"
+                    if parent not in self._folders:
+                        self.check_mounted()
+                        _make_folder(parent)
+                        outer[parent] = outer[root] = None
+                    if folder not in self._folders:
+                        _make_folder(folder)
+                        outer[parent] = None
+                    os.replace(file, f"{folder}/{name}")  # noqa: PTH105  see put_all()
+                    inner[folder] = None
             except FileNotFoundError:
                 self._folders.clear()  # the disk may have been replaced, as after a restore
                 raise
-            # Only after this sync does the new name survive a crash. The innermost folder comes
-            # first: syncing it also writes its creation, which leaves little for the others.
-            _sync_folder(folder)
-            if is_new:
-                # Another process may have created the folder and not synced it yet.
-                _sync_folder(parent)
-                if parent not in self._folders:
-                    _sync_folder(root)
-                    self._folders.add(parent)
-                self._folders.add(folder)
+            # Only after these syncs do the new names survive a crash. The inner folders come first:
+            # syncing one also writes its creation, which leaves little for the others. An existing
+            # folder's parent is synced once too, because another process may not have done so yet.
+            for folder in (*inner, *outer):
+                _sync_folder(folder)
+            self._folders.update(inner, outer)
 
     def _stat(self, digest: bytes) -> os.stat_result:
         with translate_disk_errors():
@@ -332,7 +356,7 @@ def _read_file(file: IO[bytes], size: int = -1) -> bytes:
 
 def _make_folder(folder: str) -> None:
     with suppress(FileExistsError):
-        os.mkdir(folder)  # noqa: PTH102  see put()
+        os.mkdir(folder)  # noqa: PTH102  see put_all()
 
 
 def _sync_folder(folder: str) -> None:
@@ -443,6 +467,8 @@ class DiskUploadStore:
 
     @contextmanager
     def _open_locked(self, upload_id: UUID, mode: str) -> Iterator[IO[bytes]]:
+        import fcntl  # missing on Windows, where the agent imports this module
+
         try:
             file = self._path(upload_id).open(mode, buffering=0)
         except FileNotFoundError as error:

@@ -93,7 +93,7 @@ class S3BodyStore:
         self.root = root
         self.room = DiskSpaceGuard(root, least_free)
         self._wall = wall
-        self._readers = ThreadPoolExecutor(_READER_THREADS, thread_name_prefix="bodies")
+        self._transfers = ThreadPoolExecutor(_READER_THREADS, thread_name_prefix="bodies")
         with translate_disk_errors():
             (root / INCOMING_FOLDER).mkdir(parents=True, exist_ok=True)
 
@@ -123,16 +123,27 @@ class S3BodyStore:
         with translate_disk_errors():
             return S3BodyWriter(self, self._create_temporary_file())
 
-    def put(self, body: bytes) -> StoredBody:
+    def put(self, body: bytes, *, digest: bytes | None = None) -> StoredBody:
         """Store an in-memory body durably.
 
         Raises:
             BodyStoreFullError: the store is unavailable.
         """
-        digest = hashlib.sha256(body).digest()
+        digest = digest or hashlib.sha256(body).digest()
         if not self.create(build_object_key(digest), body):
             self._renew_object(digest, body, len(body))
         return StoredBody(digest=digest, size_bytes=len(body))
+
+    def put_all(self, bodies: Mapping[bytes, bytes]) -> None:
+        """Store several bodies in parallel under the given digests.
+
+        Raises:
+            BodyStoreFullError: the store is unavailable.
+        """
+        list(self._transfers.map(lambda digest: self.put(bodies[digest], digest=digest), bodies))
+
+    def get_local_path(self, digest: bytes) -> None:
+        """Return None, because the bodies are not on a local disk."""
 
     def read(self, digest: bytes) -> bytes:
         """Read a body and verify it against its digest.
@@ -152,7 +163,7 @@ class S3BodyStore:
         """Read several bodies in parallel, returning either the content or the error for each."""
         if len(digests) < 2:
             return [self._read_or_error(digest) for digest in digests]
-        return list(self._readers.map(self._read_or_error, digests))
+        return list(self._transfers.map(self._read_or_error, digests))
 
     def _read_or_error(self, digest: bytes) -> bytes | AxisError:
         try:
@@ -160,7 +171,7 @@ class S3BodyStore:
         except AxisError as error:
             return error
 
-    def stream(self, digest: bytes, *, start: int = 0) -> Iterator[bytes]:
+    def stream(self, digest: bytes, *, start: int = 0, verify: bool = True) -> Iterator[bytes]:
         """Yield a body in chunks of at most 256 KiB, starting at byte ``start``.
 
         Raises:
@@ -170,11 +181,12 @@ class S3BodyStore:
         """
         if start and start >= self.get_size(digest):
             return
-        hasher = hashlib.sha256()
+        hasher, verifies = hashlib.sha256(), verify and start == 0
         for chunk in self.stream_object(build_object_key(digest), start=start, missing=digest):
-            hasher.update(chunk)
+            if verifies:
+                hasher.update(chunk)
             yield chunk
-        if start == 0 and hasher.digest() != digest:
+        if verifies and hasher.digest() != digest:
             raise BodyCorruptError(digest=digest.hex(), got=hasher.hexdigest())
 
     def check(self, digest: bytes) -> int:

@@ -167,12 +167,23 @@ class BodyStore(Protocol):
             BodyStoreFullError: the store is full, read-only or unreachable.
         """
 
-    def put(self, body: bytes) -> StoredBody:
-        """Store an in-memory body durably.
+    def put(self, body: bytes, *, digest: bytes | None = None) -> StoredBody:
+        """Store an in-memory body durably. A caller that has just hashed it passes its digest.
 
         Raises:
             BodyStoreFullError: the store is full, read-only or unreachable.
         """
+
+    def put_all(self, bodies: Mapping[bytes, bytes]) -> None:
+        """Store several bodies durably under the given digests, faster than one by one.
+
+        Raises:
+            BodyStoreFullError: the store is full, read-only or unreachable. Some of the bodies may
+                have been stored.
+        """
+
+    def get_local_path(self, digest: bytes) -> Path | None:
+        """Return the file in which a body would be stored, or None if the store is remote."""
 
     def read(self, digest: bytes) -> bytes:
         """Read a body and verify it against its digest.
@@ -189,12 +200,12 @@ class BodyStore(Protocol):
         Each body is verified as in :meth:`read`.
         """
 
-    def stream(self, digest: bytes, *, start: int = 0) -> Iterator[bytes]:
+    def stream(self, digest: bytes, *, start: int = 0, verify: bool = True) -> Iterator[bytes]:
         """Yield a body in chunks of at most 256 KiB, starting at byte ``start``.
 
         With ``start=0`` the digest is checked after the last chunk, so callers must discard the
-        chunks if the iteration ends with an error. With another start nothing is checked, and the
-        receiver must compare the digest of the assembled bytes.
+        chunks if the iteration ends with an error. With another start, or without ``verify``,
+        nothing is checked, and the receiver must compare the digest of the assembled bytes.
 
         Raises:
             BodyMissingError: the body is not in the store.

@@ -10,6 +10,7 @@ from collections.abc import Sequence
 import msgspec
 
 from axis.envelope.errors import EnvelopeError
+from axis.envelope.findings import ScreenedAttachment
 from axis.envelope.limits import PackageLimits
 from axis.envelope.package import (
     EDXML_ONLY_READER,
@@ -19,7 +20,7 @@ from axis.envelope.package import (
     parse_package_in_steps,
     run_steps,
 )
-from axis.envelope.screening import ScreenedAttachment, screen_package
+from axis.envelope.screening import screen_package
 from axis.envelope.tree import parse_tree
 from axis.envelope.values import CustomMessage, Envelope
 from axis.errors import AxisError
@@ -126,9 +127,13 @@ def _run_inspection_steps(
     except AxisError as error:
         signature = error
     # 3. The signature by legacy rules; admission decides whether that is sufficient.
-    #    Non-edXML message types are new, so no legacy system signs them weakly.
-    weak = None
-    if isinstance(signature, AxisError) and not isinstance(package.envelope, CustomMessage):
+    #    No legacy system signs other message types weakly, but a type may allow no signature.
+    weak, envelope = None, package.envelope
+    if isinstance(envelope, CustomMessage):
+        if envelope.may_be_unsigned and isinstance(signature, UnsignedPackageError):
+            signature = AxisError("type.unsigned", type=envelope.type)
+            weak = build_unsigned_result()
+    elif isinstance(signature, AxisError):
         try:
             weak = _verify_weak_signature(body, package)
         except AxisError as error:

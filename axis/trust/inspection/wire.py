@@ -12,7 +12,7 @@ from typing import Final
 
 import msgspec
 
-from axis.envelope.screening import ScreenedAttachment
+from axis.envelope.findings import ScreenedAttachment
 from axis.envelope.values import Envelope
 from axis.errors import AxisError, Refusal, refusal_to_error
 from axis.structs import prepare_struct_type

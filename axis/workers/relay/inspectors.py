@@ -10,11 +10,12 @@ import logging
 from collections.abc import Callable, Sequence
 from concurrent.futures import ThreadPoolExecutor
 from types import TracebackType
-from typing import Self, TypeVar
+from typing import Self, TypeVar, cast
 
 from axis.envelope.limits import PackageLimits
 from axis.envelope.package import EDXML_ONLY_READER, MessageTypeReader
 from axis.errors import AxisError, Refusal
+from axis.trust.inspection.files import PackageFile
 from axis.trust.inspection.inspect import PackageInspection, inspect_packages
 from axis.workers.relay.isolation import InspectionBudget, InspectionProcessPool
 
@@ -72,9 +73,14 @@ class PackageInspectors:
     ) -> None:
         self.close()
 
+    @property
+    def reads_files(self) -> bool:
+        """Whether there are separate processes, which can read stored packages themselves."""
+        return self._pool is not None
+
     def inspect_packages(
         self,
-        bodies: Sequence[bytes],
+        bodies: Sequence[bytes | PackageFile],
         types: MessageTypeReader = EDXML_ONLY_READER,
         *,
         urgent: bool = False,
@@ -82,7 +88,7 @@ class PackageInspectors:
         """Inspect packages and return an inspection result or a refusal for each.
 
         Args:
-            bodies: the packages.
+            bodies: the packages; files only if :attr:`reads_files` is true.
             types: parsers for message types beyond edXML's own.
             urgent: may use the process that is reserved for urgent packages.
 
@@ -91,7 +97,7 @@ class PackageInspectors:
         """
         if self._pool is not None:
             return self._pool.submit_many(bodies, types, urgent=urgent)
-        return self._inspect_in_process(bodies, types)
+        return self._inspect_in_process(cast("Sequence[bytes]", bodies), types)
 
     def warm(self, types: MessageTypeReader) -> None:
         """Start the inspection processes, so that the first packages do not wait for them.

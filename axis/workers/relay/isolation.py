@@ -17,7 +17,7 @@ import socket
 import struct
 import threading
 import time
-from collections.abc import Iterator, Sequence
+from collections.abc import Sequence
 from dataclasses import dataclass
 from multiprocessing import forkserver
 from multiprocessing.connection import Connection
@@ -28,9 +28,13 @@ from typing import Final, Self
 from axis.envelope.limits import PackageLimits
 from axis.envelope.package import EDXML_ONLY_READER, MessageTypeReader
 from axis.errors import AxisError, FaultCategory, Refusal
+from axis.trust.inspection.files import PackageFile
 from axis.trust.inspection.inspect import PackageInspection, inspect_packages
 from axis.trust.inspection.slots import PrioritySlotPool
 from axis.trust.inspection.wire import decode_inspection_results, encode_inspection_results
+
+#: The code of the result for a :class:`PackageFile` that the process could not read intact.
+UNREAD_FILE_CODE: Final = "examine.unavailable"
 
 _FORKSERVER_CONTEXT: Final = multiprocessing.get_context("forkserver")
 _PRELOAD_MODULES: Final = ["axis.workers.relay.isolation"]
@@ -105,7 +109,7 @@ class InspectionProcessPool:
 
     def submit_many(
         self,
-        bodies: Sequence[bytes],
+        bodies: Sequence[bytes | PackageFile],
         types: MessageTypeReader = EDXML_ONLY_READER,
         *,
         urgent: bool = False,
@@ -134,7 +138,12 @@ class InspectionProcessPool:
         return [results.refusal] if isinstance(results, _ProcessFailure) else results
 
     def _inspect(
-        self, bodies: Sequence[bytes], types: MessageTypeReader, urgent: bool, *, anew: bool = False
+        self,
+        bodies: Sequence[bytes | PackageFile],
+        types: MessageTypeReader,
+        urgent: bool,
+        *,
+        anew: bool = False,
     ) -> list[PackageInspection | Refusal] | _ProcessFailure:
         """Inspect packages in an idle process from the pool.
 
@@ -267,7 +276,7 @@ class _InspectionProcess:
         return self._left <= 0
 
     def inspect_packages(
-        self, bodies: Sequence[bytes]
+        self, bodies: Sequence[bytes | PackageFile]
     ) -> list[PackageInspection | Refusal] | _ProcessFailure:
         """Inspect packages in the subprocess and return the results.
 
@@ -275,7 +284,7 @@ class _InspectionProcess:
         """
         self._left -= len(bodies)
         sender = None
-        if sum(map(len, bodies)) > _PIPE_BUFFER_BYTES:
+        if sum(len(body) for body in bodies if isinstance(body, bytes)) > _PIPE_BUFFER_BYTES:
             sender = threading.Thread(target=self._send, args=(bodies,), daemon=True)
             sender.start()
         else:
@@ -291,10 +300,11 @@ class _InspectionProcess:
             if sender is not None:
                 sender.join(30)
 
-    def _send(self, bodies: Sequence[bytes]) -> None:
+    def _send(self, bodies: Sequence[bytes | PackageFile]) -> None:
         try:
-            self._pipe.send([len(body) for body in bodies])
-            self._pipe.send_bytes(bodies[0] if len(bodies) == 1 else b"".join(bodies))
+            self._pipe.send([len(body) if isinstance(body, bytes) else body for body in bodies])
+            if piped := [body for body in bodies if isinstance(body, bytes)]:
+                self._pipe.send_bytes(b"".join(piped))
         except OSError:
             return  # the process has ended; the code that reads its response handles it
 
@@ -372,31 +382,39 @@ def _run_inspection_loop(
     garbage = _GarbageCollector()
     while True:
         try:
-            sizes = pipe.recv()
-            bodies = list(_split_bodies(pipe.recv_bytes(), sizes))
+            bodies = _receive_bodies(pipe)
         except (EOFError, OSError):
             return
-        allowance.give(budget.cpu_s + sum(sizes) // (32 * 1024 * 1024))
+        intact = [body for body in bodies if body is not None]
+        count, size_bytes = len(bodies), sum(map(len, intact))
+        allowance.give(budget.cpu_s + size_bytes // (32 * 1024 * 1024))
         try:
-            results = inspect_packages(
-                bodies, limits=limits, second_opinion=second_opinion, types=types
+            found = inspect_packages(
+                intact, limits=limits, second_opinion=second_opinion, types=types
             )
         except MemoryError:
             pipe.send_bytes(encode_inspection_results([]))
             return
+        unread = AxisError(UNREAD_FILE_CODE, reason="the stored package is unreadable or damaged")
+        results = [unread if body is None else found.pop(0) for body in bodies]
         pipe.send_bytes(encode_inspection_results(results))
-        del results, bodies
-        garbage.collect(len(sizes), sum(sizes))
+        del results, bodies, intact
+        garbage.collect(count, size_bytes)
 
 
-def _split_bodies(whole: bytes, sizes: Sequence[int]) -> Iterator[bytes]:
-    if len(sizes) == 1:
-        yield whole
-        return
+def _receive_bodies(pipe: Connection) -> list[bytes | None]:
+    """Receive a list of sizes and files, and return each package, or None for a damaged file."""
+    items: list[int | PackageFile] = pipe.recv()
+    piped = pipe.recv_bytes() if any(isinstance(item, int) for item in items) else b""
+    bodies: list[bytes | None] = []
     at = 0
-    for size in sizes:
-        yield whole[at : at + size]
-        at += size
+    for item in items:
+        if isinstance(item, int):
+            bodies.append(piped[at : at + item])
+            at += item
+        else:
+            bodies.append(item.read())
+    return bodies
 
 
 class _CpuTimeLimiter:

@@ -15,6 +15,7 @@ from collections.abc import Awaitable, Callable, Iterable, Iterator, Sequence
 from contextlib import suppress
 from dataclasses import dataclass, field
 from datetime import datetime
+from functools import partial
 from typing import TypeVar
 from uuid import UUID
 
@@ -25,6 +26,7 @@ from axis.broker.consumer import BatchConsumer, ConsumedMessage
 from axis.broker.errors import BusUnavailableError, NoticeUnreadableError
 from axis.broker.notices import (
     IntakeNotice,
+    VerdictBatchNotice,
     VerdictNotice,
     encode_notice,
     encode_result,
@@ -42,12 +44,14 @@ from axis.services.packages.commit import RecordedBatch, commit_batch
 from axis.services.packages.detached_attachments import load_detached_attachments
 from axis.services.packages.reference_data import ReferenceDataCache
 from axis.services.packages.validation import ReferenceData, ValidatedPackage, validate_package
-from axis.store.bodies import BodyStore
+from axis.store.bodies.errors import BodyCorruptError
 from axis.store.deliveries import mark_offered
 from axis.store.engine import transaction
 from axis.store.errors import DatabaseUnavailableError
 from axis.store.pending_packages import mark_packages_set_aside
+from axis.trust.inspection.inspect import PackageInspection
 from axis.workers.relay.batches import BatchOutcome, SetAsidePackage, ValidatedBatch
+from axis.workers.relay.contents import PackageContents
 from axis.workers.relay.inspectors import PackageInspectors
 from axis.workers.relay.stages import StageTimer
 from axis.workers.relay.telemetry import report_batch_telemetry
@@ -72,7 +76,7 @@ class RelayPipeline:
     """A pipeline that validates, records and publishes packages from one intake queue."""
 
     engine: sa.Engine
-    bodies: BodyStore
+    contents: PackageContents
     reference: ReferenceDataCache
     examiners: PackageInspectors
     guard: AttachmentGuard
@@ -201,50 +205,39 @@ class RelayPipeline:
         self, notices: Sequence[IntakeNotice], reference: ReferenceData, stages: StageTimer
     ) -> list[ValidatedPackage | Exception]:
         """Validate a group of packages and return a verdict or an error for each."""
-        bodies: dict[int, bytes] = {}
-        results: dict[int, ValidatedPackage | Exception] = {}
-        with stages.stage("read"):
-            stored = [index for index, notice in enumerate(notices) if notice.stored]
-            digests = [bytes.fromhex(notices[index].digest) for index in stored]
-            for index, body in zip(stored, self.bodies.read_each(digests), strict=True):
-                if isinstance(body, AxisError):
-                    results[index] = body
-                else:
-                    bodies[index] = body
         try:
-            with stages.stage("examine"):
-                inspections = self.examiners.inspect_packages(
-                    list(bodies.values()), reference.types, urgent=self.urgent
-                )
-            inspected = dict(zip(bodies, inspections, strict=True))
-            now = self.clock()
+            inspected = self.contents.inspect_and_store(notices, reference.types, stages)
             requests = (
-                (notices[index].system_id, inspection) for index, inspection in inspected.items()
+                (notice.system_id, each)
+                for notice, each in zip(notices, inspected, strict=True)
+                if isinstance(each, PackageInspection)
             )
-            uploaded = load_detached_attachments(self.engine, requests, now=now)
+            uploaded = load_detached_attachments(self.engine, requests, now=self.clock())
         except AxisError as error:
+            if error.code == BodyCorruptError.code and len(notices) > 1:
+                raise  # only one of them is damaged
             return [error for _ in notices]
         policy = self.guard.choose_policy(reference.blocked, is_upgraded=reference.is_upgraded)
+        results: list[ValidatedPackage | Exception] = []
         with stages.stage("judge"):
-            for index, notice in enumerate(notices):
-                if index not in results:
-                    parts = uploaded.get(notice.system_id, NO_UPLOADS)
-                    validated = validate_package(
-                        notice, inspected.get(index), reference, now=self.clock(), parts=parts
-                    )
-                    results[index] = self._screen_attachments(
-                        validated, bodies.get(index, b""), policy
-                    )
-        return [results[index] for index in range(len(notices))]
+            for notice, each in zip(notices, inspected, strict=True):
+                if isinstance(each, AxisError):
+                    results.append(each)
+                    continue
+                parts = uploaded.get(notice.system_id, NO_UPLOADS)
+                validated = validate_package(notice, each, reference, now=self.clock(), parts=parts)
+                results.append(self._screen_attachments(validated, policy))
+        return results
 
     def _screen_attachments(
-        self, judged: ValidatedPackage, body: bytes, policy: QuarantinePolicy
+        self, judged: ValidatedPackage, policy: QuarantinePolicy
     ) -> ValidatedPackage | AxisError:
         """Finish screening the attachments of a package that has passed validation."""
         if judged.admission is None:
             return judged
+        read = partial(self.contents.read, judged.notice)
         try:
-            admission = self.guard.inspect(judged.admission, body, judged.notice.system_id, policy)
+            admission = self.guard.inspect(judged.admission, read, judged.notice.system_id, policy)
         except AxisError as error:
             if error.fault is not FaultCategory.INPUT:
                 return error
@@ -391,6 +384,7 @@ class RelayPipeline:
         self, committed: RecordedBatch, notices: Iterable[IntakeNotice]
     ) -> None:
         results = []
+        batches: dict[str, list[VerdictNotice]] = {}
         for notice in notices:
             accepted = committed.verdicts.get(notice.package_id)
             if notice.reply_to is None or accepted is None:
@@ -401,7 +395,12 @@ class RelayPipeline:
             result = committed.results.get(notice.package_id)
             if result is not None:
                 verdict = replace(verdict, result=encode_result(result))
-            results.append(("", notice.reply_to, encode_notice(verdict)))
+            if notice.reads_batches:
+                batches.setdefault(notice.reply_to, []).append(verdict)
+            else:
+                results.append(("", notice.reply_to, encode_notice(verdict)))
+        for queue, verdicts in batches.items():
+            results.append(("", queue, encode_notice(VerdictBatchNotice(verdicts))))
         self.publisher.publish_unconfirmed(results)
 
 

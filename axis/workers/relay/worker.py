@@ -5,6 +5,7 @@ from __future__ import annotations
 import asyncio
 import logging
 from collections.abc import AsyncIterator, Awaitable, Callable
+from concurrent.futures import ThreadPoolExecutor
 from contextlib import asynccontextmanager, closing, suppress
 from dataclasses import dataclass
 from datetime import datetime
@@ -15,6 +16,7 @@ from aiormq.abc import AbstractConnection
 from axis.broker.connection import open_channel, open_connection
 from axis.broker.consumer import MAX_BATCHED_REDELIVERIES, BatchConsumer
 from axis.broker.errors import BusUnavailableError
+from axis.broker.notices import read_package_size
 from axis.broker.outage import RECONNECT_INITIAL_S, run_with_reconnect, sleep_unless_stopped
 from axis.broker.publisher import NoticePublisher
 from axis.broker.topology import declare_system_queues, declare_topology, get_intake_queue
@@ -28,12 +30,15 @@ from axis.store.bodies import BodyStore
 from axis.store.errors import DatabaseUnavailableError
 from axis.workers.relay.batch_queue import BatchQueue, run_producer_and_consumer
 from axis.workers.relay.batches import BatchOutcome
+from axis.workers.relay.contents import PackageContents
 from axis.workers.relay.inspectors import PackageInspectors
 from axis.workers.relay.pipeline import MAX_GROUP_PACKAGES, RelayPipeline
 
 log = logging.getLogger(__name__)
 
 FLUSH_INTERVAL_S = 2.0
+#: A batch with more content than this is validated while the previous batch is recorded.
+MAX_ONE_STEP_BYTES = 1024 * 1024
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -128,9 +133,13 @@ class RelayWorker:
             trust=self.reference.trust,
             clock=self.clock,
         )
+        is_urgent = lane is PriorityLane.EXPRESS
+        writer = ThreadPoolExecutor(relay.examiners + 1, thread_name_prefix="store")
         pipeline = RelayPipeline(
             engine=self.engine,
-            bodies=self.bodies,
+            contents=PackageContents(
+                bodies=self.bodies, inspectors=self.examiners, writer=writer, urgent=is_urgent
+            ),
             reference=self.reference,
             examiners=self.examiners,
             guard=AttachmentGuard(checker),
@@ -139,10 +148,10 @@ class RelayWorker:
             publisher=publisher,
             have_queues=have_queues,
             clock=self.clock,
-            urgent=lane is PriorityLane.EXPRESS,
+            urgent=is_urgent,
         )
         await consumer.start()
-        with closing(checker):
+        with closing(checker), writer:
             async with _flush_periodically(pipeline):
                 queue = BatchQueue(relay.batch)
                 await run_producer_and_consumer(
@@ -164,7 +173,10 @@ class RelayWorker:
             ):
                 is_suspect = batch[0].tries > MAX_BATCHED_REDELIVERIES
                 # A small batch is examined and recorded in one step, while the next one fills.
-                is_small = len(batch) < min(MAX_GROUP_PACKAGES, relay.batch)
+                is_small = len(batch) < min(MAX_GROUP_PACKAGES, relay.batch) and (
+                    len(batch) == 1
+                    or sum(read_package_size(each.body) for each in batch) <= MAX_ONE_STEP_BYTES
+                )
                 if is_small or is_suspect:  # a suspect batch may crash the worker; drain first
                     await queue.wait_until_idle()
                 await queue.put(await pipeline.validate_batch(batch, record=is_small))

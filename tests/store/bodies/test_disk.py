@@ -95,6 +95,20 @@ def test_file_and_folders_are_synced_before_the_promise(
     assert synced[2:] == [str(target.parent.parent), str(bodies.root)]
 
 
+def test_a_batch_syncs_every_file_before_any_name_and_then_every_folder(bodies, monkeypatch):
+    batch = {hashlib.sha256(bytes([n])).digest(): bytes([n]) for n in range(5)}
+    synced = []
+
+    def watched(descriptor: int) -> None:
+        synced.append((Path(f"/proc/self/fd/{descriptor}").readlink(), any(map(bodies.has, batch))))
+
+    monkeypatch.setattr(os, "fsync", watched)
+    bodies.put_all(batch)
+    assert len({path for path, is_named in synced if not is_named}) == len(batch)
+    folders = {folder for digest in batch for folder in bodies.get_path(digest).parents[:3]}
+    assert {path for path, is_named in synced if is_named} == folders
+
+
 def test_process_that_starts_while_the_disk_is_not_mounted_stores_nothing(tmp_path: Path) -> None:
     settings = Settings(home=str(tmp_path))
     running = open_configured_body_store(settings)

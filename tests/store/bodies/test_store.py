@@ -47,6 +47,14 @@ def test_what_was_put_comes_back_byte_for_byte(bodies: BodyStore) -> None:
         assert file.read_bytes() == b"\x00signed\r\n"
 
 
+def test_a_batch_is_stored_like_single_bodies(bodies: BodyStore) -> None:
+    batch = {hashlib.sha256(body).digest(): body for body in (b"known", b"new", b"")}
+    bodies.put(b"known")
+    bodies.put_all(batch)
+    assert bodies.read_each(list(batch)) == list(batch.values())
+    assert not list(bodies.root.glob("incoming/*"))
+
+
 def test_pieces_make_the_same_body_as_the_whole_and_put_is_idempotent(
     bodies: BodyStore,
 ) -> None:

@@ -80,11 +80,17 @@ def sound(axis: Installation) -> None:
     assert list(check_consistency(axis.engine, axis.bodies, axis.sealer, deep=True)) == []
 
 
-@pytest.mark.parametrize("point", SENDING)
+# The gateway does not store a package that travels in its intake message.
+@pytest.mark.parametrize(
+    ("point", "inline_bytes"),
+    [*((point, 0) for point in SENDING), *((point, 48 * 1024) for point in SENDING[1:])],
+)
 async def test_a_sender_whose_gateway_died_sends_again_and_has_one_verdict(
-    axis_on_postgresql: Installation, point: str
+    axis_on_postgresql: Installation, point: str, inline_bytes: int
 ) -> None:
     axis, token = axis_on_postgresql, issue_token(axis_on_postgresql, "vpcp")
+    intake = structs.replace(axis.settings.intake, inline_bytes=inline_bytes)
+    axis.settings = structs.replace(axis.settings, intake=intake)
     signed = axis.sign(G22, package(document(to=(H14,))))
     async with axis.running():
         async with serving(axis, point) as (url, ended):

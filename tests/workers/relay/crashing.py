@@ -12,10 +12,19 @@ import sys
 from collections import Counter
 
 from axis.settings import load_settings
+from axis.store.bodies import DiskBodyStore
 from axis.workers.relay import run
 from axis.workers.relay.pipeline import RelayPipeline
 
-POINTS = ("examined", "recorded", "half-published", "published", "acknowledged")
+POINTS = (
+    "written",
+    "half-stored",
+    "examined",
+    "recorded",
+    "half-published",
+    "published",
+    "acknowledged",
+)
 
 
 def die() -> None:
@@ -28,11 +37,20 @@ def crash_at(point: str, in_round: int) -> None:
     rounds: Counter[str] = Counter()
     real_judge, real_commit = RelayPipeline._validate_all, RelayPipeline._commit
     real_publish, real_answer = RelayPipeline._publish, RelayPipeline._send_verdict_notices
+    real_adopt = DiskBodyStore._adopt_files
 
     def is_now(*names: str) -> bool:
         """Count a reached step, and tell whether the worker must be killed here."""
         rounds.update(names)
         return point in names and rounds[point] == in_round
+
+    def adopt(self, files):
+        if is_now("written"):
+            die()
+        if is_now("half-stored"):
+            real_adopt(self, dict(list(files.items())[: len(files) // 2]))
+            die()
+        real_adopt(self, files)
 
     def judge_all(self, batch, outcome):
         judged = real_judge(self, batch, outcome)
@@ -61,6 +79,7 @@ def crash_at(point: str, in_round: int) -> None:
             die()
         real_answer(self, *args)
 
+    DiskBodyStore._adopt_files = adopt
     RelayPipeline._validate_all = judge_all
     RelayPipeline._commit = commit
     RelayPipeline._publish = publish

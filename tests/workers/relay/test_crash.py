@@ -17,7 +17,7 @@ from axis.broker.topology import INTAKE_QUEUE, PARKED_QUEUE, get_system_queue
 from axis.delivery.lanes import PriorityLane
 from axis.store.deliveries import list_package_deliveries
 from axis.store.engine import transaction
-from axis.store.packages import find_verdicts
+from axis.store.packages import find_packages, find_verdicts
 from tests.support.documents import G22, H41, document, package
 from tests.support.forks import Fork
 from tests.support.installation import Installation
@@ -46,6 +46,8 @@ async def audit(axis: Installation, ids: list) -> None:
             key: verdict.accepted for key, verdict in find_verdicts(connection, ids).items()
         }
         deliveries = {delivery.id for delivery in list_package_deliveries(connection, ids)}
+        for recorded in find_packages(connection, ids).values():
+            assert axis.bodies.check(recorded.digest) == recorded.size_bytes
     assert accepted == dict.fromkeys(ids, True)
     assert axis.count("package") == axis.count("delivery") == len(ids) == len(deliveries)
     assert axis.count("ledger_inbox") + axis.count("ledger_entry") == 2 * len(ids)
@@ -67,7 +69,12 @@ async def audit(axis: Installation, ids: list) -> None:
 
 async def fill(axis: Installation, count: int = DOCS) -> list:
     packages = [axis.sign(G22, package(document(n, to=(H41,)))) for n in range(count)]
-    return [ticket.package_id for ticket in await axis.submit_all(packages, system="vpcp")]
+    # The kills hit packages that travel in their notices, which only the relay can store.
+    carried, stored = packages[: count * 2 // 3], packages[count * 2 // 3 :]
+    tickets = await axis.submit_all(carried, system="vpcp", inline_bytes=1 << 16)
+    assert not any(axis.bodies.has(ticket.digest) for ticket in tickets)
+    tickets += await axis.submit_all(stored, system="vpcp")
+    return [ticket.package_id for ticket in tickets]
 
 
 @pytest.mark.parametrize(

@@ -22,7 +22,13 @@ if TYPE_CHECKING:
 
 
 @click.command
-@click.option("--docs", default=5000, show_default=True, help="Number of packages to send.")
+@click.option(
+    "--docs",
+    type=click.IntRange(min=1),
+    default=5000,
+    show_default=True,
+    help="Number of packages to send.",
+)
 @click.option(
     "--size",
     default=5000,
@@ -127,7 +133,7 @@ def relay(
 )
 @click.option(
     "--docs",
-    type=int,
+    type=click.IntRange(min=1),
     help="Number of packages per run. By default, the number is chosen so that a run takes a few "
     "seconds.",
 )
@@ -184,7 +190,13 @@ def floor(
 
 
 @click.command
-@click.option("--docs", default=10, show_default=True, help="Number of circulars to send.")
+@click.option(
+    "--docs",
+    type=click.IntRange(min=1),
+    default=10,
+    show_default=True,
+    help="Number of circulars to send.",
+)
 @click.option(
     "--offices",
     default=3321,

@@ -15,7 +15,13 @@ from axis.commands.support.output import print_message
 
 
 @click.command
-@click.option("--docs", default=100_000, show_default=True, help="Number of documents to generate.")
+@click.option(
+    "--docs",
+    type=click.IntRange(min=1),
+    default=100_000,
+    show_default=True,
+    help="Number of documents to generate.",
+)
 @click.option(
     "--offices", default=123_000, show_default=True, help="Number of offices in the directory."
 )

@@ -2,12 +2,12 @@
 
 from __future__ import annotations
 
+from collections.abc import Mapping
 from pathlib import Path
 
 from adapters.tools.chaos.model.fault_injection import FaultInjector, InjectionPoint, ModelFaultKind
 from axis.store.bodies import DiskBodyStore
 from axis.store.bodies.errors import BodyStoreFullError
-from axis.store.bodies.store import StoredBody
 
 
 class FaultyBodyStore(DiskBodyStore):
@@ -18,14 +18,14 @@ class FaultyBodyStore(DiskBodyStore):
         super().__init__(root)
         self._injector = injector
 
-    def put(self, body: bytes) -> StoredBody:
-        """Store a body, unless a fault is injected.
+    def put_all(self, bodies: Mapping[bytes, bytes]) -> None:
+        """Store bodies, unless a fault is injected.
 
         Raises:
             BodyStoreFullError: the store is unavailable.
         """
         self._fail_if_planned()
-        return super().put(body)
+        super().put_all(bodies)
 
     def read(self, digest: bytes) -> bytes:
         """Read a body by its digest, unless a fault is injected.

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import AsyncIterator, Callable, Coroutine, Sequence
+from concurrent.futures import ThreadPoolExecutor
 from dataclasses import replace
 from datetime import datetime, timedelta
 from typing import Any, Final, TypeVar
@@ -45,6 +46,7 @@ from axis.store.peers import select_peers
 from axis.store.systems import list_queued_systems
 from axis.trust.inspection.inspect import PackageInspection
 from axis.workers.notary.term import ActiveNotary
+from axis.workers.relay.contents import PackageContents
 from axis.workers.relay.inspectors import PackageInspectors
 from axis.workers.relay.pipeline import RelayPipeline
 from axis.workers.webhooks.process import WebhookSender
@@ -52,6 +54,7 @@ from axis.workers.webhooks.process import WebhookSender
 T = TypeVar("T")
 CoroutineRunner = Callable[[Coroutine[Any, Any, T]], T]
 
+_WRITER: Final = ThreadPoolExecutor(1)
 _INSPECTORS: Final = PackageInspectors(processes=0, limits=PackageLimits(), second_opinion=False)
 
 
@@ -166,9 +169,12 @@ def process_intake_queues(
         batch = broker.consume_batch(get_intake_queue(lane))
         if not batch:
             continue
+        is_urgent = lane is PriorityLane.EXPRESS
         pipeline = RelayPipeline(
             engine=axis.engine,
-            bodies=axis.bodies,
+            contents=PackageContents(
+                bodies=axis.bodies, inspectors=_INSPECTORS, writer=_WRITER, urgent=is_urgent
+            ),
             reference=references,
             examiners=_INSPECTORS,
             guard=AttachmentGuard(checker),
@@ -177,7 +183,7 @@ def process_intake_queues(
             publisher=queues,
             have_queues=have_queues,
             clock=lambda: now,
-            urgent=lane is PriorityLane.EXPRESS,
+            urgent=is_urgent,
         )
 
         async def work(
