@@ -86,6 +86,7 @@ class AttachmentNoteUpdater:
         summaries = list(filter(None, (summarize_report(each, self._lang) for each in reports)))
         if not summaries:
             return b""
+        self._spool.set_value(f"reports {delivery_id}", msgspec.json.encode(reports).decode())
         if self._keeps_summaries:
             self._spool.set_value(_build_summary_key(delivery_id), "; ".join(summaries))
         lines = [
@@ -126,6 +127,12 @@ class AttachmentNoteUpdater:
         if not is_final and now - since < _POLL_TIMEOUT_S:
             self._pending[delivery_id] = since, now + max(_FIRST_WAIT_S, (now - since) / 4)
         self._spool.set_value(_PENDING_KEY, msgspec.json.encode(self._pending).decode())
+
+
+def read_attachment_reports(spool: AgentSpool, delivery_id: str) -> list[AttachmentReport]:
+    """Return the latest reports about a delivery's attachments."""
+    saved = spool.get_value(f"reports {delivery_id}") or "[]"
+    return msgspec.json.decode(saved, type=prepare_struct_type(list[AttachmentReport]))
 
 
 def read_attachment_summary(spool: AgentSpool, delivery_id: str) -> str | None:

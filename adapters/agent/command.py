@@ -1,4 +1,4 @@
-"""The commands ``axis agent enroll|run|vxp|status|list|doctor`` of the office agent."""
+"""The commands ``axis agent enroll|run|open|vxp|status|list|doctor`` of the office agent."""
 
 from __future__ import annotations
 
@@ -145,7 +145,13 @@ def enroll(
     metavar="ADDRESS:PORT",
     help="Serve the VXP API for an eOffice system on this address and port.",
 )
-def run(folder: Path, vxp: str | None) -> None:
+@click.option(
+    "--enroll",
+    "may_enroll",
+    is_flag=True,
+    help="If the folder is not enrolled yet, wait for enrollment in the web mailbox.",
+)
+def run(folder: Path, vxp: str | None, may_enroll: bool) -> None:
     """Run the agent to send and receive documents.
 
     The agent sends the documents placed in ``outbox`` and saves incoming documents in ``inbox``. It
@@ -162,7 +168,9 @@ def run(folder: Path, vxp: str | None) -> None:
     import signal
     import threading
 
-    from adapters.agent.run import OfficeAgent
+    from adapters.agent.run import OfficeAgent, wait_for_enrollment
+    from adapters.agent.settings import SETTINGS_FILE_NAME
+    from axis.formats.forms import resolve_saved_path
     from axis.sections import LogSettings
     from axis.workers.process import restrict_file_permissions
     from axis.workers.serve.logs import configure_logging
@@ -174,8 +182,14 @@ def run(folder: Path, vxp: str | None) -> None:
     stop = threading.Event()
     for number in (signal.SIGINT, signal.SIGTERM):
         signal.signal(number, lambda *_: stop.set())
+    if may_enroll and not resolve_saved_path(folder / SETTINGS_FILE_NAME).exists():
+        print_message("to enroll this office, run: axis agent open --folder {home}", home=folder)
+        if not wait_for_enrollment(folder, stop):
+            return
     agent = OfficeAgent(folder, listen=vxp)
     print_message(f"{agent.settings.office}: {agent.places.home}")
+    if agent.settings.web.enabled:
+        print_message("to open the mailbox, run: axis agent open --folder {home}", home=folder)
     if agent.listening is not None:
         print_message(
             "the VXP API is listening on http://{listening}:{listening_2}",
@@ -183,6 +197,33 @@ def run(folder: Path, vxp: str | None) -> None:
             listening_2=agent.listening[1],
         )
     agent.run(stop)
+
+
+@click.command("open")
+@_add_folder_option
+@click.option("--no-browser", is_flag=True, help="Print the link instead of opening a browser.")
+@json_option
+def open_(folder: Path, no_browser: bool, as_json: bool) -> None:
+    """Open the running agent's mailbox in a browser.
+
+    Anyone who may write to the ``outbox`` folder can use this command. The link works once, within
+    two minutes, and only on this computer. The session lasts for 12 hours.
+
+    \b
+    Examples:
+      axis agent open --folder /srv/truc
+      axis agent open --folder /srv/truc --no-browser
+    """
+    import webbrowser
+
+    from adapters.agent.folders import AgentFolders
+    from adapters.agent.web.sessions import create_signin_link
+
+    link = create_signin_link(AgentFolders(folder.absolute()))
+    if as_json:
+        print_json_object({"url": link})
+    elif no_browser or not webbrowser.open(link):
+        print_line(link)
 
 
 @click.command
@@ -251,7 +292,7 @@ def status(document: str, code: str, said: str | None, folder: Path, as_json: bo
     """
     from datetime import UTC, datetime
 
-    from adapters.agent.reporting import create_status_job, find_delivery
+    from adapters.agent.reporting import create_status_job, find_delivery, queue_status_job
     from adapters.agent.run import OfficeAgent
     from axis.envelope.values import StatusCode
 
@@ -262,12 +303,12 @@ def status(document: str, code: str, said: str | None, folder: Path, as_json: bo
             delivery,
             StatusCode(code),
             agent.places,
-            agent.signer,
+            None if agent.uses_typed_pin else agent.signer,
             now=datetime.now(UTC),
             said=said,
             office_name=spool.find_office_name(agent.settings.office),
         )
-        spool.put(job)
+        queue_status_job(spool, job, said)
     if as_json:
         print_json_object({"job": job.id, "document": delivery.target, "status_code": code})
     else:

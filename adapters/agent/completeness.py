@@ -9,6 +9,7 @@ from pathlib import Path
 from typing import Final
 
 from adapters.agent.file_names import normalize_file_name
+from adapters.agent.folders import is_link
 from axis.errors import AxisError
 
 #: Extensions of the temporary files that programs write while they copy or download.
@@ -35,7 +36,7 @@ def find_file_problem(path: Path) -> AxisError | None:
     name = normalize_file_name(path.name)
     if not _is_valid_unicode(path.name):
         return AxisError("agent.name-unreadable", name=name)
-    if path.is_symlink() or path.suffix.lower() in _SHORTCUT_SUFFIXES:
+    if is_link(path) or path.suffix.lower() in _SHORTCUT_SUFFIXES:
         return AxisError("agent.shortcut", name=name)
     try:
         size = path.stat().st_size

@@ -22,15 +22,17 @@ from msgspec.structs import replace
 from adapters.agent.file_names import normalize_file_name
 from adapters.agent.folders import AgentFolders, sync_folder, write_file_atomically
 from adapters.agent.outbox import SENT_PACKAGE_NAME, OutboxItem
+from adapters.agent.register import DocumentRegister
 from adapters.agent.settings import AgentSettings
-from adapters.agent.spool import SendJob, SourceFile, StaffNote
+from adapters.agent.spool import AgentSpool, SendJob, SourceFile, StaffNote
+from adapters.agent.summary import summarize_envelope
 from adapters.client.digests import hash_content
 from adapters.client.errors import get_message_and_hint
 from axis.envelope.diagnosis import diagnose_package
 from axis.envelope.form import DocumentReferenceForm, PackageForm, compose_envelope, parse_form
 from axis.envelope.limits import PackageLimits
 from axis.envelope.package import parse_package
-from axis.envelope.values import DocumentEnvelope
+from axis.envelope.values import DocumentEnvelope, Envelope
 from axis.envelope.writer import encode_package
 from axis.errors import AxisError, FaultCategory, Lang
 from axis.formats.bounded import SMALL_FILE_BYTES
@@ -69,15 +71,15 @@ def create_send_job(
     """
     sources: list[SourceFile] = []
     try:
-        sources = [_hash_source_file(path, places) for path in drop.paths]
-        digests = {path: each.sha256 for path, each in zip(drop.paths, sources, strict=True)}
-        package, parts = _build_signed_package(drop, digests, settings, signer, now, office_name)
-        document_id = read_document_id(package)
+        sources = hash_source_files(drop, places)
+        return build_send_job(
+            drop, sources, settings, places, signer, now=now, office_name=office_name
+        )
     except (OSError, MemoryError):
         raise
     except Exception as failure:
         error = failure if isinstance(failure, AxisError) else AxisError()
-        if error.fault is FaultCategory.OUTAGE:
+        if error.fault is FaultCategory.OUTAGE or error.code == "agent.incomplete":
             raise
         if error.fault is FaultCategory.AXIS:  # a retry would fail in the same way
             log.exception(
@@ -92,6 +94,27 @@ def create_send_job(
             told=reason,
             made_at=now.isoformat(),
         )
+
+
+def hash_source_files(drop: OutboxItem, places: AgentFolders) -> list[SourceFile]:
+    """Return the digest of each of an item's files."""
+    return [_hash_source_file(path, places) for path in drop.paths]
+
+
+def build_send_job(
+    drop: OutboxItem,
+    sources: Sequence[SourceFile],
+    settings: AgentSettings,
+    places: AgentFolders,
+    signer: Signer,
+    *,
+    now: datetime,
+    office_name: str | None,
+) -> SendJob:
+    """Do the work of :func:`create_send_job`, but raise an AxisError for an invalid item."""
+    digests = {path: each.sha256 for path, each in zip(drop.paths, sources, strict=True)}
+    package, parts = _build_signed_package(drop, digests, settings, signer, now, office_name)
+    document_id = read_document_id(package)
     for part in parts:
         _save_detached_attachment(part, digests[part], places)
     return SendJob(
@@ -103,6 +126,31 @@ def create_send_job(
         made_at=now.isoformat(),
         document_id=document_id,
     )
+
+
+def queue_send_job(spool: AgentSpool, places: AgentFolders, job: SendJob) -> bool:
+    """Save a new job with its register entry, which commits the agent to sending it.
+
+    The result is False if an earlier job with the same bytes has just ended and removed them. The
+    job must then be created again.
+    """
+    needed = [places.bytes / digest for digest in (job.sha256, *job.parts) if digest is not None]
+    envelope = read_saved_envelope(needed[0]) if needed else None
+    with spool.transaction():
+        if not all(path.exists() for path in needed):
+            return False
+        spool.put(job)
+        DocumentRegister(spool).add_job(job, summarize_envelope(envelope) if envelope else None)
+    return True
+
+
+def read_saved_envelope(path: Path) -> Envelope | None:
+    """Return the envelope of a saved package, or None if the file is missing or invalid."""
+    try:
+        _check_size([path], PARSE_LIMITS.package_bytes)
+        return parse_package(path.read_bytes(), PARSE_LIMITS, attachments_apart=True).envelope
+    except (OSError, AxisError):
+        return None
 
 
 def save_package(package: bytes, places: AgentFolders) -> str:
@@ -164,7 +212,8 @@ def _build_signed_package(
         form = replace(
             form, about=[DocumentReferenceForm(document_id=_find_earlier_document_id(item))]
         )
-    if form.type != "status" and not item.others:
+    changes_recipients = form.type == "update" and (form.added or form.removed)
+    if form.type not in {"status", "recall"} and not changes_recipients and not item.others:
         raise AxisError("agent.no-attachment", name=item.form.name)
     _check_size(item.others, MAX_FILE_BYTES)
     files = [

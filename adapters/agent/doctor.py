@@ -106,12 +106,17 @@ def _check_spool(agent: OfficeAgent) -> AgentCheckResult:
 
 
 def _check_key(agent: OfficeAgent) -> AgentCheckResult:
-    certificate = agent.signer.certificate
+    login = agent.token_login
+    if login is not None:
+        login.check_token()  # only the running agent is logged in, so the key cannot be tried
+    certificate = agent.signer.certificate if login is None else agent.certificate
     left = certificate.not_after - datetime.now(UTC)
     outcome: CheckOutcome = (
         "ok" if left > EXPIRY_WARNING_PERIOD else "warning" if left > timedelta(0) else "wrong"
     )
     text = f"{certificate.subject}, valid for {left.days} more days"
+    if login is not None:
+        text += "; the USB token is plugged in, and its PIN is entered in the web mailbox"
     return AgentCheckResult(check="key", outcome=outcome, text=text)
 
 
@@ -125,7 +130,7 @@ def _check_trust_store(agent: OfficeAgent) -> AgentCheckResult:
         failure = error
     material = load_trust_material(folder)
     # Check our own certificate as our receivers do: its path and fresh revocation lists.
-    get_path_validator(material).judge(agent.signer.certificate, datetime.now(UTC))
+    get_path_validator(material).judge(agent.certificate, datetime.now(UTC))
     text = f"{len(material.anchors)} trust anchors, {len(material.crls)} CRLs"
     if failure is not None:
         reason, hint = get_message_and_hint(failure, agent.settings.lang)

@@ -27,7 +27,12 @@ from tenacity import Retrying
 
 from adapters.agent.errors import ApprovalPendingError
 from adapters.agent.folders import AgentFolders, remove_path, write_file_atomically
-from adapters.agent.settings import SETTINGS_FILE_NAME, AgentSettings, Pkcs11TokenSettings
+from adapters.agent.settings import (
+    SETTINGS_FILE_NAME,
+    AgentSettings,
+    Pkcs11TokenSettings,
+    open_token_signer,
+)
 from adapters.agent.vxp_endpoint import load_or_create_secret
 from adapters.client.errors import ProblemError, UnreachableError
 from adapters.client.exchange import ClientRequest
@@ -45,7 +50,6 @@ from axis.trust.certificates import parse_leaf_certificate
 from axis.trust.keys import PrivateKey, load_key, write_key
 from axis.trust.pki import KeyKind, generate_key
 from axis.trust.sign import Signer, create_signer
-from axis.trust.token import create_token_signer, open_token_key
 
 
 class AgentEnrollmentBundle(msgspec.Struct, frozen=True, kw_only=True):
@@ -101,8 +105,11 @@ def enroll_office(
     *,
     own: ExistingCredentials | None = None,
     lang: Lang = "vi",
+    patience_s: float = 20.0,
 ) -> AgentFolders:
     """Request enrollment and, once it is approved, save the credentials and settings.
+
+    A request that fails on the network is retried for ``patience_s`` seconds.
 
     Raises:
         AxisError: ``agent.enrolled``: the folder is already enrolled.
@@ -126,15 +133,18 @@ def enroll_office(
     key_file = keys / f"{pending}.key" if (keys / "office.pem").exists() else current_key
     # 2. Send the request. Repeating it after approval returns the credentials.
     try:
-        status = _request_approval(places, bundle, own or key_file, token, lang)
+        status = _request_approval(places, bundle, own or key_file, token, lang, patience_s)
     except ProblemError as error:
         if error.code != "enrollment.used" or own is not None or not current_key.exists():
             raise
         key_file = current_key  # the current key may have been enrolled with this bundle
-        status = _request_approval(places, bundle, key_file, token, lang)
+        status = _request_approval(places, bundle, key_file, token, lang, patience_s)
     # 3. Write the folder's files. The settings come last and complete the enrollment.
     if own is None and key_file != current_key:
         replace_private_file(current_key, key_file.read_bytes())
+    if own is not None and own.key is not None and own.key in keys.glob("pending-*"):
+        replace_private_file(current_key, own.key.read_bytes())  # it was uploaded in the browser
+        own = None
     replace_private_file(keys / "token", token.encode())
     write_file_atomically(last_bundle, bundle_id.encode())
     remove_path(keys / "token.next")  # left by a renewal under the earlier enrollment
@@ -151,6 +161,7 @@ def _request_approval(
     identity: ExistingCredentials | Path,
     token: str,
     lang: Lang,
+    patience_s: float,
 ) -> EnrollmentResponse:
     """Send the enrollment request and return the response if it is approved.
 
@@ -167,7 +178,9 @@ def _request_approval(
         signer = _create_signer(identity, places)
         payload = build_request_with_certificate(bundle.code, signer, token)
         spki = signer.certificate.key.public_bytes(Encoding.DER, PublicFormat.SubjectPublicKeyInfo)
-    status = send_enrollment_request(bundle.url, payload, ca=bundle.ca, lang=lang)
+    status = send_enrollment_request(
+        bundle.url, payload, ca=bundle.ca, lang=lang, patience_s=patience_s
+    )
     if not status.certificate:
         raise ApprovalPendingError(fingerprint=status.fingerprint or compute_key_fingerprint(spki))
     return status
@@ -243,15 +256,7 @@ def _create_signer(credentials: ExistingCredentials, places: AgentFolders) -> Si
         read_file(credentials.certificate), source=str(credentials.certificate)
     )
     if credentials.pkcs11 is not None:
-        token = credentials.pkcs11
-        found = open_token_key(
-            Path(token.module),
-            token=token.token,
-            label=token.label,
-            pin_file=Path(token.pin_file),
-            state_folder=places.state,
-        )
-        return create_token_signer(found, certificate)
+        return open_token_signer(credentials.pkcs11, certificate, places.home)
     if credentials.key is None:
         raise AxisError(
             "agent.bundle",
@@ -289,7 +294,7 @@ def _build_signed_request(
 
 
 def send_enrollment_request(
-    url: str, payload: dict[str, str], *, ca: str, lang: Lang
+    url: str, payload: dict[str, str], *, ca: str, lang: Lang, patience_s: float = 20.0
 ) -> EnrollmentResponse:
     """Send an enrollment request to the server and return the response.
 
@@ -298,7 +303,7 @@ def send_enrollment_request(
         UnreachableError: the axis does not answer; call again.
     """
     # Not a secret: with a token, the URL must be https.
-    setup = ClientConfig(url=url, token="-", lang=lang, patience_s=20)  # noqa: S106
+    setup = ClientConfig(url=url, token="-", lang=lang, patience_s=patience_s)  # noqa: S106
     options = dict(setup.options())
     options["headers"] = {"Accept-Language": lang}
     if ca:
@@ -352,6 +357,10 @@ def _write_agent_files(
     if credentials is not None and credentials.key is not None:
         settings["key"] = str(credentials.key.absolute())
     if credentials is not None and credentials.pkcs11 is not None:
-        settings["pkcs11"] = msgspec.to_builtins(credentials.pkcs11)
+        settings["pkcs11"] = {
+            name: value
+            for name, value in msgspec.structs.asdict(credentials.pkcs11).items()
+            if value or name == "token"
+        }
     load_or_create_secret(defaults, home)  # for a local eOffice, if there is one
     write_file_atomically(home / SETTINGS_FILE_NAME, tomli_w.dumps(settings).encode())

@@ -6,6 +6,7 @@ import errno
 import os
 import shutil
 import sqlite3
+import stat
 from collections.abc import Callable, Mapping
 from contextlib import suppress
 from dataclasses import dataclass
@@ -22,6 +23,7 @@ FileContent: TypeAlias = bytes | Path | Callable[[IO[bytes]], None]
 _ON_WINDOWS: Final = not hasattr(os, "O_DIRECTORY")
 _MIN_SPOOL_FREE_BYTES: Final = 128 * 1024  #: free space that SQLite needs to open the spool
 _MAX_WINDOWS_PATH: Final = 259  #: longest path that all Windows programs can open
+_JUNCTION_TAG: Final = 0xA0000003  #: IO_REPARSE_TAG_MOUNT_POINT
 
 
 @dataclass(frozen=True, slots=True)
@@ -103,10 +105,12 @@ class AgentFolders:
     def remove_unfinished(self) -> None:
         """Delete the incomplete folders left by a crash.
 
-        Call this only while no agent is running.
+        Call this only while no agent is running. The staging folder itself is kept, because on
+        Windows the document folders inherit the clerks' permissions from it.
         """
-        shutil.rmtree(self.staging, ignore_errors=True)
         self.staging.mkdir(exist_ok=True)
+        for path in list(self.staging.iterdir()):
+            remove_path(path)
 
     def explain_full_disk(self, error: BaseException) -> AxisError | None:
         """Return a user-facing error if a failure was caused by a full disk, or None."""
@@ -176,6 +180,18 @@ def _write_content(content: FileContent, file: IO[bytes]) -> None:
             shutil.copyfileobj(source, file, 1 << 20)
     else:
         content(file)
+
+
+def is_link(path: Path) -> bool:
+    """Return whether a path is a symbolic link or a Windows junction.
+
+    Any Windows user can create a junction, and ``Path.is_symlink`` does not recognise it.
+    """
+    try:
+        status = path.lstat()
+    except OSError:
+        return False
+    return stat.S_ISLNK(status.st_mode) or getattr(status, "st_reparse_tag", 0) == _JUNCTION_TAG
 
 
 def remove_path(path: Path) -> None:

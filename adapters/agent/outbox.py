@@ -24,7 +24,7 @@ from typing import Final
 
 from adapters.agent.completeness import find_file_problem
 from adapters.agent.file_names import normalize_file_name
-from adapters.agent.folders import AgentFolders
+from adapters.agent.folders import AgentFolders, is_link
 from adapters.agent.notes import NOTE_SUFFIX, is_note
 from axis.errors import AxisError
 from axis.formats.spelling import fold_diacritics
@@ -464,7 +464,7 @@ def _read_head(path: Path) -> bytes:
 def _walk_files(folder: Path) -> Iterator[Path]:
     """Yield the files in a folder and its subfolders, without following links."""
     for path in _list_entries(folder):
-        if path.is_dir() and not path.is_symlink():
+        if path.is_dir() and not is_link(path):
             yield from _walk_files(path)
         else:
             yield path
@@ -473,7 +473,7 @@ def _walk_files(folder: Path) -> Iterator[Path]:
 def _walk_outbox(outbox: Path) -> Iterator[Path]:
     """Yield every file in the outbox and every top-level folder that has no files."""
     for path in _list_entries(outbox):
-        is_folder = path.is_dir() and not path.is_symlink()
+        is_folder = path.is_dir() and not is_link(path)
         yield from (list(_walk_files(path)) or [path]) if is_folder else [path]
 
 

@@ -35,10 +35,12 @@ from adapters.agent.folders import (
     remove_path,
     write_file_atomically,
 )
+from adapters.agent.register import DocumentRegister, RegisterEntry
 from adapters.agent.reporting import STATUS_FILE_NAMES, create_status_job, extract_status_fields
 from adapters.agent.retry import compute_retry_time
 from adapters.agent.settings import AgentSettings
 from adapters.agent.spool import AgentSpool, SendJob, SpooledDelivery, SpooledDeliveryState
+from adapters.agent.summary import summarize_envelope
 from adapters.agent.unpack import extract_attachments
 from adapters.client import Client, Delivery, Received
 from adapters.client.errors import ProblemError
@@ -51,7 +53,7 @@ from axis.envelope.values import (
     StatusCode,
     StatusEnvelope,
 )
-from axis.errors import AxisError, FaultCategory
+from axis.errors import AxisError, FaultCategory, Lang
 from axis.structs import prepare_struct_type
 from axis.trust.sign import Signer
 
@@ -238,6 +240,10 @@ class InboxReceiver:
     def _write_to_inbox(self, delivery: SpooledDelivery, received: Received) -> SpooledDelivery:
         """Create a folder in ``inbox`` for a received package (step 3)."""
         envelope, lang = received.envelope, self._settings.lang
+        register = DocumentRegister(self._spool)
+        is_listed = isinstance(envelope, StatusEnvelope) and register.add_received_status(
+            delivery.id, envelope, datetime.now(UTC)
+        )
         if isinstance(envelope, StatusEnvelope) and self._save_status(
             delivery, envelope, received.body
         ):
@@ -271,6 +277,8 @@ class InboxReceiver:
         create_folder_atomically(
             self._places.inbox / delivery.target, generated | files, making=self._places.staging
         )
+        if not is_listed:
+            register.add(_build_register_entry(delivery, received, lang))
         # from an earlier failure
         for suspect in list(self._places.suspect.glob(f"* {delivery.id}")):
             remove_path(suspect)
@@ -365,6 +373,18 @@ class InboxReceiver:
         log.warning(
             "could not receive a delivery; will retry", extra={"code": error.code, "tries": tries}
         )
+
+
+def _build_register_entry(
+    delivery: SpooledDelivery, received: Received, lang: Lang
+) -> RegisterEntry:
+    return RegisterEntry(
+        id=delivery.id,
+        direction="in",
+        at=datetime.now(UTC),
+        summary=summarize_envelope(received.envelope),
+        note=staff_notes.describe_redirection(received.instead, lang) if received.instead else "",
+    )
 
 
 def _build_suspect_folder_name(delivery: SpooledDelivery) -> str:

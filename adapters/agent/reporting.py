@@ -10,6 +10,7 @@ from __future__ import annotations
 import logging
 import os
 import re
+import time
 from collections.abc import Iterator
 from datetime import datetime
 from operator import itemgetter
@@ -19,7 +20,8 @@ from uuid import uuid4
 
 from adapters.agent import staff_notes
 from adapters.agent.compose import build_staff_note, save_package
-from adapters.agent.folders import AgentFolders, write_file_atomically
+from adapters.agent.folders import AgentFolders, is_link, write_file_atomically
+from adapters.agent.register import DocumentRegister, ReportedStatus
 from adapters.agent.spool import OPEN_JOB_STATES, AgentSpool, SendJob, SourceFile, SpooledDelivery
 from adapters.client.digests import hash_content
 from axis.envelope.dates import format_edxml_time, parse_date
@@ -51,10 +53,13 @@ STATUS_FILE_NAMES: Final = tuple(
 _DELIVERY_ID_PATTERN: Final = re.compile(
     r"^(?:Mã lượt chuyển phát|Mã giao nhận|Delivery): ([0-9a-f-]{36})\s*$", re.MULTILINE
 )
-_MAX_TEXT_LENGTH: Final = 2000
+MAX_COMMENT_LENGTH: Final = 2000
 _MAX_FILE_BYTES: Final = 1024 * 1024
 #: A folder changed less than this time (s) ago may change again without a new time stamp.
 _MTIME_GRANULARITY_S: Final = 5.0
+#: Scans of a large inbox are spaced out, so that they leave the processor to the web mailbox.
+_LARGE_INBOX_FOLDERS: Final = 2000
+_PAUSE_PER_SCAN: Final = 30
 
 
 def extract_status_fields(envelope: DocumentEnvelope, *, reporter: str) -> dict[str, Any]:
@@ -76,7 +81,7 @@ def create_status_job(
     delivery: SpooledDelivery,
     code: StatusCode,
     places: AgentFolders,
-    signer: Signer,
+    signer: Signer | None,
     *,
     now: datetime,
     said: str | None = None,
@@ -85,6 +90,8 @@ def create_status_job(
     office_name: str | None = None,
 ) -> SendJob:
     """Build, sign and save a status report package and return its send job.
+
+    Without a signer, the package is saved unsigned, and the sending thread signs it.
 
     Raises:
         AxisError: ``agent.not-a-document``: the delivery is a status itself.
@@ -103,21 +110,42 @@ def create_status_job(
             organ_id=OrganId(about["to"]),
             code=about["sign"],
             promulgation_date=parse_date(about["date"]) if about["date"] else None,
-            document_id=DocumentId(about["document_id"]),
+            document_id=DocumentId(about["document_id"]) if about["document_id"] else None,
         ),
         status_code=code,
         description=said or None,
         timestamp=format_edxml_time(now),
         staff_info=StaffInfo(),  # existing receivers require the element
     )
+    package = encode_package(envelope)
+    digest = save_package(sign_package(package, signer) if signer else package, places)
     return SendJob(
         id=job_id or uuid4().hex,
+        state="ready" if signer else "taken",
         name=code.value,
         sources=(source,) if source else (),
-        sha256=save_package(sign_package(encode_package(envelope), signer), places),
+        sha256=digest if signer else None,
+        came=None if signer else digest,
         made_at=now.isoformat(),
         report_of=delivery.id,
     )
+
+
+def queue_status_job(spool: AgentSpool, job: SendJob, comment: str | None) -> None:
+    """Save the job for a status that staff have reported, and update the incoming register.
+
+    Status 03 gives the document its incoming number, however it was reported.
+    """
+    register, entry_id, code = DocumentRegister(spool), str(job.report_of), StatusCode(job.name)
+    at = datetime.fromisoformat(job.made_at)
+    with spool.transaction():
+        spool.put(job)
+        register.add_status(
+            entry_id, ReportedStatus(id=job.id, code=code, at=at, comment=comment or "")
+        )
+        register.mark_read(entry_id)
+        if code is StatusCode.REGISTERED:
+            register.assign_number(entry_id)
 
 
 def find_delivery(spool: AgentSpool, name: str) -> SpooledDelivery:
@@ -153,6 +181,7 @@ class StatusFileScanner:
         self._spool = spool
         self._settle_s = settle_s
         self._lang = lang
+        self._next_scan_at = 0.0
         self._without: dict[str, int] = {}  #: modification times of folders without a request file
 
     def scan(self, now_s: float) -> Iterator[tuple[SpooledDelivery, StatusCode, str, SourceFile]]:
@@ -165,7 +194,7 @@ class StatusFileScanner:
             for job in self._spool.list_due(SendJob, OPEN_JOB_STATES, float("inf"))
             for source in job.sources
         }
-        for path, code in self._iter_request_files(now_s):
+        for path, code in self._list_request_files(now_s):
             try:
                 if now_s - path.stat().st_mtime < self._settle_s:
                     continue
@@ -197,6 +226,16 @@ class StatusFileScanner:
                 text, staff_notes.render_refusal_note(note, self._lang, head="unreported")
             )
 
+    def _list_request_files(self, now_s: float) -> list[tuple[Path, StatusCode]]:
+        """Return the status request files, or nothing if it is too early for another scan."""
+        if time.monotonic() < self._next_scan_at:
+            return []
+        began = time.thread_time()
+        found = list(self._iter_request_files(now_s))
+        if len(self._without) > _LARGE_INBOX_FOLDERS:
+            self._next_scan_at = time.monotonic() + _PAUSE_PER_SCAN * (time.thread_time() - began)
+        return found
+
     def _iter_request_files(self, now_s: float) -> Iterator[tuple[Path, StatusCode]]:
         """Yield the status request files in ``inbox`` and its modified subfolders."""
         inbox = self._places.inbox
@@ -211,7 +250,7 @@ class StatusFileScanner:
                 changed = entry.stat().st_mtime_ns
                 if self._without.get(name) == changed:
                     continue
-                found = _list_status_files(inbox / name)
+                found = [] if is_link(inbox / name) else _list_status_files(inbox / name)
             except OSError:
                 continue  # removed, or not readable
             if not found and now_s - changed / 1e9 > _MTIME_GRANULARITY_S:
@@ -261,4 +300,4 @@ def _read_status_text(path: Path) -> str:
         text = decode_text(data).text
     except ValueError:
         text = data.decode("utf-8", "replace")
-    return text.strip()[:_MAX_TEXT_LENGTH]
+    return text.strip()[:MAX_COMMENT_LENGTH]

@@ -8,25 +8,44 @@ import time
 from collections.abc import Callable, Iterator
 from contextlib import ExitStack, contextmanager
 from datetime import UTC, datetime
-from typing import IO
+from pathlib import Path
+from typing import IO, Final
 
+from adapters.agent.connection import ConnectionMonitor
 from adapters.agent.context import AgentContext
 from adapters.agent.folders import AgentFolders
+from adapters.agent.offices import CACHE_FILE_NAME, OfficeDirectoryCache
 from adapters.agent.receiving import InboxReceiver
+from adapters.agent.register_backfill import backfill_registers
 from adapters.agent.renewal import renew_credentials
 from adapters.agent.sending import OutboxSender
 from adapters.agent.tracking import DeliveryTracker
 from adapters.agent.trust_refresh import refresh_own_trust
+from adapters.client.errors import UnreachableError
 from axis.errors import AxisError
 from axis.services.certificates.crl_download import download_crls
 
 log = logging.getLogger(__name__)
+
+#: How often (s) deliveries are checked while a clerk looks at outgoing documents.
+_WATCHED_TRACK_S: Final = 3.0
 
 
 class OfficeAgent(AgentContext):
     """The agent that sends and receives one office's documents in worker threads."""
 
     _renewals = 0  #: clients created before the last renewal use the old token
+    _renewal_awaits_pin = False
+
+    def __init__(self, home: Path, *, listen: str | None = None) -> None:
+        """Load the settings; see :class:`adapters.agent.context.AgentContext`."""
+        super().__init__(home, listen=listen)
+        self.connection = ConnectionMonitor()
+        self.directory = OfficeDirectoryCache(
+            self.places.state / CACHE_FILE_NAME, fresh_s=self.settings.vxp.offices_s
+        )
+        #: The web mailbox sets this while a clerk looks at outgoing documents.
+        self.tracking_requested = threading.Event()
 
     @contextmanager
     def open_sender(self) -> Iterator[OutboxSender]:
@@ -65,7 +84,8 @@ class OfficeAgent(AgentContext):
 
     def renew_credentials(self) -> None:
         """Renew the token and the certificate if they expire soon."""
-        with _log_errors("renewing the credentials"):
+        self._renewal_awaits_pin = self.needs_pin
+        with _log_errors("renewing the credentials"), self.connection.watch(UnreachableError):
             if renew_credentials(self.settings, self.places.home, self.signer):
                 vars(self).pop("signer", None)  # read again with its new certificate
                 self._renewals += 1
@@ -76,6 +96,7 @@ class OfficeAgent(AgentContext):
         Raises:
             AxisError: ``agent.busy``: another agent works in this folder.
             AxisError: ``gateway.address``: the VXP API's address is in use.
+            AxisError: ``agent.port``: the web mailbox's port is in use.
         """
         loops = {
             "watches": self._run_watch_loop,
@@ -85,12 +106,20 @@ class OfficeAgent(AgentContext):
         loops["tracks"] = self._run_track_loop
         with lock_agent_folder(self.places), ExitStack() as stack:
             self.places.remove_unfinished()
+            with _log_errors("opening the spool"), self.open_spool():
+                pass  # threads that create a new spool at the same time would lock each other out
             if self.listening is not None:
                 from adapters.agent.vxp_serve import serve_vxp_api
 
                 loops["settles"] = self._run_settle_loop
                 url = stack.enter_context(serve_vxp_api(self))
                 log.info("the VXP API has started", extra={"url": url})
+            if self.settings.web.enabled:
+                from adapters.agent.web.routes import build_mailbox_routes
+                from adapters.agent.web.server import serve_mailbox
+
+                loops["indexes"] = self._run_index_loop
+                stack.enter_context(serve_mailbox(self.places, build_mailbox_routes(), self))
             threads = [
                 threading.Thread(target=loop, args=(stop,), name=name)
                 for name, loop in loops.items()
@@ -134,11 +163,20 @@ class OfficeAgent(AgentContext):
                 with _log_errors("refreshing the trust folder"):
                     refresh_own_trust(self.settings, self.places)
                 lists_at = time.monotonic()
-            with _log_errors("receiving"), self.open_receiver() as receiver:
-                until = lists_at + self.settings.crl_every_s
-                while not stop.is_set() and time.monotonic() <= until:
-                    receiver.run_once(wait_s=self.settings.poll_s)
+            with _log_errors("receiving"), self.connection.watch(AxisError):
+                self._receive_until(lists_at + self.settings.crl_every_s, stop)
             stop.wait(self.settings.retry_first_s)
+
+    def _receive_until(self, until: float, stop: threading.Event) -> None:
+        with self.open_receiver() as receiver:
+            while not stop.is_set() and time.monotonic() <= until:
+                receiver.run_once(wait_s=0 if self.connection.outage else self.settings.poll_s)
+                if self.connection.record_success():
+                    with self.open_spool() as spool:
+                        spool.retry_now()
+                if self._renewal_awaits_pin and not self.needs_pin:
+                    self.renew_credentials()
+                    return
 
     def _run_track_loop(self, stop: threading.Event) -> None:
         named_at = float("-inf")
@@ -148,6 +186,21 @@ class OfficeAgent(AgentContext):
                     tracker.refresh_office_name()
                     named_at = time.monotonic()
                 tracker.check(datetime.now(UTC))
+            due = time.monotonic() + self.settings.track_s
+            while not stop.wait(min(_WATCHED_TRACK_S, self.settings.track_s)):
+                if self.tracking_requested.is_set() or time.monotonic() >= due:
+                    break
+            self.tracking_requested.clear()
+
+    def _run_index_loop(self, stop: threading.Event) -> None:
+        """Keep the data current that only the web mailbox needs."""
+        while not stop.is_set():
+            with _log_errors("refreshing the directory"), self.open_spool() as spool:
+                if self.directory.is_stale:
+                    with self.create_client(spool, patience_s=2.0) as client:
+                        self.directory.refresh(client)
+            with _log_errors("filling the registers"), self.open_spool() as spool:
+                backfill_registers(spool, self.places, stop)
             stop.wait(self.settings.track_s)
 
     def _run_settle_loop(self, stop: threading.Event) -> None:
@@ -158,6 +211,24 @@ class OfficeAgent(AgentContext):
                     if not receiver.settle():
                         stop.wait(self.settings.look_s)
             stop.wait(self.settings.look_s)
+
+
+def wait_for_enrollment(home: Path, stop: threading.Event) -> bool:
+    """Serve the enrollment page until the folder is enrolled. Return False if stopped before.
+
+    Raises:
+        AxisError: ``agent.busy``: another agent works in this folder.
+    """
+    from adapters.agent.pending_enrollment import PendingEnrollment
+    from adapters.agent.web.enrollment import build_enrollment_routes
+    from adapters.agent.web.server import serve_mailbox
+
+    places = AgentFolders(home.absolute())
+    places.prepare()
+    with lock_agent_folder(places):
+        pending = PendingEnrollment(places.home)
+        with serve_mailbox(places, build_enrollment_routes(pending)):
+            return pending.wait(stop)
 
 
 @contextmanager

@@ -22,12 +22,19 @@ from collections.abc import Callable
 from contextlib import suppress
 from datetime import UTC, datetime, timedelta
 from pathlib import Path
+from typing import Final
 from uuid import UUID
 
 from msgspec.structs import replace
 
 from adapters.agent import staff_notes
-from adapters.agent.compose import build_staff_note, create_send_job, save_package, sign_if_unsigned
+from adapters.agent.compose import (
+    build_staff_note,
+    create_send_job,
+    queue_send_job,
+    save_package,
+    sign_if_unsigned,
+)
 from adapters.agent.file_names import format_local_date, make_safe_file_name
 from adapters.agent.folders import (
     AgentFolders,
@@ -46,19 +53,23 @@ from adapters.agent.outbox import (
     is_generated_by_agent,
     is_ignored_file,
 )
+from adapters.agent.register import DocumentRegister
 from adapters.agent.repairs import offer_repair, suggest_office_codes
-from adapters.agent.reporting import StatusFileScanner, create_status_job
+from adapters.agent.reporting import StatusFileScanner, create_status_job, queue_status_job
 from adapters.agent.retry import compute_retry_time, is_permanent_error
 from adapters.agent.settings import AgentSettings
-from adapters.agent.spool import OPEN_JOB_STATES, AgentSpool, SendJob
+from adapters.agent.spool import OPEN_JOB_STATES, AgentSpool, SendJob, SpooledDelivery
 from adapters.agent.tracking import RESULT_FILE_NAME, fetch_office_names
 from adapters.client import Client
 from adapters.client.digests import hash_content
 from adapters.client.errors import ProblemError
+from axis.envelope.values import StatusCode
 from axis.errors import AxisError, FaultCategory
 from axis.trust.sign import Signer
 
 log = logging.getLogger(__name__)
+
+_UNSUBMITTED_STATES: Final = ("taken", "ready")
 
 
 class OutboxSender:
@@ -116,7 +127,20 @@ class OutboxSender:
         Jobs with large files are processed last.
         """
         jobs = self._spool.list_due(SendJob, OPEN_JOB_STATES, time.time())
-        return sum(self._process_job(job) for job in sorted(jobs, key=lambda job: bool(job.parts)))
+        jobs.sort(key=lambda job: bool(job.parts))
+        return sum(self._process_job(job) for job in jobs if not self._awaits_earlier_status(job))
+
+    def _awaits_earlier_status(self, job: SendJob) -> bool:
+        """Return whether an earlier status about the same document has not been submitted yet.
+
+        The axis refuses statuses that are out of order, and retries do not keep the order.
+        """
+        if job.report_of is None or job.state not in _UNSUBMITTED_STATES:
+            return False
+        others = self._spool.list_by_field(SendJob, "report_of", job.report_of)
+        return any(
+            each.state in _UNSUBMITTED_STATES and each.made_at < job.made_at for each in others
+        )
 
     def _write_notes(self) -> None:
         """Write an explanatory note next to each item in ``outbox`` that is not sent yet."""
@@ -161,7 +185,7 @@ class OutboxSender:
                 if error.fault is FaultCategory.INPUT:
                     self._statuses.write_refusal(self._places.home / source.path, code, error)
                 continue
-            self._spool.put(job)
+            queue_status_job(self._spool, job, description)
             queued += 1
         return queued
 
@@ -190,11 +214,7 @@ class OutboxSender:
                 return AxisError("agent.no-room", got=free, expected=2 * size)
             reason = (error.strerror if isinstance(error, OSError) else None) or "–"
             return AxisError("agent.unreadable", name=item.name, reason=reason)
-        with self._spool.transaction():
-            # An earlier job with the same bytes may have ended and removed them just now.
-            needed = [digest for digest in (job.sha256, *job.parts) if digest is not None]
-            if all((self._places.bytes / digest).exists() for digest in needed):
-                self._spool.put(job)
+        queue_send_job(self._spool, self._places, job)
         return None
 
     def _process_job(self, job: SendJob) -> bool:
@@ -206,7 +226,7 @@ class OutboxSender:
             if job.state in ("accepted", "refused"):
                 self._finish_job(job)
         except AxisError as error:
-            if job.state in ("taken", "ready") and is_permanent_error(error):
+            if job.state in _UNSUBMITTED_STATES and is_permanent_error(error):
                 more = _format_other_errors(error)
                 if job.sha256 is not None:
                     package = (self._places.bytes / job.sha256).read_bytes()
@@ -224,7 +244,7 @@ class OutboxSender:
         return True
 
     def _sign_job(self, job: SendJob) -> SendJob:
-        """Sign a package that was received through the VXP API (step 1).
+        """Sign a package from the VXP API, or a status from the web mailbox (step 1).
 
         After a crash the package is signed again; the first signature was never sent.
         """
@@ -269,7 +289,9 @@ class OutboxSender:
             create_folder_atomically(folder / job.target, files, making=self._places.staging)
         self._remove_source_files(job)
         reason = job.told if job.state == "refused" else None  # the problem has been resolved
-        self._spool.put(replace(job, state="done", told=reason))
+        with self._spool.transaction():
+            self._spool.put(replace(job, state="done", told=reason))
+            DocumentRegister(self._spool).refresh_rank(job.id)
         for digest in {
             sha256 for sha256 in (job.sha256, job.came, *job.parts) if sha256 is not None
         }:
@@ -319,12 +341,17 @@ class OutboxSender:
     def _write_status_result(self, job: SendJob) -> None:
         """Save the outcome of sending a status report in the document's folder."""
         folder = (self._places.home / job.sources[0].path).parent if job.sources else None
+        if folder is None and job.name != StatusCode.ARRIVED:
+            delivery = self._spool.find(SpooledDelivery, str(job.report_of))
+            folder = self._places.inbox / delivery.target if delivery and delivery.target else None
         if folder is None or not folder.is_dir():
             return  # staff have moved it, or the agent created the report itself
         code = job.name
         if job.state == "accepted":
-            text = staff_notes.format_status_code(code, self._settings.lang).encode()
-            write_file_atomically(folder / f"trang-thai-{code}-da-gui.txt", b"\xef\xbb\xbf" + text)
+            entry = DocumentRegister(self._spool).find(str(job.report_of))
+            number = entry.number if entry and code == StatusCode.REGISTERED else None
+            text = staff_notes.render_reported_note(code, number, self._settings.lang)
+            write_file_atomically(folder / f"trang-thai-{code}-da-gui.txt", text)
         elif job.told is not None:
             text = staff_notes.render_refusal_note(job.told, self._settings.lang, head="unreported")
             write_file_atomically(folder / f"trang-thai-{code}-bi-tu-choi.txt", text)

@@ -6,7 +6,7 @@ Secrets are given only as file paths.
 from __future__ import annotations
 
 from pathlib import Path
-from typing import Final, Literal
+from typing import Annotated, Final, Literal
 
 import msgspec
 
@@ -15,10 +15,11 @@ from axis.errors import AxisError
 from axis.formats import decoding
 from axis.formats.bounded import read_file
 from axis.formats.forms import read_form, read_form_bytes, resolve_saved_path
-from axis.trust.certificates import parse_leaf_certificate
+from axis.trust.certificates import Certificate, parse_leaf_certificate
 from axis.trust.keys import load_key
 from axis.trust.sign import Signer, create_signer
 from axis.trust.token import create_token_signer, open_token_key
+from axis.trust.token_login import TokenLogin, get_token_login
 from axis.trust.values import SignatureWeakness
 
 SETTINGS_FILE_NAME: Final = "agent.toml"
@@ -29,8 +30,8 @@ class Pkcs11TokenSettings(msgspec.Struct, frozen=True, kw_only=True, forbid_unkn
 
     module: str  #: path of the token's PKCS#11 library
     token: str  #: the token's label
-    label: str  #: the key's label
-    pin_file: str  #: file with the PIN, readable only by its owner
+    label: str = ""  #: the key's label; empty: the key is found by its certificate
+    pin_file: str = ""  #: file with the PIN, readable only by its owner; empty: the PIN is typed
 
 
 class AgentVxpSettings(msgspec.Struct, frozen=True, kw_only=True, forbid_unknown_fields=True):
@@ -47,6 +48,13 @@ class AgentVxpSettings(msgspec.Struct, frozen=True, kw_only=True, forbid_unknown
     keep_days: int = 30  #: how long confirmed packages can still be fetched
     ask_s: float = 60.0  #: maximum age of cached recipients' states
     offices_s: float = 3600.0  #: maximum age of the list of offices
+
+
+class AgentWebSettings(msgspec.Struct, frozen=True, kw_only=True, forbid_unknown_fields=True):
+    """The settings for the web mailbox, which listens only on the loopback address."""
+
+    enabled: bool = True
+    port: Annotated[int, msgspec.Meta(ge=0, le=65535)] = 0  #: 0: a free port, kept across restarts
 
 
 class AgentSettings(msgspec.Struct, frozen=True, kw_only=True, forbid_unknown_fields=True):
@@ -83,6 +91,7 @@ class AgentSettings(msgspec.Struct, frozen=True, kw_only=True, forbid_unknown_fi
     retry_most_s: float = 900.0  #: the maximum wait between retries
     lang: Literal["vi", "en"] = "vi"  #: language of texts for staff
     vxp: AgentVxpSettings = AgentVxpSettings()
+    web: AgentWebSettings = AgentWebSettings()
 
 
 def load_agent_settings(folder: Path) -> AgentSettings:
@@ -100,12 +109,11 @@ def load_agent_settings(folder: Path) -> AgentSettings:
     return read_form(AgentSettings, data, code="agent.settings", source=str(path))
 
 
-def open_signer(settings: AgentSettings, folder: Path) -> Signer:
-    """Create a signer from the office's key file or PKCS#11 token.
+def load_office_certificate(settings: AgentSettings, folder: Path) -> Certificate:
+    """Read the office's certificate, which does not require its key.
 
     Raises:
-        AxisError: the key or the certificate cannot be used.
-        TokenUnavailableError: the token is not available now.
+        AxisError: the certificate cannot be used.
     """
     path = folder / settings.certificate
     try:
@@ -113,18 +121,47 @@ def open_signer(settings: AgentSettings, folder: Path) -> Signer:
     except OSError as error:
         reason = error.strerror or "unreadable"
         raise AxisError("agent.settings", path=str(path), reason=reason) from error
-    certificate = parse_leaf_certificate(data, source=str(path))
+    return parse_leaf_certificate(data, source=str(path))
+
+
+def open_signer(settings: AgentSettings, folder: Path) -> Signer:
+    """Create a signer from the office's key file or PKCS#11 token.
+
+    Raises:
+        AxisError: the key or the certificate cannot be used.
+        TokenUnavailableError: the token is not available now, or its PIN has not been entered.
+    """
+    certificate = load_office_certificate(settings, folder)
     if settings.pkcs11 is None:
         return create_signer(load_key(folder / settings.key), certificate)
-    token = settings.pkcs11
+    return open_token_signer(settings.pkcs11, certificate, folder)
+
+
+def open_token_signer(token: Pkcs11TokenSettings, certificate: Certificate, folder: Path) -> Signer:
+    """Create a signer from a PKCS#11 token, whose PIN is in a file or has been typed.
+
+    Raises:
+        AxisError: the key cannot be used.
+        TokenUnavailableError: the token is not available now, or its PIN has not been entered.
+    """
+    if not token.pin_file:
+        return create_token_signer(find_token_login(token, certificate).get_key(), certificate)
     key = open_token_key(
         Path(token.module),
         token=token.token,
         label=token.label,
         pin_file=folder / token.pin_file,
         state_folder=AgentFolders(folder).state,
+        certificate=certificate,
     )
     return create_token_signer(key, certificate)
+
+
+def find_token_login(token: Pkcs11TokenSettings, certificate: Certificate) -> TokenLogin:
+    """Return this process's login to a token whose PIN is typed."""
+    return get_token_login(
+        Path(token.module), token=token.token, label=token.label, certificate=certificate
+    )
 
 
 def read_configured_file(folder: Path, name: str) -> str:

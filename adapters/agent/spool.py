@@ -1,4 +1,4 @@
-"""The agent's SQLite database of send jobs, received deliveries and key-value pairs.
+"""The agent's SQLite database of send jobs, received deliveries, registers and key-value pairs.
 
 Every change is one transaction, on disk when it returns (``synchronous = FULL``). Several processes
 may use it: the running agent and commands.
@@ -39,7 +39,26 @@ create index if not exists delivery_target
     on delivery (json_extract(cast(value as text), '$.target'));
 create index if not exists job_document
     on job (json_extract(cast(value as text), '$.document_id'));
+create index if not exists job_report on job (json_extract(cast(value as text), '$.report_of'));
 create table if not exists kept (name text primary key, value text not null) strict;
+create table if not exists register (
+    id text primary key, direction text not null, rank integer not null, at real not null,
+    year integer not null, number integer, document_id text not null, sign text not null,
+    search text not null, value blob not null
+) strict;
+create index if not exists register_order on register (direction, rank, at desc, search);
+create unique index if not exists register_number
+    on register (year, number) where number is not null;
+create index if not exists register_document on register (document_id);
+create index if not exists register_sign on register (sign);
+create table if not exists register_link (
+    entry_id text not null, target_id text not null, primary key (entry_id, target_id)
+) strict;
+create index if not exists register_link_target on register_link (target_id);
+create table if not exists register_status (
+    id text primary key, entry_id text not null, value blob not null
+) strict;
+create index if not exists register_status_entry on register_status (entry_id);
 """
 
 
@@ -89,6 +108,11 @@ class SendJob(msgspec.Struct, frozen=True, kw_only=True):
     shown_states: Mapping[str, int] = {}  #: recipient counts by state, as last shown to staff
     notice: str | None = None  #: name of the folder in ``rejected`` that reports failed deliveries
 
+    @property
+    def is_refused(self) -> bool:
+        """Whether the job has ended, or is about to end, without the axis accepting it."""
+        return self.state in ("refused", "done") and self.package_id is None
+
 
 class SpooledDelivery(msgspec.Struct, frozen=True, kw_only=True):
     """The agent's local record of a received delivery."""
@@ -106,16 +130,8 @@ class SpooledDelivery(msgspec.Struct, frozen=True, kw_only=True):
 
 #: States of jobs and deliveries whose bytes are still needed.
 OPEN_JOB_STATES: Final = ("taken", "ready", "accepted", "refused")
-_STATES_NEEDING_BODY: Final = (
-    "known",
-    "kept",
-    "shown",
-    "offered",
-    "agreed",
-    "declined",
-    "confirmed",
-    "stored",
-)
+_UNFINISHED_DELIVERY_STATES: Final = ("known", "kept", "shown", "agreed", "declined", "confirmed")
+_STATES_NEEDING_BODY: Final = (*_UNFINISHED_DELIVERY_STATES, "offered", "stored")
 
 T = TypeVar("T", SendJob, SpooledDelivery)
 _TABLE_BY_TYPE: Final[dict[type, str]] = {SendJob: "job", SpooledDelivery: "delivery"}
@@ -128,10 +144,10 @@ class AgentSpool:
     """
 
     def __init__(self, path: Path) -> None:
-        self._connection = sqlite3.connect(path, timeout=30, isolation_level=None)
-        self._connection.execute("pragma journal_mode = wal")
-        self._connection.execute("pragma synchronous = full")
-        self._connection.executescript(_SCHEMA_SQL)
+        self.connection = sqlite3.connect(path, timeout=30, isolation_level=None)
+        self.connection.execute("pragma journal_mode = wal")
+        self.connection.execute("pragma synchronous = full")
+        self.connection.executescript(_SCHEMA_SQL)
 
     def __enter__(self) -> Self:
         return self
@@ -142,23 +158,27 @@ class AgentSpool:
         error: BaseException | None,
         trace: TracebackType | None,
     ) -> None:
-        self._connection.close()
+        self.connection.close()
 
     @contextmanager
     def transaction(self) -> Iterator[None]:
-        """Run the enclosed block in one database transaction."""
-        self._connection.execute("begin immediate")
+        """Run the enclosed block in one database transaction, or as part of the current one."""
+        is_nested = self.connection.in_transaction
+        if is_nested:
+            yield
+            return
+        self.connection.execute("begin immediate")
         try:
             yield
-            self._connection.execute("commit")
+            self.connection.execute("commit")
         finally:
-            if self._connection.in_transaction:  # on a full disk SQLite has rolled back already
-                self._connection.execute("rollback")
+            if self.connection.in_transaction:  # on a full disk SQLite has rolled back already
+                self.connection.execute("rollback")
 
     def put(self, value: SendJob | SpooledDelivery, *, due: float = 0.0) -> None:
         """Save a job or a delivery and set the time at which it is next processed."""
         table = _TABLE_BY_TYPE[type(value)]
-        self._connection.execute(
+        self.connection.execute(
             f"insert into {table} (id, state, due, value) values (?, ?, ?, ?) "  # noqa: S608
             "on conflict (id) do update set state = excluded.state, due = excluded.due, "
             "value = excluded.value",
@@ -167,37 +187,56 @@ class AgentSpool:
 
     def find(self, kind: type[T], id_: str) -> T | None:
         """Return a job or a delivery by id, or None."""
-        row = self._connection.execute(
+        row = self.connection.execute(
             f"select value from {_TABLE_BY_TYPE[kind]} where id = ?",  # noqa: S608  a word of ours
             (id_,),
         ).fetchone()
         return msgspec.json.decode(row[0], type=prepare_struct_type(kind)) if row else None
 
-    def list_due(self, kind: type[T], states: Sequence[str], now: float) -> list[T]:
+    def list_due(
+        self, kind: type[T], states: Sequence[str], now: float, *, limit: int = -1
+    ) -> list[T]:
         """Return the due jobs or deliveries in the given states, most overdue first."""
         marks = ", ".join("?" * len(states))
-        rows = self._connection.execute(
+        rows = self.connection.execute(
             f"select value from {_TABLE_BY_TYPE[kind]} "  # noqa: S608  words of ours
-            f"where state in ({marks}) and due <= ? order by due, rowid",
-            (*states, now),
+            f"where state in ({marks}) and due <= ? order by due, rowid limit ?",
+            (*states, now, limit),
         )
         return [msgspec.json.decode(row[0], type=prepare_struct_type(kind)) for row in rows]
 
     def list_all(self, kind: type[T]) -> list[T]:
         """Return all jobs or all deliveries, newest first."""
-        rows = self._connection.execute(
+        rows = self.connection.execute(
             f"select value from {_TABLE_BY_TYPE[kind]} order by rowid desc"  # noqa: S608
         )
         return [msgspec.json.decode(row[0], type=prepare_struct_type(kind)) for row in rows]
 
+    def iter_all(self, kind: type[T]) -> Iterator[T]:
+        """Yield all jobs or all deliveries, oldest first. The caller may write in between."""
+        query = (
+            f"select rowid, value from {_TABLE_BY_TYPE[kind]} "  # noqa: S608  a word of ours
+            "where rowid > ? order by rowid limit 200"
+        )
+        last = 0
+        while rows := self.connection.execute(query, (last,)).fetchall():
+            last = rows[-1][0]
+            yield from (msgspec.json.decode(row[1], type=prepare_struct_type(kind)) for row in rows)
+
+    def retry_now(self) -> None:
+        """Make all unfinished work due, because the axis or the key has become available."""
+        for table, states in (("job", OPEN_JOB_STATES), ("delivery", _UNFINISHED_DELIVERY_STATES)):
+            marks = ", ".join("?" * len(states))
+            self.connection.execute(f"update {table} set due = 0 where state in ({marks})", states)  # noqa: S608
+
     def list_by_field(
         self,
         kind: type[T],
-        field: Literal["target", "document_id", "about.sign", "about.document_id"],
+        field: Literal["target", "document_id", "report_of", "about.sign", "about.document_id"],
         value: str,
     ) -> list[T]:
         """Return the jobs or deliveries whose field has the given value, newest first."""
-        rows = self._connection.execute(
+        rows = self.connection.execute(
             f"select value from {_TABLE_BY_TYPE[kind]} "  # noqa: S608  words of ours
             f"where json_extract(cast(value as text), '$.{field}') = ? order by rowid desc",
             (value,),
@@ -211,7 +250,7 @@ class AgentSpool:
         """
         for table, states in (("job", OPEN_JOB_STATES), ("delivery", _STATES_NEEDING_BODY)):
             marks = ", ".join("?" * len(states))
-            found = self._connection.execute(
+            found = self.connection.execute(
                 f"select 1 from {table} where state in ({marks}) "  # noqa: S608  words of ours
                 "and id <> ? and instr(value, ?) limit 1",
                 (*states, besides or "", sha256.encode()),
@@ -224,7 +263,7 @@ class AgentSpool:
         self, kind: type[T], *, before: int | None = None, limit: int = 200
     ) -> tuple[list[T], int | None]:
         """Return a page of jobs or deliveries, newest first, and the next page's cursor."""
-        rows = self._connection.execute(
+        rows = self.connection.execute(
             f"select rowid, value from {_TABLE_BY_TYPE[kind]} "  # noqa: S608  a word of ours
             "where rowid < ? order by rowid desc limit ?",
             (2**62 if before is None else before, limit),
@@ -234,7 +273,7 @@ class AgentSpool:
 
     def list_in_id_range(self, kind: type[T], first: str, last: str) -> list[T]:
         """Return up to three jobs or deliveries whose ids are in an inclusive range."""
-        rows = self._connection.execute(
+        rows = self.connection.execute(
             f"select value from {_TABLE_BY_TYPE[kind]} where id between ? and ? limit 3",  # noqa: S608
             (first, last),
         )
@@ -242,18 +281,18 @@ class AgentSpool:
 
     def count_by_state(self, kind: type[T]) -> dict[str, int]:
         """Count the jobs or deliveries in each state."""
-        rows = self._connection.execute(
+        rows = self.connection.execute(
             f"select state, count(*) from {_TABLE_BY_TYPE[kind]} group by state"  # noqa: S608
         )
         return dict(rows.fetchall())
 
     def check_integrity(self) -> str:
         """Run SQLite's integrity check and return ``ok`` or the first error message."""
-        return str(self._connection.execute("pragma quick_check").fetchone()[0])
+        return str(self.connection.execute("pragma quick_check").fetchone()[0])
 
     def get_value(self, name: str) -> str | None:
         """Return the value of a key in the spool's key-value table, or None."""
-        row = self._connection.execute("select value from kept where name = ?", (name,)).fetchone()
+        row = self.connection.execute("select value from kept where name = ?", (name,)).fetchone()
         return None if row is None else str(row[0])
 
     def find_office_name(self, code: str) -> str | None:
@@ -270,9 +309,9 @@ class AgentSpool:
     def set_value(self, name: str, value: str | None) -> None:
         """Set a key in the spool's key-value table, or delete it if the value is None."""
         if value is None:
-            self._connection.execute("delete from kept where name = ?", (name,))
+            self.connection.execute("delete from kept where name = ?", (name,))
         else:
-            self._connection.execute(
+            self.connection.execute(
                 "insert into kept (name, value) values (?, ?) "
                 "on conflict (name) do update set value = excluded.value",
                 (name, value),

@@ -45,6 +45,7 @@ _LABELS: Final[Mapping[Lang, Mapping[str, str]]] = {
         "to": "Nơi nhận",
         "from": "Nơi gửi",
         "sign": "Số, ký hiệu",
+        "number": "Số đến",
         "date": "Ngày ban hành",
         "subject": "Trích yếu",
         "due": "Hạn xử lý",
@@ -82,6 +83,7 @@ _LABELS: Final[Mapping[Lang, Mapping[str, str]]] = {
         "to": "To",
         "from": "From",
         "sign": "Document number",
+        "number": "Incoming number",
         "date": "Date",
         "subject": "Subject",
         "due": "Due",
@@ -221,7 +223,7 @@ def render_received_note(
             ("sign", envelope.code.sign),
             ("date", date.raw if date else None),
             ("subject", envelope.subject),
-            ("due", due.raw if due else None),
+            ("due", due.raw if due and envelope.due_on else None),
             ("priority", _format_priority(envelope.priority, lang)),
             ("to", ", ".join(f"{r.organ_name or r.organ_id}" for r in envelope.recipients)),
             *(("files", name) for name in files),
@@ -255,7 +257,7 @@ def render_received_note(
         ("weak", str(signature.weak) if signature.weak else None),
     ]
     if instead is not None:
-        lines.insert(0, ("note", _describe_redirection(instead, lang)))
+        lines.insert(0, ("note", describe_redirection(instead, lang)))
     return _render_note(None, lines, lang, end=end)
 
 
@@ -280,7 +282,8 @@ def _format_priority(priority: int, lang: Lang) -> str | None:
     return words[lang == "vi"] if priority else None
 
 
-def _describe_redirection(instead: ProvenRedirection, lang: Lang) -> str:
+def describe_redirection(instead: ProvenRedirection, lang: Lang) -> str:
+    """Explain why this office has received a package that names another recipient."""
     vi = lang == "vi"
     if instead.receiver == RECEIVER_ADDED and not instead.is_redirected:
         return (
@@ -324,6 +327,12 @@ def format_status_code(code: str, lang: Lang) -> str:
     """Return a status code followed by its description."""
     vi, en = STATUS_DESCRIPTIONS.get(code, ("", ""))
     return f"{code} {vi if lang == 'vi' else en}".strip()
+
+
+def render_reported_note(code: str, number: int | None, lang: Lang) -> bytes:
+    """Render the text that confirms a sent status, with the document's incoming number if any."""
+    line = f"\r\n{_LABELS[lang]['number']}: {number}" if number else ""
+    return f"\ufeff{format_status_code(code, lang)}{line}".encode()
 
 
 def render_status_note(envelope: StatusEnvelope, lang: Lang) -> bytes:

@@ -13,7 +13,7 @@ from collections.abc import Mapping, Sequence
 from contextlib import suppress
 from datetime import datetime, timedelta
 from pathlib import Path
-from typing import Final
+from typing import Any, Final
 from uuid import UUID
 
 from msgspec.structs import replace
@@ -27,6 +27,7 @@ from adapters.agent.folders import (
     remove_path,
     write_file_atomically,
 )
+from adapters.agent.register import DocumentRegister
 from adapters.agent.settings import AgentSettings
 from adapters.agent.spool import AgentSpool, SendJob, SpooledDelivery, StaffNote
 from adapters.client import Client
@@ -70,6 +71,22 @@ def fetch_office_names(
                 if name != spool.find_office_name(code):
                     spool.save_office_name(code, name)
     return names
+
+
+def list_recipient_states(sent: Submission) -> tuple[dict[str, Any], ...]:
+    """Return a package's deliveries in the form in which its send job keeps them."""
+    return tuple(
+        {
+            "delivery_id": str(each.delivery_id),
+            "address": each.address,
+            "state": each.state,
+            "reason": each.held_reason,
+            "why": each.why,
+            "status_code": each.status_code,
+            "confirmed_at": each.confirmed_at.isoformat() if each.confirmed_at else None,
+        }
+        for each in sent.recipients
+    )
 
 
 def list_undelivered_jobs(places: AgentFolders, spool: AgentSpool) -> list[SendJob]:
@@ -153,6 +170,7 @@ class DeliveryTracker:
         states = sent.recipient_states
         if states != job.shown_states:
             job = self._write_notes(job, sent)
+        job = replace(job, recipients=list_recipient_states(sent))
         if not FINAL_STATES.issuperset(states):
             self._save_job(job, due=0.0)
         elif _FAILED_STATES.isdisjoint(states):
@@ -224,7 +242,8 @@ class DeliveryTracker:
         with self._spool.transaction():  # the VXP API saves other fields of the same job
             current = self._spool.find(SendJob, job.id) or job
             tracked = {"told": job.told, "shown_states": job.shown_states, "notice": job.notice}
-            self._spool.put(replace(current, **tracked), due=due)
+            self._spool.put(replace(current, recipients=job.recipients, **tracked), due=due)
+            DocumentRegister(self._spool).refresh_rank(job.id)
 
 
 def _remove_notice(folder: Path) -> None:

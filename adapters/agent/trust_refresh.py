@@ -1,4 +1,4 @@
-"""Keep the agent's trust folder and its office's codes up to date with the axis.
+"""Keep the agent's trust folder and its office's codes and groups up to date with the axis.
 
 The axis signs its trust statement with the key of its ledger, which the agent has from enrollment.
 The agent requests it periodically, and whenever it lacks the material to verify a package. It
@@ -24,7 +24,7 @@ from cryptography import x509
 from adapters.agent.folders import AgentFolders, remove_path, write_file_atomically
 from adapters.agent.settings import AgentSettings, read_configured_file
 from adapters.client import Client, Delivery
-from adapters.client.errors import ForeignOfficeError
+from adapters.client.errors import ForeignOfficeError, NotAddressedError
 from adapters.client.exchange import ClientRequest, RequestFlow
 from adapters.client.ledger import LogKey
 from adapters.client.trust import Trust
@@ -65,14 +65,14 @@ class RefreshingTrust(Trust):
         self._read_folder()
 
     def demand_addressed(self, envelope: Envelope, delivery: Delivery) -> None:
-        """Check that a package is addressed to this office, refreshing its codes if needed."""
-        with suppress(ForeignOfficeError):
+        """Check that a package is for this office, refreshing its codes and groups if needed."""
+        with suppress(ForeignOfficeError, NotAddressedError):
             super().demand_addressed(envelope, delivery)
             return
         # Without the statement, the ledger may still prove that the delivery was redirected to us.
         with suppress(AxisError):
             refresh_trust(self._settings, self._places, None)
-        self._offices = self._collect_codes()
+        self._offices, self._groups = self._collect_codes(), self._collect_groups()
         super().demand_addressed(envelope, delivery)
 
     def _validate_signer(
@@ -90,7 +90,12 @@ class RefreshingTrust(Trust):
 
     def _collect_codes(self) -> frozenset[str]:
         settings = self._settings
-        return frozenset({settings.office, *settings.former, *_read_codes(settings, self._places)})
+        received = _read_codes(settings, self._places.state / "codes")
+        return frozenset({settings.office, *settings.former, *received})
+
+    def _collect_groups(self) -> frozenset[str]:
+        received = _read_codes(self._settings, self._places.state / "groups")
+        return frozenset({*self._settings.groups, *received})
 
     def _read_folder(self) -> None:
         settings, folder = self._settings, self._places.home / self._settings.trust
@@ -98,7 +103,7 @@ class RefreshingTrust(Trust):
         super().__init__(
             anchors=folder,
             offices=self._collect_codes(),
-            groups=settings.groups,
+            groups=self._collect_groups(),
             weak=settings.weak,
         )
 
@@ -176,13 +181,12 @@ def _fetch_crl(digest: str) -> RequestFlow[bytes]:
 def _save_authorities(
     statement: TrustStatement, settings: AgentSettings, places: AgentFolders
 ) -> None:
-    """Save the office codes and CA certificates from a trust statement.
+    """Save the office's codes and groups and the CA certificates from a trust statement.
 
     New files are written before old ones are removed.
     """
-    _write_if_changed(
-        places.state / "codes", "\n".join([statement.office, *statement.codes]).encode()
-    )
+    for name, codes in (("codes", statement.codes), ("groups", statement.groups)):
+        _write_if_changed(places.state / name, "\n".join([statement.office, *codes]).encode())
     if not statement.anchors:
         return  # this axis node has no trust folder, so nothing is withdrawn
     for kind, certificates in (
@@ -219,10 +223,10 @@ def _save_revocation_data(statement: TrustStatement, folder: Path, client: Clien
         _remove_obsolete_files(folder, f"{_PREFIX}*.crl", wanted)
 
 
-def _read_codes(settings: AgentSettings, places: AgentFolders) -> list[str]:
-    """Return this office's codes as last received from the server."""
+def _read_codes(settings: AgentSettings, path: Path) -> list[str]:
+    """Return the office or group codes that the axis last listed for this office."""
     with suppress(OSError, ValueError):
-        office, *codes = (places.state / "codes").read_text(encoding="utf-8").split("\n")
+        office, *codes = path.read_text(encoding="utf-8").split("\n")
         if settings.trust_from_axis and office == settings.office:
             return codes
     return []

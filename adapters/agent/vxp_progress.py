@@ -6,15 +6,14 @@ While the axis is unreachable, the last known states are used.
 from __future__ import annotations
 
 import time
-from typing import Any, Final
+from typing import Final
 from uuid import UUID
 
 from msgspec.structs import replace
 
 from adapters.agent.context import AgentContext
 from adapters.agent.spool import SendJob
-from adapters.client import Client
-from adapters.client.values import RecipientStatus
+from adapters.agent.tracking import list_recipient_states
 from axis.delivery.states import FINAL_STATES
 from axis.errors import AxisError, FaultCategory
 
@@ -49,7 +48,9 @@ class RecipientStateCache:
                 self._agent.create_client(spool, patience_s=2.0) as client,
             ):
                 for job in old:
-                    recipients = _fetch_recipient_states(client, job)
+                    recipients = list_recipient_states(
+                        client.verdict(UUID(job.package_id), job.sha256)
+                    )
                     with spool.transaction():  # the sending thread may have changed the job
                         found = spool.find(SendJob, job.id) or job
                         fresh[job.id] = replace(found, recipients=recipients, asked_at=now)
@@ -66,20 +67,3 @@ class RecipientStateCache:
             recipient["state"] in FINAL_STATES for recipient in job.recipients
         )
         return now - job.asked_at > self._ask_s * (FINAL_STATE_POLL_FACTOR if ended else 1)
-
-
-def _fetch_recipient_states(client: Client, job: SendJob) -> tuple[dict[str, Any], ...]:
-    submission = client.verdict(UUID(job.package_id), job.sha256)
-    return tuple(_recipient_to_dict(recipient) for recipient in submission.recipients)
-
-
-def _recipient_to_dict(recipient: RecipientStatus) -> dict[str, Any]:
-    return {
-        "delivery_id": str(recipient.delivery_id),
-        "address": recipient.address,
-        "state": recipient.state,
-        "reason": recipient.held_reason,
-        "why": recipient.why,
-        "status_code": recipient.status_code,
-        "confirmed_at": recipient.confirmed_at.isoformat() if recipient.confirmed_at else None,
-    }

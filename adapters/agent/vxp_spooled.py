@@ -26,7 +26,9 @@ from adapters.agent.attachment_notes import read_attachment_summary
 from adapters.agent.compose import PARSE_LIMITS
 from adapters.agent.context import AgentContext
 from adapters.agent.folders import write_file_atomically
+from adapters.agent.register import DocumentRegister
 from adapters.agent.spool import SendJob, SpooledDelivery
+from adapters.agent.summary import summarize_envelope
 from adapters.agent.vxp_endpoint import get_vxp_system_id, load_or_create_secret
 from adapters.agent.vxp_progress import RecipientStateCache
 from adapters.agent.vxp_values import (
@@ -90,7 +92,7 @@ class SpoolVxpBackend:
         self._own = vxp
         self._counts = counts
         self._offices = offices.OfficeDirectoryCache(
-            agent.places.state / "offices.db", fresh_s=vxp.offices_s
+            agent.places.state / offices.CACHE_FILE_NAME, fresh_s=vxp.offices_s
         )
         self._submit_lock = Lock()
         self._progress = RecipientStateCache(agent, ask_s=vxp.ask_s)
@@ -283,7 +285,8 @@ class SpoolVxpBackend:
             #    that leaves bytes without a job. The eOffice then gets no response and sends again.
             with spool.transaction():
                 write_file_atomically(agent.places.bytes / digest, data)
-                spool.put(_build_job(package_id, envelope, digest))
+                spool.put(job := _build_job(package_id, envelope, digest))
+                DocumentRegister(spool).add_job(job, summarize_envelope(envelope))
         return VxpSubmissionResult(package_id=package_id, waits=True)
 
     def _read_sent_page(
@@ -378,7 +381,7 @@ class SpoolVxpBackend:
                 self._agent.open_spool() as spool,
                 self._agent.create_client(spool, patience_s=2.0) as client,
             ):
-                self._offices.refresh(client)
+                self._offices.refresh(client, update_index=False)
 
     def _require_delivery(
         self, delivery: SpooledDelivery | None, delivery_id: UUID

@@ -56,6 +56,7 @@ from adapters.client.values import (
     Submission,
     SystemIdentity,
 )
+from axis.directory.values import GroupEntry
 from axis.envelope.values import StatusCode, StatusEnvelope
 from axis.errors import AxisError
 from axis.ledger.checkpoint import Checkpoint
@@ -398,6 +399,13 @@ class AsyncClient:
             after = page.next
             if after is None:
                 return
+
+    async def groups(self) -> Sequence[GroupEntry]:
+        """List the address groups that this system may address.
+
+        The list is empty if the axis is too old to provide it.
+        """
+        return await self.run(flows.list_groups())
 
     # --- transport ---
 

@@ -49,6 +49,7 @@ from adapters.client.values import (
     SystemIdentity,
 )
 from axis.delivery.reach import CONNECTION_CHECK
+from axis.directory.values import GroupEntry
 from axis.errors import AxisError
 from axis.trust.attachments import AttachmentReport
 from axis.trust.values import SignedAttachment
@@ -448,6 +449,15 @@ def fetch_office_page(since: int, after: str | None, *, limit: int) -> RequestFl
     return response.read(OfficePage)
 
 
+def list_groups() -> RequestFlow[list[GroupEntry]]:
+    """List the address groups that this system may address.
+
+    The list is empty if the axis is too old to provide it.
+    """
+    response = yield ClientRequest(method="GET", path="/v1/groups", expected=frozenset({404}))
+    return [] if response.status == 404 else response.read(_GroupList).items
+
+
 def fetch_own_identity() -> RequestFlow[SystemIdentity]:
     """Fetch the authenticated system's id, scopes and credential expiry time."""
     response = yield ClientRequest(method="GET", path="/v1/me")
@@ -468,6 +478,10 @@ class _DetachedAttachmentList(msgspec.Struct, frozen=True):
 
 class _OfficeSearchResults(msgspec.Struct, frozen=True):
     items: list[dict[str, Any]]
+
+
+class _GroupList(msgspec.Struct, frozen=True):
+    items: list[GroupEntry]
 
 
 class _ConfirmationList(msgspec.Struct, frozen=True):

@@ -54,6 +54,7 @@ from adapters.client.values import (
     Submission,
     SystemIdentity,
 )
+from axis.directory.values import GroupEntry
 from axis.envelope.values import StatusCode, StatusEnvelope
 from axis.errors import AxisError
 from axis.ledger.checkpoint import Checkpoint
@@ -379,6 +380,13 @@ class Client:
             after = page.next
             if after is None:
                 return
+
+    def groups(self) -> Sequence[GroupEntry]:
+        """List the address groups that this system may address.
+
+        The list is empty if the axis is too old to provide it.
+        """
+        return self.run(flows.list_groups())
 
     # --- transport ---
 

@@ -3,16 +3,19 @@
 from __future__ import annotations
 
 import threading
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
 from datetime import datetime
 from typing import TYPE_CHECKING, NamedTuple
 
 from axis.delivery.values import Package
+from axis.directory.groups import ExpandedGroup, OfficeGroups, expand_all_groups
 from axis.directory.ownership import FormerSystemIndex, can_read_sent_package
 from axis.directory.scope import ProvinceScope, build_province_scope
 from axis.directory.search import OfficeNameIndex
 from axis.directory.snapshot import Directory
+from axis.directory.values import to_micros
 from axis.services.installation.cache import CachedValue
+from axis.services.offices.groups import load_groups
 from axis.services.offices.queries import OfficeChangeSet, list_changed_offices, reload_offices
 from axis.services.packages.results import load_former_system_index
 
@@ -38,6 +41,9 @@ class GatewayDirectoryCache:
         self._scopes: dict[str, tuple[tuple[int, int], ProvinceScope]] = {}
         self._former_systems: FormerSystemIndex | None = None
         self._former_systems_lock = threading.Lock()
+        self._groups: tuple[int, OfficeGroups] | None = None  #: with the directory's version
+        self._expanded_groups: tuple[object, Sequence[ExpandedGroup]] | None = None
+        self._expanded_groups_lock = threading.Lock()
 
     def current(self) -> IndexedDirectory:
         """Return the current directory, reloading it if necessary.
@@ -48,6 +54,10 @@ class GatewayDirectoryCache:
             DatabaseUnavailableError: the database cannot be reached.
         """
         return self._listed.get_value()
+
+    def get_if_fresh(self) -> IndexedDirectory | None:
+        """Return the directory if that needs no query, or else None. This never blocks."""
+        return self._listed.last if self._listed.is_fresh else None
 
     def expire(self) -> None:
         """Make the next call of :meth:`current` check the database. Call this in a thread."""
@@ -62,6 +72,31 @@ class GatewayDirectoryCache:
             cached = period, build_province_scope(directory, province_id, at)
             self._scopes[province_id] = cached
         return cached[1]
+
+    def get_groups(self) -> OfficeGroups:
+        """Return the definitions of the address groups. Call this in a thread.
+
+        Raises:
+            DatabaseUnavailableError: the database cannot be reached.
+        """
+        version, cached = self.current().directory.version, self._groups
+        if cached is None or cached[0] != version:
+            cached = self._groups = version, load_groups(self._engine)
+        return cached[1]
+
+    def expand_groups(self, at: datetime) -> Sequence[ExpandedGroup]:
+        """Return the address groups with their members. Call this in a thread.
+
+        Raises:
+            DatabaseUnavailableError: the database cannot be reached.
+        """
+        with self._expanded_groups_lock:
+            directory, groups, t = self.current().directory, self.get_groups(), to_micros(at)
+            valid = [group for group in groups.groups if group.start <= t < group.end]
+            key = directory.version, directory.get_period_index(at), valid
+            if self._expanded_groups is None or self._expanded_groups[0] != key:
+                self._expanded_groups = key, expand_all_groups(directory, groups, at)
+            return self._expanded_groups[1]
 
     def can_read_package(self, system_id: str, package: Package, *, at: datetime) -> bool:
         """Return whether a system may read a package as its sender. Call this in a thread.

@@ -81,7 +81,7 @@ async def list_mailbox(call: RestRequest) -> ApiResponse:
         found = await _list_pending(call, seen, office_id, limit)
     shown = found[:limit]
     installation.cache_bodies(call.caller.system_id, shown)
-    offices = await installation.in_thread(_list_receiving_codes, call, shown) if shown else []
+    offices = await _list_receiving_codes(call, shown) if shown else []
     for waiting in shown:
         delivery = waiting.delivery
         seen[delivery.lane] = (delivery.routed_at, delivery.id)
@@ -286,12 +286,16 @@ def _resolve_office_id(call: RestRequest, code: str) -> str:
     return call.installation.offices.current().directory.require_office(code, call.now).office_id
 
 
-def _list_receiving_codes(call: RestRequest, shown: Sequence[ListedDelivery]) -> list[str]:
+async def _list_receiving_codes(call: RestRequest, shown: Sequence[ListedDelivery]) -> list[str]:
     """Return the current code of each delivery's receiving office.
 
     It is the address as the sender wrote it, unless that is the code of a closed office.
     """
-    directory, now = call.installation.offices.current().directory, call.now
+    cache = call.installation.offices
+    listed = cache.get_if_fresh()
+    if listed is None:
+        listed = await call.installation.in_thread(cache.current)
+    directory, now = listed.directory, call.now
     codes = []
     for delivery in (waiting.delivery for waiting in shown):
         addressed = directory.find(delivery.address, now)

@@ -8,7 +8,7 @@ from __future__ import annotations
 import asyncio
 import base64
 import re
-from collections.abc import AsyncIterator, Iterator, Mapping
+from collections.abc import AsyncIterator, Mapping
 from dataclasses import dataclass, field
 from typing import Final
 
@@ -143,7 +143,7 @@ async def make_body_response(
         fields["content-range"] = f"bytes {first}-{end - 1}/{size}"
     status = 206 if span is not None else 200
     if size <= MAX_BUFFERED_BYTES:
-        body = await installation.in_thread(installation.bodies.read, digest)
+        body = await installation.read_body(digest)
         return ApiResponse(status=status, body=body[first:end], headers=fields)
     await installation.in_thread(installation.bodies.check, digest)
     return ApiResponse(
@@ -168,7 +168,7 @@ async def _stream_range(
     call: RestRequest, digest: bytes, first: int, left: int
 ) -> AsyncIterator[bytes]:
     installation = call.installation
-    source: Iterator[bytes] = iter(installation.bodies.stream(digest, start=first))
+    source = installation.bodies.stream(digest, start=first, verify=False)  # it was just checked
     while left > 0:
         piece = await installation.in_thread(next, source, b"")
         if not piece:

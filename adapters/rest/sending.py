@@ -107,6 +107,7 @@ class RestSubmissionHandler:
                 admit=admit,
                 relayed=relayed,
                 peer=parse_peer_headers(call.get_header),
+                will_wait=wait_s > 0,
             )
         # 3. Return the verdict if it is ready in time, otherwise the URL to poll.
         clock = asyncio.get_running_loop().time

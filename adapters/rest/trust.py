@@ -28,10 +28,13 @@ async def get_trust_statement(call: RestRequest) -> ApiResponse:
     installation = call.installation
 
     def build() -> SignedStatement:
+        # An agent may ask because of a delivery to a group that was changed a moment ago.
+        installation.offices.expire()
         return build_trust_statement(
             installation.trust,
             installation.settings,
             installation.offices.current().directory,
+            installation.offices.get_groups(),
             office=office,
             certificate_sha256=digest,
             nonce=nonce,
@@ -69,7 +72,8 @@ OPERATIONS: Final = (
                 example="9f2c41d07b8e4a6c8d3e5f1a2b4c6d70",
             ),
             ApiParameter(
-                name="office", meaning="Include the other codes of the office with this code"
+                name="office",
+                meaning="Include the other codes and the groups of the office with this code",
             ),
             ApiParameter(
                 name="certificate",

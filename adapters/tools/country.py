@@ -12,6 +12,10 @@ import sqlalchemy as sa
 
 from axis.directory.importing import plan_office_import
 from axis.directory.values import ReceiveMethod
+from axis.envelope.types.folder import get_bundled_type_folder, read_type_files
+from axis.envelope.types.registry import SYSTEM_SCOPE, TypeVersionState
+from axis.services.message_types.registry import add_message_type, change_type_state
+from axis.services.message_types.subscribers import set_subscription_as_operator
 from axis.services.systems.credentials import issue_token
 from axis.settings import Settings
 from axis.store.directory import load_directory
@@ -134,3 +138,14 @@ def issue_tokens(engine: sa.Engine, settings: Settings, systems: Iterable[str]) 
         )[1]
         for system_id in systems
     }
+
+
+def enable_bundled_type(
+    engine: sa.Engine, settings: Settings, name: str, systems: Iterable[str], *, now: datetime
+) -> None:
+    """Add and activate version 1 of a bundled message type, and let the systems accept it."""
+    files, type_id = read_type_files(get_bundled_type_folder(name, "1")), f"{name}/1"
+    if add_message_type(engine, settings, files, name=name, version="1", now=now):
+        change_type_state(engine, type_id, TypeVersionState.ACTIVE, now=now)
+    for system_id in systems:
+        set_subscription_as_operator(engine, type_id, SYSTEM_SCOPE, system_id, takes=True, now=now)

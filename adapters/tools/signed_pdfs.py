@@ -55,11 +55,12 @@ def sign_pdf(
     timestamper: timestamps.TimeStamper | None = None,
     password: str | None = None,
     signed_at: datetime | None = None,
+    box: tuple[int, int, int, int] | None = None,
     **options: Any,
 ) -> bytes:
     """Add a visible signature to a PDF file as an incremental update.
 
-    ``options`` are passed to pyHanko's signature metadata.
+    ``box`` is its place in points. ``options`` are passed to pyHanko's signature metadata.
     """
     writer = IncrementalPdfFileWriter(io.BytesIO(pdf), strict=False)
     if password is not None:
@@ -80,7 +81,7 @@ def sign_pdf(
         timestamper=timestamper,
         stamp_style=TextStampStyle(stamp_text=f"Signed by {holder}\n%(ts)s"),
         new_field_spec=fields.SigFieldSpec(
-            name, box=(340, 640 - 60 * number, 560, 690 - 60 * number)
+            name, box=box or (340, 640 - 60 * number, 560, 690 - 60 * number)
         ),
     )
     pdf_signer.signed_at = signed_at

@@ -11,6 +11,7 @@ from __future__ import annotations
 
 import re
 from collections.abc import Iterable, Mapping, Sequence
+from contextlib import suppress
 from dataclasses import dataclass
 from datetime import datetime
 from typing import Final
@@ -29,11 +30,13 @@ from axis.directory.values import (
     OfficeKind,
     OfficeLevel,
     OfficeState,
+    from_micros,
     to_micros,
 )
 from axis.errors import AxisError
 
 _CONDITIONS: Final = ("below", "kind", "level")
+_MAX_DEPTH: Final = 32  #: maximum depth of the office hierarchy
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -49,6 +52,15 @@ class OfficeGroups:
 
 
 NO_GROUPS: Final = OfficeGroups(groups=(), members=())
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class ExpandedGroup:
+    """An office group with its members at one time."""
+
+    group_id: str
+    name: str
+    members: tuple[str, ...]  #: office ids
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -105,6 +117,53 @@ def expand_group(
     chosen.update(dict.fromkeys(m.office_id for m in manual if m.included))
     offices = (directory.get_office(key, at) for key in chosen if key not in excluded)
     return [office for office in offices if office and office.state == OfficeState.ACTIVE]
+
+
+def expand_all_groups(
+    directory: Directory, groups: OfficeGroups, at: datetime
+) -> list[ExpandedGroup]:
+    """Return the groups that can be addressed at the given time, ordered by id.
+
+    A group is omitted if its id is also an office code, or if its rule names an unknown office.
+    """
+    t, expanded = to_micros(at), []
+    for group in sorted(groups.groups, key=lambda group: group.group_id):
+        if group.start <= t < group.end and not directory.get_code_holders(group.group_id):
+            with suppress(OfficeUnknownError):
+                offices = expand_group(directory, groups, group.group_id, at)
+                members = tuple(office.office_id for office in offices)
+                expanded.append(
+                    ExpandedGroup(group_id=group.group_id, name=group.name, members=members)
+                )
+    return expanded
+
+
+def list_office_groups(
+    directory: Directory, groups: OfficeGroups, office_id: str, now: datetime
+) -> list[str]:
+    """Return the ids of the groups that an office belongs to or used to belong to.
+
+    A former member may still have deliveries to fetch. Each definition of a group is therefore
+    evaluated at its first and its latest moment.
+    """
+    own = [member for member in groups.members if member.office_id == office_id]
+
+    def is_member(group: GroupFact, t: int) -> bool:
+        manual = [m.included for m in own if m.group_id == group.group_id and m.start <= t < m.end]
+        if manual:
+            return all(manual)
+        return _matches_rule(directory, group.rule, office_id, from_micros(t) or now)
+
+    current = to_micros(now)
+    return sorted(
+        {
+            group.group_id
+            for group in groups.groups
+            if group.start <= current
+            and not directory.get_code_holders(group.group_id)
+            and (is_member(group, min(current, group.end - 1)) or is_member(group, group.start))
+        }
+    )
 
 
 def plan_group_change(
@@ -172,18 +231,40 @@ def _select_by_rule(directory: Directory, rule: str, at: datetime) -> list[str]:
         )
     else:
         candidates = [record.office_id for record in directory.iter_records()]
-    chosen = []
-    for office_id in candidates:
-        record = directory.get_record(office_id)
-        office = get_office_at(record, t) if record else None
-        if office is None or office.state != OfficeState.ACTIVE:
-            continue
-        if conditions.get("level") in (None, office.level) and conditions.get("kind") in (
-            None,
-            office.kind,
-        ):
-            chosen.append(office_id)
-    return chosen
+    records = filter(None, map(directory.get_record, candidates))
+    offices = (get_office_at(record, t) for record in records)
+    return [office.office_id for office in offices if _has_level_and_kind(office, conditions)]
+
+
+def _has_level_and_kind(office: Office, conditions: Mapping[str, str]) -> bool:
+    return all(
+        conditions.get(name) in (None, value)
+        for name, value in (("level", office.level), ("kind", office.kind))
+    )
+
+
+def _matches_rule(directory: Directory, rule: str, office_id: str, at: datetime) -> bool:
+    conditions, office = parse_group_rule(rule), directory.get_office(office_id, at)
+    if not rule or office is None or not _has_level_and_kind(office, conditions):
+        return False
+    if "below" not in conditions:
+        return True
+    try:
+        top_id = _resolve_office_id(directory, conditions["below"], at)
+    except OfficeUnknownError:
+        return False
+    return top_id in list_with_ancestors(office_id, directory, at)[1:]
+
+
+def list_with_ancestors(office_id: str, directory: Directory, at: datetime) -> list[str]:
+    """Return the ids of an office and of all offices above it in the hierarchy."""
+    lineage: list[str] = []
+    current: str | None = office_id
+    while current is not None and current not in lineage and len(lineage) < _MAX_DEPTH:
+        lineage.append(current)
+        office = directory.get_office(current, at)
+        current = office.parent_id if office else None
+    return lineage
 
 
 def _list_descendants(directory: Directory, office_id: str, at: datetime) -> list[str]:

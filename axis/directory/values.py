@@ -259,6 +259,17 @@ class System(Struct, frozen=True, kw_only=True):
     connected: bool  #: if False, its documents are held until it connects
 
 
+class GroupEntry(Struct, frozen=True, kw_only=True):
+    """An address group in the list that systems download.
+
+    The field names are part of the API.
+    """
+
+    code: str  #: use it in place of an office code to address all members
+    name: str
+    member_count: int
+
+
 class SuccessionStep(Struct, frozen=True, kw_only=True):
     """One step in the chain of successors from the addressed office to the receiving office."""
 

@@ -22,12 +22,14 @@ _FOOTER_FONT_PT: Final = 7
 class ReportPdf(FPDF):
     """A PDF report with a title and numbered pages."""
 
-    def __init__(self, title: str, *, lang: Lang, made_at: datetime) -> None:
+    def __init__(
+        self, title: str, *, lang: Lang, made_at: datetime, landscape: bool = False
+    ) -> None:
         """Start the first page of the report.
 
         The same title, text and time always produce the same bytes.
         """
-        super().__init__(format="A4")
+        super().__init__(orientation="landscape" if landscape else "portrait", format="A4")
         self.set_creation_date(made_at)
         self.set_lang(lang)
         self.set_title(title)
@@ -47,7 +49,7 @@ class ReportPdf(FPDF):
         self.set_font(FONT, size=_FOOTER_FONT_PT)
         self.cell(0, 4, self._running_title)
         self.set_x(self.l_margin)
-        self.cell(0, 4, f"{self.page_no()}/{{nb}}", align="R")
+        self.cell(0, 4, f"{self.page_no()}/{self.str_alias_nb_pages}", align="R")
 
     def add_paragraph(self, text: str, size_pt: float, *, bold: bool = False) -> None:
         """Print a paragraph."""

@@ -10,6 +10,11 @@ from typing import Final
 
 from axis.formats.syllables import TONE_MARKS
 
+#: The maximum number of words in a query; further words are ignored.
+MAX_QUERY_WORDS: Final = 12
+#: The maximum length of an indexed word; longer words are truncated.
+MAX_WORD_LENGTH: Final = 40
+
 #: Old fonts and converters write the Icelandic eth for đ; the capitals look the same.
 _ETH_TO_D_WITH_STROKE: Final = str.maketrans("\u00d0\u00f0", "\u0110\u0111")
 #: Letters that may be written for đ in a document number.
@@ -124,3 +129,12 @@ def _is_base_character(char: str) -> bool:
 def contains_all_words(text: str, words: Iterable[str]) -> bool:
     """Return whether a text contains all the given words, which must have no diacritics."""
     return set(words) <= set(fold_diacritics(text).split())
+
+
+def extract_search_words(*texts: str | None) -> tuple[str, ...]:
+    """Split texts into distinct lowercase words without diacritics.
+
+    The words keep the order in which they first appear.
+    """
+    words = (word for text in texts if text for word in fold_diacritics(text).split())
+    return tuple(dict.fromkeys(word[:MAX_WORD_LENGTH] for word in words))

@@ -73,7 +73,15 @@ def create_workbook(file: str | IO[bytes], *, constant_memory: bool = False) -> 
         "strings_to_numbers": False,
         "default_date_format": "yyyy-mm-dd",
     }
+
+    class TextSafeWorksheet(xlsxwriter.worksheet.Worksheet):  # type: ignore[misc]
+        def _write_string(self, row: int, col: int, string: str, cell_format: Any = None) -> Any:
+            # XlsxWriter copies a text of the form <r>…</r> into the file as XML, without escaping.
+            looks_rich = string.startswith("<r>") and string.endswith("</r>")
+            return super()._write_string(row, col, string + " " * looks_rich, cell_format)
+
     with xlsxwriter.Workbook(file, options) as book:
+        book.worksheet_class = TextSafeWorksheet
         yield book
 
 

@@ -9,7 +9,7 @@ from typing import Final
 
 import msgspec
 
-from axis.envelope.screening import AttachmentFinding
+from axis.envelope.findings import AttachmentFinding
 from axis.errors import FaultCategory, Lang, Refusal, format_vietnam_time
 from axis.trust.pdf.values import PdfSignature, SignatureReport
 

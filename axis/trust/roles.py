@@ -95,6 +95,7 @@ REQUIRED_READ_ROLES: Final[Mapping[str, AdminRole]] = {
     "trace": AdminRole.READER,
     "search": AdminRole.READER,
     "stuck": AdminRole.READER,
+    "report tasks": AdminRole.READER,
     # Without --yes, these six list deliveries; with it, they are recorded as operator actions.
     "retry": AdminRole.READER,
     "release": AdminRole.READER,

@@ -29,6 +29,7 @@ class TrustStatement(msgspec.Struct, frozen=True, kw_only=True):
     crls: list[str]  #: the SHA-256 of each CRL, in hexadecimal digits
     #: OCSP responses (DER) by the SHA-256 of the certificate that each is about
     responses: dict[str, bytes]
+    groups: list[str] = []  #: the address groups that the office belongs to or used to belong to
 
 
 class SignedStatement(msgspec.Struct, frozen=True, kw_only=True):

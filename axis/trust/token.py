@@ -6,16 +6,12 @@ Requires the ``pkcs11`` extra. The PIN is read from a file that only its owner m
 from __future__ import annotations
 
 import stat
-import threading
-from collections.abc import Callable
 from contextlib import suppress
-from dataclasses import dataclass, replace
-from importlib.util import find_spec
+from dataclasses import replace
 from pathlib import Path
-from typing import Any, ClassVar, Final, cast
+from typing import Any
 
-from cryptography.hazmat.primitives.asymmetric import ec, rsa
-from cryptography.hazmat.primitives.serialization import Encoding, PublicFormat, load_der_public_key
+from cryptography.hazmat.primitives.serialization import Encoding, PublicFormat
 
 from axis.errors import AxisError
 from axis.formats.decoding import read_text
@@ -25,26 +21,29 @@ from axis.trust.errors import TokenUnavailableError
 from axis.trust.file_modes import is_accessible_by_others
 from axis.trust.pin_guard import PinGuard
 from axis.trust.sign import Signer
+from axis.trust.token_access import (
+    LIBRARY_RESETS,
+    TOKEN_LOCK,
+    TokenKey,
+    explain_failure,
+    find_certified_key,
+    find_labelled_key,
+    require_pkcs11,
+    reset_library,
+    select_token,
+)
 
-_ED25519_SPKI: Final = bytes.fromhex("302a300506032b6570032100")
-_ED25519_OID: Final = bytes.fromhex("06032b6570")
-_ED25519_NAME: Final = b"\x13\x0cedwards25519"
-#: A session supports one operation at a time, and a library is initialized for the whole process.
-_LOCK: Final = threading.Lock()
-
-
-@dataclass(frozen=True, slots=True, kw_only=True)
-class TokenKey:
-    """A private key in a PKCS#11 token, with its signing function."""
-
-    public: algorithms.PublicKey
-    algorithm: str  #: the URI of its signature method
-    #: returns values in the format of XML Signature: r and s as P1363
-    sign: Callable[[bytes], bytes]
+__all__ = ["TokenKey", "create_token_signer", "open_token_key"]
 
 
 def open_token_key(
-    module: Path, *, token: str, label: str, pin_file: Path, state_folder: Path | None = None
+    module: Path,
+    *,
+    token: str,
+    label: str,
+    pin_file: Path,
+    state_folder: Path | None = None,
+    certificate: Certificate | None = None,
 ) -> TokenKey:
     """Open the private key that has the given label in a PKCS#11 token.
 
@@ -59,18 +58,18 @@ def open_token_key(
         pin_file: the file with the PIN, which is read at every login.
         state_folder: a writable folder for the record of rejected PINs, in case the folder of the
             PIN file is read-only.
+        certificate: identifies the token and the key if the label is empty.
 
     Raises:
         AxisError: ``key.permissions``: others may read the file with the PIN.
         AxisError: ``key.unreadable``: there is no such key, or its kind is not allowed.
         TokenUnavailableError: module, token or PIN cannot be used now, or the extra is missing.
     """
-    if find_spec("pkcs11") is None:
-        raise TokenUnavailableError(
-            reason="PKCS#11 support is not installed; run pip install python-pkcs11"
-        )
-    connection = _TokenConnection(module, token, label, pin_file, state_folder)
-    with _LOCK:
+    require_pkcs11()
+    connection = _TokenConnection(
+        module, token, label, pin_file, state_folder, None if label else certificate
+    )
+    with TOKEN_LOCK:
         key = connection.open()
     return replace(key, sign=connection.sign)
 
@@ -81,12 +80,16 @@ class _TokenConnection:
     It reconnects if the session is lost.
     """
 
-    #: How often a library was initialized again, which invalidates the handles of all sessions.
-    _resets: ClassVar[int] = 0
-
     def __init__(
-        self, module: Path, token: str, label: str, pin_file: Path, state_folder: Path | None
+        self,
+        module: Path,
+        token: str,
+        label: str,
+        pin_file: Path,
+        state_folder: Path | None,
+        certificate: Certificate | None,
     ) -> None:
+        self._certificate = certificate
         self._module = module
         self._token = token
         self._label = label
@@ -102,26 +105,21 @@ class _TokenConnection:
 
         The key must be the same as in earlier sessions.
         """
-        from pkcs11 import ObjectClass
-        from pkcs11.exceptions import NoSuchKey
-
         try:
             self._session = session = self._log_in(self._find_token())
-            self._opened_after = _TokenConnection._resets
-            private = session.get_key(object_class=ObjectClass.PRIVATE_KEY, label=self._label)
-            public = session.get_key(object_class=ObjectClass.PUBLIC_KEY, label=self._label)
-            key = _build_token_key(private, public, self._label)
+            self._opened_after = LIBRARY_RESETS[self._module]
+            if self._certificate is None:
+                key = find_labelled_key(session, self._label)
+            else:
+                key = find_certified_key(session, self._certificate)
             if self._public is not None and key.public != self._public:
                 raise TokenUnavailableError(
                     reason="the key on the token has changed since it was first opened"
                 )
         except (RuntimeError, AxisError) as error:  # the library's errors are RuntimeErrors
             self._close()
-            if isinstance(error, NoSuchKey):
-                reason = "the key was not found on the token"
-                raise AxisError("key.unreadable", path=self._label, reason=reason) from error
             if isinstance(error, RuntimeError):
-                raise _explain_failure(error) from error
+                raise explain_failure(error) from error
             raise
         self._key, self._public = key, key.public
         return key
@@ -132,15 +130,15 @@ class _TokenConnection:
         Raises:
             TokenUnavailableError: the token cannot be used now.
         """
-        with _LOCK:
-            if self._key is not None and self._opened_after == _TokenConnection._resets:
+        with TOKEN_LOCK:
+            if self._key is not None and self._opened_after == LIBRARY_RESETS[self._module]:
                 with suppress(RuntimeError):
                     return self._key.sign(data)
             self._close()
             try:
                 return self.open().sign(data)
             except RuntimeError as error:
-                raise _explain_failure(error) from error
+                raise explain_failure(error) from error
             except TokenUnavailableError:
                 raise
             except AxisError as error:  # the signed data is not at fault, so the caller retries
@@ -149,14 +147,10 @@ class _TokenConnection:
     def _find_token(self) -> Any:
         import pkcs11
 
-        library = pkcs11.lib(str(self._module))
         try:
-            return library.get_token(token_label=self._token)
+            return select_token(pkcs11.lib(str(self._module)), self._token, self._certificate)
         except pkcs11.PKCS11Error:
-            # Many libraries notice a token that was plugged in only when they are initialized.
-            _TokenConnection._resets += 1
-            library.reinitialize()
-            return library.get_token(token_label=self._token)
+            return select_token(reset_library(self._module), self._token, self._certificate)
 
     def _log_in(self, token: Any) -> Any:
         from pkcs11 import TokenFlag, exceptions
@@ -199,16 +193,9 @@ class _TokenConnection:
 
     def _close(self) -> None:
         session, self._session, self._key = self._session, None, None
-        if session is not None and self._opened_after == _TokenConnection._resets:
+        if session is not None and self._opened_after == LIBRARY_RESETS[self._module]:
             with suppress(RuntimeError):
                 session.close()
-
-
-def _explain_failure(error: RuntimeError) -> TokenUnavailableError:
-    name = type(error).__name__
-    if name in {"NoSuchToken", "TokenNotPresent", "DeviceRemoved"}:
-        return TokenUnavailableError(problem="key.token-absent", reason=name)
-    return TokenUnavailableError(reason=f"{name} {error}".strip())
 
 
 def create_token_signer(key: TokenKey, certificate: Certificate) -> Signer:
@@ -223,71 +210,6 @@ def create_token_signer(key: TokenKey, certificate: Certificate) -> Signer:
             "key.unreadable", path="token", problem="key.of-another", subject=certificate.subject
         )
     return Signer(certificate=certificate, algorithm=key.algorithm, sign_bytes=key.sign)
-
-
-def _build_token_key(private: Any, public: Any, label: str) -> TokenKey:
-    from pkcs11 import Attribute, KeyType, Mechanism
-
-    prepare: Callable[[bytes], bytes] = bytes
-    loaded: object = None
-    match private.key_type:
-        case KeyType.RSA:
-            modulus, exponent = (
-                int.from_bytes(public[attribute], "big")
-                for attribute in (Attribute.MODULUS, Attribute.PUBLIC_EXPONENT)
-            )
-            loaded = rsa.RSAPublicNumbers(exponent, modulus).public_key()
-            method, mechanism = algorithms.RSA_SHA256, Mechanism.SHA256_RSA_PKCS
-        case KeyType.EC:
-            curve = _parse_curve(public[Attribute.EC_PARAMS])
-            point = _unwrap_octet_string(public[Attribute.EC_POINT])
-            loaded = ec.EllipticCurvePublicKey.from_encoded_point(curve, point)
-            large = curve.key_size > 256
-            method = algorithms.ECDSA_SHA384 if large else algorithms.ECDSA_SHA256
-            prepare = _create_hash_function("sha384" if large else "sha256")
-            mechanism = Mechanism.ECDSA
-        case KeyType.EC_EDWARDS if public[Attribute.EC_PARAMS] in (_ED25519_OID, _ED25519_NAME):
-            loaded = load_der_public_key(
-                _ED25519_SPKI + _unwrap_octet_string(public[Attribute.EC_POINT])
-            )
-            method, mechanism = algorithms.ED25519, Mechanism.EDDSA
-        case other:
-            raise AxisError(
-                "key.unreadable", path=label, reason=f"the key type {other} is not allowed"
-            )
-    if not algorithms.is_strong_key(loaded):
-        raise AxisError(
-            "key.unreadable", path=label, reason=f"{algorithms.describe_key(loaded)} is not allowed"
-        )
-    return TokenKey(
-        public=cast("algorithms.PublicKey", loaded),
-        algorithm=method,
-        sign=lambda data: bytes(private.sign(prepare(data), mechanism=mechanism)),
-    )
-
-
-def _create_hash_function(name: str) -> Callable[[bytes], bytes]:
-    return lambda data: algorithms.compute_digest(name, [data])
-
-
-def _parse_curve(parameters: bytes) -> ec.EllipticCurve:
-    known: dict[bytes, ec.EllipticCurve] = {
-        bytes.fromhex("06082a8648ce3d030107"): ec.SECP256R1(),
-        bytes.fromhex("06052b81040022"): ec.SECP384R1(),
-    }
-    if parameters not in known:
-        raise AxisError(
-            "key.unreadable", path="token", reason="the key's elliptic curve is not allowed"
-        )
-    return known[parameters]
-
-
-def _unwrap_octet_string(der: bytes) -> bytes:
-    """Strip the DER OCTET STRING wrapper from a value, if there is one.
-
-    Some tokens return an elliptic curve point without this wrapper.
-    """
-    return der[2:] if der[:1] == b"\x04" and len(der) == der[1] + 2 else der
 
 
 def _read_pin_file(path: Path) -> str:

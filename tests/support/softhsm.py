@@ -22,8 +22,10 @@ from cryptography.hazmat.primitives.serialization import (
 )
 
 from axis.trust.certificates import Certificate, parse_der_certificate
+from axis.trust.keys import PrivateKey
 from axis.trust.pki import KeyKind, generate_key
 from axis.trust.token import TokenKey, open_token_key
+from axis.trust.token_access import reset_library
 from tests.support.authority import name
 from tests.support.signing import NOW
 
@@ -55,12 +57,7 @@ class Token:
     def take(self, kind: KeyKind, number: int) -> Certificate:
         """Put a new key into the token and return its certificate."""
         key = generate_key(kind)
-        path = self.folder / "key.pem"
-        path.touch(mode=0o600)
-        path.write_bytes(key.private_bytes(Encoding.PEM, PrivateFormat.PKCS8, NoEncryption()))
-        self._run("--import", str(path), "--token", self.label, "--label", kind.value,
-                  "--id", f"{number:02x}", "--pin", PIN)  # fmt: skip
-        path.unlink()
+        self._import(key, kind.value, number)
         builder = (
             x509.CertificateBuilder()
             .subject_name(name("Token"))
@@ -73,8 +70,28 @@ class Token:
         digest = None if isinstance(key, ed25519.Ed25519PrivateKey) else hashes.SHA256()
         return parse_der_certificate(builder.sign(key, digest).public_bytes(Encoding.DER))
 
+    def install(self, key: PrivateKey, certificate: Certificate) -> None:
+        """Store a key as CAs often do: with its certificate, no label and no public key object."""
+        from pkcs11 import Attribute, ObjectClass
+        from pkcs11.util.x509 import decode_x509_certificate
+
+        self._import(key, "temporary", 99)
+        with find_slot(self).open(rw=True, user_pin=PIN) as session:
+            session.get_key(ObjectClass.PUBLIC_KEY, label="temporary").destroy()
+            session.get_key(ObjectClass.PRIVATE_KEY, label="temporary")[Attribute.LABEL] = ""
+            stored = {Attribute.TOKEN: True, Attribute.PRIVATE: False}
+            session.create_object(decode_x509_certificate(certificate.der) | stored)
+
     def open(self, kind: KeyKind) -> TokenKey:
         return open_token_key(self.module, token=self.label, label=kind.value, pin_file=self.pin)
+
+    def _import(self, key: PrivateKey, label: str, number: int) -> None:
+        path = self.folder / "key.pem"
+        path.touch(mode=0o600)
+        path.write_bytes(key.private_bytes(Encoding.PEM, PrivateFormat.PKCS8, NoEncryption()))
+        self._run("--import", str(path), "--token", self.label, "--label", label,
+                  "--id", f"{number:02x}", "--pin", PIN)  # fmt: skip
+        path.unlink()
 
     def _run(self, *words: str) -> None:
         subprocess.run(["softhsm2-util", *words], check=True, capture_output=True)
@@ -116,10 +133,7 @@ def fresh(token: Token, tmp_path: Path) -> Iterator[Token]:
 
 
 def find_slot(token: Token) -> Any:
-    import pkcs11
-
-    library = pkcs11.lib(str(token.module))
-    library.reinitialize()  # reads the token's flags from its files
+    library = reset_library(token.module)  # reads the token's flags from its files
     return library.get_token(token_label=token.label)
 
 

@@ -9,6 +9,7 @@ from cryptography import x509
 from cryptography.hazmat.primitives.serialization import Encoding
 
 from axis.directory.codes import get_equivalent_code
+from axis.directory.groups import OfficeGroups, list_office_groups
 from axis.directory.snapshot import Directory
 from axis.errors import AxisError, FaultCategory
 from axis.services.certificates.trust_source import TrustSource
@@ -26,6 +27,7 @@ def build_trust_statement(
     source: TrustSource,
     settings: Settings,
     directory: Directory,
+    groups: OfficeGroups,
     *,
     office: str,
     certificate_sha256: bytes | None,
@@ -46,9 +48,11 @@ def build_trust_statement(
     if certificate_sha256 is not None:
         with open_read_connection(source.engine) as connection:
             der = find_certificate_der(connection, certificate_sha256)
+    office_id = _find_code_holder(directory, office, now)
     statement = TrustStatement(
         office=office,
-        codes=_list_office_codes(directory, office, now),
+        codes=_list_office_codes(directory, office_id, now),
+        groups=list_office_groups(directory, groups, office_id, now) if office_id else [],
         anchors=[
             link.certificate.public_bytes(Encoding.DER) for link in validator.authorities.anchors
         ],
@@ -118,18 +122,20 @@ def _has_valid_path(validator: PathValidator, certificate: x509.Certificate, now
     return True
 
 
-def _list_office_codes(directory: Directory, code: str, now: datetime) -> list[str]:
+def _find_code_holder(directory: Directory, code: str, now: datetime) -> str | None:
+    """Return the id of the office that has a code, or that had it last."""
+    office = directory.find(code, now)
+    if office is not None:
+        return office.office_id
+    holders = directory.get_code_holders(code)
+    return holders[-1].office_id if holders else None
+
+
+def _list_office_codes(directory: Directory, office_id: str | None, now: datetime) -> list[str]:
     """Return an office's codes, omitting any that now belong to another office."""
-
-    def find_holder(code: str) -> str | None:
-        office = directory.find(code, now)
-        if office is not None:
-            return office.office_id
-        holders = directory.get_code_holders(code)
-        return holders[-1].office_id if holders else None
-
-    office_id = find_holder(code)
     record = directory.get_record(office_id) if office_id else None
     written = {fact.code for fact in record.codes} if record else set()
     candidates = written | set(map(get_equivalent_code, written))
-    return sorted(each for each in candidates if find_holder(each) == office_id)
+    return sorted(
+        each for each in candidates if _find_code_holder(directory, each, now) == office_id
+    )

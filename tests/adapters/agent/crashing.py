@@ -44,8 +44,8 @@ def after_put(is_it: Callable[[object], bool]) -> None:
     def put(self: AgentSpool, value: object, **more: object) -> None:
         real(self, value, **more)
         if is_it(value):
-            if self._connection.in_transaction:
-                self._connection.execute("commit")
+            if self.connection.in_transaction:
+                self.connection.execute("commit")
             die()
 
     AgentSpool.put = put

@@ -80,6 +80,7 @@ def test_the_page_from_enrolment_to_an_eoffice(
         time.sleep(0.01)  # the notary signs its first checkpoint after the first entries
     assert "wrong" not in run(next(commands), "axis agent doctor")
     assert next(commands) == "axis agent run --folder /srv/truc"
+    assert next(commands) == "axis agent open --folder /srv/truc"  # see the tests in web/
 
     # Sending.
     settings = home / "agent.toml"

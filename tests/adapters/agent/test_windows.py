@@ -88,3 +88,17 @@ def test_an_agent_enrols_receives_and_sends(world: Running, config: Path, tmp_pa
     assert {name.encode() for name in NAMES} <= contents
     checks = run("doctor", "--json")
     assert {row["outcome"] for row in rows(checks)} == {"ok"}, checks.stdout
+
+
+def test_every_module_of_the_agent_and_the_console_templates_can_be_imported() -> None:
+    program = """
+from tests.adapters.agent.windows import become_windows
+become_windows("/nowhere")
+import importlib, pkgutil, adapters.agent, adapters.console.render
+for module in pkgutil.walk_packages(adapters.agent.__path__, "adapters.agent."):
+    importlib.import_module(module.name)
+"""
+    result = subprocess.run(
+        [sys.executable, "-c", program], cwd=CHECKOUT, capture_output=True, text=True, check=False
+    )
+    assert result.returncode == 0, result.stderr

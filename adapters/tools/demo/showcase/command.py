@@ -12,6 +12,8 @@ from pathlib import Path
 import click
 
 from adapters.tools.demo.showcase import registration
+from adapters.tools.demo.showcase.country import MAILBOX_OFFICE, OFFICES
+from adapters.tools.demo.showcase.mailbox import issue_mailbox_link
 from adapters.tools.demo.showcase.processes import LOG_FILE
 from adapters.tools.demo.showcase.run import HISTORY_DAYS, open_showcase
 from adapters.tools.demo.showcase.signin import LINK_LIFETIME, issue_signin_links
@@ -37,7 +39,7 @@ def run_showcase(home: Path, lang: Lang) -> None:
         with open_showcase(home, days=HISTORY_DAYS, progress=_print_progress) as showcase:
             seconds = round(time.monotonic() - began)
             print_message("the showcase is ready after {seconds} s", seconds=seconds)
-            _print_instructions(home, showcase.links, lang)
+            _print_instructions(home, showcase.links, showcase.mailbox_link, lang)
             print_message("press Ctrl-C to stop the showcase")
             threading.Event().wait()
     except KeyboardInterrupt:
@@ -47,7 +49,7 @@ def run_showcase(home: Path, lang: Lang) -> None:
         if not (is_running and (links := issue_signin_links(home, datetime.now(UTC)))):
             raise
         print_message("the showcase is already running")
-        _print_instructions(home, links, lang)
+        _print_instructions(home, links, issue_mailbox_link(home), lang)
 
 
 def _interrupt_once(*_arguments: object) -> None:
@@ -64,7 +66,9 @@ def _print_progress(days: int) -> None:
         print_message("simulating the history: day {day} of {days} …", day=days, days=HISTORY_DAYS)
 
 
-def _print_instructions(home: Path, links: Mapping[str, str], lang: Lang) -> None:
+def _print_instructions(
+    home: Path, links: Mapping[str, str], mailbox_link: str, lang: Lang
+) -> None:
     home, commune = home.absolute(), registration.SAMPLE_COMMUNE
     titles = {
         name: account.title_vi if lang == "vi" else account.title_en
@@ -76,6 +80,10 @@ def _print_instructions(home: Path, links: Mapping[str, str], lang: Lang) -> Non
             "for new ones, run this command again in another terminal."
         ).format(hours=int(LINK_LIFETIME.total_seconds() // 3600)),
         {titles[name]: link for name, link in links.items()},
+    )
+    _print_section(
+        translate("Open the mailbox of a commune's clerk. This link works only once."),
+        {OFFICES[MAILBOX_OFFICE].name: mailbox_link},
     )
     certificate = translate("certificate of {name} ({code})")
     _print_section(

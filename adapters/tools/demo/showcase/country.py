@@ -29,6 +29,8 @@ LATE_OFFICE: Final = "H50.102"
 UNCONNECTED_OFFICE: Final = "H41.111"
 #: Its own system is registered, but has never sent a request.
 NEVER_CONNECTED_OFFICE: Final = "H41.112"
+#: Its own system is an office agent, whose web mailbox visitors can open.
+MAILBOX_OFFICE: Final = "H41.113"
 #: It is divided into the offices of :data:`DIVISION_SUCCESSORS` and its documents are held.
 DIVIDED_OFFICE: Final = "H41.30"
 DIVISION_SUCCESSORS: Final = {
@@ -71,7 +73,8 @@ _COMMUNES: Final = {
     "H37": "phường Đông Kinh; xã Đồng Đăng; xã Chi Lăng",
     "H38": "phường Yên Bái; phường Sa Pa; xã Bắc Hà",
     "H41": "phường Trường Vinh; phường Thành Vinh; phường Cửa Lò; xã Kim Liên; xã Đại Huệ; "
-    "xã Vạn An; xã Diễn Châu; xã Đô Lương; xã Con Cuông; xã Quỳ Châu; xã Nậm Cắn; xã Mường Xén",
+    "xã Vạn An; xã Diễn Châu; xã Đô Lương; xã Con Cuông; xã Quỳ Châu; xã Nậm Cắn; xã Mường Xén; "
+    "xã Nam Đàn",
     "H42": "phường Hoa Lư; phường Nam Định; phường Phủ Lý",
     "H44": "phường Việt Trì; phường Vĩnh Yên; xã Mai Châu",
     "H48": "phường Cẩm Thành; phường Kon Tum; đặc khu Lý Sơn",
@@ -92,7 +95,11 @@ _DEPARTMENTS: Final = (
     ("H41.13", "Sở Y tế tỉnh Nghệ An", "SYT"),
     (DIVIDED_OFFICE, "Ban Quản lý dự án đầu tư xây dựng tỉnh Nghệ An", "BQLDA"),
 )
-_OWN_SYSTEMS: Final = {UNCONNECTED_OFFICE: None, NEVER_CONNECTED_OFFICE: "xa-muong-xen"}
+_OWN_SYSTEMS: Final = {
+    UNCONNECTED_OFFICE: None,
+    NEVER_CONNECTED_OFFICE: "xa-muong-xen",
+    MAILBOX_OFFICE: "xa-nam-dan",
+}
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

@@ -5,11 +5,11 @@ from __future__ import annotations
 from collections import Counter
 from collections.abc import Collection, Mapping, Sequence
 from dataclasses import dataclass
-from datetime import datetime
+from datetime import datetime, timedelta
 from random import Random
 from typing import Final, NamedTuple
 
-from adapters.client.statuses import build_status_package
+from adapters.client.statuses import build_recall_package, build_status_package
 from adapters.tools.demo.showcase import country
 from adapters.tools.demo.showcase.country import OFFICES, get_system_id
 from adapters.tools.demo.showcase.subjects import (
@@ -20,7 +20,7 @@ from adapters.tools.demo.showcase.subjects import (
     DocumentTopic,
 )
 from axis import VIETNAM_TIMEZONE
-from axis.directory.values import OfficeLevel
+from axis.directory.values import OfficeKind, OfficeLevel
 from axis.envelope.dates import format_edxml_date
 from axis.envelope.values import (
     DocumentEnvelope,
@@ -47,10 +47,22 @@ _STATUS_TEXTS: Final = {
     StatusCode.REGISTERED: "Đã vào sổ văn bản đến",
     StatusCode.ASSIGNED: "Đã phân công đơn vị chủ trì",
     StatusCode.COMPLETED: "Đã hoàn thành xử lý",
+    StatusCode.CHANGE_AGREED: "Đồng ý với đề nghị của nơi gửi",
 }
-#: These offices take part only in the scenes of :mod:`adapters.tools.demo.showcase.problems`.
+_SIGNER_POSITIONS: Final = {
+    OfficeKind.COMMITTEE: "Chủ tịch",
+    OfficeKind.DEPARTMENT: "Giám đốc",
+    OfficeKind.MINISTRY: "Bộ trưởng",
+    OfficeKind.CENTRAL_BODY: "Chủ nhiệm",
+}
+#: These offices take part only in prepared scenes, and not in the random traffic.
 _SPECIAL_OFFICES: Final = frozenset(
-    {country.UNCONNECTED_OFFICE, country.NEVER_CONNECTED_OFFICE, country.DIVIDED_OFFICE}
+    {
+        country.UNCONNECTED_OFFICE,
+        country.NEVER_CONNECTED_OFFICE,
+        country.DIVIDED_OFFICE,
+        country.MAILBOX_OFFICE,
+    }
 )
 _SUBORDINATES: Final = {
     province: [c for c, o in OFFICES.items() if o.parent == province and c not in _SPECIAL_OFFICES]
@@ -90,6 +102,10 @@ class DocumentWriter:
         self._signers = {code: create_signer(*seal) for code, seal in seals.items()}
         self._issued: Counter[str] = Counter()
 
+    def get_seal(self, code: str) -> SigningKey:
+        """Return the key and the certificate of an office."""
+        return self._seals[code]
+
     def can_sign(self, code: str, now: datetime) -> bool:
         """Return whether an office has a certificate that has not expired."""
         return code in self._seals and now < self._seals[code].certificate.x509.not_valid_after_utc
@@ -114,20 +130,42 @@ class DocumentWriter:
         file_name: str = "noi-dung.txt",
     ) -> OutgoingPackage:
         """Write a document whose attachment is a text file or, more slowly, a signed PDF file."""
-        attachment = ManifestReference(
-            content_id="1",
-            attachment_name="van-ban.pdf" if as_pdf else file_name,
-            content_type="application/pdf" if as_pdf else "text/plain",
-        )
-        envelope = self._build_envelope(sender, recipients, topic, attachment, now)
-        lines = OFFICES[sender].name.upper(), f"Số: {envelope.sign}", envelope.subject, _DISCLAIMER
-        text = "\n\n".join(lines)
-        content = self._sign_pdf(sender, text, now) if as_pdf else text.encode()
+        if as_pdf:
+            envelope, content = self.write_letter(sender, recipients, topic, now)
+        else:
+            attachment = ManifestReference(
+                content_id="1", attachment_name=file_name, content_type="text/plain"
+            )
+            envelope = self._build_envelope(sender, recipients, topic, attachment, now)
+            heading = OFFICES[sender].name.upper(), f"Số: {envelope.sign}", envelope.subject
+            content = "\n\n".join((*heading, _DISCLAIMER)).encode()
         return OutgoingPackage(
             system_id=get_system_id(sender),
             content=sign_package(encode_package(envelope, {"1": content}), self._signers[sender]),
             document=envelope,
         )
+
+    def write_letter(
+        self, sender: str, recipients: Sequence[str], topic: DocumentTopic, now: datetime
+    ) -> tuple[DocumentEnvelope, bytes]:
+        """Return a document's envelope and its PDF file, signed by the official and the office."""
+        from adapters.tools.demo.showcase import letters  # slow to import
+        from adapters.tools.signed_pdfs import sign_pdf
+
+        attachment = ManifestReference(
+            content_id="1", attachment_name="van-ban.pdf", content_type="application/pdf"
+        )
+        envelope = self._build_envelope(sender, recipients, topic, attachment, now)
+        pdf = letters.create_letter(envelope, _compose_paragraphs(envelope, topic), now)
+        pdf = sign_pdf(pdf, *self._official, signed_at=now, box=letters.OFFICIAL_BOX)
+        return envelope, sign_pdf(pdf, *self._seals[sender], signed_at=now, box=letters.SEAL_BOX)
+
+    def write_recall(self, sent: OutgoingPackage, reason: str) -> OutgoingPackage:
+        """Write the request to recall a document."""
+        assert sent.document is not None  # noqa: S101
+        signer = self._signers[sent.document.sender.organ_id]
+        content = build_recall_package(sent.content, reason, signer)
+        return OutgoingPackage(system_id=sent.system_id, content=content)
 
     def write_status(
         self, about: DocumentEnvelope, reporter: str, code: StatusCode, now: datetime
@@ -172,16 +210,19 @@ class DocumentWriter:
             ),
             document_type=DocumentType(type=2, type_name=topic.type_name),
             subject=topic.subject.format(month=day.month, year=day.year),
-            signer_info=SignerInfo(full_name=SIGNER_NAME),
+            signer_info=SignerInfo(full_name=SIGNER_NAME, position=_SIGNER_POSITIONS[office.kind]),
+            due_date=format_edxml_date(day + timedelta(topic.due_days)) if topic.due_days else None,
             other_info=OtherInfo(priority=topic.priority),
             manifest=(attachment,),
         )
 
-    def _sign_pdf(self, sender: str, text: str, now: datetime) -> bytes:
-        from adapters.tools.signed_pdfs import create_pdf, sign_pdf  # slow to import
 
-        signed = sign_pdf(create_pdf(text, made_at=now), *self._official, signed_at=now)
-        return sign_pdf(signed, *self._seals[sender], signed_at=now)
+def _compose_paragraphs(envelope: DocumentEnvelope, topic: DocumentTopic) -> list[str]:
+    general = f"{envelope.sender.organ_name} gửi văn bản này để các cơ quan biết và phối hợp."
+    paragraphs = [topic.text or general]
+    if envelope.due_date is not None:
+        paragraphs.append(f"Đề nghị gửi báo cáo trước ngày {envelope.due_date.date:%d/%m/%Y}.")
+    return [*paragraphs, _DISCLAIMER]
 
 
 def _build_organization(code: str) -> EnvelopeOrganization:

@@ -45,6 +45,8 @@ _NEXT_STATUSES: Final = {
     StatusCode.REGISTERED: (StatusCode.ASSIGNED, 0.15, 6),
     StatusCode.ASSIGNED: (StatusCode.COMPLETED, 0.7, 72),
 }
+#: The probability of each status for a document with a due date.
+_TASK_STATUS_PROBABILITY: Final = 0.95
 #: Offices always register documents of this priority, and process them faster.
 _PROMPT_PRIORITY: Final = 3
 
@@ -183,6 +185,8 @@ class HistorySimulation:
     ) -> None:
         if after in _NEXT_STATUSES:
             code, probability, hours = _NEXT_STATUSES[after]
+            if document.due_on is not None:
+                probability = _TASK_STATUS_PROBABILITY
             if document.priority >= _PROMPT_PRIORITY:
                 probability, hours = 2 * probability + 0.1, hours / 10
             if self._random.random() < probability:

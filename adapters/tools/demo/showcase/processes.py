@@ -24,7 +24,7 @@ from axis.workers.serve.startup import initialize_process
 from axis.workers.serve.supervise import ProcessSupervisor
 
 LOG_FILE: Final = "axis.log"
-_START_TIMEOUT_S: Final = 300.0
+START_TIMEOUT_S: Final = 300.0
 
 
 @contextmanager
@@ -68,25 +68,32 @@ def shift_clock(shift: timedelta) -> AbstractContextManager[object]:
     return time_machine.travel(time.time() + shift.total_seconds())
 
 
-def _wait_for_start(started: Event | threading.Event, process: str, settings: Settings) -> None:
-    if not started.wait(_START_TIMEOUT_S):
-        raise AxisError(
-            "sandbox.not-started",
-            server=process,
-            folder=settings.home,
-            reason=f"the server was not ready after {_START_TIMEOUT_S:.0f} s",
-            log=settings.path(LOG_FILE).read_text(encoding="utf-8")[-4000:],
-        )
-
-
-def _initialize_process(
-    clock_shift: timedelta, relaying: Event, settings: Settings, process: str
-) -> None:
+def detach_process(settings: Settings, clock_shift: timedelta) -> None:
     """Detach a process from the terminal, so that its log does not hide the sign-in links."""
     os.setsid()  # Ctrl-C then reaches only the showcase, which stops its systems before the axis
     with settings.path(LOG_FILE).open("ab") as log:
         os.dup2(log.fileno(), 2)
     shift_clock(clock_shift).__enter__()  # until the process exits
+
+
+def build_start_error(settings: Settings, process: str, reason: str) -> AxisError:
+    """Return the error for a process that did not start, with the end of the log."""
+    log = settings.path(LOG_FILE).read_text(encoding="utf-8")[-4000:]
+    return AxisError(
+        "sandbox.not-started", server=process, folder=settings.home, reason=reason, log=log
+    )
+
+
+def _wait_for_start(started: Event | threading.Event, process: str, settings: Settings) -> None:
+    if not started.wait(START_TIMEOUT_S):
+        reason = f"the server was not ready after {START_TIMEOUT_S:.0f} s"
+        raise build_start_error(settings, process, reason)
+
+
+def _initialize_process(
+    clock_shift: timedelta, relaying: Event, settings: Settings, process: str
+) -> None:
+    detach_process(settings, clock_shift)
     initialize_process(settings, process)
     if process == "clock":
         relaying.wait()  # or its first health check could report the starting relay as failed

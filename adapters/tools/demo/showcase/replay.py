@@ -169,6 +169,6 @@ class ReplayedAxis:
             return validated
         policy = self._guard.choose_policy(reference.blocked, is_upgraded=reference.is_upgraded)
         admission = self._guard.inspect(
-            validated.admission, package.content, package.system_id, policy
+            validated.admission, lambda: package.content, package.system_id, policy
         )
         return replace(validated, admission=admission)

@@ -21,6 +21,7 @@ from adapters.tools.country import issue_tokens
 from adapters.tools.demo.showcase.country import SYSTEM_OFFICES
 from adapters.tools.demo.showcase.documents import DocumentWriter
 from adapters.tools.demo.showcase.history import HistorySimulation
+from adapters.tools.demo.showcase.mailbox import run_mailbox
 from adapters.tools.demo.showcase.problems import APPROVED_COMMAND, schedule_problems
 from adapters.tools.demo.showcase.processes import run_processes, shift_clock
 from adapters.tools.demo.showcase.registration import AUTHORITY_FOLDER, register_country
@@ -61,6 +62,7 @@ class Showcase:
     settings: Settings
     engine: sa.Engine
     links: Mapping[str, str]  #: the sign-in link of each account, by name
+    mailbox_link: str  #: the link that opens the commune's web mailbox once
 
     @property
     def url(self) -> str:
@@ -121,9 +123,10 @@ def open_showcase(
         tokens = issue_tokens(engine, settings, SYSTEM_OFFICES)
         traffic = LiveTraffic(settings, writer, tokens)
         stack.enter_context(run_processes(engine, settings, traffic, clock_shift))
+        mailbox_link = stack.enter_context(run_mailbox(settings, writer, tokens, clock_shift))
         stack.enter_context(serve_signin_links(engine, settings))
         links = issue_signin_links(settings.path(""), datetime.now(UTC))
-        yield Showcase(settings=settings, engine=engine, links=links)
+        yield Showcase(settings=settings, engine=engine, links=links, mailbox_link=mailbox_link)
 
 
 def build_settings(home: Path, clock_shift: timedelta = timedelta(0)) -> Settings:

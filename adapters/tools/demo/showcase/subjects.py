@@ -11,6 +11,8 @@ class DocumentTopic(NamedTuple):
     type_name: str
     subject: str
     priority: int = 0  #: 0 normal, 1 urgent, 2 very urgent, 3 express
+    due_days: int = 0  #: the days until an answer is due; 0: there is no due date
+    text: str = ""  #: the first paragraph of its PDF file; empty: a general sentence
 
 
 #: The abbreviations of Decree 30/2020, appendix III. An official letter has none.
@@ -26,8 +28,10 @@ TYPE_ABBREVIATIONS: Final = {
 }
 
 
-def _build_topics(type_name: str, *subjects: str, priority: int = 0) -> list[DocumentTopic]:
-    return [DocumentTopic(type_name, subject, priority) for subject in subjects]
+def _build_topics(
+    type_name: str, *subjects: str, priority: int = 0, due_days: int = 0
+) -> list[DocumentTopic]:
+    return [DocumentTopic(type_name, subject, priority, due_days) for subject in subjects]
 
 
 #: Documents from a ministry to provinces.
@@ -36,10 +40,14 @@ CENTRAL_TOPICS: Final = (
         "Công văn",
         "V/v đẩy nhanh tiến độ giải ngân vốn đầu tư công năm {year}",
         "V/v rà soát, cắt giảm và đơn giản hóa thủ tục hành chính",
-        "V/v báo cáo kết quả vận hành chính quyền địa phương hai cấp",
-        "V/v góp ý dự thảo nghị định về công tác văn thư, lưu trữ điện tử",
         "V/v làm sạch và đồng bộ cơ sở dữ liệu chuyên ngành",
         "V/v sắp xếp, xử lý trụ sở và tài sản công dôi dư",
+    ),
+    *_build_topics(
+        "Công văn",
+        "V/v báo cáo kết quả vận hành chính quyền địa phương hai cấp",
+        "V/v góp ý dự thảo nghị định về công tác văn thư, lưu trữ điện tử",
+        due_days=5,
     ),
     *_build_topics("Hướng dẫn", "Hướng dẫn lập dự toán ngân sách nhà nước"),
     *_build_topics("Thông báo", "Thông báo kết luận hội nghị giao ban trực tuyến tháng {month}"),
@@ -54,12 +62,12 @@ PROVINCIAL_TOPICS: Final = (
     *_build_topics(
         "Công văn",
         "V/v tăng cường tiếp nhận hồ sơ dịch vụ công trực tuyến",
-        "V/v rà soát hộ nghèo, hộ cận nghèo năm {year}",
         "V/v bảo đảm an toàn thực phẩm tại các bếp ăn trường học",
         "V/v số hóa hồ sơ, kết quả giải quyết thủ tục hành chính",
         "V/v tăng cường quản lý đất đai và trật tự xây dựng",
-        "V/v cử công chức tham gia lớp bồi dưỡng kỹ năng số",
     ),
+    *_build_topics("Công văn", "V/v rà soát hộ nghèo, hộ cận nghèo năm {year}", due_days=7),
+    *_build_topics("Công văn", "V/v cử công chức tham gia lớp bồi dưỡng kỹ năng số", due_days=2),
     *_build_topics(
         "Quyết định",
         "Quyết định phân bổ kinh phí chương trình xây dựng nông thôn mới",

@@ -15,10 +15,16 @@ from typing import Final
 from adapters.client.asynchronous import AsyncClient
 from adapters.client.trust import Trust
 from adapters.client.values import Delivery
-from adapters.tools.demo.showcase.country import LATE_OFFICE, OFFLINE_SYSTEMS
+from adapters.tools.demo.showcase.country import (
+    HOME_PROVINCE,
+    LATE_OFFICE,
+    MAILBOX_OFFICE,
+    OFFLINE_SYSTEMS,
+    get_system_id,
+)
 from adapters.tools.demo.showcase.documents import DocumentWriter
 from adapters.tools.demo.showcase.registration import AUTHORITY_FOLDER
-from axis.envelope.values import DocumentEnvelope, StatusCode
+from axis.envelope.values import BusinessType, DocumentEnvelope, StatusCode
 from axis.errors import AxisError
 from axis.services.ledger.signing import load_log_signer
 from axis.settings import Settings
@@ -30,6 +36,11 @@ _DOCUMENT_INTERVAL_S: Final = 40.0
 _PDF_INTERVAL: Final = 5  #: every fifth document is a signed PDF file
 _RETRY_DELAY_S: Final = 10.0
 _STOP_POLL_S: Final = 0.1
+#: These offices also report progress on the commune's documents, so its mailbox shows more states.
+_FURTHER_STATUSES: Final = {
+    HOME_PROVINCE: (StatusCode.ASSIGNED,),
+    "H41.13": (StatusCode.ASSIGNED, StatusCode.COMPLETED),
+}
 
 
 class LiveTraffic:
@@ -62,7 +73,9 @@ class LiveTraffic:
         trust = Trust(anchors=settings.path(AUTHORITY_FOLDER))
         log_key = str(load_log_signer(settings, datetime.now(UTC).year).verifier)
         async with AsyncExitStack() as stack:
-            for system_id in self._tokens.keys() - OFFLINE_SYSTEMS:
+            for system_id in (
+                self._tokens.keys() - OFFLINE_SYSTEMS - {get_system_id(MAILBOX_OFFICE)}
+            ):
                 client = AsyncClient(
                     url, token=self._tokens[system_id], trust=trust, log_key=log_key
                 )
@@ -87,7 +100,7 @@ class LiveTraffic:
                 offline=OFFLINE_SYSTEMS,
                 as_pdf=number % _PDF_INTERVAL == 0,
             )
-            with _log_refusal(package.system_id):
+            with log_refusal(package.system_id):
                 sent = await self._clients[package.system_id].submit(package.content)
                 if sent.state == "accepted":
                     self.has_begun.set()
@@ -96,25 +109,36 @@ class LiveTraffic:
     async def _receive_forever(self, system_id: str) -> None:
         client = self._clients[system_id]
         while True:
-            with _log_refusal(system_id):
+            with log_refusal(system_id):
                 async for delivery in client.mailbox():
                     if delivery.address != LATE_OFFICE:
-                        with _log_refusal(system_id):
+                        with log_refusal(system_id):
                             await self._receive(client, delivery)
             await asyncio.sleep(_RETRY_DELAY_S)
 
     async def _receive(self, client: AsyncClient, delivery: Delivery) -> None:
-        """Fetch, verify and confirm a delivery, and report a document as registered."""
+        """Fetch, verify and confirm a delivery, and answer a document with statuses."""
         envelope = (await client.fetch(delivery)).envelope
         await client.confirm(delivery)
         office, now = delivery.office or delivery.address, datetime.now(UTC)
         if isinstance(envelope, DocumentEnvelope) and self._writer.can_sign(office, now):
-            status = self._writer.write_status(envelope, office, StatusCode.REGISTERED, now)
-            await client.submit(status.content)
+            for code in _choose_statuses(envelope, office):
+                status = self._writer.write_status(envelope, office, code, datetime.now(UTC))
+                await client.submit(status.content)
+
+
+def _choose_statuses(envelope: DocumentEnvelope, office: str) -> tuple[StatusCode, ...]:
+    """Return a recipient's answers. It registers each document and agrees to each change."""
+    if envelope.business.doc_type is BusinessType.REPLACE:
+        return StatusCode.CHANGE_AGREED, StatusCode.REGISTERED
+    if envelope.is_change:
+        return (StatusCode.CHANGE_AGREED,)
+    is_from_mailbox = envelope.sender.organ_id == MAILBOX_OFFICE
+    return StatusCode.REGISTERED, *(_FURTHER_STATUSES.get(office, ()) if is_from_mailbox else ())
 
 
 @contextmanager
-def _log_refusal(system_id: str) -> Iterator[None]:
+def log_refusal(system_id: str) -> Iterator[None]:
     """Log an error and continue, because a visitor may have revoked a token or closed an office."""
     try:
         yield

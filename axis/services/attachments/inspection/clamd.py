@@ -8,7 +8,7 @@ import time
 from collections.abc import Iterable
 from typing import Final
 
-from axis.envelope.screening import AttachmentFinding, FindingCode
+from axis.envelope.findings import AttachmentFinding, FindingCode
 from axis.errors import AxisError
 
 #: After a failure the daemon is skipped for this long, so that a hung daemon delays few packages.

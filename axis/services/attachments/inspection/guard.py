@@ -11,7 +11,8 @@ from typing import IO
 from axis.delivery.admission.admit import AdmissionResult, AdmittedAttachment
 from axis.delivery.quarantine import QuarantinePolicy
 from axis.envelope.executables import FILE_HEAD_BYTES
-from axis.envelope.screening import AttachmentScreener, ScreenedAttachment
+from axis.envelope.findings import ScreenedAttachment
+from axis.envelope.screening import AttachmentScreener
 from axis.envelope.values import Attachment
 from axis.errors import AxisError
 from axis.services.attachments.inspection.clamd import ClamdScanner
@@ -36,7 +37,11 @@ class AttachmentGuard:
         return QuarantinePolicy(quarantines_executables=quarantines, blocked=blocked)
 
     def inspect(
-        self, admission: AdmissionResult, body: bytes, system_id: str, policy: QuarantinePolicy
+        self,
+        admission: AdmissionResult,
+        read_body: Callable[[], bytes],
+        system_id: str,
+        policy: QuarantinePolicy,
     ) -> AdmissionResult:
         """Inspect an accepted package's attachments and return the updated admission result.
 
@@ -47,7 +52,7 @@ class AttachmentGuard:
         if not self._needs_inspection(admission, policy):
             return admission
         detached = {part.content_id for part in admission.parts}
-        contents = AttachmentContents(self._bodies, lambda: body, detached)
+        contents = AttachmentContents(self._bodies, read_body, detached)
         attachments = []
         for screened in (*admission.attachments, *map(self._screen_detached, admission.parts)):
             read = partial(contents.stream, screened.content_id, screened.sha256)

@@ -39,7 +39,8 @@ class PdfReaderProcess:
     The process is started on first use.
     """
 
-    def __init__(self, *, cpu_s: float = CPU_LIMIT_S) -> None:
+    def __init__(self, *, cpu_s: float = CPU_LIMIT_S, timeout_s: float = _WALL_TIMEOUT_S) -> None:
+        self._timeout_s = timeout_s
         self._cpu_s = cpu_s
         self._child: subprocess.Popen[bytes] | None = None
         self._lock = threading.Lock()
@@ -62,7 +63,7 @@ class PdfReaderProcess:
             if self._child is not None and self._child.poll() is not None:
                 self._stop()
             child = self._child = self._child or self._start()
-            watchdog = threading.Timer(_WALL_TIMEOUT_S, child.kill)
+            watchdog = threading.Timer(self._timeout_s, child.kill)
             watchdog.daemon = True
             watchdog.start()
             try:

@@ -11,7 +11,8 @@ from typing import TYPE_CHECKING
 from uuid import UUID
 
 from axis.envelope.executables import FILE_HEAD_BYTES
-from axis.envelope.screening import AttachmentScreener, FindingCode
+from axis.envelope.findings import FindingCode
+from axis.envelope.screening import AttachmentScreener
 from axis.envelope.values import Attachment
 from axis.trust.attachments import AttachmentReport
 from axis.trust.pdf.values import MAX_PDF_BYTES, PdfFacts, SignatureReason
@@ -39,9 +40,18 @@ def list_attachment_reports(
 
 
 def check_local_file(
-    path: Path, reader: PdfReaderProcess, validator: PdfValidator, *, now: datetime
+    path: Path,
+    reader: PdfReaderProcess,
+    validator: PdfValidator,
+    *,
+    now: datetime,
+    name: str | None = None,
+    pdf_only: bool = False,
 ) -> AttachmentReport:
     """Inspect a local file and verify its signatures as if it were an attachment.
+
+    The report is labelled with ``name``, or else with the path. With ``pdf_only``, a file that is
+    not a PDF gets no signature status.
 
     Raises:
         OSError: the file cannot be read.
@@ -56,6 +66,14 @@ def check_local_file(
             attachment, path.name, head, lambda: nullcontext(file)
         )
         finding = screened.finding
+        listed = AttachmentReport(
+            content_id="",
+            name=name or str(path),
+            sha256=digest.hex(),
+            size_bytes=attachment.size_bytes,
+        )
+        if pdf_only and not screened.is_pdf:
+            return listed.with_results(None, finding)
         if not screened.is_pdf:
             is_unreadable = finding is not None and finding.code is FindingCode.ARCHIVE_UNREADABLE
             reason = SignatureReason.UNREADABLE if is_unreadable else SignatureReason.NOT_PDF
@@ -65,7 +83,4 @@ def check_local_file(
         else:
             file.seek(0)
             facts = reader.read(file.read(attachment.size_bytes))
-    listed = AttachmentReport(
-        content_id="", name=str(path), sha256=digest.hex(), size_bytes=attachment.size_bytes
-    )
     return listed.with_results(validator.validate(facts, now=now).report, finding)

@@ -10,6 +10,7 @@ import subprocess
 import sys
 import time
 from collections.abc import Iterator
+from contextlib import contextmanager
 from dataclasses import dataclass
 from datetime import UTC, datetime, timedelta
 from pathlib import Path
@@ -20,7 +21,7 @@ import sqlalchemy as sa
 from click.testing import CliRunner
 from playwright.sync_api import Browser, Page, sync_playwright
 
-from adapters.tools.demo.showcase import country, registration
+from adapters.tools.demo.showcase import correspondence, country, registration
 from adapters.tools.demo.showcase.history import compute_hourly_documents
 from adapters.tools.demo.showcase.run import claim_folder
 from adapters.tools.demo.showcase.signin import LINK_LIFETIME, SESSION_COOKIE, issue_signin_links
@@ -31,6 +32,7 @@ from axis.services.installation.resources import get_console_url, open_database
 from axis.settings import load_settings
 from cli import axis
 from tests.support.chromium import WIDE, check_page, find_chromium, launch_chromium
+from tests.support.mailbox import Clerk, wait_for
 from tests.support.paths import CHECKOUT
 from tests.support.processes import processes_below
 
@@ -45,6 +47,7 @@ COMMAND = (
 class RunningShowcase:
     home: Path
     links: dict[str, str]
+    mailbox_link: str
     engine: sa.Engine
     url: str
 
@@ -76,10 +79,11 @@ def start_command(folder: Path) -> subprocess.Popen[str]:
     )
 
 
-def parse_links(output: str) -> dict[str, str]:
+def parse_links(output: str) -> tuple[dict[str, str], str]:
+    """Return the links of the accounts, and the link of the mailbox."""
     links = re.findall(r"http://127\.0\.0\.1:\d+/\S+", output)
-    assert len(links) == len(registration.ACCOUNTS), output
-    return dict(zip(registration.ACCOUNTS, links, strict=True))
+    assert len(links) == len(registration.ACCOUNTS) + 1, output
+    return dict(zip(registration.ACCOUNTS, links[:-1], strict=True)), links[-1]
 
 
 def press_button(link: str, origin: str | None = None) -> httpx.Response:
@@ -96,9 +100,9 @@ def showcase(tmp_path: Path) -> Iterator[RunningShowcase]:
             output = ""
             while "Ctrl-C" not in output and (line := process.stdout.readline()):
                 output += line
-            links, settings = parse_links(output), load_settings(home / "axis.toml")
+            (links, mailbox), settings = parse_links(output), load_settings(home / "axis.toml")
             engine = open_database(settings.database_url)
-            yield RunningShowcase(home, links, engine, get_console_url(settings))
+            yield RunningShowcase(home, links, mailbox, engine, get_console_url(settings))
             engine.dispose()
         finally:
             os.killpg(process.pid, signal.SIGINT)  # as a terminal does on Ctrl-C
@@ -107,7 +111,7 @@ def showcase(tmp_path: Path) -> Iterator[RunningShowcase]:
     assert not processes_below(tmp_path)
     assert [path.name for path in tmp_path.iterdir()] == ["var"]
     assert list(home.parent.iterdir()) == [home]
-    for url in (links["operator"], get_console_url(settings)):
+    for url in (links["operator"], mailbox, get_console_url(settings)):
         with pytest.raises(httpx.ConnectError):
             httpx.get(url, trust_env=False)
 
@@ -121,6 +125,9 @@ def test_the_showcase_works_from_its_links_until_ctrl_c(showcase: RunningShowcas
     check_links_sign_in(showcase)
     check_links_refuse_misuse(showcase)
     check_problems(showcase)
+    with open_clerk(showcase, showcase.mailbox_link) as clerk:
+        check_mailbox_has_documents(clerk)
+        check_mailbox_gets_answers(clerk)
     check_traffic_and_records(showcase)
     with sync_playwright() as playwright, launch_chromium(playwright, find_chromium()) as browser:
         check_registrar_connects_a_commune(
@@ -128,10 +135,12 @@ def test_the_showcase_works_from_its_links_until_ctrl_c(showcase: RunningShowcas
         )
         check_auditor_downloads_files(showcase, sign_in(browser, showcase, "auditor"))
     with start_command(tmp_path) as second:
-        fresh = parse_links(second.communicate()[0])
+        fresh, mailbox_link = parse_links(second.communicate()[0])
     assert second.returncode == 0
     assert fresh["auditor"] != showcase.links["auditor"]
     assert press_button(fresh["auditor"]).status_code == 303
+    with open_clerk(showcase, mailbox_link) as clerk:
+        assert clerk.list("/incoming")
 
 
 def check_links_sign_in(showcase: RunningShowcase) -> None:
@@ -185,6 +194,41 @@ def check_problems(showcase: RunningShowcase) -> None:
     assert [row["state"] for row in showcase.list_rows("enrollment", "list")] == ["requested"]
     assert [row["command"] for row in showcase.list_rows("admin", "requests")] == ["cert revoke"]
     assert len(showcase.list_rows("cert", "expiring")) == 1
+
+
+@contextmanager
+def open_clerk(showcase: RunningShowcase, link: str) -> Iterator[Clerk]:
+    origin = link.partition("/open")[0]
+    options = {"follow_redirects": True, "trust_env": False, "timeout": 120}
+    with httpx.Client(base_url=origin, headers={"origin": origin}, **options) as http:
+        http.get(link).raise_for_status()
+        yield Clerk(http, showcase.home / "agent")
+
+
+def check_mailbox_has_documents(clerk: Clerk) -> None:
+    incoming = clerk.wait_for_documents(len(correspondence.INCOMING_DOCUMENTS) + 1)
+    assert clerk.page("/compose").xpath("//@data-urgent") == [incoming[0].rpartition("/")[2]]
+    # The signatures of the newest document may still be waiting for their check.
+    wait_for(
+        lambda: not any(clerk.page(p).xpath("//*[@data-signature='pending']") for p in incoming)
+    )
+    pages = [clerk.page(path) for path in incoming]
+    assert sum(bool(page.xpath("//button[@value='15']")) for page in pages) == 1
+    signatures = [status for page in pages for status in page.xpath("//@data-signature")]
+    assert signatures == ["valid"] * len(correspondence.INCOMING_DOCUMENTS)
+    assert sum(page.xpath("//@data-status") == ["03"] for page in pages) == 3
+    clerk.wait_for_documents(len(correspondence.OUTGOING_DOCUMENTS), "/outgoing")
+    (report,) = clerk.list("/outgoing", correspondence.REPORT_TOPIC.subject)
+    wait_for(lambda: sorted(clerk.states(report)) == ["03", "04", "06", "moving"])
+
+
+def check_mailbox_gets_answers(clerk: Clerk) -> None:
+    sent = clerk.send(recipients="H41.11")
+    clerk.wait_for_state(sent, "03")
+    entry = sent.rpartition("/")[2]
+    recall = clerk.send({}, action="recall", entry=entry, reason="Sai số liệu", recipients="H41.11")
+    clerk.wait_for_state(recall, "15")
+    assert clerk.states(sent) == ["recalled"]
 
 
 def check_traffic_and_records(showcase: RunningShowcase) -> None:

@@ -1,0 +1,321 @@
+"""The incoming and outgoing registers, which index the spool for the web mailbox.
+
+An entry has the id of its delivery or send job, and the spool remains the record of their
+progress. The register adds the document's details, the statuses about it, and the clerk's own
+data: whether it has been read, and its incoming number.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Sequence
+from dataclasses import dataclass
+from datetime import UTC, datetime
+from typing import Final, Literal
+
+import msgspec
+from msgspec.structs import replace
+
+from adapters.agent.spool import AgentSpool, SendJob
+from adapters.agent.summary import DocumentSummary
+from axis import VIETNAM_TIMEZONE
+from axis.envelope.values import StatusCode, StatusEnvelope
+from axis.errors import AxisError
+from axis.formats.spelling import fold_diacritics
+from axis.structs import prepare_struct_type
+
+Direction = Literal["in", "out"]
+
+#: Entries are listed by rank, and then newest first.
+RANK_ALARM: Final = 0  #: unread and urgent, or an outgoing document with a new problem
+RANK_UNREAD: Final = 1
+RANK_URGENT: Final = 2  #: urgent and read, but not answered yet
+RANK_NORMAL: Final = 3
+
+_REFUSALS: Final = frozenset({StatusCode.REFUSED, StatusCode.CHANGE_REFUSED})
+_ANSWERS_TO_CHANGES: Final = frozenset({StatusCode.CHANGE_AGREED, StatusCode.CHANGE_REFUSED})
+#: These limits keep a search fast, even if some subjects or recipient lists are very long.
+_MAX_SEARCH_TEXT: Final = 1200
+_MAX_SEARCH_WORDS: Final = 12
+
+
+class RegisterEntry(msgspec.Struct, frozen=True, kw_only=True, omit_defaults=True):
+    """A line of the incoming or outgoing register."""
+
+    id: str
+    direction: Direction
+    at: datetime  #: when the document arrived or was queued
+    summary: DocumentSummary
+    note: str = ""  #: why the office received a document that names another recipient
+    is_read: bool = False
+    number: int | None = None  #: the incoming number, which starts again each year
+    registered_at: datetime | None = None
+    handler: str = ""  #: the unit or person to whom the clerk passed the document
+    dismissed: str = ""  #: the problems that the clerk has acknowledged
+
+
+class ReportedStatus(msgspec.Struct, frozen=True, kw_only=True):
+    """A status that this office reported, or that a recipient reported to it."""
+
+    id: str  #: the status's own send job or delivery
+    code: StatusCode
+    at: datetime
+    office: str = ""
+    office_name: str = ""
+    comment: str = ""
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class RegisterPage:
+    """Some entries of a register, and the number of all matching entries."""
+
+    entries: Sequence[RegisterEntry]
+    total: int
+
+
+class DocumentRegister:
+    """Reads and writes the registers through a spool connection."""
+
+    def __init__(self, spool: AgentSpool) -> None:
+        self._spool = spool
+        self._execute = spool.connection.execute
+
+    def add(self, entry: RegisterEntry) -> None:
+        """Add an entry and link it to the documents that it refers to, unless it exists."""
+        with self._spool.transaction():
+            if self.find(entry.id) is not None:
+                return
+            for target in self._resolve_references(entry):
+                self._execute(
+                    "insert or ignore into register_link (entry_id, target_id) values (?, ?)",
+                    (entry.id, target.id),
+                )
+            self._save(entry)
+
+    def add_job(self, job: SendJob, summary: DocumentSummary | None) -> None:
+        """Add the entry for a send job. A job without a package is listed under its name."""
+        summary = summary or DocumentSummary(subject=job.name)
+        if summary.action != "status":
+            at = datetime.fromisoformat(job.made_at)
+            self.add(RegisterEntry(id=job.id, direction="out", at=at, summary=summary))
+
+    def find(self, entry_id: str) -> RegisterEntry | None:
+        """Return an entry, or None."""
+        return next(self._select("where id = ?", entry_id), None)
+
+    def find_documents(self, direction: Direction, name: str) -> list[RegisterEntry]:
+        """Return the entries with a DocumentId, or else with a number, newest first."""
+        for column in ("document_id", "sign"):
+            where = f"where {column} = ? and +direction = ? order by at desc limit 100"
+            if name and (found := list(self._select(where, name, direction))):
+                return found
+        return []
+
+    def list_targets(self, entry_id: str) -> list[RegisterEntry]:
+        """Return the documents that an entry changes or answers."""
+        where = "where id in (select target_id from register_link where entry_id = ?) order by at"
+        return list(self._select(where, entry_id))
+
+    def list_followers(self, entry_id: str) -> list[RegisterEntry]:
+        """Return the changes and replies that refer to an entry, oldest first."""
+        where = "where id in (select entry_id from register_link where target_id = ?) order by at"
+        return list(self._select(where, entry_id))
+
+    def list_page(
+        self, direction: Direction, *, text: str = "", offset: int = 0, limit: int
+    ) -> RegisterPage:
+        """Return the entries that contain all words of a text, ignoring case and diacritics."""
+        words = fold_diacritics(text).split()[:_MAX_SEARCH_WORDS]
+        matches = "from register where direction = ?" + " and instr(search, ?)" * len(words)
+        values = (direction, *(f" {word}" for word in words))
+        page = f"select rowid {matches} order by rank, at desc limit ? offset ?"
+        where = f"where rowid in ({page}) order by rank, at desc"
+        entries = list(self._select(where, *values, limit, offset))
+        if offset == 0 and len(entries) < limit:
+            return RegisterPage(entries=entries, total=len(entries))
+        total = self._execute(f"select count(*) {matches}", values).fetchone()[0]
+        return RegisterPage(entries=entries, total=total)
+
+    def list_alarms(self, direction: Direction, *, limit: int) -> list[RegisterEntry]:
+        """Return the newest entries that need attention at once."""
+        where = "where direction = ? and rank = ? order by at desc limit ?"
+        return list(self._select(where, direction, RANK_ALARM, limit))
+
+    def count(self, direction: Direction, *, up_to_rank: int) -> int:
+        """Count the entries that have at most the given rank."""
+        query = "select count(*) from register where direction = ? and rank <= ?"
+        return int(self._execute(query, (direction, up_to_rank)).fetchone()[0])
+
+    def find_latest(self, direction: Direction) -> RegisterEntry | None:
+        """Return the newest entry that needs no attention, or None."""
+        where = "where direction = ? and rank = ? order by at desc limit 1"
+        return next(self._select(where, direction, RANK_NORMAL), None)
+
+    def iter_registered(self, start: datetime, end: datetime) -> Iterator[RegisterEntry]:
+        """Yield the numbered documents that arrived in a period, in the order of their numbers."""
+        where = "where number is not null and at >= ? and at < ? order by year, number"
+        return self._select(where, start.timestamp(), end.timestamp())
+
+    def iter_outgoing(self, start: datetime, end: datetime) -> Iterator[RegisterEntry]:
+        """Yield the outgoing entries of a period, oldest first."""
+        where = "where direction = 'out' and at >= ? and at < ? order by at"
+        return self._select(where, start.timestamp(), end.timestamp())
+
+    def get_next_number(self, entry: RegisterEntry) -> int:
+        """Return the next incoming number of the year in which a document arrived."""
+        query = "select max(number) from register where year = ? and number is not null"
+        return int(self._execute(query, (_get_year(entry),)).fetchone()[0] or 0) + 1
+
+    def assign_number(self, entry_id: str, *, number: int | None = None, handler: str = "") -> None:
+        """Give an incoming document the stated or the next number, unless it has one.
+
+        Raises:
+            AxisError: ``agent.number-taken``: another document has the stated number.
+        """
+        with self._spool.transaction():
+            entry = self.find(entry_id)
+            if entry is None or entry.number is not None or not entry.summary.is_document:
+                return
+            free = self.get_next_number(entry)
+            if next(self._select("where year = ? and number = ?", _get_year(entry), number), None):
+                raise AxisError("agent.number-taken", got=number, expected=free)
+            now = datetime.now(UTC)
+            self._save(replace(entry, number=number or free, handler=handler, registered_at=now))
+
+    def mark_read(self, entry_id: str) -> None:
+        """Record that a clerk has seen an incoming document."""
+        with self._spool.transaction():
+            if (entry := self.find(entry_id)) is not None:
+                self._save(replace(entry, is_read=True))
+
+    def dismiss_problems(self, entry_id: str) -> None:
+        """Acknowledge the current problems of an outgoing document. New ones are shown again."""
+        with self._spool.transaction():
+            if (entry := self.find(entry_id)) is not None:
+                self._save(replace(entry, dismissed=self._describe_problems(entry_id)))
+
+    def has_new_problems(self, entry: RegisterEntry) -> bool:
+        """Return whether an outgoing document has problems that nobody has acknowledged."""
+        return self._describe_problems(entry.id) not in ("", entry.dismissed)
+
+    def refresh_rank(self, entry_id: str) -> None:
+        """Move an entry to its place in the list after its send job has changed."""
+        with self._spool.transaction():
+            if (entry := self.find(entry_id)) is not None:
+                self._save(entry)
+
+    def add_status(self, entry_id: str, status: ReportedStatus) -> None:
+        """Record a status about an entry, unless it is recorded already."""
+        with self._spool.transaction():
+            self._execute(
+                "insert or ignore into register_status (id, entry_id, value) values (?, ?, ?)",
+                (status.id, entry_id, msgspec.json.encode(status)),
+            )
+            self.refresh_rank(entry_id)
+
+    def add_received_status(self, status_id: str, envelope: StatusEnvelope, at: datetime) -> bool:
+        """Record a recipient's status, and return whether its document is in the register."""
+        about, is_answer = envelope.response_for, envelope.status_code in _ANSWERS_TO_CHANGES
+        entries = self.find_documents("out", about.name) or self.find_documents(
+            "out", about.code or ""
+        )
+        if is_answer:  # it may name the change, or the document that was changed
+            entries += [change for each in entries for change in self.list_followers(each.id)]
+        entries = [each for each in entries if each.direction == "out" and self._was_sent(each)]
+        if not entries or envelope.status_code is StatusCode.RECALL_REQUESTED:
+            return False
+        entry = max(
+            entries,
+            key=lambda each: (
+                each.summary.is_change if is_answer else each.summary.is_document,
+                each.at,
+            ),
+        )
+        status = ReportedStatus(
+            id=status_id,
+            code=envelope.status_code,
+            at=at,
+            office=envelope.sender.organ_id,
+            office_name=envelope.sender.organ_name or "",
+            comment=envelope.description or "",
+        )
+        self.add_status(entry.id, status)
+        return True
+
+    def list_statuses(self, entry_id: str) -> list[ReportedStatus]:
+        """Return the statuses about an entry, oldest first."""
+        query = "select value from register_status where entry_id = ? order by rowid"
+        rows = self._execute(query, (entry_id,))
+        return [
+            msgspec.json.decode(row[0], type=prepare_struct_type(ReportedStatus)) for row in rows
+        ]
+
+    def _was_sent(self, entry: RegisterEntry) -> bool:
+        job = self._spool.find(SendJob, entry.id)
+        return job is not None and not job.is_refused
+
+    def _resolve_references(self, entry: RegisterEntry) -> Iterator[RegisterEntry]:
+        """Yield the documents that a new entry refers to. Only its sender can change a document."""
+        summary = entry.summary
+        opposite: Direction = "out" if entry.direction == "in" else "in"
+        for name in summary.references:
+            for each in self.find_documents(
+                entry.direction if summary.is_change else opposite, name
+            ):
+                is_foreign = summary.is_change and each.summary.sender.code != summary.sender.code
+                is_real = each.direction == "in" or self._was_sent(each)
+                if each.summary.is_document and is_real and not is_foreign:
+                    yield each
+                    break
+
+    def _describe_problems(self, entry_id: str) -> str:
+        """Return a text that changes whenever an outgoing document gets another problem."""
+        job = self._spool.find(SendJob, entry_id)
+        problems = [each.id for each in self.list_statuses(entry_id) if each.code in _REFUSALS]
+        if job is not None and job.told is not None and job.state in ("refused", "done"):
+            problems.append(job.told.text)
+        return " ".join(problems)
+
+    def _compute_rank(self, entry: RegisterEntry) -> int:
+        if entry.direction == "out":
+            return RANK_ALARM if self.has_new_problems(entry) else RANK_NORMAL
+        is_urgent = entry.summary.priority > 0
+        if not entry.is_read:
+            return RANK_ALARM if is_urgent else RANK_UNREAD
+        return RANK_URGENT if is_urgent and not self.list_statuses(entry.id) else RANK_NORMAL
+
+    def _save(self, entry: RegisterEntry) -> None:
+        self._execute(
+            "insert or replace into register (id, direction, rank, at, year, number, document_id, "
+            "sign, search, value) values (?, ?, ?, ?, ?, ?, ?, ?, ?, ?)",
+            (
+                entry.id,
+                entry.direction,
+                self._compute_rank(entry),
+                entry.at.timestamp(),
+                _get_year(entry),
+                entry.number,
+                entry.summary.document_id,
+                entry.summary.sign,
+                _build_search_text(entry),
+                msgspec.json.encode(entry),
+            ),
+        )
+
+    def _select(self, where: str, *values: object) -> Iterator[RegisterEntry]:
+        query = f"select value from register {where}"  # noqa: S608  the clauses are constants
+        rows = self._execute(query, values)
+        return (
+            msgspec.json.decode(row[0], type=prepare_struct_type(RegisterEntry)) for row in rows
+        )
+
+
+def _get_year(entry: RegisterEntry) -> int:
+    return entry.at.astimezone(VIETNAM_TIMEZONE).year
+
+
+def _build_search_text(entry: RegisterEntry) -> str:
+    summary = entry.summary
+    offices = (summary.sender,) if entry.direction == "in" else summary.recipients[:20]
+    texts = [str(entry.number or ""), summary.sign, summary.type_name, summary.signer]
+    texts += [entry.handler, summary.subject, *(f"{each.name} {each.code}" for each in offices)]
+    return " " + fold_diacritics(" ".join(texts)[:_MAX_SEARCH_TEXT])

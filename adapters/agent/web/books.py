@@ -1,0 +1,120 @@
+"""Download the registers of a period as XLSX or PDF."""
+
+from __future__ import annotations
+
+import tempfile
+from collections.abc import Iterator, Sequence
+from datetime import UTC, date, datetime, time, timedelta
+from pathlib import Path
+
+from starlette.background import BackgroundTask
+from starlette.responses import FileResponse, Response
+from starlette.routing import Route
+
+from adapters.agent import register_export as export
+from adapters.agent.summary import NamedOffice
+from adapters.agent.web.compose import parse_day
+from adapters.agent.web.labels import MailboxLabels
+from adapters.agent.web.listing import find_office_names
+from adapters.agent.web.progress import get_incoming_state, load_outgoing_progress
+from adapters.agent.web.request import MailboxRequest, create_route, render_page
+from axis import VIETNAM_TIMEZONE
+from axis.errors import AxisError
+
+
+def build_book_routes() -> list[Route]:
+    """Return the routes of the download page."""
+    return [create_route("/registers", _show_form), create_route("/registers/file", _download)]
+
+
+def _show_form(request: MailboxRequest, error: AxisError | None = None) -> Response:
+    today = _get_day(datetime.now(UTC))
+    return render_page(
+        request,
+        "registers.html",
+        status=422 if error else 200,
+        error=error,
+        first_day=request.text("from") or today.replace(day=1).isoformat(),
+        last_day=request.text("until") or today.isoformat(),
+    )
+
+
+def _download(request: MailboxRequest) -> Response:
+    first, last = parse_day(request.text("from")), parse_day(request.text("until"))
+    if first is None or last is None or last < first:
+        return _show_form(request, AxisError("agent.period"))
+    heading = export.RegisterHeading(
+        office_name=request.office_name, first_day=first, last_day=last, lang=request.lang
+    )
+    start = datetime.combine(first, time.min, VIETNAM_TIMEZONE)
+    end = datetime.combine(last + timedelta(days=1), time.min, VIETNAM_TIMEZONE)
+    is_incoming = request.text("register") != "outgoing"
+    suffix = "pdf" if request.text("format") == "pdf" else "xlsx"
+    folder = tempfile.TemporaryDirectory(dir=request.agent.places.staging)
+    path = Path(folder.name, f"so-van-ban-{'den' if is_incoming else 'di'}-{first}-{last}.{suffix}")
+    if is_incoming:
+        export.write_incoming_register(path, heading, _iter_incoming_rows(request, start, end))
+    else:
+        export.write_outgoing_register(path, heading, _iter_outgoing_rows(request, start, end))
+    return FileResponse(path, filename=path.name, background=BackgroundTask(folder.cleanup))
+
+
+def _iter_incoming_rows(
+    request: MailboxRequest, start: datetime, end: datetime
+) -> Iterator[export.IncomingRegisterRow]:
+    labels = MailboxLabels(request.lang)
+    for entry in request.register.iter_registered(start, end):
+        summary, state = entry.summary, get_incoming_state(request.spool, entry)
+        remarks = [labels.priority(summary.priority)] if summary.priority else []
+        remarks += [labels.state(state)] if state in ("recalled", "replaced", "02") else []
+        forwarded_at = entry.registered_at if entry.handler else None
+        yield export.IncomingRegisterRow(
+            arrived_on=_get_day(entry.at),
+            number=entry.number or 0,
+            author=_name_offices(request, [summary.sender]),
+            sign=summary.sign,
+            issued_on=summary.issued_on,
+            type_name=summary.type_name,
+            subject=summary.subject,
+            handler=entry.handler,
+            forwarded_on=_get_day(forwarded_at) if forwarded_at else None,
+            remark="; ".join(remarks),
+        )
+
+
+def _iter_outgoing_rows(
+    request: MailboxRequest, start: datetime, end: datetime
+) -> Iterator[export.OutgoingRegisterRow]:
+    """Yield the documents that the axis has accepted."""
+    labels = MailboxLabels(request.lang)
+    for entry in request.register.iter_outgoing(start, end):
+        summary, progress = entry.summary, load_outgoing_progress(request.spool, entry)
+        if not summary.is_document or progress.job.package_id is None:
+            continue
+        remarks = [labels.priority(summary.priority)] if summary.priority else []
+        remarks += [
+            f"{labels.state(state)}: {count}"
+            for state, count in progress.counts.items()
+            if state in ("recalled", "replaced", "failed", "02")
+        ]
+        yield export.OutgoingRegisterRow(
+            sign=summary.sign,
+            issued_on=summary.issued_on,
+            type_name=summary.type_name,
+            subject=summary.subject,
+            signer=summary.signer,
+            recipients=_name_offices(request, summary.recipients),
+            sent_on=_get_day(entry.at),
+            remark="; ".join(remarks),
+        )
+
+
+def _name_offices(request: MailboxRequest, offices: Sequence[NamedOffice]) -> str:
+    """Join the names that the offices had in the package, or else those in the directory."""
+    unnamed = [office for office in offices if not office.name]
+    names = find_office_names(request, unnamed) if unnamed else {}
+    return "; ".join(office.name or names[office.code] for office in offices)
+
+
+def _get_day(at: datetime) -> date:
+    return at.astimezone(VIETNAM_TIMEZONE).date()

@@ -1,0 +1,268 @@
+"""The compose form, with its recipient search and its attachments."""
+
+from __future__ import annotations
+
+import dataclasses
+import os
+import shutil
+import tempfile
+from datetime import UTC, date, datetime
+from pathlib import Path
+from typing import Final
+from uuid import uuid4
+
+from msgspec.structs import replace
+from starlette.concurrency import run_in_threadpool
+from starlette.responses import Response
+from starlette.routing import Route
+
+from adapters.agent.completeness import find_file_problem
+from adapters.agent.compose import MAX_FILE_BYTES
+from adapters.agent.file_names import make_safe_file_name
+from adapters.agent.offices import RecipientChoice
+from adapters.agent.spool import SendJob
+from adapters.agent.summary import CHANGE_ACTIONS, DocumentSummary
+from adapters.agent.web.drafts import Draft, DraftFields, list_drafts
+from adapters.agent.web.files import serve_document_file
+from adapters.agent.web.labels import DOCUMENT_TYPES
+from adapters.agent.web.request import (
+    REQUEST_TIMEOUT_S,
+    MailboxRequest,
+    create_route,
+    redirect,
+    render_page,
+)
+from adapters.gateway.request_body import get_content_length, read_body_chunks
+from axis import VIETNAM_TIMEZONE
+from axis.envelope.limits import PackageLimits
+from axis.envelope.values import PRIORITY_NAMES
+from axis.errors import AxisError
+
+_REFERRING_ACTIONS: Final = CHANGE_ACTIONS | {"reply"}
+#: The agent needs room for the upload, its copy in the spool, and its copy in ``sent``.
+_COPIES_ON_DISK: Final = 3
+
+
+def build_compose_routes() -> list[Route]:
+    """Return the routes of the compose form."""
+    return [
+        create_route("/compose", _show_new_form),
+        create_route("/recipients", _search_recipients),
+        create_route("/drafts/{id}", _show_saved_form),
+        create_route("/drafts/{id}", _save_form, method="POST"),
+        create_route("/drafts/{id}/delete", _delete_draft, method="POST"),
+        create_route("/drafts/{id}/files", _show_files, method="POST", read_body=_receive_file),
+        create_route("/drafts/{id}/files/remove", _remove_file, method="POST"),
+        create_route("/drafts/{id}/files/{name}", _serve_file),
+    ]
+
+
+def get_draft(request: MailboxRequest) -> Draft:
+    """Return the draft that the path names."""
+    return Draft(request.agent.places, request.http.path_params["id"])
+
+
+def load_earlier_document(request: MailboxRequest, fields: DraftFields) -> DocumentSummary | None:
+    """Return the details of the document that a draft refers to, after its latest update.
+
+    Raises:
+        AxisError: ``agent.no-page``: there is no such document, or the axis has not accepted it.
+    """
+    if fields.action not in _REFERRING_ACTIONS:
+        return None
+    entry = request.get_entry("in" if fields.action == "reply" else "out", fields.entry_id)
+    if fields.action == "reply":
+        return entry.summary
+    changes = request.register.list_followers(entry.id)
+    versions = [
+        entry,
+        *(e for e in changes if e.direction == "out" and e.summary.action == "update"),
+    ]
+    jobs = [(each, request.spool.find(SendJob, each.id)) for each in versions]
+    accepted = [each.summary for each, job in jobs if job and job.package_id]
+    if not accepted:
+        raise AxisError("agent.no-page")
+    return accepted[-1]
+
+
+def find_recipients(request: MailboxRequest, fields: DraftFields) -> list[RecipientChoice]:
+    """Return a draft's recipients with the names that the directory has for them."""
+    found = request.agent.directory.find_recipients(fields.recipients)
+    return [
+        dataclasses.replace(found[code], code=code)
+        if code in found
+        else RecipientChoice(code=code, name="")
+        for code in fields.recipients
+    ]
+
+
+def render_form(
+    request: MailboxRequest, draft: Draft, fields: DraftFields, error: AxisError | None = None
+) -> Response:
+    """Render the compose form, with an error if the entries were refused."""
+    others = list_drafts(request.agent.places, request.spool)
+    return render_page(
+        request,
+        "compose.html",
+        status=422 if error else 200,
+        error=error,
+        draft=draft,
+        fields=fields,
+        earlier=load_earlier_document(request, fields),
+        recipients=find_recipients(request, fields),
+        files=draft.describe_files(),
+        types=dict.fromkeys([*sorted(DOCUMENT_TYPES), fields.type_name]),
+        priorities=range(len(PRIORITY_NAMES)),
+        drafts=[each for each in others if each[0].id != draft.id],
+    )
+
+
+def _show_new_form(request: MailboxRequest) -> Response:
+    return render_form(request, Draft(request.agent.places, uuid4().hex), _prefill(request))
+
+
+def _prefill(request: MailboxRequest) -> DraftFields:
+    """Return the initial entries for a new document, a reply, a change or a second attempt."""
+    action, entry_id = request.text("action"), request.text("entry")
+    if action == "again":
+        entry = request.get_entry("out", entry_id)
+        for target in request.register.list_targets(entry.id):
+            action = entry.summary.action if entry.summary.is_change else "reply"
+            return _copy_details(entry.summary, DraftFields(action=action, entry_id=target.id))
+        return _copy_details(entry.summary, DraftFields())
+    fields = DraftFields(action=action, entry_id=entry_id)
+    earlier = load_earlier_document(request, fields)
+    today = datetime.now(UTC).astimezone(VIETNAM_TIMEZONE).date()
+    if earlier is not None and action != "reply":
+        fields = replace(_copy_details(earlier, fields), reason="")
+        return replace(fields, sign="", issued_on=today) if action == "replace" else fields
+    latest = request.register.find_latest("out")
+    usual = latest.summary if latest else DocumentSummary()
+    fields = DraftFields(
+        issued_on=today, place=usual.place, signer=usual.signer, position=usual.position
+    )
+    if earlier is None:
+        return fields
+    return replace(fields, action=action, entry_id=entry_id, recipients=(earlier.sender.code,))
+
+
+def _copy_details(summary: DocumentSummary, fields: DraftFields) -> DraftFields:
+    names = ("sign", "issued_on", "place", "subject", "signer", "position", "due_on", "reason")
+    return replace(
+        fields,
+        recipients=tuple(office.code for office in summary.recipients),
+        type_name=summary.type_name or fields.type_name,
+        priority=summary.priority,
+        **{name: getattr(summary, name) for name in names},
+    )
+
+
+def _show_saved_form(request: MailboxRequest) -> Response:
+    draft = get_draft(request)
+    if request.spool.find(SendJob, draft.id) is not None:
+        return redirect(f"/outgoing/{draft.id}")
+    return render_form(request, draft, draft.load_fields() or _prefill(request))
+
+
+def _save_form(request: MailboxRequest) -> Response:
+    draft = _get_unsent_draft(request)
+    texts = ("sign", "type_name", "place", "subject", "signer", "position", "reason")
+    action, levels = request.text("action"), [str(n) for n in range(len(PRIORITY_NAMES))]
+    fields = DraftFields(
+        action=action if action in _REFERRING_ACTIONS else "new",
+        entry_id=request.text("entry"),
+        recipients=tuple(dict.fromkeys(request.text("recipients").split())),
+        issued_on=parse_day(request.text("issued_on")),
+        due_on=parse_day(request.text("due_on")),
+        priority=int(request.text("priority")) if request.text("priority") in levels else 0,
+    )
+    fields = replace(fields, **{name: request.text(name) for name in texts})
+    earlier = load_earlier_document(request, fields)
+    if earlier is not None and fields.action in ("recall", "update"):
+        fields = replace(fields, sign=earlier.sign, issued_on=earlier.issued_on)
+    draft.save_fields(fields)
+    return redirect(f"/drafts/{draft.id}/preview")
+
+
+def parse_day(text: str) -> date | None:
+    """Parse the value of a date field, which may be empty.
+
+    Raises:
+        AxisError: ``agent.date``: it is not a plausible date.
+    """
+    try:
+        day = date.fromisoformat(text) if text else None
+    except ValueError as error:
+        raise AxisError("agent.date", got=text[:40]) from error
+    if day is not None and not 1900 < day.year < 3000:
+        raise AxisError("agent.date", got=text)
+    return day
+
+
+def _delete_draft(request: MailboxRequest) -> Response:
+    _get_unsent_draft(request).delete()
+    return redirect("/compose")
+
+
+def _search_recipients(request: MailboxRequest) -> Response:
+    agent = request.agent
+    found = agent.directory.search_recipients(request.text("q")[:200], near=agent.settings.office)
+    return render_page(
+        request, "recipient_choices.html", choices=found, is_empty=agent.directory.is_empty
+    )
+
+
+async def _receive_file(request: MailboxRequest) -> None:
+    """Stream the request's body into the draft, with constant memory."""
+    places, http = request.agent.places, request.http
+    name = make_safe_file_name(request.text("name"), otherwise="tep")
+    draft = await run_in_threadpool(_check_upload, request, name)
+    with tempfile.TemporaryDirectory(dir=places.staging) as folder:
+        path = Path(folder, name)
+        with await run_in_threadpool(path.open, "wb") as file:
+            async for chunk in read_body_chunks(
+                http.scope, http.receive, limit=MAX_FILE_BYTES, patience_s=REQUEST_TIMEOUT_S
+            ):
+                await run_in_threadpool(file.write, chunk)
+            file.flush()
+            await run_in_threadpool(os.fsync, file.fileno())
+        if (problem := await run_in_threadpool(find_file_problem, path)) is not None:
+            raise AxisError("agent.upload-damaged", name=name) from problem
+        await run_in_threadpool(draft.add_file, path, name)
+
+
+def _check_upload(request: MailboxRequest, name: str) -> Draft:
+    """Refuse a file that exceeds a limit before any of it is read."""
+    draft, size = _get_unsent_draft(request), get_content_length(request.http.scope) or 0
+    if size > MAX_FILE_BYTES:
+        raise AxisError(
+            "agent.file-too-large", name=name, got=size >> 20, expected=MAX_FILE_BYTES >> 20
+        )
+    if (count := len(draft.list_files())) >= PackageLimits().attachments:
+        raise AxisError("attachment.too-many", expected=f"≤ {count}", got=count + 1)
+    if (free := shutil.disk_usage(request.agent.places.home).free) < _COPIES_ON_DISK * size:
+        raise AxisError("agent.no-room", got=free, expected=_COPIES_ON_DISK * size)
+    return draft
+
+
+def _get_unsent_draft(request: MailboxRequest) -> Draft:
+    draft = get_draft(request)
+    with request.agent.open_spool() as spool:  # an upload calls this from another thread
+        if spool.find(SendJob, draft.id) is not None:
+            raise AxisError("agent.already-sent")
+    return draft
+
+
+def _remove_file(request: MailboxRequest) -> Response:
+    _get_unsent_draft(request).remove_file(request.text("name"))
+    return _show_files(request)
+
+
+def _show_files(request: MailboxRequest) -> Response:
+    return render_page(request, "draft_files.html", files=get_draft(request).describe_files())
+
+
+def _serve_file(request: MailboxRequest) -> Response:
+    files = get_draft(request).describe_files()
+    name = request.http.path_params["name"]
+    return serve_document_file(files, name, inline=bool(request.text("view")))

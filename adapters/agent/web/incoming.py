@@ -1,0 +1,148 @@
+"""The incoming register (văn bản đến), its document page, and the clerk's answers."""
+
+from __future__ import annotations
+
+import math
+from datetime import UTC, datetime
+from typing import Final
+
+from msgspec.structs import replace
+from starlette.responses import Response
+from starlette.routing import Route
+
+from adapters.agent.attachment_notes import read_attachment_reports
+from adapters.agent.register import RegisterEntry
+from adapters.agent.reporting import MAX_COMMENT_LENGTH, create_status_job, queue_status_job
+from adapters.agent.spool import SendJob, SpooledDelivery
+from adapters.agent.web.files import (
+    DocumentFile,
+    list_document_files,
+    list_folder,
+    serve_document_file,
+)
+from adapters.agent.web.listing import find_office_names, load_register_page
+from adapters.agent.web.progress import get_incoming_state, list_allowed_statuses
+from adapters.agent.web.request import MailboxRequest, create_route, redirect, render_page
+from axis.envelope.dates import format_edxml_date
+from axis.envelope.values import StatusCode
+from axis.errors import AxisError
+
+_NEED_A_REASON: Final = frozenset({StatusCode.REFUSED, StatusCode.CHANGE_REFUSED})
+_MAX_NUMBER: Final = 9_999_999
+
+
+def build_incoming_routes() -> list[Route]:
+    """Return the routes of the incoming register."""
+    return [
+        create_route("/incoming", _show_register),
+        create_route("/incoming/{id}", _show_document),
+        create_route("/incoming/{id}/files/{name}", _serve_file),
+        create_route("/incoming/{id}/status", _report_status, method="POST"),
+    ]
+
+
+def _show_register(request: MailboxRequest) -> Response:
+    page, spool = load_register_page(request, "in"), request.spool
+    unavailable = spool.list_due(SpooledDelivery, ("suspect", "known", "kept"), math.inf, limit=20)
+    return render_page(
+        request,
+        "incoming.html",
+        page=page,
+        rows=[(entry, get_incoming_state(spool, entry)) for entry in page.entries],
+        names=find_office_names(request, (entry.summary.sender for entry in page.entries)),
+        unavailable=[delivery for delivery in unavailable if delivery.told],
+    )
+
+
+def _show_document(request: MailboxRequest, error: AxisError | None = None) -> Response:
+    register, spool, entry = request.register, request.spool, request.get_entry("in")
+    if not entry.is_read:
+        register.mark_read(entry.id)
+        entry = replace(entry, is_read=True)
+    statuses = register.list_statuses(entry.id)
+    related = [*register.list_targets(entry.id), *register.list_followers(entry.id)]
+    return render_page(
+        request,
+        "incoming_document.html",
+        status=422 if error else 200,
+        error=error,
+        entry=entry,
+        names=find_office_names(request, [entry.summary.sender]),
+        state=get_incoming_state(spool, entry),
+        allowed=list_allowed_statuses(spool, entry),
+        next_number=register.get_next_number(entry),
+        files=_list_files(request, entry),
+        reports=read_attachment_reports(spool, entry.id),
+        statuses=[(status, spool.find(SendJob, status.id)) for status in statuses],
+        related=related,
+        open_changes=[
+            each
+            for each in register.list_followers(entry.id)
+            if each.direction == "in"
+            and StatusCode.CHANGE_AGREED in list_allowed_statuses(spool, each)
+        ],
+    )
+
+
+def _serve_file(request: MailboxRequest) -> Response:
+    files = _list_files(request, request.get_entry("in"))
+    name = request.http.path_params["name"]
+    return serve_document_file(files, name, inline=bool(request.text("view")))
+
+
+def _list_files(request: MailboxRequest, entry: RegisterEntry) -> list[DocumentFile]:
+    delivery = request.spool.find(SpooledDelivery, entry.id)
+    folder = request.agent.places.inbox / delivery.target if delivery and delivery.target else None
+    return list_document_files(list_folder(folder), entry.summary.attachments)
+
+
+def _report_status(request: MailboxRequest) -> Response:
+    """Queue a status. A repeated click finds that it is no longer allowed, and does nothing."""
+    entry, spool = request.get_entry("in"), request.spool
+    try:
+        with spool.transaction():
+            allowed = list_allowed_statuses(spool, entry)
+            for code in (code for code in allowed if code == request.text("code")):
+                _queue_status(request, entry, code)
+    except AxisError as error:
+        return _show_document(request, error)
+    return redirect(f"/incoming/{entry.id}")
+
+
+def _queue_status(request: MailboxRequest, entry: RegisterEntry, code: StatusCode) -> None:
+    agent, spool, comment = request.agent, request.spool, request.text("comment")
+    if len(comment) > MAX_COMMENT_LENGTH or (code in _NEED_A_REASON and not comment):
+        raise AxisError("agent.reason-required", expected=MAX_COMMENT_LENGTH)
+    if code is StatusCode.REGISTERED:
+        number = request.text("number") or None
+        if number and not (number.isdecimal() and 0 < int(number[:9]) <= _MAX_NUMBER):
+            raise AxisError("agent.number-invalid", expected=_MAX_NUMBER)
+        request.register.assign_number(
+            entry.id,
+            number=int(number[:9]) if number else None,
+            handler=request.text("handler")[:200],
+        )
+    job = create_status_job(
+        _load_delivery(request, entry),
+        code,
+        agent.places,
+        None,  # the sending thread signs it, as soon as the key is available
+        now=datetime.now(UTC),
+        said=comment,
+        office_name=request.office_name,
+    )
+    queue_status_job(spool, job, comment)
+
+
+def _load_delivery(request: MailboxRequest, entry: RegisterEntry) -> SpooledDelivery:
+    """Return an entry's delivery with the fields for a status, even if it is a status 13."""
+    delivery, summary = request.spool.find(SpooledDelivery, entry.id), entry.summary
+    assert delivery is not None  # noqa: S101  an entry is added after its delivery
+    about = {
+        "reporter": request.agent.settings.office,
+        "to": summary.sender.code,
+        "sign": summary.sign,
+        "date": format_edxml_date(summary.issued_on).raw if summary.issued_on else None,
+        "document_id": summary.document_id,
+    }
+    return replace(delivery, about=delivery.about or about)

@@ -1,0 +1,89 @@
+"""The outgoing register (văn bản đi) and its document page."""
+
+from __future__ import annotations
+
+from starlette.responses import Response
+from starlette.routing import Route
+
+from adapters.agent.register import RegisterEntry
+from adapters.agent.sending import list_unsent_items
+from adapters.agent.spool import SendJob
+from adapters.agent.summary import NamedOffice
+from adapters.agent.web.files import (
+    DocumentFile,
+    list_document_files,
+    list_folder,
+    serve_document_file,
+)
+from adapters.agent.web.listing import find_office_names, load_register_page
+from adapters.agent.web.progress import load_outgoing_progress
+from adapters.agent.web.request import MailboxRequest, create_route, redirect, render_page
+from axis.delivery.causes import DELIVERY_CAUSES
+
+
+def build_outgoing_routes() -> list[Route]:
+    """Return the routes of the outgoing register."""
+    return [
+        create_route("/outgoing", _show_register),
+        create_route("/outgoing/{id}", _show_document),
+        create_route("/outgoing/{id}/files/{name}", _serve_file),
+        create_route("/outgoing/{id}/dismiss", _dismiss_problems, method="POST"),
+    ]
+
+
+def _show_register(request: MailboxRequest) -> Response:
+    request.agent.tracking_requested.set()
+    page = load_register_page(request, "out")
+    first_recipients = (each for entry in page.entries for each in entry.summary.recipients[:1])
+    _, blocked = list_unsent_items(request.agent.places, request.spool)
+    return render_page(
+        request,
+        "outgoing.html",
+        page=page,
+        rows=[load_outgoing_progress(request.spool, entry) for entry in page.entries],
+        names=find_office_names(request, first_recipients),
+        blocked=blocked,
+    )
+
+
+def _show_document(request: MailboxRequest) -> Response:
+    request.agent.tracking_requested.set()
+    register, entry = request.register, request.get_entry("out")
+    progress = load_outgoing_progress(request.spool, entry)
+    reached = [NamedOffice(each.code, each.name) for each in progress.recipients]
+    followers = register.list_followers(entry.id)
+    changes = [each for each in followers if each.direction == "out"]
+    return render_page(
+        request,
+        "outgoing_document.html",
+        entry=entry,
+        progress=progress,
+        names=find_office_names(request, [*reached, *entry.summary.recipients]),
+        causes=DELIVERY_CAUSES,
+        has_new_problems=register.has_new_problems(entry),
+        changes=[load_outgoing_progress(request.spool, each) for each in changes],
+        related=[*register.list_targets(entry.id), *(e for e in followers if e.direction == "in")],
+        files=_list_files(request, entry),
+    )
+
+
+def _serve_file(request: MailboxRequest) -> Response:
+    files = _list_files(request, request.get_entry("out"))
+    name = request.http.path_params["name"]
+    return serve_document_file(files, name, inline=bool(request.text("view")))
+
+
+def _list_files(request: MailboxRequest, entry: RegisterEntry) -> list[DocumentFile]:
+    """Return the files in the job's result folder, or its source files while it is waiting."""
+    places, job = request.agent.places, request.spool.find(SendJob, entry.id)
+    assert job is not None  # noqa: S101  an entry is saved together with its job
+    parent = places.rejected if job.is_refused else places.sent
+    paths = list_folder(parent / job.target if job.target else None)
+    if not paths and job.state != "done":
+        paths = [places.home / source.path for source in job.sources]
+    return list_document_files(paths, entry.summary.attachments)
+
+
+def _dismiss_problems(request: MailboxRequest) -> Response:
+    request.register.dismiss_problems(request.get_entry("out").id)
+    return redirect("/outgoing")

@@ -1,0 +1,140 @@
+"""Show a draft as it will be sent, and sign and queue it when the clerk confirms."""
+
+from __future__ import annotations
+
+import threading
+from datetime import UTC, datetime
+from typing import Final
+
+import msgspec
+from starlette.responses import Response
+from starlette.routing import Route
+
+from adapters.agent.compose import build_send_job, hash_source_files, queue_send_job
+from adapters.agent.folders import write_file_atomically
+from adapters.agent.outbox import OutboxItem
+from adapters.agent.signature_check import check_attachment
+from adapters.agent.spool import SendJob
+from adapters.agent.web.compose import (
+    find_recipients,
+    get_draft,
+    load_earlier_document,
+    render_form,
+)
+from adapters.agent.web.drafts import Draft, DraftFields, build_package_form
+from adapters.agent.web.request import MailboxRequest, create_route, redirect, render_page
+from axis.envelope.form import compose_envelope, parse_form
+from axis.errors import AxisError
+
+#: A second click waits here until the first has queued the job, and then finds that job.
+_SEND_LOCK: Final = threading.Lock()
+
+
+def build_preview_routes() -> list[Route]:
+    """Return the routes that preview and send a draft."""
+    return [
+        create_route("/drafts/{id}/preview", _show_preview),
+        create_route("/drafts/{id}/send", _send_draft, method="POST"),
+    ]
+
+
+def _show_preview(request: MailboxRequest, error: AxisError | None = None) -> Response:
+    agent, draft = request.agent, get_draft(request)
+    fields = draft.load_fields()
+    if fields is None or request.spool.find(SendJob, draft.id) is not None:
+        return redirect(f"/drafts/{draft.id}")
+    version = draft.compute_version()
+    try:
+        _encode_form(request, draft, fields)
+    except AxisError as problem:
+        return render_form(request, draft, fields, problem)
+    earlier = load_earlier_document(request, fields)
+    before = earlier.recipients if earlier and fields.action == "update" else ()
+    return render_page(
+        request,
+        "draft_preview.html",
+        status=422 if error else 200,
+        error=error,
+        draft=draft,
+        fields=fields,
+        version=version,
+        earlier=earlier,
+        removed=[each.name or each.code for each in before if each.code not in fields.recipients],
+        recipients=find_recipients(request, fields),
+        files=draft.describe_files(),
+        reports=[check_attachment(p, agent.settings, agent.places) for p in draft.list_files()],
+        same_number=_find_same_number(request, fields),
+    )
+
+
+def _encode_form(request: MailboxRequest, draft: Draft, fields: DraftFields) -> bytes:
+    """Return a draft's package form.
+
+    Raises:
+        AxisError: the draft is incomplete or invalid.
+    """
+    earlier = load_earlier_document(request, fields)
+    names = {each.code: each.name for each in find_recipients(request, fields) if each.name}
+    keys = build_package_form(fields, earlier, names)
+    if not fields.recipients:
+        raise AxisError("agent.no-recipients")
+    if not (draft.list_files() or fields.action == "recall" or {"added", "removed"} & set(keys)):
+        raise AxisError("agent.no-files")
+    if fields.due_on and fields.issued_on and fields.due_on < fields.issued_on:
+        raise AxisError("agent.due-date")
+    data = msgspec.json.format(msgspec.json.encode(keys))
+    defaults = {"sender": request.agent.settings.office}
+    form = parse_form(data, {}, source=fields.sign, defaults=defaults)
+    if not form.notation:
+        raise AxisError("agent.document-number", got=fields.sign)
+    compose_envelope(form, [], now=datetime.now(UTC))
+    return data
+
+
+def _find_same_number(request: MailboxRequest, fields: DraftFields) -> str | None:
+    """Return the id of a document that was sent with the same number in the same year."""
+    if fields.action in ("recall", "update") or fields.issued_on is None:
+        return None
+    for entry in request.register.find_documents("out", fields.sign):
+        issued_on, job = entry.summary.issued_on, request.spool.find(SendJob, entry.id)
+        if issued_on and issued_on.year == fields.issued_on.year and job and not job.is_refused:
+            return entry.id
+    return None
+
+
+def _send_draft(request: MailboxRequest) -> Response:
+    draft = get_draft(request)
+    try:
+        with _SEND_LOCK:
+            if request.spool.find(SendJob, draft.id) is None:
+                _queue_draft(request, draft)
+    except AxisError as error:
+        return _show_preview(request, error)
+    return redirect(f"/outgoing/{draft.id}")
+
+
+def _queue_draft(request: MailboxRequest, draft: Draft) -> None:
+    """Sign the package and add its job. Until the job is saved, a crash leaves only the draft."""
+    agent, fields = request.agent, draft.load_fields()
+    if fields is None or draft.compute_version() != request.text("version"):
+        raise AxisError("agent.draft-changed")
+    if agent.needs_pin:
+        agent.unlock_token(request.fields.get("pin", [""])[0])
+        request.spool.retry_now()
+    write_file_atomically(draft.form_path, _encode_form(request, draft, fields))
+    files = tuple(draft.list_files())
+    name = fields.sign.replace("/", "-")
+    item = OutboxItem(
+        name=name, paths=(*files, draft.form_path), form=draft.form_path, others=files
+    )
+    job = build_send_job(
+        item,
+        hash_source_files(item, agent.places),
+        agent.settings,
+        agent.places,
+        agent.signer,
+        now=datetime.now(UTC),
+        office_name=request.spool.find_office_name(agent.settings.office),
+    )
+    if not queue_send_job(request.spool, agent.places, msgspec.structs.replace(job, id=draft.id)):
+        raise AxisError("agent.draft-changed")
