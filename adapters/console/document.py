@@ -19,6 +19,7 @@ from adapters.console.render import render_page
 from adapters.console.request import ConsoleRequest
 from adapters.console.response import ConsoleResponse, build_download_response
 from adapters.console.visibility import build_document_scope
+from axis.delivery.document import get_due_date
 from axis.delivery.states import FINAL_STATES, DeliveryState
 from axis.delivery.values import Delivery
 from axis.formats.spelling import fold_diacritics
@@ -182,6 +183,7 @@ def show_document(visit: ConsoleRequest) -> ConsoleResponse:
         ),
         told=sections,
         first=first,
+        due_on=get_due_date(first.chapter.package),
         is_partial=scope is not None and not scope.has_sent(package),
         wanted=wanted,
         system_name=make_system_name_lookup(get_current_directory(visit)),

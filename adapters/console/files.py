@@ -18,6 +18,7 @@ _STATIC_FILES: Final = {
     "wall.css": (("wall.css",), "text/css; charset=utf-8"),
     "reach.css": (("reach.css",), "text/css; charset=utf-8"),
     "stuck.css": (("stuck.css",), "text/css; charset=utf-8"),
+    "tasks.css": (("tasks.css",), "text/css; charset=utf-8"),
     "offices.css": (("offices.css",), "text/css; charset=utf-8"),
     "admin.css": (("admin.css",), "text/css; charset=utf-8"),
     "systems.css": (("systems.css",), "text/css; charset=utf-8"),

@@ -160,6 +160,7 @@ _PAGE_LABELS: Final[Mapping[str, LabelPair]] = {
     "/proof": ("tải tệp bằng chứng", "proof download"),
     "/search": ("kết quả tìm kiếm", "search results"),
     "/stuck": ("danh sách văn bản tồn đọng", "list of stuck deliveries"),
+    "/tasks": ("danh sách nhiệm vụ", "list of tasks"),
 }
 
 

@@ -22,6 +22,7 @@ from adapters.console import (
     signin,
     stuck,
     systems,
+    tasks,
 )
 from adapters.console.admin import accounts, approvals, enrollments, quarantine
 from adapters.console.admin.directory import groups, imports
@@ -101,6 +102,7 @@ PAGE_ROUTES: Final = (
         kinds=(ConsoleAccountKind.OPERATOR,),
         is_scoped=True,
     ),
+    PageRoute("/tasks", tasks.show_tasks, is_scoped=True),
     PageRoute("/reach", reach.show_reachability, kinds=_STAFF, is_scoped=True),
     PageRoute("/offices", offices.show_offices, is_scoped=True),
     PageRoute("/offices/{code}", offices.show_office_details, is_scoped=True),

@@ -9,7 +9,7 @@ from datetime import date, datetime, timedelta
 from functools import cache
 from typing import Any, Final
 
-from jinja2 import Environment, PackageLoader, StrictUndefined, pass_context
+from jinja2 import BaseLoader, Environment, PackageLoader, StrictUndefined, pass_context
 from jinja2.runtime import Context
 from markupsafe import Markup, escape
 
@@ -32,6 +32,7 @@ MENU_ENTRIES: Final = (
     ("/", "Tổng quan", "Overview"),
     ("/search", "Tìm văn bản", "Search"),
     ("/stuck", "Văn bản tồn đọng", "Stuck"),
+    ("/tasks", "Nhiệm vụ", "Tasks"),
     ("/offices", "Cơ quan", "Offices"),
     ("/reach", "Kết nối", "Connections"),
     ("/systems", "Hệ thống", "Systems"),
@@ -231,8 +232,13 @@ def _is_current_menu_entry(path: str, entry: str) -> bool:
 
 @cache
 def _get_jinja_environment() -> Environment:
+    return create_template_environment(PackageLoader("adapters.console"))
+
+
+def create_template_environment(loader: BaseLoader) -> Environment:
+    """Return an environment that escapes all values and has the console's filters."""
     environment = Environment(
-        loader=PackageLoader("adapters.console"),
+        loader=loader,
         autoescape=True,
         undefined=StrictUndefined,
         trim_blocks=True,

@@ -12,7 +12,7 @@ from uuid import UUID, uuid5
 import msgspec
 
 from axis.delivery.values import Delivery, Package
-from axis.envelope.dates import parse_date
+from axis.envelope.dates import discard_early_due_date, parse_date
 from axis.envelope.values import BusinessType
 
 #: Longest DocumentId of an accepted package; a longer reference cannot match anything.
@@ -145,6 +145,11 @@ def compute_fingerprint(package: Package, contents: str | None) -> bytes:
 def get_issue_date(package: Package) -> date | None:
     """Return a package's date of issue. Early releases stored it only within the DocumentId."""
     return package.issued_on or parse_issue_date(package.document_id)
+
+
+def get_due_date(package: Package) -> date | None:
+    """Return a package's due date. Early releases also stored dates before the date of issue."""
+    return discard_early_due_date(package.due_on, get_issue_date(package))
 
 
 def parse_issue_date(document_id: str | None) -> date | None:

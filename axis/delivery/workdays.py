@@ -8,9 +8,12 @@ since 1975.
 
 from __future__ import annotations
 
+from collections.abc import Callable
 from dataclasses import dataclass, field
 from datetime import date, datetime, time, timedelta
-from functools import cache, lru_cache
+from functools import cache, lru_cache, partial
+from importlib.machinery import PathFinder
+from importlib.util import module_from_spec
 from typing import TYPE_CHECKING, Final
 
 from axis import VIETNAM_TIMEZONE
@@ -24,10 +27,27 @@ NOON: Final = time(12)
 
 
 @cache
-def _load_holidays(year: int) -> holidays.HolidayBase:
+def _import_vietnam_holidays() -> Callable[..., holidays.HolidayBase]:
+    """Import the holiday calendar of Vietnam without those of about 250 other countries.
+
+    The package ``holidays.countries`` imports them all, so the module is loaded on its own. If a
+    version of the library has no such module, its public interface is used instead.
+    """
     import holidays  # slow to load; most commands need only the time zone
 
-    return holidays.country_holidays("VN", years=year)
+    folders = [f"{folder}/countries" for folder in holidays.__path__]
+    spec = PathFinder.find_spec("holidays.countries.vietnam", folders)
+    if spec is None or spec.loader is None:
+        return partial(holidays.country_holidays, "VN")
+    module = module_from_spec(spec)
+    spec.loader.exec_module(module)
+    calendar: type[holidays.HolidayBase] = module.Vietnam
+    return calendar
+
+
+@cache
+def _load_holidays(year: int) -> holidays.HolidayBase:
+    return _import_vietnam_holidays()(years=year)
 
 
 @lru_cache(maxsize=4096)

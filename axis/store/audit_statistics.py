@@ -10,9 +10,9 @@ from datetime import date, datetime, time
 import sqlalchemy as sa
 
 from axis import VIETNAM_TIMEZONE
+from axis.delivery.tasks import LineageLookup, count_document_outcomes
 from axis.store.tables.delivery import DELIVERY, PACKAGE
-
-COMPLETED_STATUS = "06"
+from axis.store.tasks import TaskFilter, iter_tasks
 
 
 @dataclass(slots=True, kw_only=True)
@@ -33,8 +33,8 @@ class AuditStatistics:
     weak: Mapping[str, int]  #: packages accepted with a weak signature, by reason
     deliveries: Mapping[str, int]  #: by state
     held: Mapping[str, int]  #: held deliveries, by reason
-    due_kept: int  #: documents with a deadline that were finished in time
-    due_missed: int  #: documents that were finished late, or are unfinished and overdue
+    due_kept: int  #: documents with a due date that all recipients completed on time
+    due_missed: int  #: documents with a task that was completed late or is overdue
     #: by office id, which is empty for unidentified senders
     offices: Mapping[str, OfficeAuditCounts] = field(default_factory=dict)
 
@@ -47,6 +47,7 @@ def select_audit_statistics(
     *,
     includes: Callable[[str], bool] = lambda _office_id: True,
     find_office_id: Callable[[str, datetime], str] = lambda _code, _at: "",
+    lineage_of: LineageLookup = lambda office_id: (office_id,),
 ) -> AuditStatistics:
     """Return statistics on the packages validated in a period.
 
@@ -57,30 +58,24 @@ def select_audit_statistics(
         now: the current time.
         includes: selects the offices whose sent packages and incoming deliveries are counted.
         find_office_id: identifies the sender of a refused package by its code.
+        lineage_of: returns an office and its successors, which can complete its tasks.
     """
     period = sa.and_(PACKAGE.c.decided_at >= begin, PACKAGE.c.decided_at < end)
     days: dict[date, tuple[int, int]] = {}
     refusals: Counter[str] = Counter()
     weak: Counter[str] = Counter()
     offices: defaultdict[str, OfficeAuditCounts] = defaultdict(OfficeAuditCounts)
-    due: dict[str, date] = {}
-    finished: dict[str, date] = {}
     columns = (
         PACKAGE.c.decided_at,
         PACKAGE.c.accepted,
         PACKAGE.c.refusal,
         PACKAGE.c.weak,
-        PACKAGE.c.document_id,
-        PACKAGE.c.due_on,
-        PACKAGE.c.status_code,
         PACKAGE.c.sender,
         PACKAGE.c.sender_office,
     )
-    rows = connection.execution_options(yield_per=2_000).execute(sa.select(*columns).where(period))
+    rows = connection.execute(sa.select(*columns).where(period).execution_options(yield_per=2_000))
     for row in rows:
         day = row.decided_at.astimezone(VIETNAM_TIMEZONE).date()
-        if row.accepted and row.document_id and row.status_code == COMPLETED_STATUS:
-            finished[row.document_id] = max(day, finished.get(row.document_id, day))
         office_id = row.sender_office or find_office_id(row.sender or "", row.decided_at)
         if not includes(office_id):
             continue
@@ -92,11 +87,6 @@ def select_audit_statistics(
             refusals[(row.refusal or {}).get("code", "?")] += 1
         elif row.weak:
             weak[row.weak] += 1
-        if row.accepted and row.document_id and row.due_on is not None:
-            due[row.document_id] = row.due_on
-    today = now.astimezone(VIETNAM_TIMEZONE).date()
-    missed = sum(finished.get(document, today) > limit for document, limit in due.items())
-    kept = sum(document in finished and finished[document] <= due[document] for document in due)
     deliveries: Counter[str] = Counter()
     held: Counter[str] = Counter()
     for office_id, state, reason, count in connection.execute(_build_delivery_query(period)):
@@ -105,6 +95,9 @@ def select_audit_statistics(
             deliveries[str(state)] += count
             if reason is not None:
                 held[reason] += count
+    assigned = TaskFilter(assigned=(begin, end))
+    tasks = iter_tasks(connection, assigned, as_of=now, lineage_of=lineage_of)
+    kept, missed = count_document_outcomes(t for t in tasks if includes(t.package.sender_office))
     return AuditStatistics(
         days=dict(sorted(days.items())),
         refusals=dict(refusals.most_common()),

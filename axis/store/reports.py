@@ -5,23 +5,20 @@ from __future__ import annotations
 import zlib
 from collections.abc import Collection, Iterator, Mapping, Sequence
 from dataclasses import dataclass
-from datetime import date, datetime, timedelta
+from datetime import datetime, timedelta
 from typing import Any, Final
-from uuid import UUID
 
 import sqlalchemy as sa
 
 from axis.delivery.lanes import PriorityLane
 from axis.delivery.states import DeliveryState
-from axis.delivery.status_rules import STOPPING_CHANGE_KINDS, ChangeOutcome
 from axis.store.bulk import build_upsert
 from axis.store.deliveries import UNFINISHED_STATE_VALUES
 from axis.store.statistics import BUCKET_BOUNDS_S, SLOWEST_BUCKET
 from axis.store.tables.base import UtcTimestamp
 from axis.store.tables.delivery import DELIVERY, PACKAGE
-from axis.store.tables.delivery_tracking import CHANGE_REQUEST
 from axis.store.tables.directory import DIRECTORY_CHANGE
-from axis.store.tables.reports import CLOSED_REPORT, DOCUMENT_ANSWER, REPORT_FILE
+from axis.store.tables.reports import CLOSED_REPORT, REPORT_FILE
 from axis.store.types import select_type_roles
 
 #: Deliveries routed more than this long before a period are left out of its past backlog.
@@ -45,8 +42,6 @@ class ReportDeliveryRow:
     received_at: datetime
     routed_at: datetime
     confirmed_at: datetime | None
-    due_on: date | None
-    status_code: str | None
 
 
 def list_report_deliveries(
@@ -95,8 +90,6 @@ def list_report_deliveries(
             DELIVERY.c.routed_at,
             DELIVERY.c.confirmed_at,
             DELIVERY.c.ended_at,
-            PACKAGE.c.due_on,
-            DELIVERY.c.status_code,
         )
         .join(PACKAGE, PACKAGE.c.id == DELIVERY.c.package_id)
         .where(period, PACKAGE.c.kind.in_(kinds))
@@ -119,8 +112,6 @@ OUTCOME_LATE: Final = "late"
 OUTCOME_OVERDUE: Final = "not_taken"
 OUTCOME_IN_PROGRESS: Final = "under_way"
 
-RECALL_BUSINESS_TYPE: Final = 1  #: BussinessDocType
-_COMPLETED_STATUS, _RETURNED_STATUS = "06", "02"
 _TIMESTAMP_TYPE = PACKAGE.c.decided_at.type
 
 
@@ -145,18 +136,6 @@ class DeliveryOutcomeCount:
     outcome: str
     bucket: int | None  #: the bucket of the time until confirmation; None if unconfirmed
     deliveries: int
-
-
-@dataclass(frozen=True, slots=True, kw_only=True)
-class DeadlineRow:
-    """A report row for a delivery whose document has a due date."""
-
-    delivery_id: UUID
-    office_id: str
-    document_id: str | None
-    due_on: date
-    declined: bool  #: refused by its system, or returned by status 02
-    finished_at: datetime | None  #: status 06
 
 
 def count_sent_documents(
@@ -226,7 +205,7 @@ def count_sent_deliveries(
         sa.select(PACKAGE.c.sender_office, sa.func.count())
         .join(DELIVERY, DELIVERY.c.package_id == PACKAGE.c.id)
         .where(
-            _build_routed_filter(connection, begin, end, as_of),
+            build_routed_filter(connection, begin, end, as_of),
             sa.not_(_build_redirected_filter(as_of)),
         )
         .group_by(PACKAGE.c.sender_office)
@@ -254,8 +233,8 @@ def count_delivery_outcomes(
             normal delivery routed on that day must be confirmed.
     """
     c = DELIVERY.c
-    took = _build_seconds_between(connection, c.confirmed_at, c.routed_at)
-    waited = _build_seconds_between(connection, as_of, c.routed_at)
+    took = build_seconds_between(connection, c.confirmed_at, c.routed_at)
+    waited = build_seconds_between(connection, as_of, c.routed_at)
     until = sa.case(
         *((c.routed_at < ends, sa.literal(due_at, _TIMESTAMP_TYPE)) for ends, due_at in due),
         else_=sa.literal(due[-1][1], _TIMESTAMP_TYPE),
@@ -285,107 +264,11 @@ def count_delivery_outcomes(
     inner = (
         sa.select(c.office_id, c.lane, outcome.label("outcome"), bucket.label("bucket"))
         .join(PACKAGE, PACKAGE.c.id == c.package_id)
-        .where(_build_routed_filter(connection, begin, end, as_of))
+        .where(build_routed_filter(connection, begin, end, as_of))
         .subquery()
     )
     query = sa.select(*inner.c, sa.func.count().label("deliveries")).group_by(*inner.c)
     return [DeliveryOutcomeCount(**row._asdict()) for row in connection.execute(query)]
-
-
-def select_delivery_deadlines(
-    connection: sa.Connection, *, first: date, last: date, as_of: datetime
-) -> list[DeadlineRow]:
-    """Return the deliveries whose document has a due date in a given period.
-
-    Recalled and redirected deliveries are excluded. Recall packages themselves have no due date. A
-    delivery no longer needs an answer if it was recalled before it was fetched, or if the office
-    agreed to return it (status 15).
-    """
-    due, d = _select_due_packages(connection, first, last, as_of), DELIVERY.c
-    status = PACKAGE.alias("status")
-
-    def at(code: str) -> sa.ColumnElement[Any]:
-        return sa.func.min(sa.case((status.c.status_code == code, status.c.decided_at)))
-
-    statuses = (
-        sa.select(
-            status.c.about_delivery_id,
-            at(_COMPLETED_STATUS).label("finished_at"),
-            at(_RETURNED_STATUS).label("returned_at"),
-        )
-        .where(
-            status.c.about_package_id.in_(sa.select(due.c.id)),
-            status.c.accepted,
-            status.c.status_code.is_not(None),
-            status.c.decided_at <= as_of,
-        )
-        .group_by(status.c.about_delivery_id)
-        .subquery()
-    )
-    gone = sa.and_(
-        d.ended_at <= as_of,
-        d.state.in_([DeliveryState.REDIRECTED.value, DeliveryState.RECALLED.value]),
-    )
-    refused = sa.and_(d.ended_at <= as_of, d.state == DeliveryState.REFUSED.value)
-    query = (
-        sa.select(
-            d.id.label("delivery_id"),
-            d.office_id,
-            due.c.document_id,
-            due.c.due_on,
-            sa.func.coalesce(
-                sa.or_(refused, statuses.c.returned_at.is_not(None)), sa.false()
-            ).label("declined"),
-            sa.type_coerce(statuses.c.finished_at, _TIMESTAMP_TYPE).label("finished_at"),
-        )
-        .select_from(due)
-        .join(DELIVERY, d.package_id == due.c.id)
-        .outerjoin(statuses, statuses.c.about_delivery_id == d.id)
-        .where(d.routed_at <= as_of, sa.not_(sa.func.coalesce(gone, sa.false())))
-    )
-    given_back = set(
-        connection.scalars(
-            sa.select(CHANGE_REQUEST.c.delivery_id)
-            .join(due, due.c.id == CHANGE_REQUEST.c.target_package_id)
-            .where(
-                CHANGE_REQUEST.c.kind.in_([kind.value for kind in STOPPING_CHANGE_KINDS]),
-                CHANGE_REQUEST.c.outcome == ChangeOutcome.AGREED.value,
-                CHANGE_REQUEST.c.answered_at <= as_of,
-            )
-        )
-    )
-    return [
-        DeadlineRow(**{**row._asdict(), "declined": bool(row.declined)})
-        for row in connection.execute(query)
-        if row.delivery_id not in given_back
-    ]
-
-
-def find_first_answer_times(
-    connection: sa.Connection, *, first: date, last: date, as_of: datetime
-) -> dict[tuple[str, str], datetime]:
-    """Return the time of the first reply to each document that is due in a period.
-
-    Returns:
-        (DocumentId answered, answering office) → when the answer was accepted.
-    """
-    due = _select_due_packages(connection, first, last, as_of)
-    reply = PACKAGE.alias("reply")
-    query = (
-        sa.select(
-            DOCUMENT_ANSWER.c.document_id,
-            reply.c.sender_office,
-            sa.type_coerce(sa.func.min(reply.c.decided_at), _TIMESTAMP_TYPE),
-        )
-        .join(reply, reply.c.id == DOCUMENT_ANSWER.c.package_id)
-        .where(
-            DOCUMENT_ANSWER.c.document_id.in_(sa.select(due.c.document_id)),
-            reply.c.accepted,
-            reply.c.decided_at <= as_of,
-        )
-        .group_by(DOCUMENT_ANSWER.c.document_id, reply.c.sender_office)
-    )
-    return {(row[0], row[1]): row[2] for row in connection.execute(query)}
 
 
 def find_directory_version_at(connection: sa.Connection, at: datetime) -> int:
@@ -401,27 +284,10 @@ def find_first_verdict_time(connection: sa.Connection) -> datetime | None:
     return found
 
 
-def _select_due_packages(
-    connection: sa.Connection, first: date, last: date, as_of: datetime
-) -> sa.CTE:
-    c = PACKAGE.c
-    return (
-        sa.select(c.id, c.document_id, c.due_on)
-        .where(
-            c.due_on >= first,
-            c.due_on <= last,
-            c.accepted,
-            _build_document_filter(connection),
-            c.decided_at <= as_of,
-            sa.func.coalesce(c.business_type, 0) != RECALL_BUSINESS_TYPE,
-        )
-        .cte("due")
-    )
-
-
-def _build_routed_filter(
+def build_routed_filter(
     connection: sa.Connection, begin: datetime, end: datetime, as_of: datetime
 ) -> sa.ColumnElement[bool]:
+    """Build an SQL condition for the deliveries of documents that were routed in a period."""
     c = DELIVERY.c
     return sa.and_(
         c.routed_at >= begin, c.routed_at < min(end, as_of), _build_document_filter(connection)
@@ -438,7 +304,7 @@ def _build_redirected_filter(as_of: datetime) -> sa.ColumnElement[bool]:
     return sa.func.coalesce(gone, sa.false())
 
 
-def _build_seconds_between(
+def build_seconds_between(
     connection: sa.Connection,
     later: sa.ColumnElement[Any] | datetime,
     earlier: sa.ColumnElement[Any] | datetime,

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from datetime import date, datetime, timedelta
 
+import holidays
 import pytest
 
 from axis import VIETNAM_TIMEZONE
@@ -127,3 +128,12 @@ def test_the_cutoff_times_select_exactly_the_overdue_deliveries() -> None:
         for routed_at in times:
             is_overdue = deadlines.compute_deadline(PriorityLane.NORMAL, routed_at) <= now
             assert (routed_at < cutoff) == is_overdue
+
+
+def test_working_days_agree_with_the_public_interface_of_the_library():
+    for year in range(2024, 2028):
+        official = holidays.country_holidays("VN", years=year)
+        days = [date(year, 1, 1) + timedelta(days=offset) for offset in range(365)]
+        assert list(filter(DAYS.is_working_day, days)) == list(
+            filter(official.is_working_day, days)
+        )

@@ -36,8 +36,8 @@ def deadlines(
 ) -> None:
     """Show how well each office meets its deadlines.
 
-    The report counts the documents that each office sent on time, received on time and completed by
-    their due date (DueDate).
+    The report counts the documents that each office sent on time, received on time and completed
+    after being given a due date (DueDate). It also counts the receipts reported on the same day.
 
     \b
     Examples:

@@ -30,12 +30,13 @@ _OUTPUT_FORMATS = ("table", "json", "csv", "html", "pdf", "xlsx")
 _TERMINAL_COLUMNS = [
     *("documents", "sent_late", "weak", "unsigned", "came", "in_time", "late", "not_taken"),
     *("asked", "answered_in_time", "answered_late", "unanswered", "normal_p50", "normal_p90"),
+    "receipt_share",
 ]
 #: Columns to omit on a narrow terminal, in the order in which they are dropped.
 _OPTIONAL_COLUMNS = [
     *("remark", "level", "province", "ended", "refused", "owners", "sent", "due", "unsigned"),
     *("weak", "normal_p90", "asked", "answered_in_time", "normal_p50", "why", "answered_late"),
-    *("unanswered", "sent_late", "type"),
+    *("receipt_share", "unanswered", "sent_late", "type"),
 ]
 
 
@@ -332,7 +333,8 @@ def _diff_reports(before: PeriodReport, after: PeriodReport) -> dict[str, tuple[
             changes[name] = (_format_location(was.place), _format_location(line.place))
     sums = [PeriodTally.sum(line.tally for line in report.lines) for report in (before, after)]
     for count in TALLY_COUNT_FIELDS:
-        values = (getattr(sums[0], count), getattr(sums[1], count))
+        is_counted = before.has_receipts or not count.startswith("receipt_")
+        values = (getattr(sums[0], count) if is_counted else "–", getattr(sums[1], count))
         if values[0] != values[1]:
             changes[count] = values
     return changes

@@ -11,6 +11,7 @@ from uuid import UUID
 import sqlalchemy as sa
 
 from axis.delivery.values import Package
+from axis.formats.spelling import extract_search_words
 from axis.ledger.entry import EntrySealer
 from axis.services.accounts.access_log import (
     DocumentAccess,
@@ -23,7 +24,6 @@ from axis.settings import AuditSettings
 from axis.store.access_log import AccessLogEntry, list_access_log_entries
 from axis.store.engine import transaction
 from axis.store.packages import find_packages
-from axis.store.search import extract_search_words
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

@@ -20,7 +20,7 @@ from axis.services.audit.report import (
     build_audit_document,
 )
 from axis.services.ledger.checkpoints import resolve_log_year
-from axis.services.reports.locations import OfficeSnapshot, get_office_snapshot
+from axis.services.reports.locations import OfficeSnapshot, get_office_snapshot, make_lineage_lookup
 from axis.services.reports.presentation import complete_letterhead
 from axis.services.reports.scope import limit_report_scope, resolve_report_scope
 from axis.settings import Settings
@@ -129,6 +129,7 @@ def _load_audit_report(
         now,
         includes=lambda office_id: scope.includes(locate(office_id)),
         find_office_id=find_office_id,
+        lineage_of=make_lineage_lookup(directory),
     )
     lines = [
         AuditReportLine(place=locate(office_id), counts=counts)

@@ -6,6 +6,7 @@ stated reason. Earlier revisions are kept.
 
 from __future__ import annotations
 
+from collections import Counter
 from datetime import datetime, timedelta
 from typing import TypeVar
 
@@ -23,12 +24,15 @@ from axis.services.reports.figures import (
     compute_sending_deadlines,
     list_delivery_deadlines,
 )
+from axis.services.reports.locations import make_lineage_lookup
 from axis.services.reports.periods import ReportingPeriod
+from axis.services.reports.receipts import load_receipt_compliance
 from axis.store import reports
 from axis.store.attachments import count_signature_statuses
 from axis.store.directory import load_directory
 from axis.store.engine import transaction
 from axis.store.reports import ClosedReport, insert_closed_report, select_closed_report
+from axis.store.tasks import TaskFilter, iter_tasks
 from axis.structs import prepare_struct_type
 
 ReportT = TypeVar("ReportT", PeriodReport, DailyReport)
@@ -82,6 +86,9 @@ def compute_period_report(
     with transaction(engine) as connection:
         version = None if newest_directory else reports.find_directory_version_at(connection, as_of)
         directory = load_directory(connection, version=version)
+        due = TaskFilter(due_from=period.first, due_until=period.last)
+        found = iter_tasks(connection, due, as_of=as_of, lineage_of=make_lineage_lookup(directory))
+        tasks = Counter((task.office_id, task.state) for task in found)
     with transaction(engine) as connection:
         rows = AggregatedReportRows(
             written=reports.count_sent_documents(
@@ -100,11 +107,9 @@ def compute_period_report(
                 express=express,
                 due=list_delivery_deadlines(period, days),
             ),
-            asked=reports.select_delivery_deadlines(
-                connection, first=period.first, last=period.last, as_of=as_of
-            ),
-            answers=reports.find_first_answer_times(
-                connection, first=period.first, last=period.last, as_of=as_of
+            tasks=tasks,
+            receipts=load_receipt_compliance(
+                connection, begin=begin, end=end, as_of=as_of, days=days
             ),
             pdf_files=count_signature_statuses(connection, begin=begin, end=min(end, as_of)),
         )

@@ -201,43 +201,43 @@ DUE_DATE_COLUMNS: Final = ColumnGroup(
             "asked",
             "Có hạn trong kỳ",
             "With due date",
-            "số lượt văn bản đến có hạn xử lý trong kỳ",
-            "deliveries whose due date falls within the reporting period",
+            "số văn bản đến có hạn xử lý trong kỳ; mỗi văn bản là một nhiệm vụ của nơi nhận",
+            "the office's tasks: incoming documents that are due within the reporting period",
         ),
         _make_column(
             "answered_in_time",
             "Trả lời đúng hạn",
             "Answered on time",
             "đã báo hoàn thành (trạng thái 06) hoặc có văn bản trả lời trước khi hết ngày đến hạn",
-            "deliveries reported as completed (status 06) or answered by the end of the due date",
+            "tasks reported as completed (status 06) or answered by the end of the due date",
         ),
         _make_column(
             "answered_late",
             "Trả lời muộn",
             "Answered late",
             "văn bản được trả lời sau ngày đến hạn",
-            "deliveries answered after the due date",
+            "tasks answered after the due date",
         ),
         _make_column(
             "declined",
             "Trả lại",
             "Declined",
             "văn bản bị trả lại (trạng thái 02) hoặc bị từ chối nhận",
-            "deliveries returned with status 02 or refused",
+            "tasks returned with status 02 or refused",
         ),
         _make_column(
             "unanswered",
             "Chưa trả lời",
             "Not answered",
             "văn bản chưa được trả lời tại thời điểm chốt số liệu",
-            "deliveries that were still unanswered when the report was closed",
+            "tasks that were still unanswered when the report was closed",
         ),
         _make_column(
             "awaited",
             "Chưa đến hạn",
             "Not due yet",
             "văn bản chưa trả lời nhưng còn trong hạn; chỉ có trong số liệu tạm tính",
-            "unanswered deliveries that are not due yet (provisional reports only)",
+            "unanswered tasks that are not due yet (provisional reports only)",
         ),
     ),
 )
@@ -290,12 +290,44 @@ PDF_SIGNATURE_COLUMNS: Final = ColumnGroup(
         ),
     ),
 )
+RECEIPT_COLUMNS: Final = ColumnGroup(
+    vi="Thông báo đã nhận văn bản trong ngày",
+    en="Same-day receipt",
+    columns=(
+        _make_column(
+            "receipt_due",
+            "Phải báo nhận",
+            "Receipts due",
+            "số văn bản đến phải thông báo đã nhận (Điều 21 Nghị định 30/2020/NĐ-CP), không tính "
+            "văn bản chưa báo nhận nhưng còn trong hạn",
+            "incoming documents whose receipt must be reported (Decree 30/2020/NĐ-CP, Article 21), "
+            "except unreported ones whose day is not over",
+        ),
+        _make_column(
+            "receipt_same_day",
+            "Báo nhận trong ngày",
+            "Reported same day",
+            "văn bản được nơi nhận gửi trạng thái (01 đến 06) ngay trong ngày đến; văn bản đến vào "
+            "ngày nghỉ được tính đến 12 giờ trưa ngày làm việc tiếp theo",
+            "documents for which the recipient sent a status (01 to 06) on the day of arrival or, "
+            "after a day off, before noon on the next working day",
+        ),
+        _make_column(
+            "receipt_share",
+            "Tỷ lệ báo nhận trong ngày (%)",
+            "Same-day receipt (%)",
+            "tỷ lệ văn bản được báo nhận trong ngày trên số văn bản phải báo nhận, làm tròn xuống",
+            "the percentage of due receipts that were reported on the same day, rounded down",
+        ),
+    ),
+)
 COLUMN_GROUPS: Final = (
     SENT_COLUMNS,
     RECEIVED_COLUMNS,
     DUE_DATE_COLUMNS,
     DELIVERY_TIME_COLUMNS,
     PDF_SIGNATURE_COLUMNS,
+    RECEIPT_COLUMNS,
 )
 
 DAILY_COLUMNS: Final = ColumnGroup(

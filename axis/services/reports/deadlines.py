@@ -7,7 +7,7 @@ completion.
 from __future__ import annotations
 
 import re
-from collections.abc import Iterable
+from collections.abc import Iterable, Mapping
 from dataclasses import dataclass
 from datetime import date, datetime, timedelta
 from typing import Final
@@ -16,15 +16,22 @@ import sqlalchemy as sa
 
 from axis import VIETNAM_TIMEZONE
 from axis.delivery.states import FINAL_STATES, DeliveryState
+from axis.delivery.tasks import OfficeTask, TaskState
 from axis.delivery.workdays import WorkdayCalendar, compute_delivery_deadline, is_sent_late
 from axis.services.reports.figures import parse_signing_date
+from axis.services.reports.locations import make_lineage_lookup
+from axis.services.reports.receipts import (
+    ReceiptCompliance,
+    compute_receipt_share,
+    load_receipt_compliance,
+)
 from axis.store.directory import load_directory
 from axis.store.engine import transaction
 from axis.store.reports import ReportDeliveryRow, list_report_deliveries
+from axis.store.tasks import TaskFilter, iter_tasks
 from axis.store.types import select_type_roles
 
 _SIGNING_DATE_PATTERN: Final = re.compile(r",(\d{4}/\d{2}/\d{2}),")
-COMPLETED_STATUS: Final = "06"
 
 
 @dataclass(slots=True)
@@ -37,8 +44,11 @@ class DeadlineCompliance:
     in_time: int = 0
     late: int = 0
     open_late: int = 0  #: not confirmed, and late
-    due: int = 0  #: documents whose DueDate has passed
-    done: int = 0  #: of these, reported as completed (06)
+    due: int = 0  #: tasks whose due date has passed, except returned ones
+    done: int = 0  #: of these, completed on time or late
+    receipt_due: int = 0  #: documents whose receipt was to be reported
+    receipt_same_day: int = 0  #: of these, reported on the same day
+    receipt_share: int | None = None  #: the same as a percentage
 
 
 def list_deadline_compliance(
@@ -71,6 +81,12 @@ def list_deadline_compliance(
             connection, since=since, until=until, kinds=select_type_roles(connection).letters
         )
         counts = measure_deadline_compliance(deliveries, now=now, express=express, days=days)
+        receipts = load_receipt_compliance(connection, begin=since, end=until, as_of=now, days=days)
+        yesterday = now.astimezone(VIETNAM_TIMEZONE).date() - timedelta(days=1)
+        due = TaskFilter(due_until=yesterday, assigned=(since, until))
+        tasks = iter_tasks(connection, due, as_of=now, lineage_of=make_lineage_lookup(directory))
+        _add_tasks(counts, tasks)
+    _add_receipts(counts, receipts)
     offices: list[tuple[str, str | None, DeadlineCompliance]] = []
     for office_id, compliance in counts.items():
         office = directory.get_office(office_id, now)
@@ -83,9 +99,8 @@ def list_deadline_compliance(
 def measure_deadline_compliance(
     lines: Iterable[ReportDeliveryRow], *, now: datetime, express: timedelta, days: WorkdayCalendar
 ) -> dict[str, DeadlineCompliance]:
-    """Return the deadline compliance counts of each office, by office id."""
+    """Return the counts about sending and receiving for each office, by office id."""
     offices: dict[str, DeadlineCompliance] = {}
-    today = now.astimezone(VIETNAM_TIMEZONE).date()
     for line in lines:
         if line.state is DeliveryState.REDIRECTED:  # its replacement is counted
             continue
@@ -105,7 +120,20 @@ def measure_deadline_compliance(
                 receiver.late += 1
         elif line.state not in FINAL_STATES and now >= due:
             receiver.open_late += 1
-        if line.due_on is not None and line.due_on < today:
-            receiver.due += 1
-            receiver.done += line.status_code == COMPLETED_STATUS
     return offices
+
+
+def _add_tasks(offices: dict[str, DeadlineCompliance], tasks: Iterable[OfficeTask]) -> None:
+    for task in tasks:
+        office = offices.setdefault(task.office_id, DeadlineCompliance())
+        office.due += task.state is not TaskState.RETURNED
+        office.done += task.completed_at is not None
+
+
+def _add_receipts(
+    offices: dict[str, DeadlineCompliance], receipts: Mapping[str, ReceiptCompliance]
+) -> None:
+    for office_id, found in receipts.items():
+        office = offices.setdefault(office_id, DeadlineCompliance())
+        office.receipt_due, office.receipt_same_day = found.due, found.same_day
+        office.receipt_share = compute_receipt_share(found.same_day, found.due)

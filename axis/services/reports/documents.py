@@ -16,7 +16,7 @@ from axis.formats.reports.document import (
     TableRow,
     TableValue,
 )
-from axis.services.reports.columns import DELIVERY_TIME_COLUMNS, ReportColumn
+from axis.services.reports.columns import DELIVERY_TIME_COLUMNS, RECEIPT_COLUMNS, ReportColumn
 from axis.services.reports.periods import PeriodKind
 from axis.services.reports.presentation import (
     PROVINCE_HEADING,
@@ -34,10 +34,15 @@ _DAILY_SUMMARY: Final = (
 )
 _PERIOD_SUMMARY: Final = (
     *("documents", "sent_late", "came", "in_time", "late", "not_taken", "asked", "unanswered"),
+    "receipt_share",
 )
 _NO_TIME_NOTE: Final = (
     "Dấu gạch ngang (–): không đủ số lượt đã nhận để tính.",
     "A dash (–) means that too few deliveries were confirmed to calculate the time.",
+)
+_NOT_COUNTED_NOTE: Final = (
+    "Không thống kê: số liệu của kỳ này được chốt trước khi Trục bổ sung chỉ tiêu này.",
+    "Not counted: this period was closed before the axis measured this figure.",
 )
 #: Columns with text, which is printed below the row.
 _TEXT_COLUMNS: Final = ("why", "owners")
@@ -107,7 +112,9 @@ def _build_period_details(sheet: ReportSheet) -> list[Section]:
     for part in sheet.parts:
         rows = [row for row in sheet.rows if _has_figures(row, part.columns)]
         blocks: list[Block] = [Paragraph(choose_text(("Không phát sinh.", "None."), sheet.lang))]
-        if rows:
+        if part is RECEIPT_COLUMNS and sheet.total.values["receipt_due"] is None:
+            blocks = [Paragraph(choose_text(_NOT_COUNTED_NOTE, sheet.lang))]
+        elif rows:
             table = _build_table(sheet, sheet.by, rows, sheet.total, part.columns)
             blocks = [table, *_explain_columns(sheet, part.columns)]
             if part is DELIVERY_TIME_COLUMNS:
@@ -177,7 +184,7 @@ def _list_values(
 ) -> list[TableValue]:
     return [
         format_cell(column, row.values[column.key], sheet.lang)
-        if column in DELIVERY_TIME_COLUMNS.columns
+        if column in DELIVERY_TIME_COLUMNS.columns or row.values[column.key] is None
         else row.values[column.key]
         for column in columns
     ]

@@ -6,7 +6,7 @@
 from __future__ import annotations
 
 import re
-from collections.abc import Callable, Iterable, Mapping
+from collections.abc import Iterable, Mapping
 from dataclasses import dataclass
 from datetime import date, datetime, timedelta
 from typing import Final
@@ -16,12 +16,14 @@ import msgspec
 from axis import VIETNAM_TIMEZONE
 from axis.delivery.lanes import PriorityLane
 from axis.delivery.states import DeliveryState
+from axis.delivery.tasks import TaskState
 from axis.delivery.workdays import WorkdayCalendar
 from axis.directory.snapshot import Directory
-from axis.services.reports.locations import OfficeSnapshot, find_lineage_ids, get_office_snapshot
+from axis.services.reports.locations import OfficeSnapshot, get_office_snapshot
 from axis.services.reports.periods import ReportingPeriod
+from axis.services.reports.receipts import ReceiptCompliance
 from axis.services.reports.tally import PeriodTally
-from axis.store.reports import DeadlineRow, DeliveryOutcomeCount, SentDocumentCount
+from axis.store.reports import DeliveryOutcomeCount, SentDocumentCount
 from axis.trust.attachments import PENDING_STATUS
 from axis.trust.values import SignatureWeakness
 
@@ -36,6 +38,13 @@ _FINAL_STATE_COLUMNS: Final = {
     DeliveryState.EXPIRED.value: "lapsed",
     DeliveryState.UNDELIVERABLE.value: "lapsed",
     DeliveryState.REDIRECTED.value: "redirected",
+}
+_TASK_COLUMNS: Final = {
+    TaskState.OPEN: "awaited",
+    TaskState.OVERDUE: "unanswered",
+    TaskState.COMPLETED: "answered_in_time",
+    TaskState.COMPLETED_LATE: "answered_late",
+    TaskState.RETURNED: "declined",
 }
 _SIGNATURE_COLUMNS: Final = {
     None: "strong",
@@ -65,6 +74,7 @@ class PeriodReport(msgspec.Struct, kw_only=True):
     lines: list[PeriodReportLine]  #: offices with activity, ordered by code
     revision: int = 0  #: 0: not closed; 1: first closing; from 2 on: corrections
     why: str | None = None  #: reason for the correction
+    has_receipts: bool = False  #: False: an earlier release closed it without these figures
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -74,8 +84,8 @@ class AggregatedReportRows:
     written: Iterable[SentDocumentCount]
     sent: Mapping[str, int]
     carried: Iterable[DeliveryOutcomeCount]
-    asked: Iterable[DeadlineRow]
-    answers: Mapping[tuple[str, str], datetime]
+    tasks: Mapping[tuple[str, TaskState], int]  #: by office and state
+    receipts: Mapping[str, ReceiptCompliance]
     pdf_files: Iterable[tuple[str, str, int]] = ()  #: sending office, signature status, number
 
 
@@ -118,20 +128,9 @@ def compute_sending_deadlines(
 
 
 def compute_office_tallies(
-    rows: AggregatedReportRows,
-    period: ReportingPeriod,
-    *,
-    as_of: datetime,
-    lineage_of: Callable[[str], set[str]],
+    rows: AggregatedReportRows, period: ReportingPeriod
 ) -> dict[str, PeriodTally]:
-    """Return the report counts of each office, by office id.
-
-    Args:
-        rows: the rows of the period.
-        period: the period.
-        as_of: the time at which the counts are valid.
-        lineage_of: returns the ids of an office and its successors.
-    """
+    """Return the report counts of each office, by office id."""
     offices: dict[str, PeriodTally] = {}
 
     def of(office_id: str) -> PeriodTally:
@@ -146,22 +145,12 @@ def compute_office_tallies(
         setattr(of(office_id), column, getattr(of(office_id), column) + count)
     for group in rows.carried:
         _count_received_deliveries(of(group.office_id), group)
-    for question in rows.asked:
-        at = min(
-            (
-                answered_at
-                for answered_at in (
-                    question.finished_at,
-                    *(
-                        rows.answers.get((question.document_id or "", office))
-                        for office in (lineage_of(question.office_id) if rows.answers else ())
-                    ),
-                )
-                if answered_at is not None
-            ),
-            default=None,
-        )
-        _count_due_date_outcome(of(question.office_id), question, at, as_of)
+    for (office_id, state), count in rows.tasks.items():
+        of(office_id).asked += count
+        setattr(of(office_id), _TASK_COLUMNS[state], count)
+    for office_id, receipts in rows.receipts.items():
+        of(office_id).receipt_due = receipts.due
+        of(office_id).receipt_same_day = receipts.same_day
     return offices
 
 
@@ -175,14 +164,7 @@ def build_period_report(
     days: WorkdayCalendar,
 ) -> PeriodReport:
     """Build a weekly or monthly report from aggregated database rows."""
-    lineages: dict[str, set[str]] = {}
-
-    def lineage_of(office_id: str) -> set[str]:
-        if office_id not in lineages:
-            lineages[office_id] = find_lineage_ids(directory, office_id)
-        return lineages[office_id]
-
-    tallies = compute_office_tallies(rows, period, as_of=as_of, lineage_of=lineage_of)
+    tallies = compute_office_tallies(rows, period)
     last_moment = min(period.end, as_of) - timedelta(microseconds=1)
     lines = [
         PeriodReportLine(
@@ -198,6 +180,7 @@ def build_period_report(
         closed=as_of >= period.closes_at(days),
         directory_version=directory.version,
         lines=lines,
+        has_receipts=True,
     )
 
 
@@ -231,20 +214,3 @@ def _count_received_deliveries(tally: PeriodTally, group: DeliveryOutcomeCount) 
     if group.bucket is not None:
         lane = tally.times.setdefault(group.lane, {})
         lane[group.bucket] = lane.get(group.bucket, 0) + group.deliveries
-
-
-def _count_due_date_outcome(
-    tally: PeriodTally, question: DeadlineRow, at: datetime | None, as_of: datetime
-) -> None:
-    tally.asked += 1
-    if at is not None:
-        if at.astimezone(VIETNAM_TIMEZONE).date() <= question.due_on:
-            tally.answered_in_time += 1
-        else:
-            tally.answered_late += 1
-    elif question.declined:
-        tally.declined += 1
-    elif question.due_on >= as_of.astimezone(VIETNAM_TIMEZONE).date():
-        tally.awaited += 1
-    else:
-        tally.unanswered += 1

@@ -6,8 +6,9 @@ belongs to one level and one province, and office counts add up to their totals.
 
 from __future__ import annotations
 
-from collections.abc import Iterable
+from collections.abc import Callable, Iterable
 from datetime import date, datetime
+from functools import cache, partial
 from typing import Final, TypeVar
 
 import msgspec
@@ -107,6 +108,11 @@ def find_lineage_ids(directory: Directory, office_id: str) -> set[str]:
             if fact.successor_id is not None
         } - offices
     return offices
+
+
+def make_lineage_lookup(directory: Directory) -> Callable[[str], set[str]]:
+    """Return :func:`find_lineage_ids` for one directory, with a cache."""
+    return cache(partial(find_lineage_ids, directory))
 
 
 def _iter_ancestor_ids(directory: Directory, record: OfficeRecord, t: int) -> Iterable[str]:

@@ -12,10 +12,13 @@ from axis.formats.reports.document import Letterhead
 from axis.formats.reports.rendering import render_document
 from axis.services.reports.csv_file import render_csv
 from axis.services.reports.documents import build_report_document
+from axis.services.reports.periods import PeriodKind
 from axis.services.reports.sheets import ReportSheet
 
-#: The maximum number of rows in all tables of a PDF file, which is then about 200 pages long.
-_MAX_PDF_ROWS: Final = 5000
+#: The maximum number of rows in a PDF file, which is then about 200 pages long. A weekly or monthly
+#: report prints each row in several tables.
+_MAX_DAILY_PDF_ROWS: Final = 5000
+_MAX_PERIOD_PDF_ROWS: Final = 1000
 
 
 class ReportFormat(StrEnum):
@@ -40,7 +43,7 @@ def render_report(
         return _render_json(sheet)
     if form == ReportFormat.CSV:
         return render_csv(sheet)
-    most = _MAX_PDF_ROWS // len(sheet.parts)
+    most = _MAX_DAILY_PDF_ROWS if sheet.period.kind is PeriodKind.DAILY else _MAX_PERIOD_PDF_ROWS
     if form == ReportFormat.PDF and len(sheet.rows) > most:
         raise AxisError("report.too-long-for-pdf", rows=len(sheet.rows), most=most)
     return render_document(build_report_document(sheet, letterhead or Letterhead()), form)

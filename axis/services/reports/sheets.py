@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass, field, replace
 from datetime import UTC, datetime
+from functools import partial
 from typing import Final
 
 from axis.delivery.lanes import PriorityLane
@@ -17,6 +18,7 @@ from axis.services.reports.columns import (
     LABEL_COLUMNS,
     LEVEL_NAMES,
     MESSAGE_TYPE_COLUMN,
+    RECEIPT_COLUMNS,
     RECEIVED_COLUMNS,
     ColumnGroup,
     ReportColumn,
@@ -109,20 +111,21 @@ def build_period_sheet(
     lang: Lang,
 ) -> ReportSheet:
     """Convert a weekly or monthly report to tables."""
+    get_values = partial(get_tally_values, has_receipts=report.has_receipts)
     groups = [
         (place, PeriodTally.sum(line.tally for line in lines))
         for place, lines in group_report_lines(report.lines, scope, by)
     ]
     if scope.office_id and not groups and scope.place is not None:
         groups = [(scope.place, PeriodTally())]
-    total = get_tally_values(PeriodTally.sum(tally for _, tally in groups))
+    total = get_values(PeriodTally.sum(tally for _, tally in groups))
     sheet = _build_sheet(
         report,
         period,
         [
             ReportRow(
                 labels=_build_row_labels(place, by, lang),
-                values=get_tally_values(tally),
+                values=get_values(tally),
                 facts=_build_row_facts(place, by),
                 province_id=place.province_id,
             )
@@ -147,7 +150,7 @@ def build_period_sheet(
     provinces = _sum_provinces(
         report.lines,
         scope,
-        lambda lines: get_tally_values(PeriodTally.sum(line.tally for line in lines)),
+        lambda lines: get_values(PeriodTally.sum(line.tally for line in lines)),
         lang,
     )
     return replace(sheet, provinces=provinces, chart=ReportChart(title=title, bars=bars))
@@ -258,10 +261,11 @@ def get_report_type_name(report: DailyReport, name: str, lang: Lang) -> str:
     return choose_text(known, lang) if known else name
 
 
-def get_tally_values(tally: PeriodTally) -> dict[str, ReportCell]:
-    """Return a tally's values, keyed by report column."""
+def get_tally_values(tally: PeriodTally, *, has_receipts: bool = True) -> dict[str, ReportCell]:
+    """Return a tally's values, keyed by report column. A value that was not counted is None."""
+    omitted = (DELIVERY_TIME_COLUMNS, None if has_receipts else RECEIPT_COLUMNS)
     values: dict[str, ReportCell] = {
-        column.key: None if part is DELIVERY_TIME_COLUMNS else getattr(tally, column.key)
+        column.key: None if part in omitted else getattr(tally, column.key)
         for part in COLUMN_GROUPS
         for column in part.columns
     }
@@ -292,7 +296,7 @@ def format_cell(column: ReportColumn, value: ReportCell, lang: Lang) -> str:
     """Format a cell value for display, with thousands separators or as a duration."""
     if column.key in _DURATION_COLUMNS:
         return format_report_duration(value if isinstance(value, int | float) else None, lang)
-    return format_value(value, lang)
+    return "–" if value is None else format_value(value, lang)
 
 
 def _build_sheet(

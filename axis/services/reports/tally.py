@@ -13,6 +13,7 @@ from typing import Final, Self
 
 import msgspec
 
+from axis.services.reports.receipts import compute_receipt_share
 from axis.store.statistics import estimate_percentile
 
 #: The reported percentiles of delivery times.
@@ -54,6 +55,8 @@ class PeriodTally(msgspec.Struct, kw_only=True):
     pdf_invalid: int = 0
     pdf_unsigned: int = 0
     pdf_indeterminate: int = 0
+    receipt_due: int = 0
+    receipt_same_day: int = 0
     #: lane → bucket of :mod:`axis.store.statistics` → confirmed deliveries
     times: dict[str, dict[int, int]] = msgspec.field(default_factory=dict)
 
@@ -65,6 +68,11 @@ class PeriodTally(msgspec.Struct, kw_only=True):
             lane_times = self.times.setdefault(lane, {})
             for bucket, count in buckets.items():
                 lane_times[bucket] = lane_times.get(bucket, 0) + count
+
+    @property
+    def receipt_share(self) -> int | None:
+        """The percentage of receipts that were reported on the same day."""
+        return compute_receipt_share(self.receipt_same_day, self.receipt_due)
 
     @classmethod
     def sum(cls, tallies: Iterable[PeriodTally]) -> Self:

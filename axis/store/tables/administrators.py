@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import sqlalchemy as sa
 
-from axis.store.tables.base import METADATA, DigestType, JsonType, UtcTimestamp
+from axis.store.tables.base import METADATA, DigestType, JsonType, UtcTimestamp, add_index
 
 #: One row for each role of an account; it stays when the role is removed.
 ADMINISTRATOR = sa.Table(
@@ -66,10 +66,5 @@ READING = sa.Table(
     sa.Column("words", sa.Text, nullable=False),  # a keyed digest of each searched word
     sa.Column("why", sa.Text),
     sa.Index("ix_reading_at", "at"),
-    sa.Index(
-        "ix_reading_package_id",
-        "package_id",
-        postgresql_where=sa.text("package_id is not null"),
-        sqlite_where=sa.text("package_id is not null"),
-    ),
 )
+add_index(READING, "ix_reading_package_id", "package_id", where="package_id is not null")

@@ -79,6 +79,8 @@ def test_every_page_looks_right_on_a_desk_and_on_a_telephone(visitor: Visitor) -
         "document-hostile": f"/document/{world.packages['image']}",
         "stuck": "/stuck",
         "stuck-on-its-way": "/stuck?state=offered",
+        "tasks": "/tasks",
+        "tasks-overdue": "/tasks?state=overdue",
         "offices": "/offices",
         "offices-day": "/offices?at=2026-01-15",
         "office": "/offices/28.22.H17",

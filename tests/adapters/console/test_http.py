@@ -256,6 +256,10 @@ def test_a_viewer_sees_the_documents_of_its_office_and_nothing_else(caller: Call
     assert UNCONNECTED not in own
     assert "/console/proof/" not in own
     assert "Nghệ An" not in own
+    other = world.deliveries("image")[UNCONNECTED].office_id
+    tasks = caller.http.get("/tasks", params={"office": other}).text
+    assert tasks.count(f"/document/{world.packages['image']}") == 1
+    assert UNCONNECTED not in tasks
     listed = caller.http.get("/search").text
     assert "minh · UBND tỉnh Cao Bằng" in listed
     # As on the document's page, which shows only the office's own delivery.

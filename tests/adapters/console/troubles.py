@@ -5,7 +5,7 @@ from __future__ import annotations
 import json
 import secrets
 from dataclasses import dataclass, field
-from datetime import UTC, datetime, timedelta
+from datetime import UTC, date, datetime, timedelta
 from pathlib import Path
 from typing import Any
 from uuid import UUID
@@ -19,6 +19,7 @@ from adapters.gateway.limits import GatewayRateLimiter
 from adapters.tools.signed_pdfs import create_pdf, sign_pdf
 from axis.delivery.operator_actions import OperatorAction
 from axis.delivery.values import Delivery
+from axis.envelope.dates import format_edxml_date
 from axis.envelope.values import BusinessInfo, SignerInfo, StaffInfo
 from axis.services.deliveries.mailbox import refuse_delivery
 from axis.services.installation.key_files import create_notary_key, write_key_file
@@ -40,6 +41,7 @@ DIVIDED, SUCCESSOR = "000.01.01.H41", "000.02.02.H41"
 FOREIGN_COMMUNE, FOREIGN_COMMUNE_NAME = "000.03.03.H14", "UBND xã Trùng Khánh"
 FOREIGN_SYSTEM, FOREIGN_SYSTEM_NAME = "vanban-cb", "Điều hành Pác Bó"
 FOREIGN_PHONE, FOREIGN_SUBJECT, FOREIGN_ACCOUNT = "0206 3 852 139", "V/v cột mốc", "nongthi"
+LONG_AGO = format_edxml_date(date(2015, 10, 30))
 SIGNER, OFFICIAL = "Lò Thị Ký", "Vi Văn Thư"
 
 
@@ -146,7 +148,7 @@ def _send_documents(troubles: Troubles) -> None:
     refuse_delivery(
         world.engine, axis.sealer, delivery_id=refused, system_id="nghean", why="lỗi", now=world.now
     )
-    troubles.send("circular", H41, H14, FOREIGN_COMMUNE)
+    troubles.send("circular", H41, H14, FOREIGN_COMMUNE, due_date=LONG_AGO)
     world.take(troubles.delivery("circular", H41))
     unsigned = package(document(9001, sender=H41, to=(G22,)))
     (troubles.packages["unsigned"],) = world.relay(unsigned, system="nghean")
@@ -159,7 +161,9 @@ def _send_documents(troubles: Troubles) -> None:
 
 
 def _send_foreign_documents(troubles: Troubles) -> None:
-    troubles.send("foreign", FOREIGN_COMMUNE, G22, sender=H14, subject=FOREIGN_SUBJECT)
+    troubles.send(
+        "foreign", FOREIGN_COMMUNE, G22, sender=H14, subject=FOREIGN_SUBJECT, due_date=LONG_AGO
+    )
     unsigned = structs.replace(document(9003, sender=H14, to=(G22,)), subject=FOREIGN_SUBJECT)
     (troubles.packages["foreign unsigned"],) = troubles.world.relay(
         package(unsigned), system=FOREIGN_SYSTEM

@@ -14,7 +14,7 @@ import threading
 from collections.abc import Iterator
 from contextlib import contextmanager
 from dataclasses import dataclass, field
-from datetime import UTC, datetime
+from datetime import UTC, date, datetime
 from typing import Any
 from uuid import UUID
 
@@ -26,6 +26,7 @@ from adapters.gateway.installation import GatewayServices
 from adapters.tools.signed_pdfs import create_pdf, sign_pdf
 from axis.delivery.states import DeliveryEvent
 from axis.delivery.values import Delivery
+from axis.envelope.dates import format_edxml_date
 from axis.envelope.values import DocumentEnvelope
 from axis.errors import FaultCategory, Refusal
 from axis.services.deliveries.mailbox_batch import DeliveryStepRequest, apply_step_requests
@@ -173,6 +174,7 @@ def _serving(axis: Installation) -> Iterator[tuple[Gateway, asyncio.AbstractEven
 def _papers() -> dict[str, tuple[DocumentEnvelope, str]]:
     """The documents, each with the system that sends it."""
     everyone = (H41, H14, UNCONNECTED)
+    overdue = format_edxml_date(date(2015, 10, 30))
     of_g22 = document(7816, to=everyone)
     return {
         "known": (
@@ -193,7 +195,7 @@ def _papers() -> dict[str, tuple[DocumentEnvelope, str]]:
         ),
         "script": (structs.replace(document(1, to=(H14,)), subject=SCRIPT), "vpcp"),
         "image": (
-            structs.replace(document(2, to=(H14, UNCONNECTED)), subject=IMAGE),
+            structs.replace(document(2, to=(H14, UNCONNECTED)), subject=IMAGE, due_date=overdue),
             "vpcp",
         ),
         "turned": (structs.replace(document(3, to=(H14,)), subject=TURNED), "vpcp"),

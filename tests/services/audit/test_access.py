@@ -24,9 +24,11 @@ from axis.store import ledger
 from axis.store.engine import open_engine, transaction
 from axis.store.exports import insert_export_entry
 from axis.store.migrate import upgrade_schema
+from axis.store.tables.documents import DOCUMENT_LINK
 from axis.workers.notary.process import sequence_pending_entries
 from cli import axis
 from tests.support.ledger import entry, sealed
+from tests.support.report_rows import delivery, keep, package
 
 AT = datetime.now(UTC)
 SEALER = EntrySealer(b"k" * 32)
@@ -147,6 +149,14 @@ def test_a_report_is_asked_for_and_recorded_likewise(
     today = f"{AT:%Y-%m-%d}"
     words = ("audit", "report", str(tmp_path / "r.html"), "--from", today, "--until", today)
     assert call(*words).exit_code == 2  # without --why
+    # A task with an update makes the report read every table that it can need.
+    engine = open_engine(users.owner)
+    task, update = (package("G22", AT, due_on=AT.date()) for _ in range(2))
+    keep(engine, task, update, delivery(task, "H41"))
+    with transaction(engine) as connection:
+        link = {"package_id": update.id, "document_id": task.id, "is_part": True}
+        connection.execute(DOCUMENT_LINK.insert().values(link))
+    engine.dispose()
     assert call(*words, "--why", WHY).exit_code == 0
     entry = recorded(users, home)
     assert entry is not None

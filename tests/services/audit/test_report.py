@@ -16,7 +16,7 @@ from openpyxl import load_workbook
 from pypdf import PdfReader
 
 from axis.delivery.states import DeliveryState
-from axis.delivery.values import Package
+from axis.delivery.values import Delivery, Package
 from axis.directory.importing import plan_office_import
 from axis.directory.scope import build_province_scope
 from axis.directory.snapshot import Directory
@@ -58,12 +58,17 @@ def record(number: int, **rest: object) -> Package:
     return Package(**(values | rest))  # type: ignore[arg-type]
 
 
+def complete(number: int, about: Delivery) -> Package:
+    ids = {"about_package_id": about.package_id, "about_delivery_id": about.id}
+    return record(number, kind="status", status_code="06", sender_office=about.office_id, **ids)
+
+
+TASKS = [record(n, due_on=date(2026, 7, day)) for n, day in ((1, 3), (3, 1), (5, 2))]
+ASSIGNED = [delivery(task, "a") for task in TASKS]
 RECORDS = [
-    record(1, due_on=date(2026, 7, 3)),
-    record(2, kind="status", document_id="doc 1", status_code="06"),
-    record(3, due_on=date(2026, 7, 1)),
-    record(4, kind="status", document_id="doc 3", status_code="06"),
-    record(5, due_on=date(2026, 7, 2)),
+    *TASKS,
+    complete(2, ASSIGNED[0]),
+    complete(4, ASSIGNED[1]),
     record(6, weak="rsa-sha1"),
     record(
         7,
@@ -76,8 +81,7 @@ RECORDS = [
 
 
 def counted(engine: sa.Engine) -> AuditStatistics:
-    with transaction(engine) as connection:
-        insert_packages(connection, RECORDS)
+    keep(engine, *RECORDS, *ASSIGNED)
     with transaction(engine) as connection:
         return select_audit_statistics(
             connection,
@@ -121,7 +125,7 @@ def settings(sqlite_engine: sa.Engine, tmp_path: Path) -> Settings:
         delivery(circular, commune, 1, state=DeliveryState.HELD, held_reason="no-system"),
     )
     others = [
-        record(2, sender_office=province, kind="status", document_id="doc 1", status_code="06"),
+        complete(2, delivery(circular, province)),
         record(3, sender=COMMUNE, accepted=False, refusal=refusal),
         record(4, sender="no such code", accepted=False, refusal=refusal),
     ]
@@ -177,14 +181,20 @@ def test_limited_report_contains_nothing_of_other_offices(
     assert len(nothing.xpath("//table")) == 1  # only the ledger
 
 
-def test_due_date_is_met_by_a_status_from_outside_the_scope(
+def test_due_date_is_met_when_all_recipients_outside_the_scope_have_completed(
     sqlite_engine: sa.Engine, settings: Settings
 ) -> None:
-    central = load(sqlite_engine).require_office(G22, AT).office_id
-    with transaction(sqlite_engine) as connection:
-        later = AT + timedelta(days=9)
-        figures = select_audit_statistics(connection, AT, later, later, includes=central.__eq__)
-    assert (figures.due_kept, figures.due_missed, figures.deliveries) == (1, 0, {})
+    central, commune = (load(sqlite_engine).require_office(c, AT).office_id for c in (G22, COMMUNE))
+
+    def count() -> tuple[object, ...]:
+        with transaction(sqlite_engine) as connection:
+            later = AT + timedelta(days=9)
+            figures = select_audit_statistics(connection, AT, later, later, includes=central.__eq__)
+        return figures.due_kept, figures.due_missed, figures.deliveries
+
+    assert count() == (0, 1, {})
+    keep(sqlite_engine, complete(9, delivery(record(1), commune)))
+    assert count() == (1, 0, {})
 
 
 def test_reversed_period_is_refused(sqlite_engine: sa.Engine, settings: Settings) -> None:

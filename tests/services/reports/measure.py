@@ -16,12 +16,14 @@ import sqlalchemy as sa
 
 from adapters.tools.servers.postgresql import PrivatePostgreSQL
 from axis.delivery.workdays import WorkdayCalendar
+from axis.services.offices.queries import load_current_directory
 from axis.services.reports.closing import close_period, get_period_report
 from axis.services.reports.periods import PeriodKind, parse_period
 from axis.services.reports.rendering import ReportFormat, render_report
 from axis.services.reports.scope import ReportGrouping, ReportScope
 from axis.services.reports.sheets import build_period_sheet
 from axis.services.reports.tally import PeriodTally
+from axis.services.reports.tasks import list_tasks
 from axis.store.engine import open_engine
 from axis.store.migrate import upgrade_schema
 
@@ -57,6 +59,15 @@ where p.due_on is not null
 """
 
 
+def measure_tasks(engine: sa.Engine) -> None:
+    """Print how long the default list of tasks takes, for the country, a province and an office."""
+    directory, now = load_current_directory(engine), datetime(2026, 11, 1, tzinfo=UTC)
+    for offices in (None, {f"o{number}" for number in range(180)}, {"o1"}):
+        begin = time.perf_counter()
+        tasks = list_tasks(engine, directory, now=now, office_ids=offices)
+        print(f"{len(tasks)} tasks: {time.perf_counter() - begin:.1f} s", flush=True)
+
+
 def main(deliveries: int) -> None:
     """Print how long each part takes."""
     with TemporaryDirectory() as folder, PrivatePostgreSQL(Path(folder) / "pg") as server:
@@ -71,6 +82,7 @@ def main(deliveries: int) -> None:
         with engine.connect().execution_options(isolation_level="AUTOCOMMIT") as connection:
             connection.execute(sa.text("vacuum analyze"))
         now = datetime.now(UTC)
+        measure_tasks(engine)
         for kind, key in ((PeriodKind.WEEKLY, "2026-W42"), (PeriodKind.MONTHLY, "2026-10")):
             period = parse_period(kind, key)
             begin, cpu = time.perf_counter(), time.process_time()

@@ -105,7 +105,7 @@ def test_each_delivery_counts_once_by_what_became_of_it_until_the_close(
         delivery(paper[0], "b", 0, confirmed_at=at("13 12:00")),
         delivery(paper[0], "c", 1, confirmed_at=at("13 12:00:00.000001")),
         delivery(paper[0], "d", 2, confirmed_at=at("16 12:00:01")),  # after the close
-        delivery(paper[0], "e", 3, state=DeliveryState.HELD),
+        delivery(paper[0], "e", 3, state=DeliveryState.HELD, system_id=None),
         delivery(paper[1], "b", 0, state=DeliveryState.RECALLED, ended_at=at("12 10:00")),
         delivery(paper[1], "c", 1, state=DeliveryState.REFUSED, ended_at=at("14 10:00")),
         delivery(paper[1], "d", 2, state=DeliveryState.EXPIRED, ended_at=at("15 10:00")),
@@ -122,15 +122,15 @@ def test_each_delivery_counts_once_by_what_became_of_it_until_the_close(
     )  # fmt: skip
     report = get_period_report(engine, WEEK, now=LATER, express=EXPRESS, days=DAYS)
     adds_up(report)
-    figures = by_office(report)
+    figures, due = by_office(report), {"receipt_due": 3}
     assert {name: told(tally) for name, tally in figures.items()} == {
         "a": {
             "documents": 5, "sent_in_time": 5, "strong": 5, "sends": 13,
         },
-        "b": {"came": 4, "express": 1, "in_time": 3, "recalled": 1, "redirected": 1},
-        "c": {"came": 4, "express": 1, "in_time": 1, "late": 2, "refused": 1},
-        "d": {"came": 3, "express": 1, "not_taken": 2, "lapsed": 1},
-        "e": {"came": 2, "not_taken": 2},
+        "b": {"came": 4, "express": 1, "in_time": 3, "recalled": 1, "redirected": 1} | due,
+        "c": {"came": 4, "express": 1, "in_time": 1, "late": 2, "refused": 1} | due,
+        "d": {"came": 3, "express": 1, "not_taken": 2, "lapsed": 1} | due,
+        "e": {"came": 2, "not_taken": 2, "receipt_due": 1},
     }  # fmt: skip
     assert report.closed
     assert figures["c"].get_percentile("express", "p50") is None  # one value has no median
@@ -204,12 +204,13 @@ def test_what_is_over_stays_and_what_goes_on_is_provisional(engine: sa.Engine) -
     assert future.value.code == "report.period-in-future"
     going_on = get_period_report(engine, WEEK, now=at("14 09:00"), express=EXPRESS, days=DAYS)
     assert not going_on.closed
-    assert told(by_office(going_on)["b"]) == {"came": 1, "under_way": 1, "asked": 1, "awaited": 1}
+    due = {"came": 1, "asked": 1, "receipt_due": 1}
+    assert told(by_office(going_on)["b"]) == due | {"under_way": 1, "awaited": 1}
     with pytest.raises(AxisError, match=r"^report\.period-open:") as early:
         close_period(engine, WEEK, now=at("16 11:59"), express=EXPRESS, days=DAYS)
     assert early.value.code == "report.period-open"
     before = taken(engine)
-    assert told(before["b"]) == {"came": 1, "not_taken": 1, "asked": 1, "unanswered": 1}
+    assert told(before["b"]) == due | {"not_taken": 1, "unanswered": 1}
     # Taken and answered after the close: that is told of no earlier week.
     with transaction(engine) as connection:
         connection.execute(

@@ -41,7 +41,8 @@ CSV_HEADINGS = {
             "đó khẩn,Nhận đúng hạn,Nhận muộn,Quá hạn chưa nhận,Chưa đến hạn,Đã thu hồi,Hệ thống "
             "từ chối,Hết thời hạn lưu,Chuyển nơi khác,Có hạn trong kỳ,Trả lời đúng hạn,Trả lời "
             "muộn,Trả lại,Chưa trả lời,Chưa đến hạn,Thường p50,Thường p90,Thường p99,Khẩn "
-            "p50,Khẩn p90,Khẩn p99,Hợp lệ,Không hợp lệ,Chưa ký số,Chưa xác định"
+            "p50,Khẩn p90,Khẩn p99,Hợp lệ,Không hợp lệ,Chưa ký số,Chưa xác định,"
+            "Phải báo nhận,Báo nhận trong ngày,Tỷ lệ báo nhận trong ngày (%)"
         ),
         (
             "Mã,Tỉnh,Loại,Lượt gửi,Trục từ chối,Phát sinh,Đã nhận,Kết thúc khác,Còn lại,Tồn từ "
@@ -54,7 +55,8 @@ CSV_HEADINGS = {
             "late,Undated,Strong,Weak,Unsigned,Deliveries sent,Came,Urgent,Taken in time,Taken "
             "late,Not taken,Not due yet,Recalled,Refused,Lapsed,Redirected,Asked,In "
             "time,Late,Declined,Not answered,Not due yet,Normal p50,Normal p90,Normal p99,Urgent "
-            "p50,Urgent p90,Urgent p99,Valid,Invalid,Unsigned,Indeterminate"
+            "p50,Urgent p90,Urgent p99,Valid,Invalid,Unsigned,Indeterminate,"
+            "Receipts due,Reported same day,Same-day receipt (%)"
         ),
         (
             "Code,Province,Type,Sent,Refused,Arose,Delivered,Ended,Left,Backlog,Due,In "

@@ -52,8 +52,6 @@ def line(routed: str, **facts: object) -> ReportDeliveryRow:
         "received_at": at(routed),
         "routed_at": at(routed),
         "confirmed_at": None,
-        "due_on": None,
-        "status_code": None,
     }
     return ReportDeliveryRow(**(values | facts))  # type: ignore[arg-type]
 
@@ -73,14 +71,10 @@ def test_each_office_is_measured_by_what_it_sent_and_what_it_took() -> None:
         line("20 09:00", lane=PriorityLane.EXPRESS),
         line("23 12:30"),
         line("20 09:00", state=DeliveryState.EXPIRED),
-        line("20 09:00", due_on=FRIDAY, status_code="06"),
-        line("20 09:00", due_on=FRIDAY, status_code="05"),
         now="23 11:59",
     )
-    assert figures["sender"] == DeadlineCompliance(sent=8, sent_late=1)
-    assert figures["receiver"] == DeadlineCompliance(
-        came=8, in_time=1, late=2, open_late=1, due=2, done=1
-    )
+    assert figures["sender"] == DeadlineCompliance(sent=6, sent_late=1)
+    assert figures["receiver"] == DeadlineCompliance(came=6, in_time=1, late=2, open_late=1)
 
 
 @pytest.mark.parametrize(

@@ -71,7 +71,10 @@ async def test_a_circular_its_receipts_and_its_answers_are_counted(axis: Install
             "documents": 1, "sent_late": 1, "strong": 1, "sends": 3, "pdf_indeterminate": 1,
             "came": 1, "under_way": 1,
         },
-        H41: {"came": 1, "express": 1, "in_time": 1, "asked": 1, "answered_in_time": 1},
+        H41: {
+            "came": 1, "express": 1, "in_time": 1, "asked": 1, "answered_in_time": 1,
+            "receipt_due": 1, "receipt_same_day": 1,
+        },
         H14: {
             "documents": 1, "sent_late": 1, "strong": 1, "sends": 1, "pdf_indeterminate": 1,
             "came": 1, "express": 1, "in_time": 1, "asked": 1, "answered_in_time": 1,

@@ -1,0 +1,103 @@
+"""The console page of tasks: the counts of each office, or a list of individual tasks."""
+
+from __future__ import annotations
+
+from collections import Counter
+from collections.abc import Hashable, Sequence
+from datetime import datetime, timedelta
+from typing import Any, Final, NamedTuple
+
+from adapters.console.naming import get_current_directory, make_office_lookup_by_id
+from adapters.console.paging import read_search, select_page
+from adapters.console.render import render_page
+from adapters.console.request import ConsoleRequest
+from adapters.console.response import ConsoleResponse
+from adapters.console.visibility import get_recipient_limit
+from axis import VIETNAM_TIMEZONE
+from axis.delivery.tasks import OfficeTask, TaskState
+from axis.errors import AxisError
+from axis.services.accounts.console_accounts import ConsoleAccountKind
+from axis.services.reports.locations import get_office_snapshot
+from axis.services.reports.presentation import choose_text
+from axis.services.reports.tasks import (
+    RECENT_TASK_DAYS,
+    TASK_LABELS,
+    count_tasks_by_office,
+    list_tasks,
+)
+
+#: A list of this many tasks takes long to load, so its further pages reuse it for a while.
+_MIN_CACHED_TASKS: Final = 5000
+_CACHE_LIFETIME: Final = timedelta(minutes=2)
+
+
+class _LoadedTasks(NamedTuple):
+    at: datetime
+    tasks: Sequence[OfficeTask]
+
+
+#: Holds only the latest long list, under the database, the offices and the period.
+_cache: Final[dict[Hashable, _LoadedTasks]] = {}
+
+
+def show_tasks(visit: ConsoleRequest) -> ConsoleResponse:
+    """Show the task counts by office, or the tasks of one office or in one state."""
+    directory = get_current_directory(visit)
+    state = visit.get_choice("state", [key.value for key in TaskState])
+    office_id, matches = _read_office_id(visit), read_search(visit)
+    office_ids = frozenset({office_id}) if office_id else get_recipient_limit(visit)
+    now, tasks = _load_tasks(visit, office_ids)
+    common: dict[str, Any] = {
+        "states": list(TaskState),
+        "totals": Counter(task.state for task in tasks),
+        "state": state,
+        "as_of": now,
+        "label": lambda key: choose_text(TASK_LABELS[key], visit.lang),
+        "recent_days": RECENT_TASK_DAYS,
+    }
+    if not (office_id or state):
+        offices = [
+            row
+            for row in count_tasks_by_office(tasks, directory, now=now)
+            if matches is None or matches(row.place.name, row.place.code, row.place.province_name)
+        ]
+        page = select_page(visit, offices)
+        return render_page(visit, "tasks.html", place=None, page=page, **common)
+    visit.log_access()
+    return render_page(
+        visit,
+        "task_list.html",
+        place=get_office_snapshot(directory, office_id, at=now) if office_id else None,
+        page=select_page(visit, [task for task in tasks if not state or task.state == state]),
+        name=make_office_lookup_by_id(directory, now),
+        today=now.astimezone(VIETNAM_TIMEZONE).date(),
+        **common,
+    )
+
+
+def _load_tasks(visit: ConsoleRequest, office_ids: frozenset[str] | None) -> _LoadedTasks:
+    """Return the tasks of some offices in the requested period, and the time of their states."""
+    engine, now = visit.installation.engine, visit.now
+    first, last = visit.get_date("from"), visit.get_date("to")
+    key = (engine, office_ids, first, last)
+    if (cached := _cache.get(key)) and timedelta() <= now - cached.at < _CACHE_LIFETIME:
+        return cached
+    directory = get_current_directory(visit)
+    tasks = list_tasks(engine, directory, now=now, first=first, last=last, office_ids=office_ids)
+    loaded = _LoadedTasks(now, tasks)
+    if len(tasks) >= _MIN_CACHED_TASKS:
+        _cache.clear()
+        _cache[key] = loaded
+    return loaded
+
+
+def _read_office_id(visit: ConsoleRequest) -> str:
+    """Return the id of the selected office, or "". A viewer always gets the viewer's own office."""
+    office_id = visit.text("office", most=64)
+    if visit.person.kind is ConsoleAccountKind.VIEWER:
+        office_id = visit.person.office_id or "-"
+    if office_id and visit.scope:
+        visit.scope.require_offices([office_id])
+    if office_id and get_current_directory(visit).get_record(office_id) is None:
+        raise AxisError("http.not-found")
+    return office_id
