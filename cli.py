@@ -52,12 +52,14 @@ COMMANDS: Final[Mapping[str, CommandTableEntry]] = {
     "purge": "axis.commands.retention:purge",
     "clock": "axis.commands.clock:clock",
     "courier": "axis.commands.courier:courier",
+    "portal": "adapters.portal.command:portal",
     "report": {
         "daily": "axis.commands.report.periods:daily",
         "weekly": "axis.commands.report.periods:weekly",
         "monthly": "axis.commands.report.periods:monthly",
         "correct": "axis.commands.report.periods:correct",
         "deadlines": "axis.commands.report.deadlines:deadlines",
+        "tasks": "axis.commands.report.tasks:tasks",
         "hours": "axis.commands.report.hours:hours",
         "weak-signatures": "axis.commands.report.signatures:weak_signatures",
     },
@@ -191,6 +193,7 @@ COMMANDS: Final[Mapping[str, CommandTableEntry]] = {
     "agent": {
         "enroll": "adapters.agent.command:enroll",
         "run": "adapters.agent.command:run",
+        "open": "adapters.agent.command:open_",
         "vxp": "adapters.agent.command:vxp",
         "status": "adapters.agent.command:status",
         "list": "adapters.agent.command:list_",
@@ -208,6 +211,7 @@ COMMANDS: Final[Mapping[str, CommandTableEntry]] = {
         "directory": "adapters.tools.bench.commands.relay:directory",
         "doors": "adapters.tools.bench.commands.apis:doors",
         "http": "adapters.tools.bench.commands.http:http",
+        "portal": "adapters.tools.bench.commands.http:portal",
         "parts": "adapters.tools.bench.commands.validation:parts",
         "scale": "adapters.tools.bench.commands.scale:scale",
         "search": "adapters.tools.bench.commands.search:search",
@@ -339,6 +343,7 @@ SECTIONS: Final[Mapping[str, Mapping[str, str]]] = {
         "notary": "Run the notary, which sequences and signs the ledger.",
         "clock": "Run the scheduler for retries, expiry and other timed jobs.",
         "courier": "Run the webhook sender, which notifies systems.",
+        "portal": "Forward dossiers to the National Public Service Portal.",
         "metrics": "Serve metrics for Prometheus.",
     },
     "Testing and benchmarking": {

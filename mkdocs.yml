@@ -48,6 +48,7 @@ nav:
       - integrate/choose.md
       - integrate/ready.md
       - integrate/vxp.md
+      - integrate/portal.md
       - integrate/rest.md
       - integrate/amqp.md
       - integrate/webhook.md
@@ -106,6 +107,7 @@ nav:
       - vi/README.md
       - vi/bat-dau.md
       - vi/gui-van-ban.md
+      - vi/thu-muc.md
       - vi/chuyen-phat.md
       - vi/quan-tri.md
       - vi/kiem-toan.md

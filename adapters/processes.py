@@ -43,3 +43,10 @@ def serve_peers(settings: Settings) -> None:
     from adapters.peer.process import run_peer_links
 
     run_peer_links(settings)
+
+
+def serve_portal(settings: Settings) -> None:
+    """Forward calls to the Portal until the process receives SIGTERM or SIGINT."""
+    from adapters.portal.forwarder import run_portal_forwarder
+
+    run_portal_forwarder(settings)

@@ -72,6 +72,12 @@ def pytest_addoption(parser: pytest.Parser) -> None:
         action="store_true",
         help="fail, do not skip, where RabbitMQ or PostgreSQL is not installed",
     )
+    parser.addoption(
+        "--portal-dossiers",
+        type=int,
+        default=24,
+        help="number of dossiers that each client synchronizes in the test of a Portal outage",
+    )
 
 
 def pytest_configure(config: pytest.Config) -> None:

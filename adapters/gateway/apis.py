@@ -17,6 +17,7 @@ from adapters.enrollment import app as enrollment
 from adapters.gateway.health import make_health_app, make_readiness_app
 from adapters.gateway.installation import GatewayServices
 from adapters.gateway.limits import GatewayRateLimiter
+from adapters.portal import app as portal
 from adapters.rest import app as rest
 from adapters.vxp import app
 from adapters.vxp.operations import VXP_OPERATION_NAMES
@@ -30,6 +31,7 @@ API_FACTORIES: Final[Mapping[str, ApiFactory]] = {
     "/ready": make_readiness_app,
     "/console": console.create_console_app,
     "/enroll": enrollment.create_enrollment_app,
+    "/XrdAdapter": portal.make_app,
     "/vxp": app.make_app,
     # Clients configured with a host but no path call the VXP operations at the root.
     **{f"/{name}": app.make_app for name in VXP_OPERATION_NAMES},

@@ -55,7 +55,7 @@ from axis.services.ledger.receipts import (
     list_sender_receipts,
 )
 from axis.services.message_types.registry import create_type_cache
-from axis.services.packages.intake import SubmissionTicket, submit_package
+from axis.services.packages.intake import SubmissionTicket, store_carried_bodies, submit_package
 from axis.services.packages.ledger_health import LedgerHealth
 from axis.services.packages.peer_headers import NO_PEER_HEADERS, PeerHeaders
 from axis.services.packages.results import (
@@ -127,6 +127,9 @@ class GatewayServices:
         self._body_requests: BatchExecutor[DeliveryBodyRequest, DeliveryWithBody] = BatchExecutor(
             self._wrap_in_thread(partial(find_delivery_bodies, engine))
         )
+        self._body_reads: BatchExecutor[bytes, bytes] = BatchExecutor(
+            self._wrap_in_thread(self.bodies.read_each)
+        )
         self._step_requests: BatchExecutor[DeliveryStepRequest, Delivery] = BatchExecutor(
             self._wrap_in_thread(self._take_steps)
         )
@@ -140,6 +143,7 @@ class GatewayServices:
         self._receipts_requests: BatchExecutor[ReceiptsRequest, ReceiptPage] = BatchExecutor(
             self._wrap_in_thread(partial(list_sender_receipts, self.receipts))
         )
+        self._is_relay_behind = False  #: the last wait for a verdict timed out
         self._published: object = None
         self._published_at = float("-inf")
         self._listed_bodies: OrderedDict[tuple[str, UUID], CachedBodyInfo] = OrderedDict()
@@ -210,8 +214,11 @@ class GatewayServices:
         admit: Callable[[SubmissionTicket], Awaitable[None]] | None = None,
         relayed: str | None = None,
         peer: PeerHeaders = NO_PEER_HEADERS,
+        will_wait: bool = True,
     ) -> SubmissionHandle:
         """Submit a package for an authenticated system and return a handle for its verdict.
+
+        The package may not be in the body store until :meth:`wait_for_verdict` has returned.
 
         Args:
             pieces: the exact bytes.
@@ -220,6 +227,7 @@ class GatewayServices:
             admit: can refuse the package by digest and size before it is stored.
             relayed: the ledger entry of another axis that forwarded the package.
             peer: the addresses for which it was forwarded, and other details.
+            will_wait: False if the caller wants an answer before the verdict.
 
         Raises:
             IntakeBusyError, BodyStoreFullError, PublishUnconfirmedError: nothing was accepted.
@@ -227,6 +235,8 @@ class GatewayServices:
         publisher = self.broker.publisher
         expected: list[asyncio.Future[VerdictWithDeliveries]] = []
         now = self.now()
+        # While the relay is stopped or behind, packages go to disk instead of filling RabbitMQ.
+        may_carry = will_wait and not self._is_relay_behind
 
         async def admit_and_expect(ticket: SubmissionTicket) -> None:
             if admit is not None:
@@ -247,6 +257,8 @@ class GatewayServices:
                 admit=admit_and_expect,
                 relayed=relayed,
                 peer=peer,
+                inline_bytes=self.settings.intake.inline_bytes if may_carry else 0,
+                reads_batches=True,
             )
         except BaseException:
             for future in expected:
@@ -259,15 +271,24 @@ class GatewayServices:
     ) -> VerdictWithDeliveries | None:
         """Wait for the verdict on a submitted package, and return None on timeout.
 
-        After a time-out the database records that the package has no verdict yet, so that it is
-        published to the relay again, even if RabbitMQ has lost its data.
+        After a time-out the package is in the body store, and the database records that it has no
+        verdict yet. It is therefore published again, even if RabbitMQ has lost its data.
 
         Raises:
-            DatabaseUnavailableError: this cannot be recorded; the sender must send again.
+            BodyStoreFullError, DatabaseUnavailableError: this failed; the sender must send again.
         """
         verdict = await self.verdicts.wait(submitted.verdict, timeout_s=timeout_s)
-        if verdict is None and submitted.ticket.notice is not None:
-            await self._awaited.submit(submitted.ticket.notice)
+        notice = submitted.ticket.notice
+        if notice is None:
+            return verdict
+        if verdict is None:
+            self._is_relay_behind |= timeout_s > 0
+            await self._awaited.submit(notice)
+        elif verdict.package.received_at == notice.received_at:
+            self._is_relay_behind = False
+        elif notice.content is not None:
+            # The verdict is on an earlier submission, whose content the sender may be restoring.
+            await self.in_thread(store_carried_bodies, self.bodies, [notice])
         return verdict
 
     def list_all_errors(self, package: Package) -> Sequence[Refusal]:
@@ -365,6 +386,18 @@ class GatewayServices:
             DeliveryBodyRequest(delivery_id=delivery_id, system_id=system_id)
         )
 
+    async def read_body(self, digest: bytes) -> bytes:
+        """Read and verify a small body.
+
+        Handing a read to a thread costs more than reading a local file, so these are batched.
+
+        Raises:
+            BodyMissingError, BodyCorruptError, BodyStoreFullError: it cannot be read.
+        """
+        if self.settings.bodies.url:
+            return await self.in_thread(self.bodies.read, digest)
+        return await self._body_reads.submit(digest)
+
     async def apply_delivery_step(
         self,
         system_id: str,
@@ -391,6 +424,7 @@ class GatewayServices:
         return apply_step_requests(self.engine, self.sealer, requests, now=self.now())
 
     def _record_awaited(self, notices: Sequence[IntakeNotice]) -> list[AxisError | None]:
+        store_carried_bodies(self.bodies, notices)
         record_pending_packages(self.engine, notices)
         return [None for _ in notices]
 

@@ -138,10 +138,12 @@ class AxisVxpBackend:
         installation = self._installation
         # 1. Store the bytes, publish the notice. Crashes: see axis/services/packages/intake.py.
         counted = self._limits.meter_chunks(system_id, pieces)
-        submitted = await installation.submit(counted, system_id=system_id, door=API_NAME)
+        wait_s = installation.settings.vxp.wait_s
+        submitted = await installation.submit(
+            counted, system_id=system_id, door=API_NAME, will_wait=wait_s > 0
+        )
         package_id = submitted.ticket.package_id
         # 2. The verdict.
-        wait_s = installation.settings.vxp.wait_s
         verdict = await installation.wait_for_verdict(submitted, timeout_s=wait_s)
         if verdict is None:
             return VxpSubmissionResult(package_id=package_id, waits=True)

@@ -67,7 +67,7 @@ def check(
       axis attachment check quyet-dinh.pdf --trust certs
       axis attachment check inbox/*.pdf --trust certs --skip-revocation --json
     """
-    from axis.envelope.screening import FindingCode
+    from axis.envelope.findings import FindingCode
     from axis.services.attachments.inspection.pdf_process import PdfReaderProcess
     from axis.services.attachments.inspection.reports import check_local_file
     from axis.trust.material import load_trust_material

@@ -114,7 +114,7 @@ def _print_timeline(
     if package.subject:
         print_line(f"  {package.subject}", out=out)
     for kind, key in chapter.stories:
-        print_line(f"  → {kind} {key}", out=out)
+        print_line(f"  {translate('case: {type} {key}').format(type=kind, key=key)}", out=out)
     for part in chapter.parts:
         name = part.name or f"cid:{part.content_id}"
         digest = part.digest.hex()[:12]

@@ -10,7 +10,7 @@ import msgspec
 
 from axis.delivery.states import FINAL_STATES
 from axis.delivery.values import Delivery
-from axis.envelope.screening import AttachmentFinding, FindingCode, ScreenedAttachment
+from axis.envelope.findings import AttachmentFinding, FindingCode, ScreenedAttachment
 
 QUARANTINED_CAUSE: Final = "quarantined"  #: the cause of a parked delivery
 

@@ -16,6 +16,8 @@ DOCUMENT_MESSAGE_TYPE: Final = "document"
 STATUS_MESSAGE_TYPE: Final = "status"
 TASK_MESSAGE_TYPE: Final = "task"
 EDXML_VERSION: Final = "1.0"
+#: The message type that carries a call to the National Public Service Portal.
+PORTAL_CALL_TYPE: Final = "portal-call"
 
 
 class SignatureKind(Enum):

@@ -84,6 +84,14 @@ def parse_time(text: str) -> EdxmlTimestamp | None:
         return EdxmlTimestamp(text, None)
 
 
+def discard_early_due_date(due_on: date | None, issued_on: date | None) -> date | None:
+    """Return a due date, or None if it is before the date of issue.
+
+    Some systems write such a date into documents that have no deadline.
+    """
+    return None if due_on and issued_on and due_on < issued_on else due_on
+
+
 def format_edxml_date(day: date) -> EdxmlDate:
     """Format a date as ``yyyy/MM/dd``, the edXML format."""
     return EdxmlDate(f"{day.year:04d}/{day.month:02d}/{day.day:02d}", day)

@@ -16,7 +16,7 @@ from axis.envelope.dates import parse_date, parse_time
 from axis.envelope.elements import EDXML_PREFIX, get_text
 from axis.envelope.limits import DEFAULT_LIMITS, PackageLimits
 from axis.envelope.lint_attachments import lint_attachments
-from axis.envelope.package import ParsedPackage, parse_package
+from axis.envelope.package import EDXML_ONLY_READER, MessageTypeReader, ParsedPackage, parse_package
 from axis.envelope.remarks import INVISIBLE_CHARACTERS, LintWarning, build_lint_warning
 from axis.envelope.tree import XMLDSIG_NAMESPACE
 from axis.envelope.values import (
@@ -40,13 +40,18 @@ _STATUSES_NEEDING_REASON: Final = frozenset(
 )
 
 
-def lint_package(body: bytes, limits: PackageLimits = DEFAULT_LIMITS) -> list[LintWarning]:
+def lint_package(
+    body: bytes,
+    limits: PackageLimits = DEFAULT_LIMITS,
+    *,
+    types: MessageTypeReader = EDXML_ONLY_READER,
+) -> list[LintWarning]:
     """Return the lint warnings for a package, sorted by line.
 
     Raises:
         EnvelopeError: the package is invalid.
     """
-    package = parse_package(body, limits)
+    package = parse_package(body, limits, types=types)
     remarks = [remark for check in LINT_CHECKS for remark in check(body, package)]
     return sorted(remarks, key=lambda remark: (remark.place.line or 0) if remark.place else 0)
 

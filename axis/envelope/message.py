@@ -47,6 +47,7 @@ class CustomMessage(
     manifest: tuple[ManifestReference, ...] = ()
     attachments: tuple[Attachment, ...] = ()
     signature: SignatureKind = SignatureKind.NONE
+    may_be_unsigned: bool = False  #: whether its type allows unsigned packages
 
     @property
     def does(self) -> str:

@@ -6,18 +6,15 @@ import hashlib
 import io
 from collections.abc import Callable, Iterator
 from contextlib import AbstractContextManager
-from enum import StrEnum
 from typing import IO, Final
-
-import msgspec
 
 from axis.envelope.errors import EnvelopeError
 from axis.envelope.executables import FILE_HEAD_BYTES, describe_executable, find_extension
+from axis.envelope.findings import AttachmentFinding, FindingCode, ScreenedAttachment
 from axis.envelope.package import ParsedPackage
 from axis.envelope.reader import iter_inline_contents
 from axis.envelope.unzip import BoundedZipArchive, ZipEntry, ZipLimits
 from axis.envelope.values import Attachment
-from axis.errors import FaultCategory, Refusal
 
 #: Limits for all archives inside one package, or for one detached attachment.
 MAX_ENTRIES: Final = 5000
@@ -35,53 +32,6 @@ _OTHER_ARCHIVE_SIGNATURES: Final = (
 _DOCUMENT_ENTRIES: Final = frozenset({"[Content_Types].xml", "mimetype"})
 _MIN_TABLE_ENTRY_BYTES: Final = 46
 _MAX_NAME_LENGTH: Final = 200
-
-
-class FindingCode(StrEnum):
-    """An error code that explains why an attachment may be harmful."""
-
-    EXECUTABLE = "attachment.executable"
-    ARCHIVE_UNREADABLE = "attachment.archive-unreadable"
-    ARCHIVE_UNSUPPORTED = "attachment.archive-unsupported"
-    MALWARE = "attachment.malware"
-    NOT_SCANNED = "attachment.not-scanned"
-    BLOCKED = "attachment.blocked"
-
-
-class AttachmentFinding(msgspec.Struct, frozen=True, gc=False):
-    """A reason not to trust the content of an attachment."""
-
-    code: FindingCode
-    detail: str = ""  #: such as the entry of an archive, or the name of the malware
-
-    @property
-    def is_indeterminate(self) -> bool:
-        """Whether the attachment was flagged only because it could not be inspected."""
-        return self.code not in (FindingCode.EXECUTABLE, FindingCode.MALWARE, FindingCode.BLOCKED)
-
-    def explain(self, name: str) -> Refusal:
-        """Return the error message for this finding, given the attachment's name."""
-        facts = {"name": name, "detail": self.detail}
-        return Refusal(code=self.code.value, fault=FaultCategory.INPUT, facts=facts)
-
-
-class ScreenedAttachment(msgspec.Struct, frozen=True, kw_only=True, gc=False):
-    """An attachment with the result of its screening."""
-
-    content_id: str
-    name: str | None
-    sha256: bytes
-    size_bytes: int
-    #: it is a PDF file, is named like a PDF file, or is a ZIP file that wraps a single PDF
-    is_pdf: bool
-    finding: AttachmentFinding | None = None
-    quarantined: bool = False  #: the finding stops the deliveries of its package
-    members: tuple[bytes, ...] = ()  #: SHA-256 of the files in an archive, within the limits
-
-    @property
-    def label(self) -> str:
-        """The display name of the attachment."""
-        return self.name or f"cid:{self.content_id}"
 
 
 def screen_package(package: ParsedPackage) -> tuple[ScreenedAttachment, ...]:

@@ -68,7 +68,7 @@ class PackageSkeleton:
             #: it.
             self.mark = hashlib.sha256(b"\x00".join(kept)).hexdigest().encode()
             self.marks = [
-                b"%b%08x%b" % (self.mark, number, b"\n" * body.count(b"\n", start, end))
+                b"%b%08x%b" % (self.mark, number, b"\n" * _count_lines(body, start, end))
                 for number, (start, end) in enumerate(self._ranges)
             ]
             pieces = [kept[0]]
@@ -125,6 +125,11 @@ class PackageSkeleton:
             at = position + len(mark)
         else:
             yield view[at:]
+
+
+def _count_lines(body: bytes, start: int, end: int) -> int:
+    first = body.find(b"\n", start, end)  # many times faster than counting, and often finds none
+    return 0 if first < 0 else body.count(b"\n", first, end)
 
 
 def _summarize_content(text: memoryview) -> DecodedContentInfo | None:

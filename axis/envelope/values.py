@@ -26,7 +26,7 @@ from axis.envelope.basics import (
     SignatureKind,
     SystemId,
 )
-from axis.envelope.dates import EdxmlDate, EdxmlTimestamp
+from axis.envelope.dates import EdxmlDate, EdxmlTimestamp, discard_early_due_date
 from axis.envelope.message import CustomMessage
 
 __all__ = [
@@ -318,8 +318,9 @@ class DocumentEnvelope(
 
     @property
     def due_on(self) -> date | None:
-        """The due date of the document, if it has one."""
-        return self.due_date.date if self.due_date else None
+        """The due date of the document, unless it is missing or before the date of issue."""
+        due_on = self.due_date.date if self.due_date else None
+        return discard_early_due_date(due_on, self.promulgation_info.promulgation_date.date)
 
     @property
     def answers(self) -> frozenset[str]:

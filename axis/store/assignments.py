@@ -16,13 +16,13 @@ from uuid import UUID
 import sqlalchemy as sa
 
 from axis.delivery.states import DeliveryState
+from axis.delivery.tasks import COMPLETED_STATUS
 from axis.envelope.types.rules import MessageTypeRules, RankingRules
 from axis.store.directory import find_successors
 from axis.store.tables.delivery import DELIVERY, PACKAGE
 from axis.store.tables.types import MESSAGE, STORY
 from axis.store.types import select_type_roles
 
-COMPLETED_STATUS: Final = "06"
 #: The maximum number of keys in one statement.
 _BATCH_SIZE: Final = 1000
 _ASSIGNMENT_COLUMNS: Final = (

@@ -13,7 +13,7 @@ from uuid import UUID
 import msgspec
 import sqlalchemy as sa
 
-from axis.envelope.screening import AttachmentFinding, FindingCode, ScreenedAttachment
+from axis.envelope.findings import AttachmentFinding, FindingCode, ScreenedAttachment
 from axis.store.bulk import InsertBatch, build_upsert, get_postgres_types
 from axis.store.directory import build_valid_at_filter
 from axis.store.tables.attachments import (
@@ -28,7 +28,7 @@ from axis.store.tables.delivery import DELIVERY, PACKAGE
 from axis.store.tables.directory import OFFICE_CODE
 from axis.store.tables.ledger import LEDGER_ENTRY, LEDGER_INBOX
 from axis.store.tables.trust import CERTIFICATE_BINDING
-from axis.store.trust import increment_registry_version
+from axis.store.trust_version import increment_registry_version
 from axis.structs import prepare_struct_type
 from axis.trust.attachments import PENDING_STATUS, AttachmentReport
 from axis.trust.pdf.values import SignatureReport

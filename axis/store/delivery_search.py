@@ -10,7 +10,6 @@ from typing import Any
 from uuid import UUID
 
 import sqlalchemy as sa
-from sqlalchemy.dialects import postgresql
 
 from axis.delivery.causes import QUEUE_REJECTS_CAUSE
 from axis.delivery.deadlines import LateThresholds
@@ -311,6 +310,8 @@ def count_by_group(
     """
     text = json.dumps(dict(groups))
     if connection.dialect.name == "postgresql":
+        from sqlalchemy.dialects import postgresql  # slow to load, and not needed on SQLite
+
         listed = sa.func.jsonb_each_text(sa.cast(sa.literal(text), postgresql.JSONB))
     else:
         listed = sa.func.json_each(text)

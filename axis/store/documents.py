@@ -172,8 +172,14 @@ def _load_recipients(
     if offices is not None:
         query = query.where(RECIPIENT.c.office_id.in_(offices))
     for document_id, office_id, addresses in connection.execute(query):
-        recipient = Recipient(office_id, _ADDRESS_DECODER.decode(addresses))
+        recipient = Recipient(office_id, decode_addresses(addresses))
         found[document_id].recipients[office_id] = recipient
+
+
+def decode_addresses(text: str) -> tuple[RecipientAddress, ...]:
+    """Return the addresses in a row of the recipient table."""
+    addresses: tuple[RecipientAddress, ...] = _ADDRESS_DECODER.decode(text)
+    return addresses
 
 
 def _load_deciding_packages(connection: sa.Connection, documents: DocumentSet) -> None:

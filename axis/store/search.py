@@ -20,7 +20,11 @@ from sqlalchemy.dialects import postgresql
 
 from axis.delivery.states import DeliveryState
 from axis.delivery.visibility import DocumentScope
-from axis.formats.spelling import fold_diacritics, list_spelling_variants
+from axis.formats.spelling import (
+    MAX_QUERY_WORDS,
+    extract_search_words,
+    list_spelling_variants,
+)
 from axis.store.deliveries import UNFINISHED_STATE_VALUES
 from axis.store.tables.console import DOCUMENT_SEARCH
 from axis.store.tables.delivery import DELIVERY, PACKAGE
@@ -391,16 +395,6 @@ def count_delivery_states(
     return found
 
 
-def filter_office_packages(
-    connection: sa.Connection, package_ids: Collection[UUID], scope: DocumentScope
-) -> set[UUID]:
-    """Filter package IDs to those that are visible in a scope."""
-    query = sa.select(PACKAGE.c.id).where(
-        PACKAGE.c.id.in_(package_ids), build_visible_package_filter(scope)
-    )
-    return set(connection.scalars(query))
-
-
 _INDEX_COLUMNS: Final = DOCUMENT_SEARCH.c
 
 
@@ -528,12 +522,6 @@ def save_search_index_entries(
     connection.execute(insert, rows)
 
 
-#: The maximum number of words in a query; further words are ignored.
-MAX_QUERY_WORDS: Final = 12
-#: The maximum length of an indexed word; longer words are truncated.
-MAX_WORD_LENGTH: Final = 40
-
-
 class DocumentStatusFilter(StrEnum):
     """A search filter on the delivery status of a document."""
 
@@ -579,12 +567,3 @@ class SearchQuery:
     def is_empty(self) -> bool:
         """Whether the query has no search criteria."""
         return not (self.words or self.office_ids or self.since or self.until or self.standing)
-
-
-def extract_search_words(*texts: str | None) -> tuple[str, ...]:
-    """Split texts into distinct lowercase words without diacritics.
-
-    The words keep the order in which they first appear.
-    """
-    words = (word for text in texts if text for word in fold_diacritics(text).split())
-    return tuple(dict.fromkeys(word[:MAX_WORD_LENGTH] for word in words))

@@ -5,6 +5,7 @@ from __future__ import annotations
 import json
 from collections.abc import Collection
 from typing import Any, Final
+from uuid import UUID
 
 import sqlalchemy as sa
 from sqlalchemy.ext.compiler import compiles
@@ -76,3 +77,13 @@ def build_visible_delivery_filter(scope: DocumentScope) -> sa.ColumnElement[bool
         build_membership_filter(DELIVERY.c.office_id, scope.office_ids),
         build_membership_filter(sender, scope.office_ids),
     )
+
+
+def filter_office_packages(
+    connection: sa.Connection, package_ids: Collection[UUID], scope: DocumentScope
+) -> set[UUID]:
+    """Filter package IDs to those that are visible in a scope."""
+    query = sa.select(PACKAGE.c.id).where(
+        PACKAGE.c.id.in_(package_ids), build_visible_package_filter(scope)
+    )
+    return set(connection.scalars(query))

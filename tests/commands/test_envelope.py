@@ -10,6 +10,7 @@ from click.testing import CliRunner, Result
 
 from axis.envelope.package import parse_package
 from axis.envelope.reader import iter_attachment_bytes
+from axis.envelope.types.compose import MessageAttachmentFile
 from axis.envelope.values import (
     BusinessType,
     DocumentEnvelope,
@@ -21,6 +22,7 @@ from axis.errors import AxisError
 from cli import axis
 from tests.envelope.make_bad import BAD
 from tests.support.edxml import PDF, document, document_bytes, put, status_bytes
+from tests.support.messages import dossier, framed
 
 DOCUMENT = (
     *("--from", "000.00.00.G22", "--to", "H41", "--to", "H14.12", "--number", "7816"),
@@ -307,6 +309,16 @@ def test_json_has_all_fields_with_hex_digests():
     assert shown["attachments"][0]["sha256"] == envelope.attachments[0].sha256.hex()
     Path("b.edxml").write_bytes(status_bytes())
     assert json.loads(run("show", "b.edxml", "--json").output)["status_code"] == "01"
+
+
+def test_messages_of_the_bundled_types_can_be_shown_linted_and_verified():
+    form = MessageAttachmentFile(content_id="a", name="to-khai.pdf", content_type="a/b", data=PDF)
+    Path("a.edxml").write_bytes(framed(dossier("H41-1", 1), "dossier/1", form))
+    assert "to-khai.pdf" in run("show", "a.edxml").output
+    assert json.loads(run("show", "a.edxml", "--json").output)["stories"] == [["dossier", "H41-1"]]
+    assert run("lint", "a.edxml").exit_code == 0
+    steps = json.loads(run("verify", "a.edxml", "--trust", ".", "--json").stdout)["steps"]
+    assert [step["step"] for step in steps if step["outcome"] == "failed"] == ["signature"]
 
 
 def test_what_is_refused_is_not_shown():

@@ -118,6 +118,14 @@ def test_a_list_saved_to_a_file_opens_in_excel_and_a_pipe_stays_plain(tmp_path: 
     assert path.read_bytes() == b"\xef\xbb\xbf" + plain
 
 
+@pytest.mark.parametrize("constant_memory", [False, True])
+def test_text_that_looks_like_rich_text_markup_stays_text(constant_memory) -> None:
+    file = io.BytesIO()
+    with create_workbook(file, constant_memory=constant_memory) as book:
+        write_sheet(book, "A", ["Tên"], [["<r>a&b</r>"]])
+    assert openpyxl.load_workbook(file)["A"]["A2"].value.strip() == "<r>a&b</r>"
+
+
 def test_a_workbook_has_filters_and_text_that_stays_text() -> None:
     file = io.BytesIO()
     with create_workbook(file) as book:

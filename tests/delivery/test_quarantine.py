@@ -5,7 +5,7 @@ from __future__ import annotations
 import pytest
 
 from axis.delivery.quarantine import QuarantinePolicy, can_quarantine
-from axis.envelope.screening import AttachmentFinding, FindingCode, ScreenedAttachment
+from axis.envelope.findings import AttachmentFinding, FindingCode, ScreenedAttachment
 from tests.delivery.builders import build_delivery
 
 STRICT, LENIENT = QuarantinePolicy(), QuarantinePolicy(quarantines_executables=False)

@@ -69,11 +69,22 @@ def test_the_help_of_axis_imports_no_heavy_library():
     assert loaded & (HEAVY | {"sqlalchemy", "asyncio", "msgspec"}) == set()
 
 
-def test_a_trace_loads_the_code_of_no_other_database():
+def test_everyday_commands_import_no_library_that_they_do_not_use(sqlite_engine, tmp_path):
     """An index with ``postgresql_…`` options must be defined by ``add_index``."""
-    loaded = _loaded_by("import axis.commands.trace, axis.services.search.trace.unconfirmed")
-    assert "sqlalchemy" in loaded
-    assert loaded & (HEAVY | {"sqlalchemy.dialects.postgresql"}) == set()
+    settings = {"AXIS_HOME": str(tmp_path), "AXIS_DATABASE_URL": str(sqlite_engine.url)}
+    loaded = _loaded_by(f"""
+import contextlib, datetime, os, cli
+os.environ.update({settings!r})
+for words in (["trace", "1/VPCP"], ["stuck", "--json"], ["office", "show", "G22"]):
+    with contextlib.suppress(cli.AxisError):
+        cli.axis.main(words, standalone_mode=False)
+# A trace of an unconfirmed document also needs these modules and the holidays.
+from axis.services.search.trace import summary, timeline, unconfirmed
+from axis.delivery.workdays import WorkdayCalendar
+WorkdayCalendar().is_working_day(datetime.date(2026, 1, 1))
+""")
+    assert {"axis.services.installation.key_files", "axis.services.deliveries.stuck"} <= loaded
+    assert loaded & (HEAVY | {"sqlalchemy.dialects.postgresql", "holidays.countries"}) == set()
 
 
 def test_the_list_of_commands_is_in_the_help():

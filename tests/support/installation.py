@@ -123,18 +123,24 @@ class Installation:
         return tickets[0]
 
     async def submit_all(
-        self, packages: Iterable[bytes], *, system: str, max_bytes: int = 1 << 26
+        self, packages: Iterable[bytes], *, system: str, max_bytes: int = 1 << 26, **options: int
     ) -> list[SubmissionTicket]:
         async with open_connection(self.settings.amqp.url, name="test door") as connection:
             channel = await open_channel(connection, confirms=True)
             await declare_topology(channel)
             publisher = NoticePublisher(channel, window=50, timeout_s=20)
             return [
-                await self._submit(package, system, publisher, max_bytes) for package in packages
+                await self._submit(package, system, publisher, max_bytes, **options)
+                for package in packages
             ]
 
     async def _submit(
-        self, package: bytes, system: str, publisher: NoticePublisher, max_bytes: int
+        self,
+        package: bytes,
+        system: str,
+        publisher: NoticePublisher,
+        max_bytes: int,
+        **options: int,
     ) -> SubmissionTicket:
         """Submit until RabbitMQ confirms, like every sender: a busy broker may refuse at first."""
         async with asyncio.timeout(60):
@@ -148,6 +154,7 @@ class Installation:
                         bodies=self.bodies,
                         publisher=publisher,
                         max_bytes=max_bytes,
+                        **options,
                     )
                 except PublishUnconfirmedError:
                     await asyncio.sleep(0.2)

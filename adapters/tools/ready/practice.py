@@ -20,6 +20,7 @@ from adapters import processes as adapter_processes
 from adapters.tools.country import (
     ConnectedSystem,
     bind_certificates,
+    enable_bundled_type,
     issue_certificates,
     issue_tokens,
     populate_directory,
@@ -36,15 +37,11 @@ from adapters.tools.ready.recorder import (
 )
 from axis.directory.reorganisations import OfficeReorganisation, SuccessorOffice
 from axis.directory.values import SuccessionKind, to_micros
-from axis.envelope.types.folder import get_bundled_type_folder, read_type_files
-from axis.envelope.types.registry import SYSTEM_SCOPE, TypeVersionState
 from axis.envelope.writer import encode_package
 from axis.sections import MetricSettings
 from axis.services.installation.key_files import write_key_file
 from axis.services.installation.resources import open_database
 from axis.services.ledger import signing
-from axis.services.message_types.registry import add_message_type, change_type_state
-from axis.services.message_types.subscribers import set_subscription_as_operator
 from axis.services.offices.changes import import_offices, reorganise_offices
 from axis.services.systems.credentials import add_shared_secret
 from axis.services.systems.policies import set_signature_policy
@@ -249,12 +246,8 @@ class PracticeAxis:
 
     def enable_task_messages(self) -> None:
         """Activate the ``task`` message type and subscribe the vendor's system to it."""
-        now, files = datetime.now(UTC), read_type_files(get_bundled_type_folder("task", "1"))
-        if add_message_type(self.engine, self.settings, files, name="task", version="1", now=now):
-            change_type_state(self.engine, "task/1", TypeVersionState.ACTIVE, now=now)
-        set_subscription_as_operator(
-            self.engine, "task/1", SYSTEM_SCOPE, VENDOR_SYSTEM, takes=True, now=now
-        )
+        now = datetime.now(UTC)
+        enable_bundled_type(self.engine, self.settings, "task", [VENDOR_SYSTEM], now=now)
 
     def _create(self, now: datetime) -> None:
         """Create the offices with their systems, certificates and credentials."""

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterator
+from datetime import datetime
 from enum import Enum
 from typing import Final
 
@@ -84,7 +85,7 @@ def list_envelope_fields(envelope: Envelope, lang: str) -> list[LabelledValue]:
     if isinstance(envelope, DocumentEnvelope):
         rows = _iter_document_fields(envelope, language)
     elif isinstance(envelope, CustomMessage):
-        rows = _iter_message_fields(envelope)
+        rows = _iter_message_fields(envelope, language)
     else:
         rows = _iter_status_fields(envelope, language)
     return [(FIELD_LABELS[key][language], value) for key, value in rows if value]
@@ -101,13 +102,14 @@ def serialize_envelope(envelope: Envelope) -> dict[str, object]:
     }
 
 
-def _iter_message_fields(envelope: CustomMessage) -> Iterator[LabelledValue]:
+def _iter_message_fields(envelope: CustomMessage, language: int) -> Iterator[LabelledValue]:
     yield "kind", f"{envelope.type}/{envelope.version}"
     yield "from", str(envelope.sender.organ_id)
     yield "to", ", ".join(map(str, envelope.addresses))
     yield "sign", envelope.sign or ""
     yield "subject", envelope.title or ""
     yield "due", format_vietnam_time(envelope.due_at) if envelope.due_at else ""
+    yield from _iter_content_fields(envelope, language)
 
 
 def _iter_document_fields(envelope: DocumentEnvelope, language: int) -> Iterator[LabelledValue]:
@@ -135,6 +137,12 @@ def _iter_document_fields(envelope: DocumentEnvelope, language: int) -> Iterator
         yield "replaces", _join_non_empty(replaced.document_id, *replaced.organ_ids)
     for hop in envelope.trace:
         yield "hop", _join_non_empty(hop.organ_id, hop.timestamp.raw if hop.timestamp else None)
+    yield from _iter_content_fields(envelope, language)
+
+
+def _iter_content_fields(
+    envelope: DocumentEnvelope | CustomMessage, language: int
+) -> Iterator[LabelledValue]:
     inside = {attachment.content_id: attachment for attachment in envelope.attachments}
     for reference in envelope.manifest:
         attachment = inside.get(reference.content_id)
@@ -186,6 +194,10 @@ def _to_json_value(value: object) -> object:
             return value.value
         case bytes():
             return value.hex()
+        case datetime():
+            return format_utc_timestamp(value)
+        case frozenset():
+            return [_to_json_value(item) for item in sorted(value)]
         case tuple():
             return [_to_json_value(item) for item in value]
         case msgspec.Struct():

@@ -178,10 +178,11 @@ def show(session: CommandSession, file: Path, as_json: bool) -> None:
 
     from axis.commands.envelope.fields import list_envelope_fields, serialize_envelope
     from axis.envelope.package import parse_package
+    from axis.envelope.types.registry import load_bundled_types
 
     limits = _get_package_limits(session)
     body = read_package(file, limits.package_bytes)
-    package = parse_package(body, limits)
+    package = parse_package(body, limits, types=load_bundled_types())
     if as_json:
         digest = hashlib.sha256(body).hexdigest()
         described = {"file": str(file), "sha256": digest, "size_bytes": len(body)}
@@ -211,15 +212,16 @@ def lint(
     """
     from axis.envelope.diagnosis import diagnose_package
     from axis.envelope.lint import lint_package
+    from axis.envelope.types.registry import load_bundled_types
     from axis.errors import AxisError, FaultCategory
 
     refused = False
-    limits = _get_package_limits(session)
+    limits, types = _get_package_limits(session), load_bundled_types()
     for file in files:
         body = None
         try:
             body = read_package(file, limits.package_bytes)
-            remarks = lint_package(body, limits)
+            remarks = lint_package(body, limits, types=types)
         except AxisError as error:
             if error.fault is not FaultCategory.INPUT:
                 raise

@@ -215,6 +215,7 @@ def verify(
       axis envelope verify *.edxml --pin office.pem --at 2026-03-02T08:00:00+07:00 --json
     """
     from axis.envelope.limits import PackageLimits
+    from axis.envelope.types.registry import load_bundled_types
     from axis.trust.certificates import parse_leaf_certificate
     from axis.trust.inspection.explain import (
         InspectionOutcome,
@@ -232,7 +233,7 @@ def verify(
             pinned = error  # a report is still printed for each file
     material = TrustMaterial(source="--pin") if pin else _load_trust_material(session, trust)
     limits = PackageLimits(package_bytes=session.settings.limits.package_bytes)
-    verdicts = set()
+    types, verdicts = load_bundled_types(), set()
     for file in files:
         try:
             body = read_package(file, limits.package_bytes)
@@ -241,7 +242,13 @@ def verify(
         else:
             detached_digests = _hash_attachment_files(body, attachments)
             report = explain_inspection(
-                body, at=at, limits=limits, material=material, pinned=pinned, apart=detached_digests
+                body,
+                at=at,
+                limits=limits,
+                material=material,
+                pinned=pinned,
+                apart=detached_digests,
+                types=types,
             )
         verdicts.add(report.verdict)
         if as_json:

@@ -52,9 +52,8 @@ def with_authorization(command: click.Command, words: str, role: AdminRole) -> c
 def with_access_logging(command: click.Command, words: str, role: AdminRole) -> click.Command:
     """Wrap a command so that it checks the caller's role and writes an access log entry.
 
-    With ``--by``, ``axis stuck`` only prints counts, which requires no role unless they are for one
-    document. A call with ``--yes`` is recorded as an action instead. Accounts outside the caller's
-    group cannot open the files that the command writes.
+    A call that only prints counts requires no role. A call with ``--yes`` is recorded as an action
+    instead. Accounts outside the caller's group cannot open the files that the command writes.
     """
 
     def record(context: click.Context, why: str | None) -> None:
@@ -62,11 +61,17 @@ def with_access_logging(command: click.Command, words: str, role: AdminRole) -> 
 
         restrict_file_permissions(0o027)
         given = context.params
-        only_counts = words == "stuck" and given["by"] is not None and given["document"] is None
-        if not only_counts and not given.get("yes"):
+        if not _prints_only_counts(words, given) and not given.get("yes"):
             _write_access_log_entry(context, words, role, why)
 
     return _wrap_with_why_option(command, record)
+
+
+def _prints_only_counts(words: str, given: Mapping[str, Any]) -> bool:
+    """Return whether a command that can show documents is called so that it identifies none."""
+    if words == "report tasks":
+        return not (given["office"] or given["overdue"])
+    return words == "stuck" and given["by"] is not None and given["document"] is None
 
 
 def _wrap_with_why_option(

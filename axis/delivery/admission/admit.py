@@ -28,7 +28,7 @@ from axis.directory.inheritance import find_receiving_successor
 from axis.directory.snapshot import Directory
 from axis.directory.values import HeldAddress
 from axis.envelope.errors import EnvelopeError
-from axis.envelope.screening import ScreenedAttachment
+from axis.envelope.findings import ScreenedAttachment
 from axis.envelope.types.registry import TypeRegistry
 from axis.envelope.values import DocumentEnvelope, Envelope, OrganId, StatusEnvelope
 from axis.errors import AxisError

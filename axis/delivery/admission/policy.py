@@ -21,14 +21,14 @@ from collections.abc import Sequence
 from dataclasses import dataclass
 from datetime import datetime
 from enum import StrEnum
+from itertools import islice
 from typing import Final
 
 from axis.directory.column_names import find_enum_value
+from axis.directory.groups import ExpandedGroup, list_with_ancestors
 from axis.directory.snapshot import Directory
 from axis.directory.values import OfficeLevel
 from axis.errors import AxisError
-
-_MAX_DEPTH: Final = 32  #: maximum depth of the office hierarchy
 
 
 class PolicyAction(StrEnum):
@@ -146,6 +146,42 @@ def enforce_policy(
         )
 
 
+def list_addressable_groups(
+    policy: SendingPolicy,
+    groups: Sequence[ExpandedGroup],
+    system_id: str,
+    *,
+    directory: Directory,
+    at: datetime,
+) -> list[ExpandedGroup]:
+    """Return the groups to which at least one office of a system may send a new document.
+
+    The policy must allow every member, and the sender must not be the only member.
+    """
+    # Senders that match the same rules get the same decisions, so each set is evaluated once.
+    senders: dict[tuple[PolicyRule, ...], set[str]] = {}
+    for office in directory.list_system_offices(system_id, at):
+        rules = (r for r in policy.rules if _matches_all(r.sender, office.office_id, directory, at))
+        senders.setdefault(tuple(rules), set()).add(office.office_id)
+
+    def can_address(group: ExpandedGroup, office_ids: set[str]) -> bool:
+        example = next(iter(office_ids))
+        denied = (
+            member
+            for member in group.members
+            if not evaluate_policy(
+                policy, example, member, PolicyAction.NEW, directory=directory, at=at
+            ).is_allowed
+        )
+        # A sender gets no delivery through a group, so it may itself be the one denied member.
+        first_denied = set(islice(denied, 2))
+        if first_denied:
+            office_ids = office_ids & first_denied if len(first_denied) == 1 else set()
+        return any(member != sender for sender in office_ids for member in group.members)
+
+    return [g for g in groups if any(can_address(g, ids) for ids in senders.values())]
+
+
 def _matches_all(
     terms: tuple[PolicyCondition, ...], office_id: str, directory: Directory, at: datetime
 ) -> bool:
@@ -167,18 +203,7 @@ def _matches_condition(
                 return False
             if term.kind == "office":
                 return office_id == named.office_id
-            return named.office_id in _list_with_ancestors(office_id, directory, at)
-
-
-def _list_with_ancestors(office_id: str, directory: Directory, at: datetime) -> list[str]:
-    """Return an office and all offices above it in the hierarchy."""
-    lineage: list[str] = []
-    current: str | None = office_id
-    while current is not None and current not in lineage and len(lineage) < _MAX_DEPTH:
-        lineage.append(current)
-        office = directory.get_office(current, at)
-        current = office.parent_id if office else None
-    return lineage
+            return named.office_id in list_with_ancestors(office_id, directory, at)
 
 
 def _parse_rule(number: int, line: str) -> PolicyRule:

@@ -164,6 +164,8 @@ def _check_schemas(message_type: MessageType) -> tuple[SchemaInspector | None, l
 
 def _check_rules(rules: MessageTypeRules, survey: SchemaInspector) -> Iterator[AxisError]:
     spots: dict[str, SchemaPathInfo] = {}
+    repeatable = {"read.recipients", "read.reply_to"}
+    repeatable |= {"story.key[0]"} if rules.story and rules.story.each else set()
     for key, path in rules.paths().items():
         try:
             spot = spots[key] = survey.spot(rules.namespace, rules.root, key, path)
@@ -192,7 +194,7 @@ def _check_rules(rules: MessageTypeRules, survey: SchemaInspector) -> Iterator[A
             yield AxisError(
                 "type.path-count", key=key, path=path, expected="1", got=_format_cardinality(spot)
             )
-        elif spot.repeats and key not in ("read.recipients", "read.reply_to"):
+        elif spot.repeats and key not in repeatable:
             yield AxisError(
                 "type.path-count", key=key, path=path, expected="≤ 1", got=_format_cardinality(spot)
             )

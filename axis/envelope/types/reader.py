@@ -127,6 +127,7 @@ class MessageType:
             manifest=frame.manifest,
             attachments=frame.attachments,
             signature=frame.signature,
+            may_be_unsigned=rules.send.unsigned,
         )
 
     def _read_optional_text(self, payload: etree._Element, key: str) -> str | None:
@@ -213,6 +214,10 @@ class MessageType:
         case_rules = self.rules.story
         if case_rules is None:
             return frozenset()
+        case_type = case_rules.type or self.rules.type
+        if case_rules.each:
+            keys = self.ways["story.key[0]"].find(payload) if case_rules.key else ()
+            return frozenset((case_type, _parse_key(key)) for key in keys)
         parts = [
             self._read_optional_key(payload, f"story.key[{place}]")
             for place in range(len(case_rules.key))
@@ -220,7 +225,7 @@ class MessageType:
         if None in parts:
             return frozenset()
         key = "/".join(part for part in parts if part)
-        return frozenset({(case_rules.type or self.rules.type, key[:_MAX_KEY_LENGTH])})
+        return frozenset({(case_type, key[:_MAX_KEY_LENGTH])})
 
 
 def hash_payload(payload: etree._Element) -> bytes:

@@ -14,6 +14,7 @@ from enum import StrEnum
 from functools import cached_property
 from typing import TYPE_CHECKING, Final
 
+from axis.envelope.basics import PORTAL_CALL_TYPE
 from axis.envelope.errors import EnvelopeError, TypeUnknownError
 from axis.envelope.types.folder import get_bundled_type_folder, read_type_files
 from axis.envelope.types.roles import MessageTypeRoles, collect_type_roles
@@ -284,7 +285,9 @@ def _get_version_sort_key(key: tuple[str, str]) -> tuple[str, tuple[int, ...]]:
     return key[0], tuple(int(part) for part in key[1].split("."))
 
 
-def load_bundled_types(names: Iterable[str] = ("dossier", "report", "task")) -> TypeRegistry:
+def load_bundled_types(
+    names: Iterable[str] = ("dossier", "report", "task", PORTAL_CALL_TYPE),
+) -> TypeRegistry:
     """Return a registry with the bundled message types activated."""
     return TypeRegistry(
         {

@@ -77,17 +77,22 @@ class CaseRules(_RuleFileTable, kw_only=True, forbid_unknown_fields=True, frozen
 
     key: list[FieldPath]  #: joined by ``/``
     type: TypeName | None = None  #: the type of the case, if it belongs to another message type
+    #: every value of the first path is the key of a case, so a message can belong to several cases
+    each: bool = False
 
 
 class SenderRules(_RuleFileTable, kw_only=True, forbid_unknown_fields=True, frozen=True):
-    """The office levels that may send a message type.
+    """The restrictions on who may send a message type, and how.
 
-    An empty list allows all offices.
+    Without ``levels``, offices of every level may send it.
     """
 
     levels: list[OfficeLevel] = msgspec.field(default_factory=list)
     #: exceptions for single steps
     steps: dict[str, list[OfficeLevel]] = msgspec.field(default_factory=dict)
+    #: systems that have the permission for unsigned packages may use it for this type
+    unsigned: bool = False
+    api: NonEmptyText | None = None  #: the only API that may submit it, apart from peers
 
 
 class ReceiverRules(_RuleFileTable, kw_only=True, forbid_unknown_fields=True, frozen=True):

@@ -18,6 +18,7 @@ from sqlalchemy.exc import DBAPIError
 
 from axis.delivery.values import Package
 from axis.errors import AxisError
+from axis.formats.spelling import MAX_QUERY_WORDS, extract_search_words
 from axis.ledger.entry import EntrySealer
 from axis.services.accounts.admin_actions import AdminCommand, require_role
 from axis.services.ledger.entries import look_up_entry
@@ -31,7 +32,6 @@ from axis.store.access_log import (
 )
 from axis.store.administrators import list_account_roles
 from axis.store.engine import open_read_connection, transaction
-from axis.store.search import MAX_QUERY_WORDS, extract_search_words
 from axis.trust.roles import AdminRole
 
 _WORD_DIGEST_BYTES: Final = 8

@@ -16,11 +16,10 @@ from axis.envelope.limits import PackageLimits
 from axis.envelope.package import parse_package
 from axis.envelope.values import DocumentEnvelope, StatusEnvelope
 from axis.errors import AxisError
-from axis.formats.spelling import contains_all_words
+from axis.formats.spelling import contains_all_words, extract_search_words
 from axis.store.bodies import BodyStore
 from axis.store.engine import transaction
 from axis.store.personal_data import count_stored_packages, list_stored_packages
-from axis.store.search import extract_search_words
 
 _BATCH_SIZE: Final = 500
 

@@ -9,13 +9,14 @@ from typing import Final
 import sqlalchemy as sa
 
 from axis.errors import Lang
+from axis.formats.spelling import extract_search_words
 from axis.ledger.entry import EntrySealer
 from axis.services.accounts.access_log import has_searched
 from axis.settings import RetentionSettings
 from axis.store import personal_data as personal_data_store
 from axis.store.access_log import list_access_log_entries
 from axis.store.engine import transaction
-from axis.store.search import count_documents_with_words, extract_search_words
+from axis.store.search import count_documents_with_words
 
 #: The action name under which the access log records this command.
 PERSONAL_DATA_ACTION: Final = "admin personal-data"

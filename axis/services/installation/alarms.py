@@ -24,6 +24,12 @@ def raise_alarm(engine: sa.Engine, refusal: Refusal, subject: str, *, now: datet
         alarms.save_alarm(connection, refusal, subject, at=now)
 
 
+def clear_alarm(engine: sa.Engine, code: str, subject: str, *, now: datetime) -> None:
+    """End an alarm whose cause is gone. Nothing happens if it is not active."""
+    with transaction(engine) as connection:
+        alarms.mark_alarms_ended(connection, code, [subject], at=now)
+
+
 def list_alarms(
     engine: sa.Engine, *, now: datetime, over: bool = False
 ) -> tuple[list[tuple[AlarmRecord, AlertState | None]], list[SilenceRule]]:

@@ -1,4 +1,7 @@
-"""Read and create the ledger's key files, refusing files that other users can read."""
+"""Read and create the ledger's key files, refusing files that other users can read.
+
+``cryptography`` is imported on demand, because most commands read only the salt key.
+"""
 
 from __future__ import annotations
 
@@ -6,20 +9,14 @@ import os
 import secrets
 import stat
 from pathlib import Path
-
-from cryptography.exceptions import UnsupportedAlgorithm
-from cryptography.hazmat.primitives.asymmetric.ed25519 import Ed25519PrivateKey
-from cryptography.hazmat.primitives.serialization import (
-    Encoding,
-    NoEncryption,
-    PrivateFormat,
-    load_pem_private_key,
-)
+from typing import TYPE_CHECKING
 
 from axis.errors import AxisError
 from axis.formats.bounded import SMALL_FILE_BYTES, check_file_size
-from axis.ledger.note import ED25519, NoteSigner
 from axis.trust.file_modes import is_accessible_by_others
+
+if TYPE_CHECKING:
+    from axis.ledger.note import NoteSigner
 
 
 def read_key_file(path: Path) -> bytes:
@@ -90,19 +87,30 @@ def create_notary_key(path: Path) -> None:
     Raises:
         AxisError: ``ledger.key-exists``: the file already exists; receipts depend on it.
     """
+    from cryptography.hazmat.primitives.asymmetric.ed25519 import Ed25519PrivateKey
+    from cryptography.hazmat.primitives.serialization import Encoding, NoEncryption, PrivateFormat
+
     pem = Ed25519PrivateKey.generate().private_bytes(
         Encoding.PEM, PrivateFormat.PKCS8, NoEncryption()
     )
     write_key_file(path, pem)
 
 
-def read_signer(path: Path, name: str, kind: int = ED25519) -> NoteSigner:
+def read_signer(path: Path, name: str, kind: int | None = None) -> NoteSigner:
     """Load an Ed25519 key file and return a ``NoteSigner`` with the given key name.
+
+    ``kind`` is the signature type, by default plain Ed25519.
 
     Raises:
         AxisError: the file cannot be read, or other users can read it.
         AxisError: ``notary.key``: it does not contain an Ed25519 key.
     """
+    from cryptography.exceptions import UnsupportedAlgorithm
+    from cryptography.hazmat.primitives.asymmetric.ed25519 import Ed25519PrivateKey
+    from cryptography.hazmat.primitives.serialization import load_pem_private_key
+
+    from axis.ledger.note import ED25519, NoteSigner
+
     pem = read_key_file(path)
     try:
         key = load_pem_private_key(pem, password=None)
@@ -110,4 +118,4 @@ def read_signer(path: Path, name: str, kind: int = ED25519) -> NoteSigner:
         raise AxisError("notary.key", path=str(path)) from error
     if not isinstance(key, Ed25519PrivateKey):
         raise AxisError("notary.key", path=str(path))
-    return NoteSigner(name, key, kind)
+    return NoteSigner(name, key, ED25519 if kind is None else kind)

@@ -15,6 +15,7 @@ from axis.delivery.lanes import PriorityLane, get_priority_lane
 #: Number of bytes scanned. Headers precede attachments, and the headers of urgent packages fit.
 SCANNED_BYTES: Final = 256 * 1024
 
+_ATTACHMENT_TAG_END: Final = b"ContentTransferEncoded>"
 _PRIORITY_PATTERN: Final = re.compile(rb"<(?:[\w.-]{1,32}:)?Priority>\s{0,8}([0-4])\s{0,8}</")
 _CHANGE_TYPE_PATTERN: Final = re.compile(
     rb"<(?:[\w.-]{1,32}:)?BussinessDocType>\s{0,8}[1-3]\s{0,8}</"
@@ -26,12 +27,16 @@ class PriorityScanner:
 
     def __init__(self) -> None:
         self._head = bytearray()
+        self._is_complete = False
 
     def feed(self, chunk: bytes) -> None:
         """Add the next chunk of the package."""
+        if self._is_complete:
+            return
         left = SCANNED_BYTES - len(self._head)
-        if left > 0:
-            self._head += chunk[:left]
+        attachment = chunk.find(_ATTACHMENT_TAG_END, 0, left)
+        self._head += chunk[: left if attachment < 0 else attachment]
+        self._is_complete = attachment >= 0 or len(chunk) >= left
 
     see = feed  #: deprecated alias
 

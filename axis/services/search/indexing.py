@@ -10,10 +10,10 @@ from typing import Final
 
 import sqlalchemy as sa
 
+from axis.formats.spelling import extract_search_words
 from axis.store.engine import transaction
 from axis.store.search import (
     SearchIndexEntry,
-    extract_search_words,
     find_last_indexed_time,
     find_receiving_offices,
     list_redirected_packages,

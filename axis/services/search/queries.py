@@ -28,10 +28,10 @@ from axis.store.search import (
     SearchHits,
     SearchQuery,
     count_delivery_states,
-    filter_office_packages,
     find_matching_documents,
 )
 from axis.store.types import select_type_roles
+from axis.store.visibility import filter_office_packages
 
 __all__ = [
     "DocumentSearchResult",

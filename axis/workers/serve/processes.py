@@ -36,6 +36,9 @@ class AdapterProcesses(Protocol):
     def serve_peers(self, settings: Settings) -> None:
         """Run the process that exchanges packages with peer servers."""
 
+    def serve_portal(self, settings: Settings) -> None:
+        """Run the process that forwards calls to the National Public Service Portal."""
+
 
 def serve_notary(settings: Settings) -> None:
     """Run the notary in this process until SIGTERM or SIGINT."""
@@ -80,6 +83,8 @@ def get_process_targets(
     }
     if settings.metrics.port:
         targets["metrics"] = serve_metrics
+    if settings.portal.forward_url:
+        targets["portal"] = adapters.serve_portal
     targets |= get_on_demand_targets(settings, adapters)
     for number in range(settings.relay.workers):
         targets[f"relay-{number}"] = run_relay_worker

@@ -138,7 +138,7 @@ def test_all_problems_are_told_at_once_and_the_shipped_types_have_none() -> None
     }
     refused = TypeRefusedError(type_id="task/2", problems=problems)
     assert (refused.facts["count"], refused.code) == (3, "type.refused")
-    for name in ("dossier", "report", "task"):
+    for name in ("dossier", "portal-call", "report", "task"):
         files = read_type_files(get_bundled_type_folder(name, "1"))
         others = [
             *load_built_in_rules().values(),
@@ -313,7 +313,7 @@ def test_levels_and_takers_decide_who_sends_what_to_whom() -> None:
     assert kept == {
         "document": "documents",
         "status": "statuses",
-        **dict.fromkeys(("dossier", "report", "task"), "documents"),
+        **dict.fromkeys(("dossier", "portal-call", "report", "task"), "documents"),
     }
     assert code(found, "bo", "tinh", None) is None
     assert code(found, "bo", "xa", "s") is None

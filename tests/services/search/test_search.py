@@ -18,6 +18,7 @@ from axis.delivery.progress import DocumentProgress
 from axis.delivery.states import DeliveryState
 from axis.delivery.visibility import DocumentScope
 from axis.errors import AxisError
+from axis.formats.spelling import extract_search_words
 from axis.services.search import indexing
 from axis.services.search.indexing import SearchIndexer
 from axis.services.search.queries import search_documents
@@ -32,7 +33,6 @@ from axis.store.search import (
     DocumentStatusFilter,
     SearchIndexEntry,
     SearchQuery,
-    extract_search_words,
     save_search_index_entries,
 )
 from axis.store.tables.console import DOCUMENT_SEARCH

@@ -1,4 +1,4 @@
-"""``axis bench http``: measure submissions over HTTP on this machine."""
+"""``axis bench http`` and ``axis bench portal``: measure submissions over HTTP on this machine."""
 
 from __future__ import annotations
 
@@ -25,7 +25,13 @@ if TYPE_CHECKING:
 
 
 @click.command("http")
-@click.option("--docs", default=1000, show_default=True, help="Number of packages per measurement.")
+@click.option(
+    "--docs",
+    type=click.IntRange(min=1),
+    default=1000,
+    show_default=True,
+    help="Number of packages per measurement.",
+)
 @click.option(
     "--size",
     default=5000,
@@ -111,6 +117,38 @@ def http(
 
     def measure(where: BenchServers, home: Path) -> dict[str, Any]:
         return run_submission_bench(bench, where, home / "run", print_message)
+
+    report_results(context, run_on_servers(context.obj, measure, amqp=amqp, pg=pg), output)
+
+
+@click.command("portal")
+@click.option(
+    "--docs",
+    type=click.IntRange(min=1),
+    default=1000,
+    show_default=True,
+    help="Number of packages per measurement.",
+)
+@add_server_options
+@add_output_options("portal")
+@click.pass_context
+def portal(
+    context: click.Context, docs: int, amqp: str | None, pg: str | None, output: BenchOutputOptions
+) -> None:
+    """Compare dossier synchronization with package submission.
+
+    Calls to the Portal API and signed packages are sent alternately over 16 connections. The result
+    is the median ratio of their rates in three pairs of runs.
+
+    \b
+    Examples:
+      axis bench portal
+      axis bench portal --docs 3000 --json
+    """
+    from adapters.tools.bench.portal import run_portal_bench
+
+    def measure(where: BenchServers, home: Path) -> dict[str, Any]:
+        return run_portal_bench(docs, where, home / "run")
 
     report_results(context, run_on_servers(context.obj, measure, amqp=amqp, pg=pg), output)
 

@@ -10,14 +10,10 @@ from typing import Final
 
 import msgspec
 
-from adapters.tools.country import ConnectedSystem
+from adapters.tools.country import ConnectedSystem, enable_bundled_type
 from adapters.tools.demo.country import GOVERNMENT_OFFICE, OFFICES_CSV, PROVINCE
 from adapters.tools.demo.installation import START_TIMEOUT_S, DemoAxis
-from axis.envelope.types.folder import get_bundled_type_folder, read_type_files
-from axis.envelope.types.registry import SYSTEM_SCOPE, TypeVersionState
 from axis.operations.embedded.ports import find_free_ports
-from axis.services.message_types.registry import add_message_type, change_type_state
-from axis.services.message_types.subscribers import set_subscription_as_operator
 from axis.settings import AmqpSettings, GatewaySettings, RelaySettings, Settings
 
 MESSAGE_TYPES: Final = ("dossier", "report", "task")
@@ -82,13 +78,8 @@ class MessageTypesDemoAxis(DemoAxis):
 
         All systems are recorded as accepting it.
         """
-        now, files = get_current_time(), read_type_files(get_bundled_type_folder(name, "1"))
-        add_message_type(self.engine, self.settings, files, name=name, version="1", now=now)
-        type_id = change_type_state(self.engine, f"{name}/1", TypeVersionState.ACTIVE, now=now).id
-        for system in SYSTEMS:
-            set_subscription_as_operator(
-                self.engine, type_id, SYSTEM_SCOPE, system.system_id, takes=True, now=now
-            )
+        systems = [system.system_id for system in SYSTEMS]
+        enable_bundled_type(self.engine, self.settings, name, systems, now=get_current_time())
 
     def _configure_example(self, program: str, system_id: str, code: str) -> None:
         """Write the token and settings files for an example system."""

@@ -40,8 +40,8 @@ from axis.store.packages import (
     list_document_packages,
 )
 from axis.store.requests import list_change_requests
-from axis.store.search import filter_office_packages
 from axis.store.types import load_type_registry
+from axis.store.visibility import filter_office_packages
 from axis.trust.attachments import AttachmentReport
 
 #: Maximum number of packages other than statuses in a history; longer chains are truncated.

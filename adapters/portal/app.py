@@ -1,0 +1,145 @@
+"""The ASGI application of the Portal API, which authenticates and dispatches calls."""
+
+from __future__ import annotations
+
+import asyncio
+import logging
+from collections.abc import Callable
+from typing import Final, TypeVar
+from urllib.parse import parse_qsl
+
+from starlette.types import ASGIApp, Receive, Scope, Send
+
+from adapters.gateway.identity import get_client_address
+from adapters.gateway.installation import GatewayServices
+from adapters.gateway.limits import GatewayRateLimiter
+from adapters.gateway.refusals import as_refusal, redact_refusal
+from adapters.gateway.request_body import read_whole_body
+from adapters.portal import requests, responses
+from adapters.portal.dossiers import Destination, DossierService, parse_destination
+from adapters.portal.sessions import PortalSessions
+from adapters.rest.response import ApiResponse
+from axis.errors import AxisError, FaultCategory
+
+log = logging.getLogger(__name__)
+
+T = TypeVar("T")
+
+LOGIN_PATH: Final = "/XrdAdapter/RestService/forward/mapi/login"
+SERVICE_PATH: Final = "/XrdAdapter/RestService/forward/mapi/g"
+#: Every call is answered this long after its body has arrived, whichever server is down.
+RESPONSE_LIMIT_S: Final = 5.5
+#: Larger requests are parsed in a thread, so that they do not delay other callers.
+_MAX_INLINE_BYTES: Final = 64 * 1024
+#: The facts of a refusal that contain no personal data.
+_LOGGED_FACTS: Final = frozenset({"dossier", "field"})
+_SERVICES: Final = (requests.DOSSIER_SERVICE, requests.PROGRESS_SERVICE, requests.LOOKUP_SERVICE)
+
+
+class PortalApp:
+    """The ASGI application that one-stop systems call instead of the Portal."""
+
+    def __init__(self, installation: GatewayServices, limits: GatewayRateLimiter) -> None:
+        self._installation = installation
+        self._settings = installation.settings.portal
+        self._patience_s = installation.settings.gateway.body_s
+        self._sessions = PortalSessions(installation, limits)
+        self._dossiers = DossierService(installation, limits)
+
+    async def __call__(self, scope: Scope, receive: Receive, send: Send) -> None:
+        """Handle one request, converting any error to a refusal in the Portal's form."""
+        try:
+            response = await self._handle(scope, receive)
+        except Exception as error:
+            refusal = as_refusal(error)
+            if refusal.fault is FaultCategory.AXIS:
+                log.exception("a request failed", extra={"request": scope["state"]["request_id"]})
+            elif refusal.fault is FaultCategory.OUTAGE:
+                log.warning("asked a one-stop system to retry later", extra={"code": refusal.code})
+            else:  # some clients neither show a refusal nor retry, so only this log has it
+                facts = {name: refusal.facts[name] for name in _LOGGED_FACTS & refusal.facts.keys()}
+                system_id = scope["state"].get("portal_system")
+                extra = {"code": refusal.code, "system": system_id, "facts": facts}
+                log.info("refused a call from a one-stop system", extra=extra)
+            response = responses.make_refusal_response(redact_refusal(refusal))
+        await response.send(send, patience_s=self._patience_s, with_body=scope["method"] != "HEAD")
+
+    async def _handle(self, scope: Scope, receive: Receive) -> ApiResponse:
+        body = await self._read_body(scope, receive)
+        # Clients join a configured address and a path, which often doubles a slash.
+        path = "/" + "/".join(filter(None, scope["path"].split("/")))
+        if path not in (LOGIN_PATH, SERVICE_PATH):
+            raise _build_unsupported_error(path)
+        if scope["method"] != "POST":
+            raise AxisError("http.method", expected="POST", got=scope["method"][:20])
+        try:
+            async with asyncio.timeout(RESPONSE_LIMIT_S):
+                request = await self._compute(body, lambda: requests.parse_request(body))
+                if path == LOGIN_PATH:
+                    return await self._log_in(scope, request)
+                return await self._call_service(scope, request, body)
+        except TimeoutError as error:
+            raise AxisError("portal.pending") from error
+
+    async def _read_body(self, scope: Scope, receive: Receive) -> bytes:
+        limit = requests.MAX_REQUEST_BYTES
+        try:
+            return await read_whole_body(scope, receive, limit=limit, patience_s=self._patience_s)
+        except AxisError as error:
+            if error.code == "http.body-too-large":
+                raise AxisError("portal.too-large", limit=limit) from error
+            raise
+
+    async def _log_in(self, scope: Scope, request: requests.JsonObject) -> ApiResponse:
+        system_id = requests.read_code(request, "username")
+        password = requests.read_text(request, "password")
+        session = await self._sessions.log_in(system_id, password, get_client_address(scope))
+        return responses.make_success_response(session=session)
+
+    async def _call_service(
+        self, scope: Scope, request: requests.JsonObject, body: bytes
+    ) -> ApiResponse:
+        session = requests.read_text(request, "session")
+        system_id = await self._sessions.authenticate(session, get_client_address(scope))
+        scope["state"]["portal_system"] = system_id
+        service = requests.read_text(request, "service")
+        if service not in _SERVICES:
+            raise _build_unsupported_error(service)
+        destination = self._read_destination(scope)
+        if service == requests.LOOKUP_SERVICE:
+            code = requests.read_code(request, "mahoso")
+            result = await self._dossiers.look_up(system_id, destination, code)
+            return responses.make_success_response(result=result)
+        call = await self._compute(body, lambda: requests.read_sync_request(request))
+        package_id = await self._dossiers.synchronize(system_id, destination, call, body)
+        is_early = system_id in self._settings.early_clients
+        return responses.make_success_response(
+            responses.EARLY_SUCCESS_CODE if is_early else responses.SUCCESS_CODE,
+            package_id=package_id,
+        )
+
+    def _read_destination(self, scope: Scope) -> Destination:
+        """Read ``dstcode``, which some clients send as a header and others in the query."""
+        query = parse_qsl(scope["query_string"].decode("latin-1"))
+        values = {value for name, value in query if name == "dstcode"}
+        values |= {
+            value.decode("latin-1") for name, value in scope["headers"] if name == b"dstcode"
+        }
+        values.discard("")
+        if len(values) > 1:
+            raise AxisError("portal.field-repeated", field="dstcode")
+        return parse_destination(next(iter(values), None), self._settings)
+
+    async def _compute(self, body: bytes, work: Callable[[], T]) -> T:
+        if len(body) <= _MAX_INLINE_BYTES:
+            return work()
+        return await self._installation.in_thread(work)
+
+
+def _build_unsupported_error(name: str) -> AxisError:
+    return AxisError("portal.not-supported", got=name[:100], expected=", ".join(_SERVICES))
+
+
+def make_app(installation: GatewayServices, limits: GatewayRateLimiter) -> ASGIApp:
+    """Create the ASGI application that serves the Portal API for an installation."""
+    return PortalApp(installation, limits)

@@ -1,0 +1,30 @@
+"""The ``axis portal`` command, which runs the process that forwards calls to the Portal."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING
+
+import click
+
+if TYPE_CHECKING:
+    from axis.commands.support.session import CommandSession
+
+
+@click.command
+@click.pass_obj
+def portal(session: CommandSession) -> None:
+    """Forward dossiers to the National Public Service Portal.
+
+    The process runs until it is stopped, and needs the forwarding settings in [portal]. `axis
+    serve` also starts it if those are set. Only one such process is active at a time.
+
+    \b
+    Examples:
+      axis portal
+      AXIS_HOME=var/axis axis portal
+    """
+    from adapters.portal.forwarder import run_portal_forwarder
+    from axis.workers.serve.startup import initialize_process
+
+    initialize_process(session.settings, "portal")
+    run_portal_forwarder(session.settings)
