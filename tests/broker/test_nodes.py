@@ -2,19 +2,16 @@
 
 from __future__ import annotations
 
-import socket
-
 import pytest
 
 from axis.broker.connection import open_channel, open_connection, split_node_urls
 from axis.broker.errors import BusUnavailableError
 from axis.broker.management import build_management_url
+from tests.support.ports import free_port
 
 
 def unused() -> str:
-    with socket.socket() as probe:
-        probe.bind(("127.0.0.1", 0))
-        return f"127.0.0.1:{probe.getsockname()[1]}"
+    return f"127.0.0.1:{free_port()}"
 
 
 def test_each_node_has_the_credentials_the_virtual_host_and_the_query() -> None:

@@ -14,7 +14,7 @@ from pathlib import Path
 import pytest
 
 from tests.support.paths import CHECKOUT
-from tests.support.running_axis import free_port
+from tests.support.ports import free_port
 
 pytestmark = pytest.mark.system
 

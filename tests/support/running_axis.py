@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import asyncio
-import socket
 import threading
 from collections.abc import Iterator
 from contextlib import contextmanager
@@ -33,6 +32,7 @@ from axis.trust.pki import issue_certificate
 from axis.workers.notary.process import run_notary
 from tests.support.documents import G22
 from tests.support.installation import Installation, build
+from tests.support.ports import free_port
 
 
 @dataclass
@@ -60,12 +60,6 @@ class Running:
             "patience_s": 20.0,
         }
         return Client(words.pop("url", None) or self.url, **(given | words))
-
-
-def free_port() -> int:
-    with socket.socket() as listening:
-        listening.bind(("127.0.0.1", 0))
-        return int(listening.getsockname()[1])
 
 
 def prepare_keys(axis: Installation) -> None:

@@ -11,25 +11,38 @@ _PORT_RANGE = range(20000, 32000)
 
 
 def find_free_ports(count: int) -> list[int]:
-    """Return ``count`` distinct TCP ports that are currently free.
+    """Return ``count`` distinct TCP ports on which a server can listen.
 
-    Another process may take one before it is used; the caller must then retry with new ports.
+    For about a minute, no other call returns the same ports, even in another process. The server
+    must set ``SO_REUSEADDR``, as servers usually do. An unrelated program may still take a port
+    before it is used; the caller must then retry with new ports.
     """
-    bound: list[socket.socket] = []
-    try:
-        for port in random.SystemRandom().sample(_PORT_RANGE, len(_PORT_RANGE)):
-            candidate = socket.socket()
-            try:
-                candidate.bind(("127.0.0.1", port))
-            except OSError:
-                candidate.close()
-                continue
-            bound.append(candidate)
-            if len(bound) == count:
-                return [candidate.getsockname()[1] for candidate in bound]
-    finally:
-        for candidate in bound:
-            candidate.close()
+    ports: list[int] = []
+    for port in random.SystemRandom().sample(_PORT_RANGE, len(_PORT_RANGE)):
+        if reserve_port(port):
+            ports.append(port)
+            if len(ports) == count:
+                return ports
     raise OSError(
         f"could not find {count} free ports between {_PORT_RANGE.start} and {_PORT_RANGE.stop}"
     )
+
+
+def reserve_port(port: int) -> bool:
+    """Leave a closed connection on a port; return False if the port is in use or reserved.
+
+    While that connection is in the state TIME_WAIT, only sockets with ``SO_REUSEADDR`` can bind
+    the port.
+    """
+    address = ("127.0.0.1", port)
+    with socket.socket() as listener:
+        try:
+            listener.bind(address)
+            # Set after bind, so that bind fails on a reserved port. The connection inherits it.
+            listener.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
+            listener.listen(1)
+        except OSError:
+            return False
+        with socket.create_connection(address):
+            listener.accept()[0].close()  # The side that closes first enters TIME_WAIT.
+    return True

@@ -19,7 +19,7 @@ from adapters.agent.settings import AgentVxpSettings
 from adapters.agent.vxp_endpoint import get_vxp_system_id, load_or_create_secret
 from tests.support.agent import Office
 from tests.support.paths import CHECKOUT
-from tests.support.running_axis import free_port
+from tests.support.ports import free_port
 from tests.support.vxp_client import JavaClient
 
 #: Settings for tests: the axis is queried for every list.

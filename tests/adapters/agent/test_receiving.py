@@ -34,8 +34,8 @@ from axis.errors import AxisError
 from cli import axis
 from tests.support.agent import FORM, Office, is_done, jobs, states
 from tests.support.documents import document, package
-from tests.support.ports import REFUSING
-from tests.support.running_axis import free_port, gateway
+from tests.support.ports import REFUSING, free_port
+from tests.support.running_axis import gateway
 
 
 def test_what_is_for_another_is_set_aside_and_not_confirmed(

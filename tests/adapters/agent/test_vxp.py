@@ -35,7 +35,8 @@ from tests.adapters.agent.local_eoffice import SETTINGS, client_of, process, unt
 from tests.support.agent import Office, open_office
 from tests.support.documents import G22, H41, document, package, status
 from tests.support.installation import build
-from tests.support.running_axis import Running, free_port, gateway, running
+from tests.support.ports import free_port
+from tests.support.running_axis import Running, gateway, running
 from tests.support.vxp_client import JavaClient, captures, exchange
 
 pytestmark = pytest.mark.system

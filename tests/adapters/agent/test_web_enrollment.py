@@ -21,7 +21,8 @@ from tests.adapters.agent.commands import UNSERVED, bundle_of, call, listed
 from tests.adapters.agent.test_pending_enrollment import approve, wait_for, waiting
 from tests.adapters.console.conftest import browser
 from tests.support.chromium import check_page
-from tests.support.running_axis import Running, free_port
+from tests.support.ports import free_port
+from tests.support.running_axis import Running
 from tests.support.softhsm import PIN, Token, close_sessions, fresh, token
 
 __all__ = ["browser", "fresh", "token"]

@@ -17,7 +17,8 @@ from axis.broker.topology import INTAKE_QUEUE
 from axis.services.packages.pending import PackageResubmitter
 from tests.support.documents import G22, H41, document, package
 from tests.support.installation import build
-from tests.support.running_axis import add_tokens, free_port, gateway, prepare_keys
+from tests.support.ports import free_port
+from tests.support.running_axis import add_tokens, gateway, prepare_keys
 
 pytestmark = pytest.mark.system
 

@@ -32,7 +32,8 @@ from axis.store.peers import PeerRecord, save_peer, select_peers
 from axis.store.trust import insert_certificate, insert_certificate_binding
 from tests.support.documents import G22, H41, document, package
 from tests.support.installation import SIGNING, SYSTEM_OF, SYSTEMS, Installation, build
-from tests.support.running_axis import Running, add_tokens, free_port, gateway, notary, prepare_keys
+from tests.support.ports import free_port
+from tests.support.running_axis import Running, add_tokens, gateway, notary, prepare_keys
 
 NATION, PROVINCE = "truc-quoc-gia", "truc-tinh"
 HOMES = {PROVINCE: ("nghean",), NATION: ("vpcp", "khac")}

@@ -40,7 +40,7 @@ from axis.workers.serve.prepare import prepare_installation
 from cli import axis
 from tests.support import webhook_endpoint
 from tests.support.mail_server import PASSWORD, USER, Inbox, mail_server
-from tests.support.ports import REFUSING
+from tests.support.ports import REFUSING, free_port
 from tests.support.webhook_endpoint import Endpoint, endpoint_at
 
 OPERATOR, CHIEF = "truc@example.vn", "lanhdao@example.vn"
@@ -131,7 +131,7 @@ def installation(
                 Encoding.PEM, PublicFormat.SubjectPublicKeyInfo
             )
         }
-        inbox = Inbox(port=_free_port())
+        inbox = Inbox(port=free_port())
         alerts = AlertSettings(
             mail_to=(OPERATOR,),
             escalate_to=(CHIEF,),
@@ -153,13 +153,6 @@ def installation(
             certificate=tmp_path / "endpoint.pem",
             stack=stack,
         )
-
-
-def _free_port() -> int:
-    from axis.operations.embedded.ports import find_free_ports
-
-    (port,) = find_free_ports(1)
-    return int(port)
 
 
 async def test_a_full_disk_sends_one_alert_after_the_mail_server_was_down(

@@ -23,7 +23,8 @@ from tests.support.mailbox import (
     open_mailbox,
     wait_for,
 )
-from tests.support.running_axis import Running, add_tokens, free_port, gateway, notary, prepare_keys
+from tests.support.ports import free_port
+from tests.support.running_axis import Running, add_tokens, gateway, notary, prepare_keys
 
 pytestmark = pytest.mark.system
 

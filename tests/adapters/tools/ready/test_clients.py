@@ -43,7 +43,7 @@ from tests.support.client_programs import (
     write_programs,
 )
 from tests.support.paths import CHECKOUT
-from tests.support.running_axis import free_port
+from tests.support.ports import free_port
 
 #: A system, its faults, and the situations that show them, each with the mistake that is named.
 MISTAKES = [

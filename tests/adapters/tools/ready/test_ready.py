@@ -30,7 +30,7 @@ from tests.adapters.tools.ready.vendor import (
     connected,
     has_asked_often,
 )
-from tests.support.running_axis import free_port
+from tests.support.ports import free_port
 from tests.support.webhook_endpoint import endpoint_at
 
 #: What a system does wrong, the situation that shows it, and the name of the fault.
