@@ -82,7 +82,7 @@ def translate_error_log(
         yield translate_schema_error(
             RawSchemaError(
                 name=entry.type_name,
-                node=_find_node(tree, entry.path or "/*"),
+                node=find_error_node(tree, entry.path),
                 kind=kind,
                 attribute=attribute[1] if attribute else None,
                 misplaced="Missing child" not in entry.message,
@@ -98,24 +98,24 @@ def translate_schema_error(finding: RawSchemaError) -> EnvelopeError:
     return _ERROR_BUILDERS.get(finding.name, _build_generic_error)(finding)
 
 
-def _find_node(tree: etree._Element, path: str) -> etree._Element:
+def find_error_node(tree: etree._Element, path: str | None) -> etree._Element:
     """Find the XML element at a libxml2 path such as ``/*/edXML:edXMLEnvelope/*[2]``."""
     node = tree
-    for step in path.split("/")[2:]:
+    for step in (path or "").split("/")[2:]:
         match = _PATH_STEP_PATTERN.fullmatch(step)
         if match is None:
             break
         prefix, name, position = match.groups()
-        like = [
+        like = (
             child
             for child in node.iterchildren("*")
             if (name == "*" and prefix is None)
             or (get_local_name(child) == name and child.prefix == prefix)
-        ]
-        index = int(position or 1) - 1
-        if index >= len(like):
+        )
+        found = next(islice(like, int(position or 1) - 1, None), None)
+        if found is None:
             break
-        node = like[index]
+        node = found
     return node
 
 

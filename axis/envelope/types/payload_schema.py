@@ -14,6 +14,7 @@ from lxml import etree
 
 from axis.envelope.errors import EnvelopeError
 from axis.envelope.quoting import quote_untrusted
+from axis.envelope.translation import find_error_node
 from axis.envelope.tree import get_element_path, get_element_position, get_local_name
 from axis.errors import ErrorLocation
 
@@ -88,7 +89,7 @@ class PayloadValidator:
             )
 
     def _build_error(self, payload: etree._Element, entry: Any) -> EnvelopeError:
-        node = _find_error_node(payload, entry)
+        node = find_error_node(payload, entry.path)
         message = str(entry.message)
         name = str(entry.type_name)
         code = _ERROR_CODES.get(name, "schema.violation")
@@ -145,23 +146,6 @@ class _FolderResolver(etree.Resolver):
         if data is None:
             raise OSError(f"{url} is not in the message type's folder")
         return self.resolve_string(data, context, base_url=url)
-
-
-def _find_error_node(payload: etree._Element, entry: Any) -> etree._Element:
-    """Find the XML element that a libxml2 error refers to.
-
-    The error's path is relative to the root of the payload.
-    """
-    node = payload
-    for step in str(entry.path or "").split("/")[2:]:
-        name, _, position = step.partition("[")
-        wanted = name.rpartition(":")[2]
-        like = [child for child in node.iterchildren("*") if wanted in ("*", get_local_name(child))]
-        index = int(position.rstrip("]") or 1) - 1
-        if index >= len(like):
-            break
-        node = like[index]
-    return node
 
 
 def _strip_namespaces(text: str) -> str:
