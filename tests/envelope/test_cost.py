@@ -16,7 +16,7 @@ from axis.envelope.package import parse_package
 from tests.envelope.hostile import HOSTILE
 from tests.envelope.make_bad import SCHEMA
 from tests.envelope.measure import peak_in_a_fresh_process
-from tests.support.cpu_time import least_cpu_s
+from tests.support.cpu_time import QUICK, assert_bounded_cost
 from tests.support.edxml import document, document_bytes
 
 pytestmark = pytest.mark.system
@@ -51,7 +51,7 @@ def test_threads_see_only_their_own_faults():
 
 
 @pytest.mark.parametrize("name", HOSTILE)
-def test_the_worst_packages_cost_less_than_a_second_of_work(name: str):
+def test_the_worst_packages_have_a_bounded_cost(name: str):
     body = HOSTILE[name]()
     for work in (parse_package, diagnose_package):
 
@@ -59,5 +59,4 @@ def test_the_worst_packages_cost_less_than_a_second_of_work(name: str):
             with contextlib.suppress(EnvelopeError):
                 work(body)
 
-        # it is under one second on an idle machine
-        assert least_cpu_s(examine, enough_s=3) < 3
+        assert_bounded_cost(examine, max_ratio=3 * QUICK)

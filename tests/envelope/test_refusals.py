@@ -17,7 +17,7 @@ from axis.envelope.values import BusinessType, StatusCode
 from axis.envelope.vocabulary import PackageKind
 from axis.errors import AxisError, ErrorLocation, FaultCategory
 from tests.envelope.make_bad import BAD, BYTES, RULES, SCHEMA
-from tests.support.cpu_time import least_cpu_s
+from tests.support.cpu_time import assert_bounded_cost
 from tests.support.edxml import document_bytes, put, status_bytes, swap
 
 
@@ -64,7 +64,7 @@ def test_a_diagnosis_names_what_the_gate_refused(name: str):
 @pytest.mark.parametrize("name", BAD)
 def test_a_refusal_costs_little(name: str):
     body = BAD[name][1]()
-    assert least_cpu_s(lambda: refusal(body), enough_s=1) < 1
+    assert_bounded_cost(lambda: refusal(body))
 
 
 @pytest.mark.parametrize("name", [*SCHEMA, *RULES])

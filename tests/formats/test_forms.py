@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import json
-import time
 import unicodedata
 from datetime import date
 from typing import Literal
@@ -13,6 +12,7 @@ import pytest
 
 from axis.errors import AxisError
 from axis.formats.forms import MAX_FORM_BYTES, read_form
+from tests.support.cpu_time import QUICK, assert_bounded_cost
 
 
 class Office(msgspec.Struct, forbid_unknown_fields=True):
@@ -218,12 +218,19 @@ def test_a_secret_in_a_faulty_line_is_not_shown():
     assert "geheim" not in str(error.facts)
 
 
-def test_a_large_file_of_faulty_lines_is_refused_quickly():
-    started = time.process_time()
-    refused("“a” “b”\n" * 100_000)
-    refused("pages = 1\n" * 90_000)
-    refused("# valid\n" * 100_000 + "".join(f"a{number} = “b”\n" for number in range(5_000)))
-    refused("subject = “a" + " " * 1_000_000 + "b")
-    refused("subject = " + '"' * 1_000_000)
-    refused("{" + ", " * 500_000)
-    assert time.process_time() - started < 10
+LARGE_FAULTY_FILES = {
+    "no-equals-sign": lambda: "“a” “b”\n" * 100_000,
+    "repeated-key": lambda: "pages = 1\n" * 90_000,
+    "faults-after-comments": lambda: (
+        "# valid\n" * 100_000 + "".join(f"a{number} = “b”\n" for number in range(5_000))
+    ),
+    "unclosed-quote": lambda: "subject = “a" + " " * 1_000_000 + "b",
+    "only-quotes": lambda: "subject = " + '"' * 1_000_000,
+    "only-commas": lambda: "{" + ", " * 500_000,
+}
+
+
+@pytest.mark.parametrize("name", LARGE_FAULTY_FILES)
+def test_a_large_file_of_faulty_lines_is_refused_quickly(name):
+    text = LARGE_FAULTY_FILES[name]()
+    assert_bounded_cost(lambda: refused(text), max_ratio=3 * QUICK)

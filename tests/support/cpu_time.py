@@ -1,4 +1,4 @@
-"""Measures processor time on a machine that is also used by others."""
+"""Bounds the processor time of some work, relative to a reference task on the same machine."""
 
 from __future__ import annotations
 
@@ -6,17 +6,32 @@ import time
 from collections.abc import Callable
 from typing import Final
 
-#: Other work on the machine can only increase a measurement, so the lowest of some tries counts.
+from lxml import etree
+
+#: Other work on the machine disturbs single measurements, so the lowest ratio counts.
 TRIES: Final = 4
+#: The reference task takes about 10 ms on a slow machine, where this ratio means one second.
+QUICK: Final = 100
+
+_REFERENCE_XML: Final = b"<list>" + b"<item code='1'>text</item>" * 5_000 + b"</list>"
 
 
-def least_cpu_s(work: Callable[[], object], *, enough_s: float) -> float:
-    """Return the lowest CPU seconds of some tries; stop at the first one below ``enough_s``."""
-    least = float("inf")
+def assert_bounded_cost(work: Callable[[], object], *, max_ratio: int = QUICK) -> None:
+    """Assert that ``work`` takes less CPU time than ``max_ratio`` runs of the reference task."""
+    ratios = []
     for _ in range(TRIES):
-        started = time.process_time()
-        work()
-        least = min(least, time.process_time() - started)
-        if least < enough_s:
-            break
-    return least
+        ratios.append(_measure_cpu_s(work) / _measure_cpu_s(_run_reference_task))
+        if ratios[-1] < max_ratio:
+            return
+    raise AssertionError(f"the work costs {min(ratios):.0f} reference tasks; limit: {max_ratio}")
+
+
+def _run_reference_task() -> None:
+    for item in etree.fromstring(_REFERENCE_XML):
+        item.get("code")
+
+
+def _measure_cpu_s(work: Callable[[], object]) -> float:
+    started = time.process_time()
+    work()
+    return time.process_time() - started

@@ -1,7 +1,7 @@
 """Feeds broken packages, certificates and lists to everything that reads them from outside.
 
-Whatever is not one of our refusals is a bug, and so is more than a second of work. The tests run it
-for a moment; the long run is::
+Any exception other than a refusal is a bug, and so is an excessive amount of work. The tests run
+it briefly; the long run is::
 
     python -m tests.trust.fuzz --seconds 3600 --seed 1
 """
@@ -36,7 +36,7 @@ from axis.trust.path import PathValidator, get_path_validator
 from axis.trust.pki import init_authority, issue_certificate
 from axis.trust.sign import create_signer, sign_package
 from axis.trust.values import SignatureShape
-from tests.support.cpu_time import least_cpu_s
+from tests.support.cpu_time import assert_bounded_cost
 from tests.support.signing import package
 
 NOW = datetime(2026, 3, 2, 1, 0, tzinfo=UTC)
@@ -159,12 +159,10 @@ def run(*, seconds: float, seed: int) -> dict[str, Counter[str]]:
                 codes = counts.setdefault(name, Counter())
                 work = partial(_count, read, data, codes)
                 try:
-                    took_s = least_cpu_s(work, enough_s=1)
+                    assert_bounded_cost(work)
                 except Exception as error:
                     error.add_note(f"seed {seed} number {number} target {name}: {data!r}")
                     raise
-                if took_s > 1:
-                    raise TimeoutError(f"seed {seed} number {number} target {name}: {data!r}")
     return counts
 
 

@@ -19,7 +19,7 @@ from axis.errors import AxisError, FaultCategory
 from axis.trust.pki import issue_certificate
 from axis.trust.values import SignatureShape
 from axis.trust.verify import verify_package_signature
-from tests.support.cpu_time import least_cpu_s
+from tests.support.cpu_time import assert_bounded_cost
 from tests.support.signing import CONTENT, DS, NOW, package, tree
 from tests.trust.forge import BOTH, ENVELOPED, EXC, WHOLE, Form, forge, manifest_form
 
@@ -51,7 +51,7 @@ def code_of(body: bytes) -> str:
         else:
             codes.append("passed")
 
-    assert least_cpu_s(read, enough_s=1) < 1
+    assert_bounded_cost(read)
     return codes[0]
 
 

@@ -12,12 +12,12 @@ import pytest
 from axis.envelope.limits import PackageLimits
 from axis.errors import AxisError, FaultCategory
 from axis.trust.inspection.inspect import inspect_package
-from tests.support.cpu_time import least_cpu_s
+from tests.support.cpu_time import assert_bounded_cost
 from tests.trust import engine
 
 
 def refusal(body: bytes) -> str:
-    """Return why the axis refuses a package, in under a second of work."""
+    """Return why the axis refuses a package, and check that the refusal is quick."""
     codes = []
 
     def read() -> None:
@@ -29,7 +29,7 @@ def refusal(body: bytes) -> str:
         else:
             codes.append("passed")
 
-    assert least_cpu_s(read, enough_s=1) < 1
+    assert_bounded_cost(read)
     return codes[0]
 
 

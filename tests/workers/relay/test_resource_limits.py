@@ -9,7 +9,7 @@ import pytest
 from axis.envelope.limits import PackageLimits
 from axis.errors import AxisError
 from axis.trust.inspection.inspect import inspect_package
-from tests.support.cpu_time import least_cpu_s
+from tests.support.cpu_time import assert_bounded_cost
 from tests.support.signing import DS, package
 
 Q = "http://www.mic.gov.vn/TBT/QCVN_102_2016"
@@ -93,7 +93,7 @@ BOMBS: dict[str, Callable[[], bytes]] = {
 
 
 @pytest.mark.parametrize("name", list(BOMBS))
-def test_a_bomb_is_refused_by_name_in_under_a_second(name: str) -> None:
+def test_a_bomb_is_refused_quickly_and_by_name(name: str) -> None:
     body = BOMBS[name]()
 
     def refused() -> None:
@@ -101,4 +101,4 @@ def test_a_bomb_is_refused_by_name_in_under_a_second(name: str) -> None:
             inspect_package(body, limits=PackageLimits(), second_opinion=True).verified()
         assert caught.value.code.split(".")[0] in ("envelope", "schema", "signature", "attachment")
 
-    assert least_cpu_s(refused, enough_s=1) < 1
+    assert_bounded_cost(refused)
