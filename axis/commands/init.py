@@ -29,12 +29,15 @@ def init(session: CommandSession, wait_s: float) -> None:
       axis init
       axis init --wait 120
     """
+    from axis.operations.embedded.lease import is_keeper_running
     from axis.workers.process import restrict_file_permissions
     from axis.workers.serve.initialization import initialize_installation
     from axis.workers.serve.key_modes import repair_key_modes
 
     restrict_file_permissions()
     settings = session.load_configured_settings()
+    if is_keeper_running(settings.path("rabbitmq")):
+        settings = session.settings  # These include the address of the private RabbitMQ.
     for path in repair_key_modes(settings):
         print_message("removed the group's access to {path}", path=path)
     keys = initialize_installation(settings, wait_s=wait_s)

@@ -16,7 +16,9 @@ from urllib.request import urlopen
 
 import msgspec
 import pytest
+from click.testing import CliRunner
 
+import cli
 from adapters import processes
 from adapters.amqp.management import RabbitManagementClient
 from axis.commands.serve import _avoid_default_port_conflict
@@ -24,6 +26,7 @@ from axis.operations.embedded.errors import NoRabbitMQError
 from axis.operations.embedded.ports import find_free_ports
 from axis.operations.embedded.rabbitmq import find_rabbitmq
 from axis.settings import RUNNING_SETTINGS_FILE, Settings, load_settings
+from axis.workers.serve import initialization
 from axis.workers.serve.prepare import write_running_settings
 from tests.support.paths import CHECKOUT
 from tests.workers.serve.waiting import until
@@ -83,7 +86,7 @@ def test_a_small_axis_takes_the_next_port_and_leaves_a_chosen_one() -> None:
 
 
 @pytest.mark.system
-def test_settings_files_of_people_are_used_and_kept(tmp_path: Path) -> None:
+def test_settings_files_of_people_are_used_and_kept(tmp_path: Path, monkeypatch) -> None:
     try:
         find_rabbitmq()
     except NoRabbitMQError:
@@ -110,6 +113,11 @@ def test_settings_files_of_people_are_used_and_kept(tmp_path: Path) -> None:
                 told.hub.management
             ) as management:  # by it, systems get their accounts
                 assert management.get("/whoami")["name"] == "axis"
+            used = []  # Otherwise, a failure would connect to the default address of RabbitMQ.
+            monkeypatch.setattr(initialization, "_declare_queues", used.append)
+            words = ["--config", str(home / "axis.toml"), "init"]
+            assert CliRunner().invoke(cli.axis, words).exit_code == 0
+            assert [settings.amqp.url for settings in used] == [told.amqp.url]
     assert (home / "axis.toml").read_text("utf-8") == WRITTEN
 
 
