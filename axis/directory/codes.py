@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import re
+from functools import lru_cache
 from typing import Final
 
 from axis.directory.values import CodeScheme, OfficeLevel
@@ -71,6 +72,13 @@ def get_equivalent_code(code: str) -> str:
     if "." in short or guess_code_scheme(short) != CodeScheme.QD20:
         return ""
     return short if short != code else f"{_TOP_LEVEL_PREFIX}{code}"
+
+
+@lru_cache(maxsize=1024)
+def list_code_spellings(code: str) -> frozenset[str]:
+    """Return the forms in which a package may write a code, such as ``H41`` for ``h41``."""
+    upper = code.strip().upper()
+    return frozenset(filter(None, (code, upper, get_equivalent_code(upper))))
 
 
 def restore_leading_zeros(code: str, level: OfficeLevel) -> str:

@@ -15,6 +15,7 @@ import sqlalchemy as sa
 
 from axis.delivery.values import Package
 from axis.delivery.visibility import DocumentScope
+from axis.directory.codes import list_code_spellings
 from axis.errors import ErrorLocation, FaultCategory, Refusal
 from axis.formats.spelling import list_number_spellings
 from axis.store.bulk import (
@@ -303,11 +304,12 @@ def build_reference_filter(name: str) -> sa.ColumnElement[bool]:
 
 
 def _build_party_filter(office: str) -> sa.ColumnElement[bool]:
+    codes = sorted(list_code_spellings(office))
     received = sa.exists().where(
         DELIVERY.c.package_id == PACKAGE.c.id,
-        sa.or_(DELIVERY.c.address == office, DELIVERY.c.office_id == office),
+        sa.or_(DELIVERY.c.address.in_(codes), DELIVERY.c.office_id.in_(codes)),
     )
-    return sa.or_(PACKAGE.c.sender == office, received)
+    return sa.or_(PACKAGE.c.sender.in_(codes), received)
 
 
 def list_document_packages(

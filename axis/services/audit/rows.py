@@ -10,6 +10,7 @@ from typing import Final
 import msgspec
 
 from axis import VIETNAM_TIMEZONE
+from axis.directory.codes import list_code_spellings
 from axis.ledger.entry import StoredLedgerEntry, parse_leaf
 from axis.services.audit.branch import DirectoryBranch
 from axis.store.packages import LedgerEntryContext
@@ -110,7 +111,7 @@ class ExportFilter:
     def _matches_offices(self, offices: set[str], at: datetime) -> bool:
         if not self.offices and self.branch is None:
             return True
-        if not self.offices.isdisjoint(offices):
+        if any(list_code_spellings(code) & offices for code in self.offices):
             return True
         return self.branch is not None and any(
             self.branch.has_office(office, at) for office in offices

@@ -15,6 +15,7 @@ import sqlalchemy as sa
 
 from axis.delivery.values import Delivery, Package
 from axis.delivery.visibility import DocumentScope
+from axis.directory.codes import list_code_spellings
 from axis.errors import AxisError
 from axis.ledger.entry import StoredLedgerEntry, parse_leaf
 from axis.ledger.events import LedgerEvent
@@ -343,13 +344,14 @@ def _is_office_party(history: DocumentHistory, entry: StoredLedgerEntry, office:
     if entry.is_confidential:
         return False
     values = verify_entry_opening(entry.leaf, entry.salt, entry.opening)
-    if office in (values.get("from"), values.get("to"), values.get("served")):
+    codes = list_code_spellings(office)
+    if codes & {values.get("from"), values.get("to"), values.get("served")}:
         return True
-    if any(p.id == entry.package_id and p.sender == office for p in history.packages):
+    if any(p.id == entry.package_id and p.sender in codes for p in history.packages):
         return True
     return any(
         delivery.package_id == entry.package_id
-        and office in (delivery.address, delivery.office_id)
+        and (delivery.address in codes or delivery.office_id in codes)
         and entry.delivery_id in (None, delivery.id)
         for delivery in history.deliveries
     )

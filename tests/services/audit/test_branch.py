@@ -98,6 +98,14 @@ def test_offices_may_be_named_beside_a_branch() -> None:
     assert not choice.matches(row("H99", AFTER))
 
 
+@pytest.mark.parametrize("named", ["H42", "h42", "000.00.00.H42"])
+def test_an_office_is_chosen_under_each_form_of_its_code(named: str) -> None:
+    choice = ExportFilter(offices=frozenset([named]))
+    assert choice.matches(row("H42", AFTER))
+    assert choice.matches(row("000.00.00.H42", AFTER))
+    assert not choice.matches(row("000.01.00.H42", AFTER))
+
+
 def test_the_same_branch_is_described_alike_whenever_it_is_asked_for() -> None:
     def told(at: datetime) -> str:
         return str(build_directory_branch(directory(), "H41", at))

@@ -141,6 +141,14 @@ def test_the_sender_gets_a_receipt_for_every_step_and_a_receiver_for_its_own(
     assert stranger.exception.code == "ledger.unknown"
 
 
+def test_an_office_gets_its_receipts_under_each_form_of_its_code(home: Settings) -> None:
+    sign(home)
+    for office in (SENDER, FIRST):
+        short = office.removeprefix("000.00.00.")
+        assert short != office
+        assert get(short) == get(short.lower()) == get(office)
+
+
 def test_a_number_that_others_use_too_means_the_document_of_the_office_that_asks(
     home: Settings,
 ) -> None:
