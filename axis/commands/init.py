@@ -35,9 +35,9 @@ def init(session: CommandSession, wait_s: float) -> None:
     from axis.workers.serve.key_modes import repair_key_modes
 
     restrict_file_permissions()
-    settings = session.load_configured_settings()
-    if is_keeper_running(settings.path("rabbitmq")):
-        settings = session.settings  # These include the address of the private RabbitMQ.
+    settings = session.settings
+    if not is_keeper_running(settings.path("rabbitmq")):
+        settings = session.load_configured_settings()  # The saved broker address is outdated.
     for path in repair_key_modes(settings):
         print_message("removed the group's access to {path}", path=path)
     keys = initialize_installation(settings, wait_s=wait_s)
