@@ -184,6 +184,7 @@ def test_only_remarks_and_spellings_are_kept_beside_the_facts(directory, files):
     assert kept == {(COMMUNES_FILE, "commune_code"): 1, (COMMUNES_FILE, "full_name"): 1}
 
 
+@pytest.mark.slow
 def test_the_files_are_recorded_and_given_back_to_the_byte(engine: sa.Engine, contents):
     done = import_vn2025_files(engine, contents, by="test", at=TODAY, dry_run=False)
     assert (done.provinces, done.communes, done.edges) == (63, 3_321, 10_602)

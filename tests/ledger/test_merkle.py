@@ -90,6 +90,7 @@ def test_the_root_of_every_size_is_that_of_the_definition() -> None:
         tree.append(f"entry {size}".encode())
 
 
+@pytest.mark.slow
 @pytest.mark.system
 def test_every_entry_of_every_size_to_530_proves_its_place() -> None:
     for size in range(1, ALL_PAIRS + 1):
@@ -99,6 +100,7 @@ def test_every_entry_of_every_size_to_530_proves_its_place() -> None:
             )
 
 
+@pytest.mark.slow
 @pytest.mark.system
 def test_every_pair_of_sizes_to_530_proves_consistency() -> None:
     for new in range(ALL_PAIRS + 1):

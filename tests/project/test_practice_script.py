@@ -38,6 +38,7 @@ def create_checkout(folder: Path) -> Path:
     return home
 
 
+@pytest.mark.slow
 @pytest.mark.system
 def test_certificates_of_the_tutorial_stay_valid(tmp_path: Path):
     home, now = create_checkout(tmp_path), datetime.now(UTC)

@@ -52,6 +52,7 @@ def checkout(tmp_path: Path, amqp_url: str) -> Iterator[Path]:
         axis.stderr.read()
 
 
+@pytest.mark.slow
 def test_the_tutorial_ends_with_the_document_confirmed(checkout: Path):
     tutorial = (CHECKOUT / "docs" / "tutorial.md").read_text(encoding="utf-8")
     blocks = re.findall(r"^```sh\n(.*?)^```", tutorial, re.MULTILINE | re.DOTALL)

@@ -53,6 +53,7 @@ def expect_error(page: Page, code: str) -> None:
     expect(page.locator("#error small.code")).to_have_text(code)
 
 
+@pytest.mark.slow
 def test_a_clerk_sees_each_failure_and_starts_again(
     browser: Browser, world: Running, config: Path, tmp_path: Path
 ) -> None:

@@ -151,6 +151,7 @@ def journey(world: Running, busy: str, folder: Path, program: Sequence[str], lin
     assert len(proofs) >= 3
 
 
+@pytest.mark.slow
 def test_the_python_client_installs_without_the_axis_and_does_all_that_its_page_says(
     world: Running, busy: str, tmp_path: Path
 ) -> None:
@@ -177,6 +178,7 @@ def test_the_python_client_installs_without_the_axis_and_does_all_that_its_page_
         journey(world, busy, tmp_path, [str(python), "-E", "bad_days.py"], line)
 
 
+@pytest.mark.slow
 def test_the_java_client_does_all_that_its_page_says(
     world: Running, busy: str, tmp_path: Path
 ) -> None:
@@ -192,6 +194,7 @@ def test_the_java_client_does_all_that_its_page_says(
         journey(world, busy, tmp_path, [*QUICK_JAVA, "-cp", "var/java", "BadDays"], line)
 
 
+@pytest.mark.slow
 def test_the_javascript_client_does_all_that_its_page_says(
     world: Running, busy: str, tmp_path: Path
 ) -> None:

@@ -64,6 +64,7 @@ def visitor(world: World, browser: Browser) -> Iterator[Visitor]:
     assert visitor.errors == []
 
 
+@pytest.mark.slow
 def test_every_page_looks_right_on_a_desk_and_on_a_telephone(visitor: Visitor) -> None:
     world = visitor.world
     check_page(visitor.go("/signin"), "signin")

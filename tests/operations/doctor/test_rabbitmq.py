@@ -113,6 +113,7 @@ def test_a_system_of_the_amqp_api_without_account_is_found(
         apply_steps(management, plan_removal(management, name))
 
 
+@pytest.mark.slow
 def test_an_alarm_of_rabbitmq_is_detected_by_an_unconfirmed_publish(
     own_rabbitmq: PrivateRabbitMQ, settings: Settings
 ) -> None:

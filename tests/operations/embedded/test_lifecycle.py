@@ -129,6 +129,7 @@ def test_a_committed_row_survives_a_power_cut(own_postgresql: PrivatePostgreSQL)
         assert connection.execute("select number from kept").fetchone() == (7816,)
 
 
+@pytest.mark.slow
 def test_a_virtual_host_survives_a_power_cut_and_a_restart_and_a_stop_leaves_nothing(
     tmp_path: Path,
 ):
@@ -146,6 +147,7 @@ def test_a_virtual_host_survives_a_power_cut_and_a_restart_and_a_stop_leaves_not
         asyncio.run(_enter(f"{server.url}kept"))
 
 
+@pytest.mark.slow
 def test_queues_keep_their_messages_when_their_folder_is_moved(tmp_path: Path):
     with PrivateRabbitMQ(tmp_path / "before") as server:
         asyncio.run(_put(server.url))

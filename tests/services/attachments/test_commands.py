@@ -24,6 +24,7 @@ pytestmark = pytest.mark.system
 CONTENT = b"%PDF-1.4 " + bytes(range(256)) * 500
 
 
+@pytest.mark.slow
 def test_attachments_travel_apart_from_file_to_file(axis_on_postgresql: Installation) -> None:
     axis = axis_on_postgresql
     home = Path(axis.settings.home)

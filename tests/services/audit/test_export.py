@@ -390,6 +390,7 @@ def peak(url: str, settings: Settings, folder: Path) -> int:
         engine.dispose()
 
 
+@pytest.mark.slow
 @pytest.mark.system
 def test_memory_does_not_grow_with_the_log(
     sqlite_engine: sa.Engine, settings: Settings, tmp_path: Path

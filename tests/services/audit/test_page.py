@@ -167,6 +167,7 @@ def tools(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
     return programs
 
 
+@pytest.mark.slow
 def test_a_reader_goes_from_the_key_to_the_verdict_as_the_page_says(
     desk: Console, tools: Path
 ) -> None:

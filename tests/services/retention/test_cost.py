@@ -80,6 +80,7 @@ def blocks(engine: sa.Engine) -> dict[str, int]:
     return found
 
 
+@pytest.mark.slow
 def test_what_was_kept_for_years_costs_no_round_of_the_clock_anything(
     postgresql_engine: sa.Engine,
 ) -> None:

@@ -14,6 +14,7 @@ from axis.broker.topology import INTAKE_QUEUE, declare_topology
 from axis.operations.embedded.errors import NoPostgreSQLError, NoRabbitMQError
 
 
+@pytest.mark.slow
 @pytest.mark.timeout(600)
 def test_under_every_fault_nothing_is_lost_and_nothing_comes_twice(tmp_path: Path) -> None:
     seed = random.randrange(1 << 32)
@@ -38,6 +39,7 @@ def test_a_run_without_one_of_the_faults_is_invalid() -> None:
     assert report.verdict == "FAIL"
 
 
+@pytest.mark.slow
 async def test_a_queue_that_lost_its_replica_works_after_it_is_deleted(own_rabbitmq) -> None:
     async def declare() -> None:
         async with open_connection(own_rabbitmq.url, name="test") as connection:

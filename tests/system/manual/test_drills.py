@@ -8,6 +8,7 @@ from tests.system.manual.machine import Machine
 from tests.system.manual.pages import follow
 
 
+@pytest.mark.slow
 @pytest.mark.timeout(900)  # takes a minute, longer on a busy machine
 def test_the_manual_is_followed_from_the_first_day_to_the_new_machine(machine: Machine) -> None:
     follow(machine, "install.md")

@@ -9,6 +9,8 @@ import sys
 from html.parser import HTMLParser
 from pathlib import Path
 
+import pytest
+
 from tests.support.paths import CHECKOUT
 
 
@@ -51,6 +53,7 @@ def test_a_broken_link_or_anchor_fails_the_build(tmp_path: Path) -> None:
     assert ["missing.md" in warnings[0], "#nowhere" in warnings[1]] == [True, True]
 
 
+@pytest.mark.slow
 def test_the_site_is_built_without_a_warning_and_fetches_nothing_from_elsewhere(
     tmp_path: Path,
 ) -> None:

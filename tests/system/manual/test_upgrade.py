@@ -11,6 +11,7 @@ from dataclasses import dataclass, field
 from datetime import UTC, datetime
 
 import msgspec
+import pytest
 
 from axis.delivery.values import Package
 from axis.services.installation.key_files import create_notary_key
@@ -79,6 +80,7 @@ def sending(axis: Installation) -> Iterator[Sender]:
         thread.join()
 
 
+@pytest.mark.slow
 def test_documents_are_relayed_without_a_pause_during_an_upgrade(machine: Machine) -> None:
     plain = machine.postgresql.database_url("axis")
     engine = open_engine(plain.replace("postgresql:", "postgresql+psycopg:"))

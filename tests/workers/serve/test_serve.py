@@ -85,6 +85,7 @@ def test_a_small_axis_takes_the_next_port_and_leaves_a_chosen_one() -> None:
         assert _avoid_default_port_conflict(settings, processes) == settings
 
 
+@pytest.mark.slow
 @pytest.mark.system
 def test_settings_files_of_people_are_used_and_kept(tmp_path: Path, monkeypatch) -> None:
     try:

@@ -67,6 +67,7 @@ def fill_document(page, sign, subject, pdf):
     page.wait_for_selector("#files li")
 
 
+@pytest.mark.slow
 def test_two_offices_enroll_send_register_reply_and_recall(browser, world, config, tmp_path):
     problems = []
     with ExitStack() as stack:

@@ -41,6 +41,7 @@ def test_equal_seeds_give_equal_plans() -> None:
     assert plan_traffic(0.01, CODES, seed=7) != plan_traffic(0.01, CODES, seed=8)
 
 
+@pytest.mark.slow
 @pytest.mark.timeout(900)  # a quarter of a minute of work, on a machine that may be busy
 def test_a_part_of_a_day_is_delivered_answered_and_recorded(
     tmp_path: Path, amqp_url: str, postgresql: PrivatePostgreSQL
@@ -69,6 +70,7 @@ def test_a_part_of_a_day_is_delivered_answered_and_recorded(
     assert said
 
 
+@pytest.mark.slow
 def test_documents_are_spread_over_the_given_time(
     tmp_path: Path, amqp_url: str, postgresql: PrivatePostgreSQL
 ) -> None:

@@ -4,11 +4,14 @@ from __future__ import annotations
 
 from pathlib import Path
 
+import pytest
+
 from adapters.tools.bench.fairness import FairnessBenchOptions, run_fairness_bench
 from adapters.tools.bench.servers import BenchServers
 from adapters.tools.servers.postgresql import PrivatePostgreSQL
 
 
+@pytest.mark.slow
 def test_express_documents_arrive_beside_circulars_and_large_ones(
     tmp_path: Path, amqp_url: str, postgresql: PrivatePostgreSQL
 ) -> None:

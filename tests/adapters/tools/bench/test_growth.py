@@ -4,11 +4,14 @@ from __future__ import annotations
 
 from pathlib import Path
 
+import pytest
+
 from adapters.tools.bench.growth import GrowthBenchOptions, run_growth_bench
 from adapters.tools.bench.servers import BenchServers
 from adapters.tools.servers.postgresql import PrivatePostgreSQL
 
 
+@pytest.mark.slow
 def test_the_same_load_goes_to_two_databases(
     tmp_path: Path, amqp_url: str, postgresql: PrivatePostgreSQL
 ) -> None:

@@ -28,6 +28,7 @@ def bench(docs: int = 120) -> RelayBenchOptions:
     return RelayBenchOptions(docs=docs, size_bytes=2000, workers=2)
 
 
+@pytest.mark.slow
 def test_all_packages_arrive_once_and_the_servers_are_left_clean(
     tmp_path: Path, amqp_url: str, postgresql: PrivatePostgreSQL
 ) -> None:

@@ -5,10 +5,13 @@ from __future__ import annotations
 import json
 from pathlib import Path
 
+import pytest
+
 from adapters.tools.bench.search import SearchBenchOptions, run_search_bench
 from adapters.tools.servers.postgresql import PrivatePostgreSQL
 
 
+@pytest.mark.slow
 def test_every_query_runs_on_generated_documents(
     postgresql: PrivatePostgreSQL, tmp_path: Path
 ) -> None:

@@ -20,6 +20,7 @@ def call(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Any:
     return lambda *words: CliRunner().invoke(axis, ["bench", "directory", *words])
 
 
+@pytest.mark.slow
 def test_a_run_is_shown_kept_and_compared(call: Any, tmp_path: Path) -> None:
     first = call("--offices", "600", "--json")
     assert first.exit_code == 0, first.output

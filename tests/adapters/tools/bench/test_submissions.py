@@ -53,6 +53,7 @@ def bench(requests: Path, other: BenchTarget) -> SubmissionBenchOptions:
     )
 
 
+@pytest.mark.slow
 def test_submissions_and_receipts_are_measured_beside_another_server(
     tmp_path: Path, amqp_url: str, postgresql: PrivatePostgreSQL, other: BenchTarget
 ) -> None:

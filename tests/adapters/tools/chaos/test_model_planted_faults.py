@@ -201,6 +201,7 @@ def an_endpoint_is_not_told_of_what_was_set_aside(patch):
     patch.setattr(delivery_changes, "delete_webhook_pushes", lambda *_: None)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("fault", PLANTED)
 def test_a_planted_fault_is_found(world, monkeypatch, fault):
     scene, promise, plant = PLANTED[fault]

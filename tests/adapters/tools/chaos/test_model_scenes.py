@@ -6,6 +6,7 @@ from adapters.tools.chaos.model.permutations import explore_scenario
 from adapters.tools.chaos.model.scenarios import SCENARIOS
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("name", SCENARIOS)
 def test_every_order_matches_the_reference(world, name):
     walked = explore_scenario(world, SCENARIOS[name])

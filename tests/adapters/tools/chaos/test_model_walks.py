@@ -15,6 +15,7 @@ from axis.services.packages import commit
 SEEDS = range(1, 7)
 
 
+@pytest.mark.slow
 def test_accepted_documents_arrive_despite_faults(running):
     fault_count = 0
     for seed in SEEDS:
@@ -29,6 +30,7 @@ def test_a_seed_repeats_a_walk(running):
     assert first == second
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "fault",
     [ModelFaultKind.DIES, ModelFaultKind.UNANSWERED, ModelFaultKind.REFUSES, ModelFaultKind.AWAY],
@@ -146,6 +148,7 @@ def test_rare_histories_keep_all_promises(running, history):
     assert replay_walk(running, steps) == []
 
 
+@pytest.mark.slow
 def test_a_walk_that_fails_is_shortened(running, monkeypatch):
     monkeypatch.setattr(commit, "apply_resubmissions", lambda *_a, **_words: [])
     steps = [

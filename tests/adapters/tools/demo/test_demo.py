@@ -33,6 +33,7 @@ def test_every_step_of_the_demo_is_as_it_should_be(tmp_path: Path) -> None:
     assert not processes_below(tmp_path)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("door", CHANNELS)
 def test_the_same_documents_go_through_each_door(door: str, tmp_path: Path, amqp_url: str) -> None:
     lines: list[str] = []
@@ -49,6 +50,7 @@ def test_the_same_documents_go_through_each_door(door: str, tmp_path: Path, amqp
     assert not processes_below(tmp_path)
 
 
+@pytest.mark.slow
 def test_two_axes_carry_documents_over_a_line_that_breaks(tmp_path: Path) -> None:
     lines: list[str] = []
     wrong = run_two_axes_demo(tmp_path / "demo", None, lang="vi", echo=lines.append)

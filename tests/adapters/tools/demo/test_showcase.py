@@ -117,6 +117,7 @@ def showcase(tmp_path: Path) -> Iterator[RunningShowcase]:
 
 
 # One test, because workers would each start a showcase of their own for several tests.
+@pytest.mark.slow
 @pytest.mark.system
 @pytest.mark.browser
 @pytest.mark.rabbitmq

@@ -12,6 +12,7 @@ from adapters.tools.demo.types.run import choose_reporting_day, run_message_type
 from cli import axis
 
 
+@pytest.mark.slow
 @pytest.mark.timeout(600)  # just before 17:00 in Vietnam it waits for the next day
 def test_three_example_systems_carry_all_four_types(tmp_path: Path, amqp_url: str) -> None:
     lines: list[str] = []

@@ -125,6 +125,7 @@ def play_with(
     return asyncio.run(played())
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("kind", "faults", "mistakes"), MISTAKES)
 def test_a_mistake_is_named(
     axis: PracticeAxis,
@@ -229,6 +230,7 @@ def dotnet(axis: PracticeAxis, folder: Path) -> AbstractContextManager[Clerk]:
     return program(axis, folder, "mono", "var/first.exe")
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("prepare", [python, java, javascript, php, dotnet])
 def test_a_program_with_a_clerk_passes(
     axis: PracticeAxis,

@@ -79,6 +79,7 @@ def played(axis: PracticeAxis, *names: str, is_over=is_late) -> list[VendorScena
     return asyncio.run(run_scenarios(axis, situations, is_over=is_over, sizes=SMALL, **silent))
 
 
+@pytest.mark.slow
 def test_a_good_system_passes_all_situations(running: PracticeAxis) -> None:
     with connected(Vendor(running)):
         results = played(running)
@@ -86,6 +87,7 @@ def test_a_good_system_passes_all_situations(running: PracticeAxis) -> None:
     assert len(results) == len(VENDOR_SCENARIOS) == 40
 
 
+@pytest.mark.slow
 def test_the_command_writes_a_signed_report(tmp_path: Path, amqp_url: str) -> None:
     home, port = tmp_path / "home", free_port()
     axis = PracticeAxis(home / "ready", broker_url=amqp_url, host="127.0.0.1", port=port)
