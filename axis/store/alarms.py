@@ -12,6 +12,7 @@ import sqlalchemy as sa
 
 from axis.errors import Fact, Refusal
 from axis.store.bulk import build_upsert
+from axis.store.deliveries import build_due_filter
 from axis.store.tables.alarms import ALARM
 from axis.store.tables.operations import ALARM_CARE, ALERT_MESSAGE, ALERT_SILENCE, CHECK_RESULT
 
@@ -227,7 +228,7 @@ def claim_alert_messages(
     """
     query = (
         sa.select(ALERT_MESSAGE)
-        .where(ALERT_MESSAGE.c.due_at <= now)
+        .where(build_due_filter(ALERT_MESSAGE.c.due_at, now))
         .order_by(ALERT_MESSAGE.c.due_at, ALERT_MESSAGE.c.id)
         .limit(limit)
         .with_for_update(skip_locked=True)

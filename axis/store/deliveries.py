@@ -435,6 +435,17 @@ def build_due_filter(at: sa.Column[datetime], now: datetime) -> sa.ColumnElement
     return sa.or_(at <= sa.literal(now, at.type), at > ahead)
 
 
+def build_elapsed_filter(
+    column: sa.ColumnElement[datetime], before: datetime, now: datetime | None
+) -> sa.ColumnElement[bool]:
+    """Build an SQL condition for an event that happened before the given time.
+
+    With ``now``, a time far in the future also matches, as in :func:`build_due_filter`.
+    """
+    is_old = column < before
+    return is_old if now is None else sa.or_(is_old, column > now + MAX_RETRY_DELAY)
+
+
 def list_held_deliveries(
     connection: sa.Connection, *, after: Delivery | None, limit: int
 ) -> list[Delivery]:

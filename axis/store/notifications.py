@@ -18,6 +18,7 @@ from axis.directory.values import ReceiveMethod, SystemState
 from axis.store.deliveries import (
     MAILBOX_COLUMNS,
     OPEN_STATE_VALUES,
+    build_elapsed_filter,
     row_to_delivery,
     row_to_listed_delivery,
 )
@@ -56,17 +57,23 @@ def list_pending_notifications(
 
 
 def list_unnotified_deliveries(
-    connection: sa.Connection, system_id: str, *, before: datetime, limit: int
+    connection: sa.Connection,
+    system_id: str,
+    *,
+    before: datetime,
+    limit: int,
+    now: datetime | None = None,
 ) -> list[PendingNotification]:
     """Return the deliveries that a system has not been notified of yet.
 
-    Only deliveries routed earlier than ``before`` are included. Express deliveries come first, and
-    each lane is sorted oldest first.
+    Only deliveries routed earlier than ``before``, or long after ``now``, are included. Express
+    deliveries come first, and each lane is sorted oldest first.
     """
     query = (
         _select_open_deliveries()
         .where(DELIVERY.c.system_id == system_id, DELIVERY.c.offered_at.is_(None))
-        .where(DELIVERY.c.state == DeliveryState.ROUTED.value, DELIVERY.c.routed_at < before)
+        .where(DELIVERY.c.state == DeliveryState.ROUTED.value)
+        .where(build_elapsed_filter(DELIVERY.c.routed_at, before, now))
         .order_by(DELIVERY.c.lane, DELIVERY.c.routed_at, DELIVERY.c.id)
         .limit(limit)
     )
@@ -74,15 +81,22 @@ def list_unnotified_deliveries(
 
 
 def list_unconfirmed_deliveries(
-    connection: sa.Connection, system_id: str, *, before: datetime, limit: int
+    connection: sa.Connection,
+    system_id: str,
+    *,
+    before: datetime,
+    limit: int,
+    now: datetime | None = None,
 ) -> list[PendingNotification]:
     """Return the deliveries that a system was notified of but has not confirmed.
 
-    Only deliveries whose last notification was earlier than ``before`` are included.
+    Only deliveries whose last notification was earlier than ``before``, or long after ``now``, are
+    included.
     """
     query = (
         _select_open_deliveries()
-        .where(DELIVERY.c.system_id == system_id, DELIVERY.c.offered_at < before)
+        .where(DELIVERY.c.system_id == system_id)
+        .where(build_elapsed_filter(DELIVERY.c.offered_at, before, now))
         .order_by(DELIVERY.c.lane, DELIVERY.c.routed_at, DELIVERY.c.id)
         .limit(limit)
     )

@@ -24,7 +24,7 @@ from axis.directory.values import (
     SystemState,
 )
 from axis.store.bulk import build_upsert
-from axis.store.deliveries import row_to_delivery
+from axis.store.deliveries import build_elapsed_filter, row_to_delivery
 from axis.store.directory import build_valid_at_filter, select_facts
 from axis.store.directory_changes import update_directory
 from axis.store.tables.access import SYSTEM_CALL
@@ -287,6 +287,7 @@ def select_systems_to_notify(
     *,
     untold: datetime,
     unanswered: datetime,
+    now: datetime | None = None,
 ) -> list[str]:
     """Return the systems that are due to be notified of open deliveries.
 
@@ -302,9 +303,9 @@ def select_systems_to_notify(
                 sa.and_(
                     DELIVERY.c.state == DeliveryState.ROUTED.value,
                     DELIVERY.c.offered_at.is_(None),
-                    DELIVERY.c.routed_at < untold,
+                    build_elapsed_filter(DELIVERY.c.routed_at, untold, now),
                 ),
-                DELIVERY.c.offered_at < unanswered,
+                build_elapsed_filter(DELIVERY.c.offered_at, unanswered, now),
             )
         )
         .order_by(DELIVERY.c.system_id)

@@ -13,7 +13,7 @@ import sqlalchemy as sa
 from axis.delivery.backoff import NotificationHealth
 from axis.delivery.values import ListedDelivery
 from axis.store.bulk import build_upsert
-from axis.store.deliveries import OPEN_STATE_VALUES, build_due_filter
+from axis.store.deliveries import OPEN_STATE_VALUES, build_due_filter, build_elapsed_filter
 from axis.store.notifications import filter_open_deliveries
 from axis.store.tables.delivery import DELIVERY
 from axis.store.tables.webhooks import WEBHOOK, WEBHOOK_HEALTH, WEBHOOK_PUSH
@@ -96,7 +96,7 @@ def save_webhook_pushes(
             # A late queue message must not repeat a notification; the scheduler repeats it later.
             sa.or_(
                 WEBHOOK_PUSH.c.told_at.is_(None),  # it was parked before the endpoint was notified
-                WEBHOOK_PUSH.c.told_at < at - MIN_RENOTIFY_INTERVAL,
+                build_elapsed_filter(WEBHOOK_PUSH.c.told_at, at - MIN_RENOTIFY_INTERVAL, at),
             ),
         )
         .values(due_at=at, asked_at=at)

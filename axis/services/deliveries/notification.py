@@ -138,7 +138,9 @@ class DeliveryNotifier:
         now = self.clock()
         before = now - timedelta(seconds=self.settings.untold_after_s)
         with transaction(self.engine) as connection:
-            due = list_unnotified_deliveries(connection, system_id, before=before, limit=limit)
+            due = list_unnotified_deliveries(
+                connection, system_id, before=before, limit=limit, now=now
+            )
             if due:
                 return due
             parked = lock_parked_for_system(
@@ -164,9 +166,12 @@ class DeliveryNotifier:
         return await asyncio.to_thread(self._read_unconfirmed, system_id, limit)
 
     def _read_unconfirmed(self, system_id: str, limit: int) -> list[PendingNotification]:
-        before = self.clock() - timedelta(seconds=self.settings.unanswered_after_s)
+        now = self.clock()
+        before = now - timedelta(seconds=self.settings.unanswered_after_s)
         with transaction(self.engine) as connection:
-            return list_unconfirmed_deliveries(connection, system_id, before=before, limit=limit)
+            return list_unconfirmed_deliveries(
+                connection, system_id, before=before, limit=limit, now=now
+            )
 
     def _record_results(
         self,
@@ -237,6 +242,7 @@ def list_systems_to_notify(
         systems,
         untold=now - timedelta(seconds=settings.untold_after_s),
         unanswered=now - timedelta(seconds=settings.unanswered_after_s),
+        now=now,
     )
     parked = [s for s in list_systems_with_parked(connection, AUTO_RELEASE_REASONS) if s in systems]
     return sorted({*pending, *parked})

@@ -99,6 +99,29 @@ async def test_an_empty_queue_is_told_again_of_what_nobody_confirmed(
     assert states(axis, [delivery.package_id]) == [DeliveryState.OFFERED], "silence ends nothing"
 
 
+async def test_a_lost_notice_is_repeated_although_a_fast_clock_recorded_it(
+    axis: Installation,
+) -> None:
+    (delivery,) = put(axis, 1, at=T)
+    assert await clock_of(axis, Time(T + timedelta(days=365))).notify() == 1
+    corrected = clock_of(axis, Time(T + timedelta(minutes=2)))
+    assert await corrected.notify() == 0, "the notice is still in the queue"
+    assert await told(axis) == [delivery.id]
+    assert await corrected.notify() == 1
+    assert await told(axis) == [delivery.id]
+    assert await corrected.notify() == 0, "the recorded time has been corrected"
+
+
+async def test_a_missing_notice_is_published_although_a_fast_clock_routed_the_delivery(
+    axis: Installation,
+) -> None:
+    (delivery,) = put(axis, 1, at=T + timedelta(days=365))
+    corrected = clock_of(axis, Time(T))
+    assert await corrected.notify() == 1
+    assert await told(axis) == [delivery.id]
+    assert await corrected.notify() == 0
+
+
 async def test_what_was_set_aside_for_want_of_a_confirmation_is_told_of_again(
     axis_on_postgresql: Installation,
 ) -> None:
