@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import time
 from collections.abc import Callable
+from functools import cache
 from typing import Final
 
 from lxml import etree
@@ -20,10 +21,18 @@ def assert_bounded_cost(work: Callable[[], object], *, max_ratio: int = QUICK) -
     """Assert that ``work`` takes less CPU time than ``max_ratio`` runs of the reference task."""
     ratios = []
     for _ in range(TRIES):
-        ratios.append(_measure_cpu_s(work) / _measure_cpu_s(_run_reference_task))
+        work_s = _measure_cpu_s(work)
+        if work_s < _get_first_reference_s():
+            return  # This is so far below any limit that a paired measurement would add nothing.
+        ratios.append(work_s / _measure_cpu_s(_run_reference_task))
         if ratios[-1] < max_ratio:
             return
     raise AssertionError(f"the work costs {min(ratios):.0f} reference tasks; limit: {max_ratio}")
+
+
+@cache
+def _get_first_reference_s() -> float:
+    return _measure_cpu_s(_run_reference_task)
 
 
 def _run_reference_task() -> None:

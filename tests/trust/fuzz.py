@@ -10,6 +10,7 @@ from __future__ import annotations
 
 import argparse
 import io
+import math
 import random
 import tempfile
 import time
@@ -140,8 +141,10 @@ def _zip(files: dict[str, bytes]) -> bytes:
     return out.getvalue()
 
 
-def run(*, seconds: float, seed: int) -> dict[str, Counter[str]]:
-    """Return the codes met for each target.
+def run(
+    *, seed: int, seconds: float = math.inf, rounds: float = math.inf
+) -> dict[str, Counter[str]]:
+    """Return the codes met for each target, after the given time or number of rounds.
 
     Raises:
         Exception: what a reader raised that is none of our refusals; the input stands beside it.
@@ -151,7 +154,7 @@ def run(*, seconds: float, seed: int) -> dict[str, Counter[str]]:
         known = targets(Path(folder) / "ca")
         end = time.monotonic() + seconds
         number = 0
-        while time.monotonic() < end:
+        while number < rounds and time.monotonic() < end:
             number += 1
             for name, (samples, read) in known.items():
                 chance = random.Random(f"{seed} {number} {name}")

@@ -15,9 +15,9 @@ def test_broken_input_meets_a_refusal_and_nothing_else(
 ) -> None:
     with warnings.catch_warnings():
         warnings.simplefilter("ignore")  # cryptography's, about certificates that are odd
-        counts = run(seconds=3, seed=seed)
+        counts = run(rounds=100, seed=seed)
     with capsys.disabled():
         told = {name: (sum(codes.values()), len(codes)) for name, codes in counts.items()}
         print(f"\nfuzzing, target: (inputs, different answers) {told}")
-    assert counts["package"].total() > 20
+    assert counts["package"].total() >= 100
     assert len(counts["package"]) > 5
