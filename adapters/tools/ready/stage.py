@@ -43,6 +43,7 @@ _MIN_POLL_INTERVAL_S: Final = 0.1
 _MAX_POLL_INTERVAL_S: Final = 1.0  #: reading the records gets slower as a run goes on
 #: After this time, the user is told which requirement is pending.
 _PROMPT_DELAY_S: Final = 2.0
+_REQUEST_LOG_WAIT_S: Final = 5.0
 _PAGE_SIZE: Final = 500
 
 
@@ -141,6 +142,20 @@ class ScenarioContext:
         end_interruptions(self.axis.settings)
         await asyncio.to_thread(self.axis.start_apis)
 
+    async def _explain_refusal(self, refusal: Refusal) -> ScenarioFailure:
+        """Return the failure for a refusal, with the request that reported it if there is one.
+
+        A request is logged after its response, and therefore after the refusal was recorded.
+        """
+        deadline = time.monotonic() + _REQUEST_LOG_WAIT_S
+        while True:
+            since = self.began.timestamp()
+            calls = await asyncio.to_thread(read_requests_since, self.axis.settings, since)
+            failure = _refusal_to_failure(refusal, calls)
+            if failure.call is not None or time.monotonic() >= deadline:
+                return failure
+            await asyncio.sleep(_MIN_POLL_INTERVAL_S)
+
     async def require(self, requirement: VendorRequirement) -> None:
         """Wait until the vendor's system meets a requirement.
 
@@ -152,7 +167,7 @@ class ScenarioContext:
         while True:
             records, refused = await asyncio.to_thread(self._read_records)
             if refused is not None:
-                raise ScenarioFailedError(_refusal_to_failure(refused, records.calls))
+                raise ScenarioFailedError(await self._explain_refusal(refused))
             if not MUST_NOT_REFUSE.is_met(records):
                 raise ScenarioFailedError(_build_unmet_failure(MUST_NOT_REFUSE, records.calls))
             if requirement.is_met(records):
