@@ -11,7 +11,6 @@ from axis.commands.support.dates import DATE_PARAM_TYPE
 from axis.commands.support.file_formats import choose_file_format
 from axis.commands.support.language import translate
 from axis.commands.support.ledger_files import (
-    log_year_option,
     required_reason_option,
     show_progress_bar,
 )
@@ -70,7 +69,11 @@ _FORMATS = ("csv", "jsonl", "parquet", "xlsx")
     show_default=True,
     help="Maximum number of rows per file.",
 )
-@log_year_option
+@click.option(
+    "--log",
+    type=int,
+    help="Year of the ledger to use; default: the year of --until, or else the most recent year.",
+)
 @json_option
 @click.pass_obj
 def export(

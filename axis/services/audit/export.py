@@ -43,7 +43,7 @@ from axis.services.audit.rows import ExportFilter, ExportRow
 from axis.services.ledger.checkpoints import require_latest_checkpoint, resolve_log_year
 from axis.services.ledger.tilefolder import write_durably
 from axis.settings import Settings
-from axis.store.checkpoints import find_first_checkpoint_above
+from axis.store.checkpoints import find_first_checkpoint_above, find_last_checkpoint
 from axis.store.directory import load_directory
 from axis.store.engine import transaction
 from axis.structs import prepare_struct_type
@@ -115,7 +115,7 @@ def export_audit_rows(
         why: the reason, for the ledger.
         form: a key of ``EXPORT_WRITERS``.
         now: the current time.
-        log: year of the log; default: the newest.
+        log: year of the log; default: that of the period's last day, or else the newest.
         part_rows: the maximum number of rows per file.
         branch: an office code, to select the rows of that office and its subordinates.
         branch_at: the time at which membership of the branch is determined; default: ``now``.
@@ -138,6 +138,8 @@ def export_audit_rows(
     # 1. Authorise the auditor and log the access before reading anything, and select the rows.
     with transaction(engine) as connection:
         auditor = authorize_auditor(connection, settings.audit, why, who=who)
+        if log is None and choice.end and find_last_checkpoint(connection, choice.end.year):
+            log = choice.end.year
         year = resolve_log_year(connection, log)
         directory = load_directory(connection)
         earlier = _read_progress(folder)

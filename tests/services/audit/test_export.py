@@ -279,6 +279,18 @@ def test_a_period_includes_entries_that_were_appended_late(
     assert found == ["2026-10-02 00:00:00", "2026-10-02 23:59:59"]
 
 
+def test_a_period_of_last_year_is_read_from_the_ledger_of_that_year(
+    filled: sa.Engine, settings: Settings, tmp_path: Path
+) -> None:
+    january = datetime(2027, 1, 4, tzinfo=UTC)
+    with transaction(filled) as connection:
+        ledger.append_ledger_entries(connection, [SEALER.seal(entry(2_000, at=january))])
+    sequence_pending_entries(filled, settings, now=lambda: january, elapsed=lambda: 0.0)
+    assert get_latest_checkpoint(filled).log == 2027
+    assert make(filled, settings, tmp_path / "old", "csv", end=date(2026, 12, 31)).rows == SIZE
+    assert "2027" in make(filled, settings, tmp_path / "new", "csv", end=date.max).origin
+
+
 def test_another_export_is_not_mixed_into_the_folder(
     filled: sa.Engine, settings: Settings, tmp_path: Path
 ) -> None:
