@@ -81,9 +81,12 @@ def sending(axis: Installation) -> Iterator[Sender]:
 
 
 @pytest.mark.slow
-def test_documents_are_relayed_without_a_pause_during_an_upgrade(machine: Machine) -> None:
+def test_documents_are_relayed_without_a_pause_during_an_upgrade(
+    machine: Machine, request: pytest.FixtureRequest
+) -> None:
     plain = machine.postgresql.database_url("axis")
     engine = open_engine(plain.replace("postgresql:", "postgresql+psycopg:"))
+    request.addfinalizer(engine.dispose)
     upgrade_schema(engine)
     now = datetime.now(UTC).replace(microsecond=0)
     axis = build(machine.root / "lib", engine, machine.amqp_url, now=now)
@@ -106,4 +109,3 @@ def test_documents_are_relayed_without_a_pause_during_an_upgrade(machine: Machin
     assert axis.count("delivery", "state <> 'held'") == len(sender.answers)
     machine.follow("systemctl stop axis-next@relay\nsystemctl stop axis-next@notary\n")
     machine.follow("/opt/axis-next/bin/axis audit consistency\n")
-    engine.dispose()
