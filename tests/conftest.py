@@ -6,6 +6,7 @@ pytest-xdist share them, and they end with the last process that holds them.
 =====================  =============================================================================
 ``shared``             the folder of external test data; the test is skipped if it is missing
 ``now``                a fixed time
+``same_hour``          keeps the end of an hour, and thus of any reporting period, out of the test
 ``rabbitmq``           the private RabbitMQ, shared by all tests: never stop it
 ``amqp_url``           an empty virtual host for this test alone
 ``postgresql``         the private PostgreSQL, shared by all tests: never stop it
@@ -27,6 +28,7 @@ import os
 import shutil
 import socket
 import tempfile
+import time
 import uuid
 from collections.abc import Iterator
 from concurrent.futures import ThreadPoolExecutor
@@ -156,6 +158,13 @@ def shared() -> Path:
 def now() -> datetime:
     """A fixed time."""
     return datetime(2026, 3, 2, 1, 0, tzinfo=UTC)
+
+
+@pytest.fixture
+def same_hour() -> None:
+    """Wait for the next hour if less than a minute of this one is left."""
+    while (left_s := -time.time() % 3600) < 60:
+        time.sleep(left_s)
 
 
 @pytest.fixture(scope="session")

@@ -91,7 +91,8 @@ def test_a_withdrawal_after_routing_clears_a_failure(
 
 def test_actions_select_only_unfinished_deliveries(axis: Installation) -> None:
     failed = put_ended(axis, 0, "refused-by-system")
-    (waiting,) = put(axis, 1, at=datetime.now(UTC) - timedelta(days=3), first=1)
+    # Deadlines count working days, so the delivery must be older than the longest holiday.
+    (waiting,) = put(axis, 1, at=datetime.now(UTC) - timedelta(days=20), first=1)
     assert [row["delivery_id"] for row in stuck(axis)] == [str(failed.id), str(waiting.id)]
     assert len(stuck(axis, "--system", "nghean")) == 2
     assert len(stuck(axis, "--limit", "1")) == len(stuck(axis, "--state", "routed")) == 1

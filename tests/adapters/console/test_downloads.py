@@ -17,6 +17,7 @@ import sqlalchemy as sa
 from click.testing import CliRunner
 from msgspec import structs
 from pypdf import PdfReader
+from time_machine import TimeMachineFixture
 
 from adapters.console.downloads import writers
 from axis import VIETNAM_TIMEZONE
@@ -40,15 +41,13 @@ from tests.support.report_rows import delivery, keep, package
 G22, COMMUNE = "000.00.00.G22", "000.09.09.H41"
 #: Each document's number, sender and recipients.
 DOCUMENTS = (("1/VPCP", G22, (H41, H14)), ("2/NA", H41, (COMMUNE,)), ("3/CB", H14, (G22,)))
-NOW = datetime.now(UTC)
+NOW = datetime(2026, 11, 18, 3, tzinfo=UTC)
 SENT = NOW - timedelta(seconds=1)
 DAY = SENT.astimezone(VIETNAM_TIMEZONE).date()
-#: The day of the daily report, which ends at 17:00.
-REPORT_DAY = (SENT.astimezone(VIETNAM_TIMEZONE) + timedelta(hours=7)).date()
 FILES = (
     *(
-        {"file": "report", "period": period, "day": str(day), "by": "office", "format": form}
-        for period, day in (("daily", REPORT_DAY), ("weekly", DAY), ("monthly", DAY))
+        {"file": "report", "period": period, "day": str(DAY), "by": "office", "format": form}
+        for period in ("daily", "weekly", "monthly")
         for form in ("pdf", "xlsx")
     ),
     *({"file": "statistics", "format": form} for form in ("csv", "xlsx")),
@@ -58,8 +57,11 @@ FILES = (
 
 
 @pytest.fixture
-def console(tmp_path: Path, sqlite_engine: sa.Engine) -> AdminConsole:
-    """A console whose installation has delivered and signed ``DOCUMENTS``."""
+def console(
+    tmp_path: Path, sqlite_engine: sa.Engine, time_machine: TimeMachineFixture
+) -> AdminConsole:
+    """A console whose installation has delivered and signed ``DOCUMENTS``, at the time ``NOW``."""
+    time_machine.move_to(NOW.timestamp())
     console = build_admin_console(tmp_path, sqlite_engine)
     settings = console.axis.settings
     create_notary_key(settings.path(settings.notary.key))
@@ -109,7 +111,11 @@ def read_text(content: bytes) -> str:
     return " ".join(str(cell) for sheet in book for row in sheet.values for cell in row)
 
 
-def test_every_file_of_a_provincial_account_has_only_its_province(console: AdminConsole) -> None:
+@pytest.mark.parametrize("hours_later", [0, 8], ids=["open day", "closed day"])
+def test_every_file_of_a_provincial_account_has_only_its_province(
+    console: AdminConsole, time_machine: TimeMachineFixture, hours_later: int
+) -> None:
+    time_machine.shift(timedelta(hours=hours_later))
     national = console.sign_in("lan", "auditor")
     provincial = console.sign_in("mai", "auditor", province=H41)
     for values in FILES:

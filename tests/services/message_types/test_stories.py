@@ -56,6 +56,7 @@ def copy_of(name: str, folder: Path) -> Path:
     return folder / name / "1"
 
 
+@pytest.mark.usefixtures("same_hour")
 async def test_reports_and_tasks_are_followed_to_their_end(
     axis: Installation, ask: Ask, tmp_path: Path
 ) -> None:

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from datetime import UTC, datetime, timedelta
 
+import pytest
 from msgspec.structs import replace
 
 from axis import VIETNAM_TIMEZONE
@@ -24,6 +25,7 @@ from tests.support.installation import Installation
 NOT_CONNECTED = "000.09.09.H41"
 
 
+@pytest.mark.usefixtures("same_hour")
 async def test_a_circular_its_receipts_and_its_answers_are_counted(axis: Installation) -> None:
     today = datetime.now(VIETNAM_TIMEZONE).date()
     asks = replace(
