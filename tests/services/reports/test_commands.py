@@ -109,7 +109,7 @@ def test_a_week_is_told_of_an_office_a_level_a_province_and_all(
     file = tmp_path / "out" / "week.xlsx"
     assert call(config, "weekly", "-O", str(file)).exit_code == 0
     assert openpyxl.load_workbook(file).sheetnames == ["Report", "Figures", "Columns", "Chart data"]
-    month = rows(call(config, "monthly", "--at", week.key[:4] + "-01", "--json"))
+    month = rows(call(config, "monthly", "--at", "2026-01", "--json"))
     assert month == []
     assert "There were no documents" in call(config, "monthly", "--at", "2026-01").stderr
     assert "backlog" in rows(call(config, "daily", "--json"))[0]
