@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import inspect
 from typing import Any, Final
 
 import msgspec
@@ -18,6 +19,7 @@ from adapters.amqp.names import (
 )
 from adapters.amqp.schemas import REQUEST_TYPES
 from axis.delivery.lanes import PriorityLane
+from axis.formats.json_schema import build_schemas
 
 _SCHEMA_REF_TEMPLATE: Final = "#/components/schemas/{name}"
 _EVENT_TYPES: Final = (schemas.Accepted, schemas.Refused, schemas.RequestRefused)
@@ -100,7 +102,7 @@ def _build_messages() -> tuple[dict[str, Any], dict[str, Any]]:
         schemas.Done,
         schemas.Proof,
     ]
-    _, components = msgspec.json.schema_components(kinds, ref_template=_SCHEMA_REF_TEMPLATE)
+    _, components = build_schemas(kinds, _SCHEMA_REF_TEMPLATE)
     from_system = {schemas.Reference, *REQUEST_TYPES.values()}
     messages: dict[str, Any] = {
         "Package": {
@@ -150,7 +152,7 @@ def _build_messages() -> tuple[dict[str, Any], dict[str, Any]]:
     for kind in kinds:
         tag = kind.__struct_config__.tag
         messages[kind.__name__] = {
-            "summary": (kind.__doc__ or "").strip(),
+            "summary": inspect.getdoc(kind) or "",
             "contentType": schemas.JSON_CONTENT_TYPE,
             "payload": {"$ref": _SCHEMA_REF_TEMPLATE.format(name=kind.__name__)},
             **(
@@ -202,7 +204,7 @@ def _build_channels(messages: dict[str, Any]) -> dict[str, Any]:
         )
     for name, kind in REQUEST_TYPES.items():
         channels[f"request-{name}"] = _describe_publish_channel(
-            get_request_routing_key(name), (kind.__name__,), (kind.__doc__ or "").strip()
+            get_request_routing_key(name), (kind.__name__,), inspect.getdoc(kind) or ""
         )
     answers = ["Piece", "Done", "Proof", "RequestRefused"]
     channels["answers"] = {

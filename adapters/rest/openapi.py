@@ -6,12 +6,11 @@ import re
 from collections.abc import Iterable, Mapping
 from typing import Any, Final
 
-import msgspec
-
 from adapters.gateway.refusals import PROBLEM_MEDIA_TYPE
 from adapters.rest.operation import ApiContent, ApiOperation, ApiParameter
 from adapters.rest.schemas import Problem
 from axis import __version__
+from axis.formats.json_schema import build_schemas
 
 _PATH_PARAMETER_PATTERN: Final = re.compile(r"\{(\w+)(?::path)?\}")
 _SCHEMA_REF_TEMPLATE: Final = "#/components/schemas/{name}"
@@ -37,7 +36,7 @@ def build_openapi_document(operations: Iterable[ApiOperation], prefix: str = "")
     """Build the OpenAPI document for the given operations and public path prefix."""
     table = list(operations)
     shapes = _collect_schema_types(table)
-    schemas, components = msgspec.json.schema_components(shapes, ref_template=_SCHEMA_REF_TEMPLATE)
+    schemas, components = build_schemas(shapes, _SCHEMA_REF_TEMPLATE)
     schema_of = dict(zip(map(id, shapes), schemas, strict=True))
     paths: dict[str, Any] = {}
     for operation in table:

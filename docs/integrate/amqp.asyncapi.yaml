@@ -82,8 +82,10 @@ channels:
           durable: true
   request-fetch:
     address: request.fetch
-    description: "A request for a delivery's content.\n\n    Large content is requested one chunk\
-      \ at a time."
+    description: 'A request for a delivery''s content.
+
+
+      Large content is requested one chunk at a time.'
     messages:
       Fetch:
         $ref: '#/components/messages/Fetch'
@@ -109,8 +111,10 @@ channels:
           durable: true
   request-refuse:
     address: request.refuse
-    description: "A report that the receiving system cannot accept a delivery.\n\n    If a clerk rejects\
-      \ the document, send status 02 instead."
+    description: 'A report that the receiving system cannot accept a delivery.
+
+
+      If a clerk rejects the document, send status 02 instead.'
     messages:
       Refuse:
         $ref: '#/components/messages/Refuse'
@@ -177,8 +181,10 @@ operations:
     action: send
     channel:
       $ref: '#/channels/request-fetch'
-    summary: "A request for a delivery's content.\n\n    Large content is requested one chunk at a\
-      \ time."
+    summary: 'A request for a delivery''s content.
+
+
+      Large content is requested one chunk at a time.'
     reply:
       address:
         location: $message.header#/reply_to
@@ -204,8 +210,10 @@ operations:
     action: send
     channel:
       $ref: '#/channels/request-refuse'
-    summary: "A report that the receiving system cannot accept a delivery.\n\n    If a clerk rejects\
-      \ the document, send status 02 instead."
+    summary: 'A report that the receiving system cannot accept a delivery.
+
+
+      If a clerk rejects the document, send status 02 instead.'
     reply:
       address:
         location: $message.header#/reply_to
@@ -309,8 +317,10 @@ components:
         content_encoding:
           description: Must be empty. Compressed content is not supported.
     Fetch:
-      summary: "A request for a delivery's content.\n\n    Large content is requested one chunk at\
-        \ a time."
+      summary: 'A request for a delivery''s content.
+
+
+        Large content is requested one chunk at a time.'
       contentType: application/json
       payload:
         $ref: '#/components/schemas/Fetch'
@@ -346,8 +356,10 @@ components:
         content_encoding:
           description: Must be empty. Compressed content is not supported.
     Refuse:
-      summary: "A report that the receiving system cannot accept a delivery.\n\n    If a clerk rejects\
-        \ the document, send status 02 instead."
+      summary: 'A report that the receiving system cannot accept a delivery.
+
+
+        If a clerk rejects the document, send status 02 instead.'
       contentType: application/json
       payload:
         $ref: '#/components/schemas/Refuse'
@@ -383,8 +395,10 @@ components:
         content_encoding:
           description: Must be empty. Compressed content is not supported.
     Delivery:
-      summary: "A notice that a package is waiting for one of the receiving system's offices.\n\n\
-        \    To download the package, send ``request.fetch``."
+      summary: 'A notice that a package is waiting for one of the receiving system''s offices.
+
+
+        To download the package, send ``request.fetch``.'
       contentType: application/json
       payload:
         $ref: '#/components/schemas/Delivery'
@@ -404,8 +418,10 @@ components:
         amqp:
           messageType: accepted
     Refused:
-      summary: "A notice that a submission was refused.\n\n    ``package_id`` is null if the AMQP\
-        \ gateway itself refused the submission."
+      summary: 'A notice that a submission was refused.
+
+
+        ``package_id`` is null if the AMQP gateway itself refused the submission.'
       contentType: application/json
       payload:
         $ref: '#/components/schemas/Refused'
@@ -415,7 +431,10 @@ components:
         amqp:
           messageType: refused
     RequestRefused:
-      summary: "A notice that a request was refused.\n\n    ``correlation_id`` identifies the request."
+      summary: 'A notice that a request was refused.
+
+
+        ``correlation_id`` identifies the request.'
       contentType: application/json
       payload:
         $ref: '#/components/schemas/RequestRefused'
@@ -425,8 +444,10 @@ components:
         amqp:
           messageType: request-refused
     Done:
-      summary: "An acknowledgement that a delivery was recorded as confirmed or refused.\n\n    Repeating\
-        \ the request has no further effect."
+      summary: 'An acknowledgement that a delivery was recorded as confirmed or refused.
+
+
+        Repeating the request has no further effect.'
       contentType: application/json
       payload:
         $ref: '#/components/schemas/Done'
@@ -436,8 +457,10 @@ components:
         amqp:
           messageType: done
     Proof:
-      summary: "The response to a receipt request.\n\n    ``receipt`` is null if the notary has not\
-        \ signed the receipt yet."
+      summary: 'The response to a receipt request.
+
+
+        ``receipt`` is null if the notary has not signed the receipt yet.'
       contentType: application/json
       payload:
         $ref: '#/components/schemas/Proof'
@@ -465,8 +488,10 @@ components:
       additionalProperties: false
     Fetch:
       title: Fetch
-      description: "A request for a delivery's content.\n\n    Large content is requested one chunk\
-        \ at a time."
+      description: 'A request for a delivery''s content.
+
+
+        Large content is requested one chunk at a time.'
       type: object
       properties:
         delivery_id:
@@ -499,8 +524,10 @@ components:
       additionalProperties: false
     Refuse:
       title: Refuse
-      description: "A report that the receiving system cannot accept a delivery.\n\n    If a clerk\
-        \ rejects the document, send status 02 instead."
+      description: 'A report that the receiving system cannot accept a delivery.
+
+
+        If a clerk rejects the document, send status 02 instead.'
       type: object
       properties:
         delivery_id:
@@ -527,8 +554,10 @@ components:
       additionalProperties: false
     Delivery:
       title: Delivery
-      description: "A notice that a package is waiting for one of the receiving system's offices.\n\
-        \n    To download the package, send ``request.fetch``."
+      description: 'A notice that a package is waiting for one of the receiving system''s offices.
+
+
+        To download the package, send ``request.fetch``.'
       type: object
       properties:
         type:
@@ -598,8 +627,10 @@ components:
       - routed_at
     Part:
       title: Part
-      description: "An attachment that is transferred separately from its package.\n\n    To download\
-        \ it, send ``request.fetch`` with the ``part`` field."
+      description: 'An attachment that is transferred separately from its package.
+
+
+        To download it, send ``request.fetch`` with the ``part`` field.'
       type: object
       properties:
         content_id:
@@ -676,8 +707,10 @@ components:
       - decided_at
     Refused:
       title: Refused
-      description: "A notice that a submission was refused.\n\n    ``package_id`` is null if the AMQP\
-        \ gateway itself refused the submission."
+      description: 'A notice that a submission was refused.
+
+
+        ``package_id`` is null if the AMQP gateway itself refused the submission.'
       type: object
       properties:
         type:
@@ -774,8 +807,10 @@ components:
       required: []
     RequestRefused:
       title: RequestRefused
-      description: "A notice that a request was refused.\n\n    ``correlation_id`` identifies the\
-        \ request."
+      description: 'A notice that a request was refused.
+
+
+        ``correlation_id`` identifies the request.'
       type: object
       properties:
         type:
@@ -791,8 +826,10 @@ components:
       - why
     Done:
       title: Done
-      description: "An acknowledgement that a delivery was recorded as confirmed or refused.\n\n \
-        \   Repeating the request has no further effect."
+      description: 'An acknowledgement that a delivery was recorded as confirmed or refused.
+
+
+        Repeating the request has no further effect.'
       type: object
       properties:
         type:
@@ -809,8 +846,10 @@ components:
       - state
     Proof:
       title: Proof
-      description: "The response to a receipt request.\n\n    ``receipt`` is null if the notary has\
-        \ not signed the receipt yet."
+      description: 'The response to a receipt request.
+
+
+        ``receipt`` is null if the notary has not signed the receipt yet.'
       type: object
       properties:
         type:

@@ -12,12 +12,12 @@ from functools import partial
 from typing import Final
 
 import click
-import msgspec
 import yaml
 
 from adapters.amqp.asyncapi import build_asyncapi_document
 from axis import errors
 from axis.commands.support.language import activate_language, translate
+from axis.formats.json_schema import build_schemas
 from axis.ledger.entry import LedgerLeaf
 from cli import SUMMARIES
 from tests.project import catalogue
@@ -151,7 +151,8 @@ REFERENCE: Final[Mapping[str, Callable[[], str]]] = {
 
 def entry_schema_page() -> str:
     """Return the JSON Schema of ledger entries, under the name that its first version has."""
-    schema = json.dumps(msgspec.json.schema(LedgerLeaf), indent=2)
+    (root,), definitions = build_schemas([LedgerLeaf])
+    schema = json.dumps({**root, "$defs": definitions}, indent=2)
     return schema.replace("LedgerLeaf", "Leaf") + "\n"
 
 
