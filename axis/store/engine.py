@@ -26,9 +26,6 @@ from sqlalchemy.exc import DBAPIError, OperationalError
 from axis.errors import AxisError
 from axis.store.bulk import get_driver_error_class
 from axis.store.errors import DatabaseUnavailableError, SchemaOutdatedError
-from axis.store.tables.directory import DIRECTORY_VERSION
-from axis.store.tables.trust import TRUST_VERSION
-from axis.store.tables.types import TYPE_CHANGE
 from axis.trust.file_modes import restrict_to_owner
 
 #: A connection that has been idle for this long is checked before its next use.
@@ -290,20 +287,6 @@ def select_role_membership(connection: sa.Connection, role: str) -> RoleMembersh
         {"role": role},
     ).one()
     return RoleMembership(user=row.name, has_role=row.has, is_superuser=row.rolsuper)
-
-
-#: Built once, because it runs many times a second.
-_SELECT_VERSIONS: Final = sa.select(
-    sa.select(DIRECTORY_VERSION.c.version).scalar_subquery(),
-    sa.select(TRUST_VERSION.c.version).scalar_subquery(),
-    sa.select(TYPE_CHANGE.c.version).scalar_subquery(),
-)
-
-
-def select_reference_versions(connection: sa.Connection) -> tuple[int, int, int]:
-    """Return the versions of the directory, certificates and message types (0 if empty)."""
-    directory, registry, types = connection.execute(_SELECT_VERSIONS).one()
-    return directory or 0, registry or 0, types or 0
 
 
 #: The lines with which a migration declares its revisions; alembic requires them.

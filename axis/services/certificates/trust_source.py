@@ -43,7 +43,11 @@ class TrustSource:
         self._material = TrustMaterial()
 
     def get_material(
-        self, connection: sa.Connection | None = None, *, skip_unreadable: bool = False
+        self,
+        connection: sa.Connection | None = None,
+        *,
+        skip_unreadable: bool = False,
+        versions: revocation.RevocationVersions | None = None,
     ) -> TrustMaterial:
         """Return the current CA certificates and revocation data.
 
@@ -53,6 +57,7 @@ class TrustSource:
             connection: an open connection to use for the one query that this normally costs.
             skip_unreadable: leave out files that cannot be read. Code that rejects packages must
                 not set this, because a damaged file would make it reject valid ones.
+            versions: the result of that query, if the caller has just read it.
 
         Raises:
             AxisError: ``certificate.unreadable``: a file in the trust folders cannot be read.
@@ -69,7 +74,8 @@ class TrustSource:
                 self._scanned_at = now
             files = loaded.material if skip_unreadable else loaded.require_readable()
             # The versions are read first, so a row that is stored meanwhile is loaded next time.
-            versions, material = revocation.select_revocation_versions(connection), self._material
+            versions = versions or revocation.select_revocation_versions(connection)
+            material = self._material
             if files is not self._files or versions.crls != self._versions.crls:
                 stored = self._load_crls(connection)
                 material = replace(files, crls=(*files.crls, *stored))

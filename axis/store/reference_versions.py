@@ -1,0 +1,33 @@
+"""Read the versions of all reference data in one query, as the relay does for every batch."""
+
+from __future__ import annotations
+
+from typing import Final
+
+import sqlalchemy as sa
+
+from axis.store.revocation import RevocationVersions
+from axis.store.tables.directory import DIRECTORY_VERSION
+from axis.store.tables.trust import REVOCATION_VERSION, TRUST_VERSION
+from axis.store.tables.types import TYPE_CHANGE
+
+_COUNTERS: Final = (
+    DIRECTORY_VERSION.c.version,
+    TRUST_VERSION.c.version,
+    TYPE_CHANGE.c.version,
+    REVOCATION_VERSION.c.crls,
+    REVOCATION_VERSION.c.responses,
+)
+_SELECT_VERSIONS: Final = sa.select(*(sa.select(each).scalar_subquery() for each in _COUNTERS))
+
+
+def select_reference_versions(
+    connection: sa.Connection,
+) -> tuple[tuple[int, int, int], RevocationVersions]:
+    """Return the versions of the directory, certificates and types, and of the revocation data.
+
+    A version is 0 if there is no data yet.
+    """
+    row = connection.execute(_SELECT_VERSIONS).one()
+    directory, registry, types, crls, responses = (version or 0 for version in row)
+    return (directory, registry, types), RevocationVersions(crls, responses)
