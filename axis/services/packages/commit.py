@@ -80,6 +80,7 @@ def commit_batch(
     sealer: EntrySealer,
     clock: Callable[[], datetime],
     types: TypeRegistry | None = None,
+    before_commit: Callable[[], None] | None = None,
 ) -> RecordedBatch:
     """Record a batch of validated packages in one transaction.
 
@@ -97,6 +98,7 @@ def commit_batch(
         sealer: turns ledger entries into their final bytes.
         clock: read once for each attempt.
         types: the rules of the message types, for the order of revisions and for statuses.
+        before_commit: called last in the transaction, which is rolled back if it raises an error.
 
     Raises:
         DatabaseUnavailableError: whether the commit took effect is unknown; repeat the call.
@@ -105,9 +107,12 @@ def commit_batch(
         try:
             with transaction(engine) as connection:
                 now = clock()
-                return _commit_once(
+                recorded = _commit_once(
                     connection, batch, redelivered, sealer=sealer, types=types, now=now
                 )
+                if before_commit is not None:
+                    before_commit()
+                return recorded
         except IntegrityError:
             # Another relay recorded the same package at the same moment.
             if attempt == MAX_COMMIT_ATTEMPTS - 1:

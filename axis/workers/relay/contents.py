@@ -3,8 +3,9 @@
 from __future__ import annotations
 
 from collections.abc import Sequence
-from concurrent.futures import Executor
+from concurrent.futures import Executor, Future, wait
 from dataclasses import dataclass
+from typing import Final
 
 from axis.broker.notices import IntakeNotice
 from axis.envelope.package import MessageTypeReader
@@ -20,6 +21,35 @@ from axis.workers.relay.stages import StageTimer
 #: None stands for a package that was over the size limit, and an error for one that is unreadable.
 InspectionResult = PackageInspection | Refusal | AxisError | None
 
+#: How long an open transaction waits for its packages to be stored. It holds locks meanwhile.
+MAX_COMMIT_DELAY_S: Final = 0.25
+
+
+class PendingWrites:
+    """Writes of carried packages that continue while their batch is recorded."""
+
+    def __init__(self) -> None:
+        self._writes: list[Future[None]] = []
+
+    def add(self, write: Future[None]) -> None:
+        """Add a write that has been started."""
+        self._writes.append(write)
+
+    def require_stored(self) -> None:
+        """Wait briefly for the writes, and raise an error unless all packages are durable.
+
+        Raises:
+            TimeoutError: the body store is slow; the writes continue.
+            AxisError: a package cannot be stored.
+        """
+        wait(self._writes, timeout=MAX_COMMIT_DELAY_S)
+        for write in self._writes:
+            write.result(timeout=0)
+
+    def wait_until_done(self) -> bool:
+        """Wait for the writes, however long they take, and return whether all succeeded."""
+        return all(write.exception() is None for write in wait(self._writes).done)
+
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class PackageContents:
@@ -31,11 +61,16 @@ class PackageContents:
     urgent: bool
 
     def inspect_and_store(
-        self, notices: Sequence[IntakeNotice], types: MessageTypeReader, stages: StageTimer
+        self,
+        notices: Sequence[IntakeNotice],
+        types: MessageTypeReader,
+        stages: StageTimer,
+        writes: PendingWrites | None = None,
     ) -> list[InspectionResult]:
         """Return a result for each notice, once all packages are durable in the body store.
 
-        After a crash, the notices are redelivered and their packages are stored again.
+        If ``writes`` is given, the results are returned earlier, and the caller must wait for the
+        writes. After a crash, the notices are redelivered and their packages are stored again.
 
         Raises:
             AxisError: the carried packages cannot be stored, or nothing can be inspected now.
@@ -43,6 +78,9 @@ class PackageContents:
         if all(notice.content is None for notice in notices):
             return self._inspect(notices, types, stages)
         storing = self.writer.submit(self._store, notices, stages)
+        if writes is not None:
+            writes.add(storing)
+            return self._inspect(notices, types, stages)
         try:
             return self._inspect(notices, types, stages)
         finally:

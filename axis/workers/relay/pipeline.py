@@ -51,7 +51,7 @@ from axis.store.errors import DatabaseUnavailableError
 from axis.store.pending_packages import mark_packages_set_aside
 from axis.trust.inspection.inspect import PackageInspection
 from axis.workers.relay.batches import BatchOutcome, SetAsidePackage, ValidatedBatch
-from axis.workers.relay.contents import PackageContents
+from axis.workers.relay.contents import PackageContents, PendingWrites
 from axis.workers.relay.inspectors import PackageInspectors
 from axis.workers.relay.stages import StageTimer
 from axis.workers.relay.telemetry import report_batch_telemetry
@@ -101,18 +101,10 @@ class RelayPipeline:
             DatabaseUnavailableError: the reference data cannot be read; the batch is redelivered.
             BusUnavailableError: the channel is closed; the batch is redelivered.
         """
-        outcome = BatchOutcome(began=time.perf_counter())
-
-        def work() -> ValidatedBatch:
-            validated = self._validate_all(batch, outcome)
-            examined = ValidatedBatch(batch=list(batch), judged=validated, outcome=outcome)
-            if record and validated and examined.is_one_part:
-                with suppress(Exception):
-                    examined.committed = self._record(validated, outcome)
-            return examined
-
-        # 1. Validate in a thread, so that heartbeats continue. A crash leaves nothing behind.
-        return await asyncio.to_thread(work)
+        # 1. Validate in a thread, so that heartbeats continue. A crash leaves at most files that
+        #    nothing refers to.
+        work = self._validate_and_record if record else self._validate_all
+        return await asyncio.to_thread(work, batch, time.perf_counter())
 
     async def finish(self, examined: ValidatedBatch) -> BatchOutcome:
         """Complete the processing of a validated batch and return its outcome.
@@ -151,9 +143,29 @@ class RelayPipeline:
         report_batch_telemetry(outcome, [package for _, package in validated])
         return outcome
 
+    def _validate_and_record(
+        self, batch: Sequence[ConsumedMessage], began: float
+    ) -> ValidatedBatch:
+        """Validate a batch and try to record it, while its carried packages are being stored.
+
+        The transaction commits only after they are durable, and is rolled back otherwise.
+        """
+        writes = PendingWrites()
+        validated = self._validate_all(batch, began, writes)
+        if validated.judged and validated.is_one_part:
+            with suppress(Exception):
+                validated.committed = self._record(
+                    validated.judged, validated.outcome, before_commit=writes.require_stored
+                )
+        if writes.wait_until_done():
+            return validated
+        # Storing before recording shows which packages are affected.
+        return self._validate_all(batch, began)
+
     def _validate_all(
-        self, batch: Sequence[ConsumedMessage], outcome: BatchOutcome
-    ) -> list[tuple[ConsumedMessage, ValidatedPackage]]:
+        self, batch: Sequence[ConsumedMessage], began: float, writes: PendingWrites | None = None
+    ) -> ValidatedBatch:
+        outcome = BatchOutcome(began=began)
         with outcome.stages.stage("reference"):
             reference = self.reference.get_current()
         parsed: list[tuple[ConsumedMessage, IntakeNotice]] = []
@@ -165,7 +177,7 @@ class RelayPipeline:
                 outcome.parked.append(message)
         validated = []
         groups = self.examiners.map_in_threads(
-            lambda group: self._validate_with_fallback(group, reference, outcome.stages),
+            lambda group: self._validate_with_fallback(group, reference, outcome.stages, writes),
             list(_group_notices(parsed)),
             urgent=self.urgent,
         )
@@ -185,28 +197,33 @@ class RelayPipeline:
                 if result.refusal is not None and result.refusal.fault is FaultCategory.AXIS:
                     log.critical("internal invariant violated", extra={"code": result.refusal.code})
                 validated.append((message, result))
-        return validated
+        return ValidatedBatch(batch=list(batch), judged=validated, outcome=outcome)
 
     def _validate_with_fallback(
         self,
         group: Sequence[tuple[ConsumedMessage, IntakeNotice]],
         reference: ReferenceData,
         stages: StageTimer,
+        writes: PendingWrites | None = None,
     ) -> Sequence[ValidatedPackage | Exception]:
         """Validate a group of packages, falling back to one at a time after an error."""
         try:
-            return self._validate_group([notice for _, notice in group], reference, stages)
+            return self._validate_group([notice for _, notice in group], reference, stages, writes)
         except Exception as error:
             if len(group) == 1:
                 return [error]
             return [self._validate_with_fallback([pair], reference, stages)[0] for pair in group]
 
     def _validate_group(
-        self, notices: Sequence[IntakeNotice], reference: ReferenceData, stages: StageTimer
+        self,
+        notices: Sequence[IntakeNotice],
+        reference: ReferenceData,
+        stages: StageTimer,
+        writes: PendingWrites | None,
     ) -> list[ValidatedPackage | Exception]:
         """Validate a group of packages and return a verdict or an error for each."""
         try:
-            inspected = self.contents.inspect_and_store(notices, reference.types, stages)
+            inspected = self.contents.inspect_and_store(notices, reference.types, stages, writes)
             requests = (
                 (notice.system_id, each)
                 for notice, each in zip(notices, inspected, strict=True)
@@ -308,7 +325,11 @@ class RelayPipeline:
         )
 
     def _record(
-        self, judged: Sequence[tuple[ConsumedMessage, ValidatedPackage]], outcome: BatchOutcome
+        self,
+        judged: Sequence[tuple[ConsumedMessage, ValidatedPackage]],
+        outcome: BatchOutcome,
+        *,
+        before_commit: Callable[[], None] | None = None,
     ) -> RecordedBatch:
         with outcome.stages.stage("record"):
             return commit_batch(
@@ -320,6 +341,7 @@ class RelayPipeline:
                 sealer=self.sealer,
                 clock=self.clock,
                 types=self.reference.get_types(),
+                before_commit=before_commit,
             )
 
     def _record_failures(self, aside: Sequence[SetAsidePackage]) -> None:

@@ -14,12 +14,14 @@ from collections import Counter
 from axis.settings import load_settings
 from axis.store.bodies import DiskBodyStore
 from axis.workers.relay import run
+from axis.workers.relay.contents import PendingWrites
 from axis.workers.relay.pipeline import RelayPipeline
 
 POINTS = (
     "written",
     "half-stored",
     "examined",
+    "uncommitted",
     "recorded",
     "half-published",
     "published",
@@ -35,9 +37,9 @@ def crash_at(point: str, in_round: int) -> None:
     """Change the pipeline so that it dies at the point."""
     #: The next batch may be examined while one is recorded: each step counts its own.
     rounds: Counter[str] = Counter()
-    real_judge, real_commit = RelayPipeline._validate_all, RelayPipeline._commit
+    real_judge, real_record = RelayPipeline._validate_all, RelayPipeline._record
     real_publish, real_answer = RelayPipeline._publish, RelayPipeline._send_verdict_notices
-    real_adopt = DiskBodyStore._adopt_files
+    real_adopt, real_require = DiskBodyStore._adopt_files, PendingWrites.require_stored
 
     def is_now(*names: str) -> bool:
         """Count a reached step, and tell whether the worker must be killed here."""
@@ -52,14 +54,19 @@ def crash_at(point: str, in_round: int) -> None:
             die()
         real_adopt(self, files)
 
-    def judge_all(self, batch, outcome):
-        judged = real_judge(self, batch, outcome)
+    def judge_all(self, *args):
+        judged = real_judge(self, *args)
         if is_now("examined"):
             die()
         return judged
 
-    async def commit(self, *args):
-        committed = await real_commit(self, *args)
+    def require_stored(self):
+        if is_now("uncommitted"):
+            die()
+        real_require(self)
+
+    def record(self, *args, **options):
+        committed = real_record(self, *args, **options)
         if is_now("recorded"):
             die()
         return committed
@@ -81,7 +88,8 @@ def crash_at(point: str, in_round: int) -> None:
 
     DiskBodyStore._adopt_files = adopt
     RelayPipeline._validate_all = judge_all
-    RelayPipeline._commit = commit
+    PendingWrites.require_stored = require_stored
+    RelayPipeline._record = record
     RelayPipeline._publish = publish
     RelayPipeline._send_verdict_notices = answer
 

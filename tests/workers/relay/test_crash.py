@@ -29,12 +29,11 @@ pytestmark = pytest.mark.system
 DOCS = 60
 
 
-def start(axis: Installation, *words: str, examiners: int = 0) -> Fork:
+def start(axis: Installation, *words: str, examiners: int = 0, **relay: int) -> Fork:
     """Start a worker as a separate process, which examines packages itself or in others."""
     config = Path(axis.settings.home) / "axis.toml"
-    settings = structs.replace(
-        axis.settings, relay=structs.replace(axis.settings.relay, batch=10, examiners=examiners)
-    )
+    relay = {"batch": 10, "examiners": examiners, **relay}
+    settings = structs.replace(axis.settings, relay=structs.replace(axis.settings.relay, **relay))
     config.write_bytes(msgspec.toml.encode(settings))
     return Fork("tests.workers.relay.crashing", *words, AXIS_CONFIG=str(config))
 
@@ -78,13 +77,21 @@ async def fill(axis: Installation, count: int = DOCS) -> list:
 
 
 @pytest.mark.parametrize(
-    ("engine", "point"),
-    [*(("postgresql", point) for point in POINTS), ("sqlite", "recorded"), ("sqlite", "published")],
+    ("engine", "point", "is_small"),
+    [
+        *(("postgresql", point, False) for point in POINTS if point != "uncommitted"),
+        *(("postgresql", point, True) for point in ("written", "uncommitted", "recorded")),
+        ("sqlite", "recorded", False),
+        ("sqlite", "published", False),
+    ],
     indirect=["engine"],
 )
-async def test_a_worker_killed_at_a_step_is_made_up_for(axis: Installation, point: str) -> None:
+async def test_a_worker_killed_at_a_step_is_made_up_for(
+    axis: Installation, point: str, is_small: bool
+) -> None:
     ids = await fill(axis)
-    worker = start(axis, point, "3")
+    # A batch that is not full is recorded while its packages are being stored.
+    worker = start(axis, point, "3", **({"batch": 100, "prefetch": 10} if is_small else {}))
     assert await asyncio.to_thread(worker.wait, 120) == -signal.SIGKILL
     async with axis.running():
         await until_depth(axis, INTAKE_QUEUE, 0)

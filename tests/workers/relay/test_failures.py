@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import asyncio
+import threading
 from collections.abc import Callable, Collection
 from datetime import UTC, datetime
 from uuid import UUID
@@ -11,17 +12,22 @@ import pytest
 
 from axis.broker.topology import INTAKE_QUEUE, PARKED_QUEUE, get_delay_queue
 from axis.delivery.lanes import PriorityLane
+from axis.store.bodies import DiskBodyStore
 from axis.store.engine import transaction
 from axis.store.pending_packages import PendingPackage, list_pending_packages
 from axis.workers.relay import pipeline
+from axis.workers.relay.contents import PendingWrites
 from tests.support.documents import G22, document, package
 from tests.support.installation import Installation
 from tests.support.queues import queue_depth, until_depth
 
+CARRIED = {"inline_bytes": 1 << 16}
 
-async def fill(axis: Installation, count: int) -> list[UUID]:
+
+async def fill(axis: Installation, count: int, **options: int) -> list[UUID]:
     packages = [axis.sign(G22, package(document(number))) for number in range(count)]
-    return [ticket.package_id for ticket in await axis.submit_all(packages, system="vpcp")]
+    tickets = await axis.submit_all(packages, system="vpcp", **options)
+    return [ticket.package_id for ticket in tickets]
 
 
 async def set_aside(axis: Installation, package_ids: Collection[UUID]) -> list[PendingPackage]:
@@ -109,3 +115,53 @@ async def test_a_body_that_is_lost_alone_is_the_fault_of_one_package(
         assert lost.set_aside_at <= datetime.now(UTC)
         for package_id in ids:
             assert (await axis.verdict(package_id)).accepted
+
+
+async def test_a_carried_package_that_cannot_be_stored_is_not_recorded(
+    axis: Installation, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    packages = [axis.sign(G22, package(document(number))) for number in range(3)]
+    first, culprit, last = await axis.submit_all(packages, system="vpcp", **CARRIED)
+    real = DiskBodyStore.put_all
+
+    def put_all(self, bodies):
+        if culprit.digest in bodies:
+            raise KeyError("a bug")
+        real(self, bodies)
+
+    monkeypatch.setattr(DiskBodyStore, "put_all", put_all)
+    async with axis.running():
+        await set_aside(axis, [culprit.package_id])
+        for ticket in (first, last):
+            assert (await axis.verdict(ticket.package_id)).accepted
+            assert axis.bodies.has(ticket.digest)
+    assert axis.count("package") == 2
+
+
+async def test_a_slow_store_ends_the_transaction_and_the_batch_is_recorded_later(
+    axis: Installation, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    ids = await fill(axis, 3, **CARRIED)
+    gave_up, recorded_before_stored = threading.Event(), []
+    real_put, real_require = DiskBodyStore.put_all, PendingWrites.require_stored
+
+    def require_stored(self):
+        try:
+            real_require(self)
+        except TimeoutError:
+            gave_up.set()
+            raise
+
+    def put_all(self, bodies):
+        if not recorded_before_stored:
+            assert gave_up.wait(60)
+            recorded_before_stored.append(axis.count("package"))
+        real_put(self, bodies)
+
+    monkeypatch.setattr(PendingWrites, "require_stored", require_stored)
+    monkeypatch.setattr(DiskBodyStore, "put_all", put_all)
+    async with axis.running():
+        for package_id in ids:
+            assert (await axis.verdict(package_id)).accepted
+    assert recorded_before_stored == [0]
+    assert axis.count("package") == axis.count("delivery") == 3
