@@ -22,6 +22,7 @@ from adapters.gateway.protocol import create_protocol_class
 from adapters.gateway.router import GatewayRouter
 from axis.errors import AxisError
 from axis.settings import GatewaySettings, Settings
+from axis.workers.memory import keep_freed_buffers
 from axis.workers.process import run_until_signal
 
 log = logging.getLogger(__name__)
@@ -51,6 +52,7 @@ def run_gateway(
         AxisError: ``gateway.tls``: the TLS settings cannot be used.
     """
     sys.setswitchinterval(THREAD_SWITCH_INTERVAL_S)
+    keep_freed_buffers()
     installation = open_gateway_services(settings)
 
     async def serve(stop: asyncio.Event) -> None:

@@ -32,6 +32,7 @@ from axis.trust.inspection.files import PackageFile
 from axis.trust.inspection.inspect import PackageInspection, inspect_packages
 from axis.trust.inspection.slots import PrioritySlotPool
 from axis.trust.inspection.wire import decode_inspection_results, encode_inspection_results
+from axis.workers.memory import keep_freed_buffers
 
 #: The code of the result for a :class:`PackageFile` that the process could not read intact.
 UNREAD_FILE_CODE: Final = "examine.unavailable"
@@ -377,6 +378,7 @@ def _run_inspection_loop(
     signal.signal(signal.SIGINT, signal.SIG_IGN)  # only the parent process ends this one
     resource.setrlimit(resource.RLIMIT_CORE, (0, 0))  # a core dump would contain the package
     resource.setrlimit(resource.RLIMIT_AS, (budget.memory_bytes, budget.memory_bytes))
+    keep_freed_buffers()
     pipe.send(os.getpid())
     allowance = _CpuTimeLimiter()
     garbage = _GarbageCollector()

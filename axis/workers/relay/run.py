@@ -13,6 +13,7 @@ from axis.services.certificates.trust_source import open_trust_folder
 from axis.services.installation.resources import open_body_store, open_checked_database, open_sealer
 from axis.services.packages.reference_data import ReferenceDataCache
 from axis.settings import Settings
+from axis.workers.memory import keep_freed_buffers
 from axis.workers.process import run_until_signal
 from axis.workers.relay.batches import BatchOutcome
 from axis.workers.relay.inspectors import PackageInspectors
@@ -68,6 +69,7 @@ def _ignore_outcome(_outcome: BatchOutcome) -> None:
 def run_relay_worker(settings: Settings) -> None:
     """Run one relay worker in this process until SIGTERM or SIGINT."""
     sys.setswitchinterval(THREAD_SWITCH_INTERVAL_S)
+    keep_freed_buffers()
     worker = create_relay_worker(settings)
 
     with worker.examiners:

@@ -1,0 +1,27 @@
+"""Tune memory management for processes that handle many packages."""
+
+from __future__ import annotations
+
+import ctypes
+import platform
+from typing import Final
+
+#: Buffers up to this size come from the heap. Larger ones are returned to the system when freed.
+MAX_HEAP_BUFFER_BYTES: Final = 4 * 1024 * 1024
+#: Free memory that a heap keeps at its top for the next packages.
+KEPT_FREE_BYTES: Final = 32 * 1024 * 1024
+
+_M_TRIM_THRESHOLD: Final = -1
+_M_MMAP_THRESHOLD: Final = -3
+
+
+def keep_freed_buffers() -> None:
+    """Make the GNU C library reuse freed buffers. With other C libraries, this does nothing.
+
+    By default, it returns the buffers of a package to the system, and the next package causes a
+    page fault for every 4 KiB.
+    """
+    if platform.libc_ver()[0] == "glibc":
+        mallopt = ctypes.CDLL(None).mallopt
+        mallopt(_M_MMAP_THRESHOLD, MAX_HEAP_BUFFER_BYTES)
+        mallopt(_M_TRIM_THRESHOLD, KEPT_FREE_BYTES)
