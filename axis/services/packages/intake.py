@@ -25,8 +25,9 @@ from axis.store.bodies import BodyStore, StoredBody
 from axis.store.bodies.errors import BodyCorruptError
 from axis.trust.inspection.files import PackageChecksum
 
-#: Bodies up to this size (the majority) are assembled in memory and stored in one call.
-MAX_BUFFERED_BYTES: Final = 512 * 1024
+#: Bodies up to this size, which include a typical signed PDF, are assembled in memory and stored
+#: in one call.
+MAX_BUFFERED_BYTES: Final = 2 * 1024 * 1024
 #: An inspection process reads larger bodies from their files, if the store has files.
 MAX_PIPED_BYTES: Final = 32 * 1024
 
@@ -168,6 +169,7 @@ async def _receive_body(
     else:
         if size <= max_bytes:
             whole = b"".join(buffered)
+            buffered.clear()  # only one copy waits for the disk
             body = StoredBody(digest=hashlib.sha256(whole).digest(), size_bytes=size)
             await admit(body)
             if 0 < size <= inline_bytes:
