@@ -21,7 +21,7 @@ _COUNTERS: Final = (
 _SELECT_VERSIONS: Final = sa.select(*(sa.select(each).scalar_subquery() for each in _COUNTERS))
 
 
-def select_reference_versions(
+def select_all_versions(
     connection: sa.Connection,
 ) -> tuple[tuple[int, int, int], RevocationVersions]:
     """Return the versions of the directory, certificates and types, and of the revocation data.
@@ -31,3 +31,8 @@ def select_reference_versions(
     row = connection.execute(_SELECT_VERSIONS).one()
     directory, registry, types, crls, responses = (version or 0 for version in row)
     return (directory, registry, types), RevocationVersions(crls, responses)
+
+
+def select_reference_versions(connection: sa.Connection) -> tuple[int, int, int]:
+    """Return the versions of the directory, certificates and message types (0 if empty)."""
+    return select_all_versions(connection)[0]

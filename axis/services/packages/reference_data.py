@@ -19,7 +19,7 @@ from axis.store.attachments import find_upgrade_time, list_file_blocks
 from axis.store.directory import load_directory, refresh_directory, select_directory_version
 from axis.store.directory_groups import load_office_groups
 from axis.store.engine import open_read_connection, transaction
-from axis.store.reference_versions import select_reference_versions
+from axis.store.reference_versions import select_all_versions
 from axis.store.trust import load_certificate_registry, select_registry_version
 from axis.store.types import load_type_registry, select_types_version
 from axis.trust.material import TrustFolder, TrustMaterial
@@ -58,7 +58,7 @@ class ReferenceDataCache:
         """
         with self._lock:
             with open_read_connection(self._engine) as connection:
-                versions, revocation = select_reference_versions(connection)
+                versions, revocation = select_all_versions(connection)
                 material = self.trust.get_material(connection, versions=revocation)
             if self._reference is None or versions != self._versions:
                 self._reload(material)
