@@ -34,5 +34,8 @@ def select_all_versions(
 
 
 def select_reference_versions(connection: sa.Connection) -> tuple[int, int, int]:
-    """Return the versions of the directory, certificates and message types (0 if empty)."""
+    """Return the versions of the directory, certificates and message types (0 if empty).
+
+    This function is part of the released API. The relay uses :func:`select_all_versions`.
+    """
     return select_all_versions(connection)[0]
