@@ -25,6 +25,7 @@ from axis.commands.support.session import CommandSession
 if TYPE_CHECKING:
     from sqlalchemy import Engine
 
+    from axis.delivery.document_state import DocumentState
     from axis.delivery.values import Delivery, Package
     from axis.errors import Lang
     from axis.services.search.trace.timeline import PackageTimeline
@@ -51,8 +52,11 @@ def trace(session: CommandSession, document: str, every: bool, as_json: bool) ->
 
     DOCUMENT is a DocumentId, a document number, a package ID or a case key.
 
-    If several documents have the same number, they are listed so that you can repeat the command
-    with a DocumentId. For a document with many recipients, the output is a summary that lists the
+    The output starts with the outcome of the document and one line for each recipient, followed by
+    the events of each package.
+
+    If several documents have the same number or DocumentId, they are listed so that you can choose
+    one. For a document with many recipients, the output is a summary that lists the
     recipients that have not confirmed it.
 
     A case key is a dossier number, a report template and period, or a task code. All messages with
@@ -65,6 +69,7 @@ def trace(session: CommandSession, document: str, every: bool, as_json: bool) ->
       axis trace 000.00.00.G22,2015/09/30,7816/VPCP-TTĐT --json
     """
     from axis.services.search.trace.history import find_candidate_documents, load_document_history
+    from axis.services.search.trace.outcome import serialize_document_state
     from axis.services.search.trace.timeline import build_timelines
 
     engine = session.engine
@@ -79,11 +84,18 @@ def trace(session: CommandSession, document: str, every: bool, as_json: bool) ->
     timelines = build_timelines(history, lang=session.lang, name_of=names)
     lang: Lang = "vi" if session.lang == "vi" else "en"
     why = _explain_unconfirmed(engine, history.deliveries, lang=lang)
+    states = history.derive_states()
     if as_json:
+        by_first_package = {state.packages[0].id: state for state in states}
         for chapter in timelines:
-            print_json_object(_serialize_timeline(chapter, why))
+            state = by_first_package.get(chapter.package.id)
+            summary = {"document": serialize_document_state(state)} if state else {}
+            print_json_object(_serialize_timeline(chapter, why) | summary)
         return
     with use_pager() as out:
+        for state in states:
+            if state is states[0] or state.version.business_type is not None:
+                _print_state(state, out, lang=lang, name_of=names, every=every)
         for chapter in timelines:
             _print_timeline(chapter, out, lang=lang, name_of=names, every=every)
             _print_unconfirmed_reasons(session, chapter, why, out, name_of=names, every=every)
@@ -100,6 +112,30 @@ def _explain_unconfirmed(
     from axis.services.search.trace.unconfirmed import explain_unconfirmed_deliveries
 
     return explain_unconfirmed_deliveries(engine, deliveries, now=datetime.now(UTC), lang=lang)
+
+
+def _print_state(
+    state: DocumentState, out: TextIO, *, lang: Lang, name_of: Callable[[str], str], every: bool
+) -> None:
+    """Print a document's outcome and recipients. Those of a circular are grouped by their state."""
+    from axis.services.search.trace.outcome import describe_outcome, describe_recipient
+    from axis.services.search.trace.summary import MAX_DETAILED_RECEIVERS
+
+    first = state.packages[0]
+    print_line(f"{first.sign or first.id}  {' '.join(describe_outcome(state, lang))}", out=out)
+    lines = [(r.addresses[0], describe_recipient(r, state, lang)) for r in state.recipients]
+    if every or len(lines) <= MAX_DETAILED_RECEIVERS:
+        for code, text in lines:
+            print_line(f"  {name_of(code)}: {text}", out=out)
+    else:
+        groups: dict[str, list[str]] = {}
+        for code, text in lines:
+            groups.setdefault(text, []).append(code)
+        for text, codes in sorted(groups.items(), key=lambda item: -len(item[1])):
+            is_named = len(codes) <= _MAX_NAMED_ADDRESSEES
+            for label in map(name_of, codes) if is_named else [str(len(codes))]:
+                print_line(f"  {label}: {text}", out=out)
+    print_line("", out=out)
 
 
 def _print_timeline(
@@ -266,19 +302,23 @@ def _serialize_message_fields(chapter: PackageTimeline) -> dict[str, object]:
 
 
 def _raise_ambiguous_document(engine: Engine, name: str, candidates: list[Package]) -> NoReturn:
-    """Raise an error because several documents have the same number.
+    """Raise an error because several documents have the same name.
 
     The matching documents are printed first, with the newest last.
     """
-    from axis.services.search.trace.history import MAX_LISTED_CANDIDATES, build_ambiguity_error
+    from axis.services.documents.reading import (
+        MAX_LISTED_CANDIDATES,
+        build_ambiguity_error,
+        list_unique_names,
+    )
 
     newest = candidates[-MAX_LISTED_CANDIDATES:]
     names = _make_office_name_lookup(
         engine, {package.sender for package in newest if package.sender}
     )
-    for package in newest:
+    for package, label in zip(newest, list_unique_names(candidates)[-len(newest) :], strict=True):
         sender = names(package.sender) if package.sender else package.system_id
-        print_message(f"{package.document_id}  {sender}  {package.subject or ''}")
+        print_message(f"{label}  {sender}  {package.subject or ''}")
     raise build_ambiguity_error(name, candidates)
 
 

@@ -5,14 +5,34 @@ Nothing here changes a delivery or writes a ledger entry.
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections.abc import Iterable, Mapping
 from uuid import UUID
 
 from axis.delivery.changes import link_change
-from axis.delivery.document import Document, RecipientAddress, build_stub, is_recall, is_update
+from axis.delivery.document import (
+    Document,
+    RecipientAddress,
+    build_document,
+    build_stub,
+    is_change,
+    is_recall,
+    is_update,
+)
 from axis.delivery.document_set import DocumentSet
+from axis.delivery.originals import place_document
 from axis.delivery.status_rules import STOPPING_CHANGE_KINDS, ChangeKind
 from axis.delivery.values import Package
+
+
+def adopt_in_memory(documents: DocumentSet, orphans: Iterable[Package]) -> None:
+    """Give loaded packages their documents, for a reader that cannot save them."""
+    for package in sorted(orphans, key=lambda item: (is_change(item), item.decided_at)):
+        deliveries = documents.list_deliveries([package])
+        own = build_document(package, deliveries, groups={}, contents=package.digest.hex())
+        if is_change(package):
+            adopt_change(documents, package, own, {})
+        else:
+            place_document(documents, own)
 
 
 def adopt_change(

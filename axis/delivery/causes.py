@@ -121,6 +121,27 @@ DELIVERY_CAUSES: Final[Mapping[str, DeliveryCause]] = {
         next_en="check the attachment, then release or cancel the delivery",
         next_vi="kiểm tra tệp đính kèm, sau đó cho chuyển tiếp hoặc hủy lượt chuyển phát",
     ),
+    "earlier-version": DeliveryCause(
+        owner=ResponsibleParty.OPERATOR,
+        en="waiting for an earlier version of the document, which is held or parked",
+        vi="chờ phiên bản trước của văn bản, hiện đang tạm giữ hoặc tạm dừng",
+        next_en="release or cancel the earlier version; this delivery then follows automatically",
+        next_vi="cho chuyển tiếp hoặc hủy phiên bản trước; văn bản này sẽ được chuyển ngay sau đó",
+    ),
+    "superseded": DeliveryCause(
+        owner=ResponsibleParty.NOBODY,
+        en="the recipient already has a later version of the document",
+        vi="nơi nhận đã có phiên bản mới hơn của văn bản",
+        next_en="no action is needed; the earlier version will not be delivered",
+        next_vi="không cần xử lý; phiên bản cũ sẽ không được chuyển đến nơi nhận",
+    ),
+    "expired-parked": DeliveryCause(
+        owner=ResponsibleParty.SENDER,
+        en="the delivery expired while it was parked",
+        vi="đã quá hạn chuyển phát trong thời gian tạm dừng",
+        next_en="the sender should ask the operator for the reason, then resend the document",
+        next_vi="nơi gửi cần liên hệ đơn vị vận hành Trục để biết lý do, sau đó gửi lại văn bản",
+    ),
     "expired": DeliveryCause(
         owner=ResponsibleParty.SENDER,
         en="the delivery expired before the recipient fetched it",
@@ -182,10 +203,14 @@ DELIVERY_CAUSES: Final[Mapping[str, DeliveryCause]] = {
     ),
 }
 
+EARLIER_VERSION_CAUSE: Final = "earlier-version"
+SUPERSEDED_CAUSE: Final = "superseded"
+EXPIRED_PARKED_CAUSE: Final = "expired-parked"
+
 #: Causes of deliveries that have ended without reaching their office, although they should have.
 FAILURE_CAUSES: Final = frozenset(
     {"expired", "unconfirmed", "given-up", "refused-by-system", "resubmission-refused"}
-)
+) | {EXPIRED_PARKED_CAUSE}
 
 #: The cause of deliveries whose system's queue rejects notices.
 QUEUE_REJECTS_CAUSE: Final = "queue-takes-nothing"

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections import defaultdict
 from collections.abc import Collection, Iterable, Iterator
 from datetime import datetime
-from typing import Any
+from typing import Any, Final
 from uuid import UUID
 
 from msgspec import structs
@@ -31,6 +31,9 @@ from axis.delivery.status_rules import (
 from axis.delivery.values import Delivery, Package
 from axis.ledger.entry import EntrySealer, SealedLedgerEntry
 
+#: Readers and migrations write no ledger entries, so they need no secret.
+_UNUSED_SEALER: Final = EntrySealer(bytes(32))
+
 
 class DocumentSet:
     """Documents with their packages, deliveries and change requests, in memory.
@@ -40,7 +43,7 @@ class DocumentSet:
     offices, the set may lack the deliveries and recipients of the others.
     """
 
-    def __init__(self, sealer: EntrySealer) -> None:
+    def __init__(self, sealer: EntrySealer = _UNUSED_SEALER) -> None:
         self.sealer = sealer
         self.changes = DeliveryChanges()
         self.documents: dict[UUID, Document] = {}
@@ -96,7 +99,23 @@ class DocumentSet:
         packages = [self.packages[key] for key in document.package_ids]
         packages.sort(key=lambda package: (package.received_at, package.decided_at))
         original = next((package for package in packages if not is_change(package)), None)
-        return sorted(packages, key=lambda package: package is not original)
+        # The same file from the sender's next system is not a later version.
+        ranks = {original.digest: -1} if original else {}
+        for rank, package in enumerate(packages):
+            ranks.setdefault(package.digest, rank)
+        return sorted(packages, key=lambda package: ranks[package.digest])
+
+    def list_orphans(self) -> list[Package]:
+        """Return the accepted packages of earlier releases that have no document yet."""
+        linked = {key for document in self.documents.values() for key in document.change_ids}
+        return [
+            package
+            for package in self.packages.values()
+            if package.accepted
+            and package.status_code is None
+            and package.id not in linked
+            and package.id not in self._owners
+        ]
 
     def list_versions(self, document: Document) -> list[Package]:
         """Return the packages that have a document's content, oldest first.
@@ -212,11 +231,20 @@ class DocumentSet:
         carrier = self.get_carrier(delivery)
         if carrier.state not in {DeliveryState.FETCHED, DeliveryState.CONFIRMED}:
             return carrier.state in ENDED_STATES - {DeliveryState.REDIRECTED}
-        return carrier.status_code == REFUSED_STATUS or any(
+        return carrier.status_code == REFUSED_STATUS or self.is_given_back(carrier)
+
+    def is_given_back(self, delivery: Delivery) -> bool:
+        """Return whether a delivery was stopped, or its office has agreed to return it."""
+        return delivery.state is DeliveryState.RECALLED or any(
             request.outcome is ChangeOutcome.AGREED
-            and request.answered_at is not None
-            and request.answered_at >= carrier.routed_at
-            for request in self.list_withdrawals(carrier)
+            for request in self.list_current_withdrawals(delivery)
+        )
+
+    def is_withdrawn(self, delivery: Delivery, *, unless_declined: bool = False) -> bool:
+        """Return whether the sender has withdrawn a delivery, and has not sent it again since."""
+        return any(
+            not (unless_declined and request.outcome is ChangeOutcome.REFUSED)
+            for request in self.list_current_withdrawals(delivery)
         )
 
     # --- change requests ---
@@ -231,6 +259,17 @@ class DocumentSet:
             request
             for request in self.list_requests_about(delivery)
             if request.kind in STOPPING_CHANGE_KINDS and request.package_id != delivery.package_id
+        ]
+
+    def list_current_withdrawals(self, delivery: Delivery) -> list[ChangeRequestRecord]:
+        """Return the withdrawals of a delivery that no resubmission has overridden."""
+        return [
+            request
+            for request in (
+                self.list_withdrawals(delivery) if delivery.id in self._requests else ()
+            )
+            if (request.answered_at or request.asked_at) >= delivery.routed_at
+            or (request.outcome is ChangeOutcome.PENDING and delivery.fetched_at is not None)
         ]
 
     def iter_requests(self) -> Iterator[ChangeRequestRecord]:

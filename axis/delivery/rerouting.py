@@ -4,9 +4,12 @@ from __future__ import annotations
 
 from dataclasses import replace
 from datetime import datetime
+from typing import Final
 
 from axis.delivery.admission.admit import NO_SYSTEM
+from axis.delivery.causes import EARLIER_VERSION_CAUSE, EXPIRED_PARKED_CAUSE
 from axis.delivery.document_set import DocumentSet
+from axis.delivery.quarantine import QUARANTINED_CAUSE
 from axis.delivery.reconciliation import reopen_delivery
 from axis.delivery.routing import (
     RoutingFacts,
@@ -22,13 +25,18 @@ from axis.directory.snapshot import Directory
 from axis.directory.values import QUEUED_RECEIVE_METHODS, OfficeState, SystemState
 from axis.ledger.entry import EntrySealer
 
+#: Causes of parked deliveries for which the recipient is not responsible.
+_WITHHOLDING_CAUSES: Final = frozenset({QUARANTINED_CAUSE, EARLIER_VERSION_CAUSE, "by-operator"})
+
 
 def end_overdue_delivery(
     delivery: Delivery, sealer: EntrySealer, now: datetime
 ) -> DeliveryTransition:
     """Return the transition for a delivery that was not confirmed within its lifetime."""
     if delivery.fetched_at is None:
-        return apply_event(delivery, DeliveryEvent.EXPIRE, sealer=sealer, now=now, reason="expired")
+        is_withheld = delivery.held_reason in _WITHHOLDING_CAUSES
+        reason = EXPIRED_PARKED_CAUSE if is_withheld else "expired"
+        return apply_event(delivery, DeliveryEvent.EXPIRE, sealer=sealer, now=now, reason=reason)
     if delivery.status_code in REGISTERED_STATUSES:
         return apply_event(
             delivery, DeliveryEvent.CONFIRM, sealer=sealer, now=now, reason="registered"

@@ -89,10 +89,12 @@ def list_access_log_for_digest(
 
 
 def build_package_filter(
-    package_ids: Collection[UUID], document_ids: Collection[str]
+    package_ids: Collection[UUID], document_ids: Collection[str] = ()
 ) -> sa.ColumnElement[bool]:
-    """Build an SQL condition that matches packages by ID or by DocumentId."""
-    return sa.or_(PACKAGE.c.id.in_(package_ids), PACKAGE.c.document_id.in_(document_ids))
+    """Build an SQL condition that matches packages with their statuses, or packages by name."""
+    c = PACKAGE.c
+    named = [c.document_id.in_(document_ids)] if document_ids else []
+    return sa.or_(c.id.in_(package_ids), c.about_package_id.in_(package_ids), *named)
 
 
 def find_oldest_access_time(connection: sa.Connection) -> datetime | None:

@@ -63,8 +63,8 @@ class LoadDepth(IntEnum):
     """How much of a document an event needs. Each level includes the previous ones."""
 
     DELIVERIES = 1  #: packages and deliveries; the documents themselves are not locked
-    RECIPIENTS = 2  #: recipients and change requests
-    HISTORY = 3  #: which packages have attachments or were purged, and when offices refused them
+    RECIPIENTS = 2  #: recipients, change requests, and which updates have attachments
+    HISTORY = 3  #: which packages were purged, and when offices refused them
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -108,9 +108,28 @@ def load_document_set(
         offices = scope.offices and scope.offices | {d.office_id for d in deliveries}
         _load_recipients(connection, found, offices)
         _load_deciding_packages(connection, documents)
+        if updates := [key for key in package_ids if is_update(documents.packages[key])]:
+            documents.with_attachments |= find_attachment_digests(connection, updates).keys()
     documents.load_deliveries(sorted(deliveries, key=lambda delivery: delivery.position))
     if scope.depth >= LoadDepth.HISTORY:
         _load_history(connection, documents, package_ids)
+
+
+def find_owner_ids(connection: sa.Connection, package_ids: Collection[UUID]) -> dict[UUID, UUID]:
+    """Return the document id of each package. A package without a link stands for itself."""
+    c = DOCUMENT_LINK.c
+    query = sa.select(c.package_id, c.document_id).where(c.package_id.in_(package_ids), c.is_part)
+    linked = {row[0]: row[1] for row in connection.execute(query)} if package_ids else {}
+    return {key: linked.get(key, key) for key in package_ids}
+
+
+def select_document_packages(document_ids: Collection[UUID]) -> sa.CompoundSelect[Any]:
+    """Build a query for the ids of the packages that are part of documents or change them."""
+    c = DOCUMENT_LINK.c
+    return sa.union(
+        sa.select(PACKAGE.c.id).where(PACKAGE.c.id.in_(document_ids)).correlate(None),
+        sa.select(c.package_id).where(c.document_id.in_(document_ids)).correlate(None),
+    )
 
 
 def _select_documents(connection: sa.Connection, ids: Collection[UUID]) -> dict[UUID, Document]:
@@ -197,9 +216,6 @@ def _load_deciding_packages(connection: sa.Connection, documents: DocumentSet) -
 def _load_history(
     connection: sa.Connection, documents: DocumentSet, package_ids: Collection[UUID]
 ) -> None:
-    updates = [key for key in package_ids if is_update(documents.packages[key])]
-    if updates:
-        documents.with_attachments |= find_attachment_digests(connection, updates).keys()
     documents.purged |= filter_purged_packages(connection, package_ids)
     c = PACKAGE.c
     refusals = (

@@ -272,6 +272,10 @@ def select_sent_packages(
     return [row_to_package(row) for row in connection.execute(query)]
 
 
+#: Sorts statuses last, so that those of a circular cannot displace another document.
+_IS_STATUS: Final = sa.case((PACKAGE.c.status_code.is_not(None), 1), else_=0)
+
+
 def find_packages_by_reference(
     connection: sa.Connection,
     name: str,
@@ -291,10 +295,11 @@ def find_packages_by_reference(
         .where(build_reference_filter(name))
         .where(*([] if scope is None else [build_visible_package_filter(scope)]))
         .where(*([] if party is None else [_build_party_filter(party)]))
-        .order_by(PACKAGE.c.decided_at, PACKAGE.c.received_at, PACKAGE.c.id)
+        .order_by(_IS_STATUS, PACKAGE.c.decided_at, PACKAGE.c.received_at, PACKAGE.c.id)
         .limit(limit)
     )
-    return [row_to_package(row) for row in connection.execute(query)]
+    found = map(row_to_package, connection.execute(query))
+    return sorted(found, key=lambda package: (package.decided_at, package.received_at, package.id))
 
 
 def build_reference_filter(name: str) -> sa.ColumnElement[bool]:
@@ -315,15 +320,28 @@ def _build_party_filter(office: str) -> sa.ColumnElement[bool]:
 def list_document_packages(
     connection: sa.Connection, document_id: str, *, limit: int = 200
 ) -> list[Package]:
-    """Return the packages for a DocumentId, including change and status packages.
+    """Return the packages that have a DocumentId, which may belong to unrelated documents.
 
-    Statuses come last, so that the statuses of a circular cannot displace a later recall.
+    Statuses that were applied to a delivery are left out; see :func:`list_package_statuses`.
     """
-    is_status = sa.case((PACKAGE.c.status_code.is_not(None), 1), else_=0)
     query = (
         sa.select(PACKAGE)
-        .where(PACKAGE.c.document_id == document_id)
-        .order_by(is_status, PACKAGE.c.decided_at, PACKAGE.c.received_at, PACKAGE.c.id)
+        .where(PACKAGE.c.document_id == document_id, PACKAGE.c.about_package_id.is_(None))
+        .order_by(PACKAGE.c.decided_at.desc(), PACKAGE.c.id)
+        .limit(limit)
+    )
+    return [row_to_package(row) for row in connection.execute(query)][::-1]
+
+
+def list_package_statuses(
+    connection: sa.Connection, package_ids: Collection[UUID], *, limit: int
+) -> list[Package]:
+    """Return the first statuses that were applied to the deliveries of some packages."""
+    query = (
+        sa.select(PACKAGE)
+        .where(PACKAGE.c.about_package_id.in_(package_ids))
+        # Sorting by an expression keeps the planner from walking the index on decided_at.
+        .order_by(sa.func.coalesce(PACKAGE.c.decided_at, PACKAGE.c.received_at), PACKAGE.c.id)
         .limit(limit)
     )
     return [row_to_package(row) for row in connection.execute(query)]

@@ -21,8 +21,9 @@ from axis.errors import AxisError
 from axis.formats.spelling import MAX_QUERY_WORDS, extract_search_words
 from axis.ledger.entry import EntrySealer
 from axis.services.accounts.admin_actions import AdminCommand, require_role
+from axis.services.documents.reading import find_packages_by_id_or_name
 from axis.services.ledger.entries import look_up_entry
-from axis.services.search.trace.history import find_packages_by_id_or_name, list_history_packages
+from axis.services.search.trace.history import list_history_packages
 from axis.store.access_log import (
     AccessLogEntry,
     build_package_filter,
@@ -31,6 +32,7 @@ from axis.store.access_log import (
     list_access_log_entries,
 )
 from axis.store.administrators import list_account_roles
+from axis.store.documents import find_owner_ids, select_document_packages
 from axis.store.engine import open_read_connection, transaction
 from axis.trust.roles import AdminRole
 
@@ -115,8 +117,7 @@ def _add_access_entries(
         entry := look_up_entry(connection, access.entry, log=access.log)
     ):
         shown += find_packages_by_id_or_name(connection, str(entry.package_id))
-    first = {package.document_id or package.id: package.id for package in reversed(shown)}
-    package_ids = set(first.values())
+    package_ids = _find_document_keys(connection, shown)
     if access.delivery_ids:
         package_ids |= find_delivery_package_ids(connection, access.delivery_ids)
     words = extract_search_words(text)[:MAX_QUERY_WORDS] if sealer else ()
@@ -140,6 +141,13 @@ def _add_access_entries(
     insert_access_log_entries(connection, log_entries)
 
 
+def _find_document_keys(connection: sa.Connection, packages: Sequence[Package]) -> set[UUID]:
+    """Return one package id for each document that some packages are part of or refer to."""
+    ids = dict.fromkeys(package.about_package_id or package.id for package in packages)
+    owners = find_owner_ids(connection, ids)
+    return set({owners[key]: key for key in reversed(ids)}.values())
+
+
 def list_document_accesses(engine: sa.Engine, name: str, *, limit: int) -> list[AccessLogEntry]:
     """Return the access log entries for a document, newest first.
 
@@ -155,7 +163,9 @@ def list_document_accesses(engine: sa.Engine, name: str, *, limit: int) -> list[
 
 
 def build_document_filter(connection: sa.Connection, name: str) -> sa.ColumnElement[bool]:
-    """Return an SQL condition that selects all packages with a document's DocumentId.
+    """Return an SQL condition that selects the packages of the documents with a name.
+
+    These include the documents' changes and statuses.
 
     Args:
         connection: the transaction; an auditor's rights are enough.
@@ -167,8 +177,9 @@ def build_document_filter(connection: sa.Connection, name: str) -> sa.ColumnElem
     named = find_packages_by_id_or_name(connection, name.strip())
     if not named:
         raise AxisError("document.unknown", name=name)
-    document_ids = {package.document_id for package in named if package.document_id}
-    return build_package_filter([package.id for package in named], document_ids)
+    ids = {package.about_package_id or package.id for package in named}
+    parts = select_document_packages(set(find_owner_ids(connection, ids).values()))
+    return build_package_filter({*ids, *(p.id for p in named), *connection.scalars(parts)})
 
 
 def has_searched(sealer: EntrySealer, record: AccessLogEntry, words: Sequence[str]) -> bool:

@@ -20,7 +20,7 @@ from axis.delivery.visibility import DocumentScope
 from axis.directory.errors import RecipientUnknownError
 from axis.directory.values import QUEUED_RECEIVE_METHODS
 from axis.errors import AxisError, Lang
-from axis.services.search.trace.history import find_packages_by_id_or_name
+from axis.services.documents.reading import find_packages_by_id_or_name
 from axis.services.search.trace.unconfirmed import explain_unconfirmed_deliveries
 from axis.services.search.trace.waiting import DeliveryExplanation
 from axis.settings import Settings

@@ -41,17 +41,8 @@ def load_documents(
     if not ids:
         return documents
     load_document_set(connection, documents, ids, scope)
-    linked = {key for document in documents.documents.values() for key in document.change_ids}
-    orphans = [
-        package.id
-        for package in documents.packages.values()
-        if package.accepted
-        and package.status_code is None
-        and package.id not in linked
-        and documents.get_owner(package.id) is None
-    ]
-    if orphans:
-        adopt_packages(connection, orphans)
+    if orphans := documents.list_orphans():
+        adopt_packages(connection, [package.id for package in orphans])
         documents = DocumentSet(sealer)
         load_document_set(connection, documents, ids, scope)
     return documents

@@ -15,7 +15,6 @@ from axis.delivery.document import Document, build_document, is_change, is_real_
 from axis.delivery.document_set import DocumentSet
 from axis.delivery.originals import place_document
 from axis.delivery.values import Delivery, Package
-from axis.ledger.entry import EntrySealer
 from axis.store import document_migration as store
 from axis.store.deliveries import list_package_deliveries
 from axis.store.delivery_changes import save_changes
@@ -30,8 +29,6 @@ BATCH_SIZE: Final = 1000
 
 _LOCK_NAME: Final = "document migration"
 _SCOPE: Final = DocumentScope(depth=LoadDepth.RECIPIENTS)
-#: The migration writes no ledger entries, so it needs no secret.
-_UNUSED_SEALER: Final = EntrySealer(bytes(32))
 
 
 def migrate_next_batch(engine: sa.Engine) -> int | None:
@@ -85,7 +82,7 @@ def adopt_packages(connection: sa.Connection, ids: Collection[UUID]) -> None:
 
 
 def _load(connection: sa.Connection, ids: Collection[UUID]) -> DocumentSet:
-    documents = DocumentSet(_UNUSED_SEALER)
+    documents = DocumentSet()
     if ids:
         load_document_set(connection, documents, ids, _SCOPE)
     return documents

@@ -17,7 +17,7 @@ from axis.delivery.states import DeliveryState
 from axis.delivery.values import Package
 from axis.directory.search import OfficeNameIndex
 from axis.errors import AxisError
-from axis.services.search.trace.history import find_packages_by_id_or_name
+from axis.services.documents.reading import find_packages_by_id_or_name
 from axis.store.directory import load_directory
 from axis.store.engine import transaction
 from axis.store.errors import DatabaseUnavailableError

@@ -10,7 +10,11 @@ from uuid import UUID
 
 import sqlalchemy as sa
 
+from axis.delivery.document import Document, is_recall
+from axis.delivery.document_set import DocumentSet
+from axis.delivery.document_state import DocumentState, derive_document_state
 from axis.delivery.states import DeliveryState
+from axis.delivery.status_rules import ANSWER_STATUSES, ChangeRequestRecord
 from axis.delivery.values import Delivery, Package
 from axis.delivery.visibility import DocumentScope
 from axis.envelope.types.registry import TypeRegistry
@@ -19,6 +23,14 @@ from axis.formats.spelling import list_number_spellings
 from axis.ledger.entry import StoredLedgerEntry, parse_leaf
 from axis.ledger.events import LedgerEvent
 from axis.ledger.opening import verify_entry_opening
+from axis.services.documents.reading import (
+    MAX_HISTORY_PACKAGES,
+    build_ambiguity_error,
+    find_packages_by_id_or_name,
+    list_distinct_documents,
+    load_related_documents,
+    select_named_papers,
+)
 from axis.store.attachments import select_attachment_reports
 from axis.store.deliveries import list_package_deliveries
 from axis.store.detached_attachments import PackageAttachmentRecord, select_detached_attachments
@@ -34,22 +46,14 @@ from axis.store.messages import (
 )
 from axis.store.packages import (
     find_answered_documents,
-    find_package,
     find_packages,
-    find_packages_by_reference,
-    list_document_packages,
+    list_package_statuses,
 )
-from axis.store.requests import list_change_requests
 from axis.store.types import load_type_registry
-from axis.store.visibility import filter_office_packages
 from axis.trust.attachments import AttachmentReport
 
-#: Maximum number of packages other than statuses in a history; longer chains are truncated.
-MAX_HISTORY_PACKAGES: Final = 1000
-#: Default maximum number of packages for one DocumentId; the latest statuses are left out first.
+#: Default maximum number of statuses in a history; the latest are left out first.
 MAX_DOCUMENT_PACKAGES: Final = 200
-#: Maximum number of documents listed in an error about an ambiguous number.
-MAX_LISTED_CANDIDATES: Final = 20
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -75,6 +79,31 @@ class DocumentHistory:
     types: TypeRegistry = field(
         default_factory=TypeRegistry
     )  #: message types of these packages and cases
+    #: the documents that these packages are part of, starting with the one that was asked for
+    documents: tuple[Document, ...] = ()
+    requests: tuple[ChangeRequestRecord, ...] = ()  #: about these deliveries
+    with_attachments: frozenset[UUID] = frozenset()  #: the updates that have attachments
+
+    def derive_states(self) -> list[DocumentState]:
+        """Return the state of each document, as far as this history shows it."""
+        documents = DocumentSet()
+        documents.packages |= {package.id: package for package in self.packages}
+        documents.with_attachments |= self.with_attachments
+        documents.load_deliveries(self.deliveries)
+        documents.load_requests(r for r in self.requests if documents.find_delivery(r.delivery_id))
+        visible = [
+            replace(
+                document,
+                package_ids=[key for key in document.package_ids if key in documents.packages],
+                change_ids=[key for key in document.change_ids if key in documents.packages],
+            )
+            for document in self.documents
+        ]
+        for document in visible:
+            documents.load_document(document)
+        states = [derive_document_state(documents, d) for d in visible if d.package_ids]
+        # The outcome of a recall is shown with the documents that it recalls.
+        return [state for state in states if not is_recall(state.version)] or states
 
 
 def load_document_history(
@@ -100,21 +129,21 @@ def load_document_history(
         named = find_packages_by_id_or_name(
             connection, name.strip(), party
         ) or find_packages_by_id_or_name(connection, name.strip())
-        if stories:
-            named += _load_case_packages(connection, name.strip(), named)
+        named = _add_case_packages(connection, name.strip(), named, stories=stories)
         if not named:
             raise AxisError("document.unknown", name=name)
-        family = _load_related_packages(
-            connection, named, stories=stories, per_document=per_document
-        )
-        packages = sorted(family.values(), key=lambda p: (p.decided_at, p.received_at, str(p.id)))
+        documents = load_related_documents(connection, named, with_cases=stories)
+        packages = _list_packages(connection, documents, named, per_document)
         ids = [package.id for package in packages]
         cases = list_package_cases(connection, ids)
         kinds = {package.kind for package in packages if package.kind}
         kinds |= {kind for package_cases in cases.values() for kind, _ in package_cases}
         return DocumentHistory(
             packages=tuple(packages),
-            deliveries=tuple(list_package_deliveries(connection, ids)),
+            deliveries=(
+                *documents.list_deliveries(p for p in packages if p.status_code is None),
+                *list_package_deliveries(connection, [p.id for p in packages if p.status_code]),
+            ),
             entries=tuple(list_package_entries(connection, ids)),
             parts=select_detached_attachments(connection, ids),
             attachments=select_attachment_reports(connection, ids),
@@ -122,7 +151,34 @@ def load_document_history(
             stories=cases,
             answers=find_answered_documents(connection, ids),
             types=load_type_registry(connection, only=kinds),
+            documents=_sort_documents(documents, named[0]),
+            requests=tuple(documents.iter_requests()),
+            with_attachments=frozenset(documents.with_attachments),
         )
+
+
+def _list_packages(
+    connection: sa.Connection, documents: DocumentSet, named: Iterable[Package], max_statuses: int
+) -> list[Package]:
+    """Return the packages of a history, oldest first."""
+    packages = {
+        key: package
+        for key, package in documents.packages.items()
+        if package.status_code not in ANSWER_STATUSES or package.about_package_id is None
+    }
+    statuses = list_package_statuses(connection, list(packages), limit=max_statuses)
+    packages |= {package.id: package for package in (*statuses, *named)}
+    return sorted(packages.values(), key=lambda p: (p.decided_at, p.received_at, str(p.id)))
+
+
+def _sort_documents(documents: DocumentSet, named: Package) -> tuple[Document, ...]:
+    main = documents.get_owner(named.about_package_id or named.id)
+    return tuple(
+        sorted(
+            (document for document in documents.documents.values() if document.package_ids),
+            key=lambda d: (d is not main, documents.packages[d.package_ids[0]].decided_at),
+        )
+    )
 
 
 def load_unambiguous_history(
@@ -138,11 +194,11 @@ def load_unambiguous_history(
         engine: the database.
         name: package id, DocumentId or number/notation.
         party: the requesting office; only documents that it sent or received are considered.
-        per_document: the maximum number of packages for each DocumentId.
+        per_document: the maximum number of statuses.
 
     Raises:
         AxisError: ``document.unknown``: no document has this name.
-        AxisError: ``document.ambiguous``: several documents have this number.
+        AxisError: ``document.ambiguous``: several documents have this name.
         DatabaseUnavailableError: the database cannot be reached.
     """
     matches = find_candidate_documents(engine, name, party=party)
@@ -228,6 +284,7 @@ def filter_history_for_office(
         history,
         packages=tuple(package for package in history.packages if package.id in packages),
         deliveries=deliveries,
+        requests=tuple(request for request in history.requests if request.delivery_id in seen),
         entries=tuple(
             entry
             for entry in history.entries
@@ -250,120 +307,43 @@ def load_office_names(
         return find_office_names(connection, codes, at=at)
 
 
-def build_ambiguity_error(name: str, matches: Sequence[Package]) -> AxisError:
-    """Return the error for an ambiguous document number, listing the newest matches."""
-    ids = "; ".join(str(package.document_id) for package in matches[-MAX_LISTED_CANDIDATES:])
-    return AxisError("document.ambiguous", name=name, count=len(matches), candidates=ids)
-
-
 def find_candidate_documents(
     engine: sa.Engine, name: str, *, party: str | None = None, stories: bool = False
 ) -> list[Package]:
-    """Return the accepted documents that match a document number.
+    """Return the first package of each accepted document that has a name.
 
-    Documents that replace or change one another count as one. A DocumentId or package id is never
-    ambiguous, so the result for it is empty. See :func:`load_unambiguous_history` for ``party`` and
-    :func:`load_document_history` for ``stories``.
+    Documents that replace or change one another count as one. The result is empty for a package id,
+    and for the DocumentId of a single document. See :func:`load_unambiguous_history` for ``party``
+    and :func:`load_document_history` for ``stories``.
     """
-    signs = list_number_spellings(name)
     with transaction(engine) as connection:
-        documents: dict[str, Package] = {}
-        for package in find_packages_by_id_or_name(connection, name.strip(), party):
-            if package.accepted and package.document_id and package.sign in signs:
-                documents.setdefault(package.document_id, package)
-        if len(documents) > 1:
-            first = next(iter(documents.values()))
-            family = {
-                package.document_id
-                for package in _load_related_packages(connection, [first], stories=stories).values()
-            }
-            if documents.keys() <= family:
-                return [first]
-        return list(documents.values())
+        named = find_packages_by_id_or_name(connection, name.strip(), party)
+        if party is not None and not named:
+            named = find_packages_by_id_or_name(connection, name.strip())
+        found = list_distinct_documents(connection, named, with_cases=stories)
+    return found if len(found) != 1 or found[0].sign in list_number_spellings(name) else []
 
 
 def list_history_packages(connection: sa.Connection, name: str) -> list[Package]:
-    """Return all packages that relate to a document or to its business cases.
+    """Return the packages that relate to a document or to its business cases, without statuses.
 
     These are the packages that :func:`load_document_history` shows for the name. The list is empty
     if the name is unknown.
     """
     named = find_packages_by_id_or_name(connection, name.strip())
-    named += _load_case_packages(connection, name.strip(), named)
-    return list(_load_related_packages(connection, named, stories=True).values())
+    named = _add_case_packages(connection, name.strip(), named, stories=True)
+    if not named:
+        return []
+    packages = load_related_documents(connection, named, with_cases=True).packages.values()
+    return [package for package in packages if package.about_package_id is None]
 
 
-def _load_related_packages(
-    connection: sa.Connection,
-    named: Iterable[Package],
-    *,
-    stories: bool = False,
-    per_document: int = MAX_DOCUMENT_PACKAGES,
-) -> dict[UUID, Package]:
-    """Return all packages for the given documents and for documents linked by change requests."""
-    family: dict[UUID, Package] = {}
-    known_documents: set[str] = set()
-    known_cases: set[tuple[str, str]] = set()
-    fresh = {package.id: package for package in named}
-    while fresh and sum(p.status_code is None for p in family.values()) < MAX_HISTORY_PACKAGES:
-        family |= fresh
-        documents = {package.document_id for package in fresh.values() if package.document_id}
-        for document_id in sorted(documents - known_documents):
-            for package in list_document_packages(connection, document_id, limit=per_document):
-                family[package.id] = package
-        known_documents |= documents
-        related = {
-            package_id
-            for request in list_change_requests(connection, list(family))
-            for package_id in (request.package_id, request.target_package_id)
-        }
-        if stories:
-            found = {
-                case
-                for package_cases in list_package_cases(connection, list(family)).values()
-                for case in package_cases
-            }
-            related |= set(
-                list_case_packages(connection, found - known_cases, limit=MAX_HISTORY_PACKAGES)
-            )
-            known_cases |= found
-        records = [
-            find_package(connection, package_id) for package_id in sorted(related - family.keys())
-        ]
-        fresh = {package.id: package for package in records if package is not None}
-    return family
-
-
-def _load_case_packages(
-    connection: sa.Connection, key: str, named: Iterable[Package]
+def _add_case_packages(
+    connection: sa.Connection, key: str, named: Sequence[Package], *, stories: bool
 ) -> list[Package]:
-    """Return the packages in the business cases with a given key.
-
-    Packages that are already in ``named`` are omitted.
-    """
-    ids = set(
-        list_case_packages(
-            connection, find_cases_by_key(connection, key), limit=MAX_HISTORY_PACKAGES
-        )
-    )
-    return list(find_packages(connection, ids - {package.id for package in named}).values())
-
-
-def find_packages_by_id_or_name(
-    connection: sa.Connection,
-    name: str,
-    party: str | None = None,
-    *,
-    scope: DocumentScope | None = None,
-) -> list[Package]:
-    """Return the packages that match a package id, DocumentId or document number.
-
-    With ``scope``, only the packages that are visible in it are returned.
-    """
-    try:
-        package = find_package(connection, UUID(name))
-    except ValueError:
-        package = None
-    if package and (scope is None or filter_office_packages(connection, [package.id], scope)):
-        return [package]
-    return find_packages_by_reference(connection, name, party=party, scope=scope)
+    """Return the packages that a name stands for, and those of the cases with that key."""
+    papers = list(named) if len(named) == 1 else select_named_papers(connection, named)
+    cases = find_cases_by_key(connection, key) if stories else ()
+    ids = set(list_case_packages(connection, cases, limit=MAX_HISTORY_PACKAGES)) if cases else set()
+    others = find_packages(connection, ids - {package.id for package in papers}) if ids else {}
+    return papers + sorted(others.values(), key=lambda package: package.decided_at)

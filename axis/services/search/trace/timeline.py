@@ -2,16 +2,25 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Mapping
+from collections import defaultdict
+from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass
-from datetime import datetime
+from datetime import datetime, timedelta
 from typing import Final
 from uuid import UUID
 
 from axis.delivery.causes import describe_reason
+from axis.delivery.document import is_recall
 from axis.delivery.progress import DocumentProgress, summarize_progress
 from axis.delivery.states import DeliveryState
+from axis.delivery.status_rules import (
+    ANSWER_STATUSES,
+    REGISTERED_STATUSES,
+    ChangeOutcome,
+    ChangeRequestRecord,
+)
 from axis.delivery.values import Delivery, Package
+from axis.envelope.types.rules import BilingualLabel
 from axis.errors import Lang
 from axis.ledger.entry import LedgerLeaf, StoredLedgerEntry, parse_leaf
 from axis.ledger.events import LedgerEvent
@@ -156,6 +165,14 @@ REQUEST_KIND_LABELS: Final[Mapping[str, tuple[str, str]]] = {
     "take-back": ("recall (13)", "lấy lại văn bản (13)"),
 }
 
+REQUEST_OUTCOME_LABELS: Final[Mapping[ChangeOutcome, BilingualLabel]] = {
+    ChangeOutcome.PENDING: BilingualLabel(en="not answered yet", vi="chưa trả lời"),
+    ChangeOutcome.STOPPED: BilingualLabel(en="stopped before delivery", vi="đã dừng trước khi đến"),
+    ChangeOutcome.AGREED: BilingualLabel(en="agreed (15)", vi="đã đồng ý (15)"),
+    ChangeOutcome.REFUSED: BilingualLabel(en="declined (16)", vi="không đồng ý (16)"),
+    ChangeOutcome.MOOT: BilingualLabel(en="no answer needed", vi="không cần trả lời"),
+}
+
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class TimelineEvent:
@@ -225,14 +242,18 @@ def build_timelines(
         if (refusal := package.refusal)
     }
     lines: dict[UUID, list[TimelineEvent]] = {package.id: [] for package in history.packages}
+    subjects = find_entry_subjects(history)
     for entry in history.entries:
         line = _build_timeline_event(entry, refusals, lang=lang, name_of=name_of)
-        lines[entry.package_id].append(line)
+        lines[subjects.get(entry.entry_id, entry.package_id)].append(line)
+    deliveries: dict[UUID, list[Delivery]] = defaultdict(list)
+    for delivery in history.deliveries:
+        deliveries[delivery.package_id].append(delivery)
     return tuple(
         PackageTimeline(
             package=package,
             title=_build_package_title(package, history, lang),
-            deliveries=tuple(d for d in history.deliveries if d.package_id == package.id),
+            deliveries=tuple(deliveries[package.id]),
             lines=tuple(sorted(lines[package.id], key=lambda line: line.at)),
             parts=tuple(history.parts.get(package.id, ())),
             attachments=tuple(history.attachments.get(package.id, ())),
@@ -243,6 +264,47 @@ def build_timelines(
         )
         for package in history.packages
     )
+
+
+def find_entry_subjects(history: DocumentHistory) -> dict[UUID, UUID]:
+    """Return, by entry id, the package that a status is about, if the entry names another one.
+
+    The ledger chains an answer (15 or 16) to the delivery that was to be changed, but the answer is
+    about the change. Earlier releases chained a document's statuses to a recall with the same name.
+    """
+    packages = {package.id: package for package in history.packages}
+    requests: dict[UUID, list[ChangeRequestRecord]] = defaultdict(list)
+    for request in sorted(history.requests, key=lambda item: item.asked_at):
+        if request.package_id in packages:
+            requests[request.delivery_id].append(request)
+    recalled = {
+        request.package_id: target.id
+        for request in history.requests
+        if (recall := packages.get(request.package_id))
+        and (target := packages.get(request.target_package_id))
+        and is_recall(recall)
+        and (recall.document_id, recall.sign) == (target.document_id, target.sign)
+    }
+    subjects = {}
+    for entry in history.entries:
+        if entry.delivery_id not in requests and entry.package_id not in recalled:
+            continue
+        leaf = parse_leaf(entry.leaf)
+        if leaf.status in REGISTERED_STATUSES and entry.package_id in recalled:
+            subjects[entry.entry_id] = recalled[entry.package_id]
+        elif leaf.status in ANSWER_STATUSES and entry.delivery_id in requests:
+            about = _find_answered_request(requests[entry.delivery_id], leaf)
+            subjects[entry.entry_id] = about.package_id
+    return subjects
+
+
+def _find_answered_request(
+    requests: Sequence[ChangeRequestRecord], answer: LedgerLeaf
+) -> ChangeRequestRecord:
+    """Return the request that an answer has settled, or else the last one before it."""
+    at, precision = datetime.fromisoformat(answer.time), timedelta(milliseconds=1)
+    settled = [r for r in requests if r.answered_at and abs(r.answered_at - at) < precision]
+    return (settled or [r for r in requests if r.asked_at < at + precision] or requests)[-1]
 
 
 def _build_timeline_event(

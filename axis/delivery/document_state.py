@@ -1,0 +1,407 @@
+"""Derive the current state of a document from its packages, deliveries and requests.
+
+Rules and readers take their answers from :func:`derive_document_state`. None of them decides on its
+own which version is in force, whether an office has the document, or how far its work is.
+"""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from collections.abc import Iterable, Sequence
+from dataclasses import dataclass
+from datetime import date, datetime
+from enum import StrEnum
+from typing import Final
+from uuid import UUID
+
+from axis.delivery.causes import EXPIRED_PARKED_CAUSE, SUPERSEDED_CAUSE
+from axis.delivery.document import Document, get_due_date, is_recall, is_update
+from axis.delivery.document_set import DocumentSet
+from axis.delivery.states import OPEN_STATES, DeliveryState
+from axis.delivery.status_rules import (
+    REFUSED_STATUS,
+    REGISTERED_STATUSES,
+    STOPPING_CHANGE_KINDS,
+    ChangeKind,
+    ChangeOutcome,
+    ChangeRequestRecord,
+)
+from axis.delivery.values import Delivery, Package
+
+#: If a change makes several requests to one recipient, the first of these outcomes stands for all.
+_OUTCOME_PRECEDENCE: Final = (
+    *(ChangeOutcome.PENDING, ChangeOutcome.REFUSED, ChangeOutcome.AGREED),
+    *(ChangeOutcome.STOPPED, ChangeOutcome.MOOT),
+)
+
+
+class DocumentOutcome(StrEnum):
+    """What the sender has decided about a document."""
+
+    IN_FORCE = "in-force"
+    PARTLY_RECALLED = "partly-recalled"  #: recalled from some of its recipients
+    RECALLED = "recalled"  #: whether or not the recipients have agreed
+    REPLACED = "replaced"
+
+
+class ReceptionState(StrEnum):
+    """Whether a recipient has a document."""
+
+    RECEIVED = "received"  #: its system has confirmed a version, or it has reported a status
+    IN_TRANSIT = "in-transit"
+    STUCK = "stuck"  #: held or parked
+    FAILED = "failed"  #: expired, refused by its system, or cancelled
+    RETURNED = "returned"  #: with status 02
+    RECALLED = "recalled"  #: stopped before it arrived, or given back with status 15
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class RequestState:
+    """What one recall, update or replacement asks of a recipient, and what became of that."""
+
+    package_id: UUID  #: the change, or the status 13
+    kind: ChangeKind
+    outcome: ChangeOutcome
+    asked_at: datetime
+    answered_at: datetime | None
+    concerns_update: bool  #: it recalls an update, and leaves the document with the recipient
+    is_overridden: bool  #: it is a recall or removal, and the document was sent again afterwards
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class RecipientState:
+    """The current state of a document at one office."""
+
+    office_id: str
+    addresses: tuple[str, ...]  #: the addresses that lead to it, as they were written
+    is_wanted: bool  #: whether the sender still wants the office to have the document
+    reception: ReceptionState
+    version: Package | None  #: the latest version that it has
+    expected_version: Package | None  #: the version that it should have; None if it is not wanted
+    status_code: str | None  #: its furthest business status, from 01 to 06
+    due_on: date | None  #: according to the packages that have reached its mailbox
+    requests: tuple[RequestState, ...]  #: oldest first
+    delivery: Delivery  #: the delivery that explains ``reception``
+    #: its deliveries of the original and the updates, in the document's order
+    deliveries: tuple[Delivery, ...]
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class DocumentState:
+    """The current state of a document."""
+
+    document: Document
+    outcome: DocumentOutcome
+    #: the original, its regenerated files and its updates, in order, without recalls
+    packages: tuple[Package, ...]
+    #: those of ``packages`` that were not recalled or cancelled on their own
+    in_force: tuple[Package, ...]
+    versions: tuple[Package, ...]  #: those of ``packages`` that have content
+    version: Package  #: the version in force, whose attachments are the document's
+    due_on: date | None
+    withdrawals: tuple[Package, ...]  #: the recalls or replacements that determine the outcome
+    recipients: tuple[RecipientState, ...]
+
+    def index_recipients(self) -> dict[UUID, RecipientState]:
+        """Return the recipients by the ids of their deliveries."""
+        return {d.id: recipient for recipient in self.recipients for d in recipient.deliveries}
+
+
+def derive_document_state(documents: DocumentSet, document: Document) -> DocumentState:
+    """Return the current state of a document that has at least one package.
+
+    If ``documents`` was loaded for some offices only, the result is valid for those recipients, and
+    its other fields describe what was sent to them.
+    """
+    parts = documents.list_packages(document)
+    packages = [package for package in parts if not is_recall(package)] or parts
+    versions = documents.list_versions(document) or packages
+    deriver = _RecipientDeriver(documents, document, packages, versions)
+    recipients = deriver.derive_all()
+    dropped = _find_dropped_packages(documents, recipients)
+    in_force = [p for p in packages if p.id not in dropped or p is versions[0]]
+    outcome, withdrawals = _determine_outcome(documents, recipients)
+    return DocumentState(
+        document=document,
+        outcome=outcome,
+        packages=tuple(packages),
+        in_force=tuple(in_force),
+        versions=tuple(versions),
+        version=[package for package in versions if package in in_force][-1],
+        due_on=find_due_date(in_force),
+        withdrawals=withdrawals,
+        recipients=recipients,
+    )
+
+
+def find_due_date(packages: Iterable[Package]) -> date | None:
+    """Return the due date of the last package that has one."""
+    return next(filter(None, map(get_due_date, reversed(list(packages)))), None)
+
+
+def has_arrived(delivery: Delivery) -> bool:
+    """Return whether an office has had a delivery, or could have fetched it from its mailbox.
+
+    An office is not answerable for a delivery that is held or parked, or that ended as such.
+    """
+    if delivery.fetched_at is not None or delivery.status_code is not None:
+        return True
+    if delivery.state is DeliveryState.EXPIRED:
+        return delivery.system_id is not None and delivery.held_reason != EXPIRED_PARKED_CAUSE
+    return delivery.state in OPEN_STATES or delivery.state is DeliveryState.REFUSED
+
+
+class _RecipientDeriver:
+    """Assigns the deliveries and requests of one document to its recipients."""
+
+    def __init__(
+        self,
+        documents: DocumentSet,
+        document: Document,
+        packages: Sequence[Package],
+        versions: Sequence[Package],
+    ) -> None:
+        self._documents, self._document, self._packages = documents, document, packages
+        self._version_ids = {package.id for package in versions}
+        self._deliveries: dict[str, dict[UUID, Delivery]] = defaultdict(dict)
+        self._addresses: dict[str, dict[str, bool]] = defaultdict(dict)  #: whether each is wanted
+        self._requests: dict[str, list[ChangeRequestRecord]] = defaultdict(list)
+        self._office_by_address: dict[str, str] = {}
+        #: by change and answering office, the recipients about whose copies that office is asked
+        self._asked: dict[tuple[UUID, str], dict[str, ChangeKind]] = defaultdict(dict)
+        self._redirected: set[str] = set()
+        self._misplaced_statuses: dict[str, list[str]] = defaultdict(list)
+
+    def derive_all(self) -> tuple[RecipientState, ...]:
+        documents = self._documents
+        for package in self._packages:
+            deliveries = documents.list_deliveries([package])
+            replacements = {d.redirect_of: d for d in deliveries if d.redirect_of}
+            for delivery in deliveries:
+                self._assign(package, delivery, replacements)
+        changes = (*self._document.package_ids, *self._document.change_ids)
+        own = {package.id for package in self._packages}
+        for delivery in documents.list_deliveries(
+            documents.packages[key] for key in changes if key not in own
+        ):
+            self._assign_change(delivery)
+        return tuple(map(self._derive, self._deliveries))
+
+    def _assign(
+        self, package: Package, delivery: Delivery, replacements: dict[UUID, Delivery]
+    ) -> None:
+        """Assign a delivery to its recipient.
+
+        A later package belongs to the recipient that its address had first, also if it goes to that
+        office's successor. An update of the copies of several merged offices belongs to all.
+        """
+        documents, final = self._documents, self._documents.get_carrier(delivery)
+        seen = {delivery.id}
+        while final.state is DeliveryState.REDIRECTED and not final.carried_by:
+            self._redirected.add(final.address)
+            if final.id not in replacements or replacements[final.id].id in seen:
+                return
+            final = documents.get_carrier(replacements[final.id])
+            seen.add(final.id)
+        is_redirected = len(seen) > 1
+        asked = self._asked.get((package.id, final.office_id), {})
+        if asked:
+            offices = [key for key, kind in asked.items() if kind is not ChangeKind.REMOVAL]
+        elif delivery.address in self._redirected and package.id not in self._version_ids:
+            offices = [final.office_id] if is_redirected else []
+        else:
+            offices = [self._office_by_address.setdefault(final.address, final.office_id)]
+        for office_id in offices:
+            self._deliveries[office_id][final.id] = final
+            if not (is_redirected or asked):
+                self._office_by_address.setdefault(delivery.address, office_id)
+                addresses = self._addresses[office_id]
+                is_wanted = documents.get_address(delivery).is_wanted
+                is_later = package.id not in self._version_ids and delivery.address in addresses
+                addresses[delivery.address] = addresses[delivery.address] if is_later else is_wanted
+            for request in documents.list_requests_about(delivery):
+                if not is_redirected or request.outcome is not ChangeOutcome.MOOT:
+                    self._requests[office_id].append(request)
+                    self._asked[request.package_id, request.office_id][office_id] = request.kind
+
+    def _assign_change(self, delivery: Delivery) -> None:
+        """Assign what an office has reported about its copy of a recall or replacement."""
+        office_id = self._office_by_address.get(delivery.address, delivery.office_id)
+        change = self._documents.packages[delivery.package_id]
+        self._requests[office_id] += [
+            request
+            for request in self._documents.list_requests_about(delivery)
+            if request.package_id == change.id and request.answered_at is not None
+        ]
+        # Earlier releases stored a document's statuses with a recall that had the same name.
+        is_namesake = (change.document_id, change.sign) == (
+            self._document.name,
+            self._document.sign,
+        )
+        if is_namesake and is_recall(change) and delivery.status_code in REGISTERED_STATUSES:
+            self._misplaced_statuses[office_id].append(delivery.status_code)
+
+    def _derive(self, office_id: str) -> RecipientState:
+        documents, deliveries = self._documents, list(self._deliveries[office_id].values())
+        versions = [d for d in deliveries if d.package_id in self._version_ids] or deliveries
+        addresses = self._addresses[office_id] or {versions[0].address: True}
+        is_wanted = any(addresses.values())
+        registered = [d.status_code for d in deliveries if d.status_code in REGISTERED_STATUSES]
+        status_code = max((*registered, *self._misplaced_statuses[office_id]), default=None)
+        # Status 02 returns the document, with every version that was sent up to then.
+        refusal = max(
+            (d for d in versions if d.status_code == REFUSED_STATUS and not status_code),
+            key=lambda delivery: delivery.routed_at,
+            default=None,
+        )
+        current = [d for d in versions if refusal is None or d.routed_at > refusal.routed_at]
+        reception, decisive = self._determine_reception(current, refusal, is_wanted=is_wanted)
+        if reception is ReceptionState.RETURNED:
+            status_code = REFUSED_STATUS
+        expected = [
+            d for d in versions if not documents.is_withdrawn(d) and not _is_cancelled(d)
+        ] or versions[:1]
+        return RecipientState(
+            office_id=office_id,
+            addresses=tuple(addresses),
+            is_wanted=is_wanted,
+            reception=reception,
+            version=self._get_package(decisive) if reception is ReceptionState.RECEIVED else None,
+            expected_version=self._get_package(expected[-1]) if is_wanted else None,
+            status_code=status_code
+            or next((d.status_code for d in current if d.status_code), None),
+            due_on=self._find_due_date(deliveries),
+            requests=self._summarize_requests(office_id, versions[0]),
+            delivery=decisive,
+            deliveries=tuple(deliveries),
+        )
+
+    def _determine_reception(
+        self, versions: Sequence[Delivery], refusal: Delivery | None, *, is_wanted: bool
+    ) -> tuple[ReceptionState, Delivery]:
+        documents = self._documents
+        kept = [d for d in reversed(versions) if not documents.is_given_back(d)]
+        for delivery in kept:
+            is_reported = delivery.status_code not in {None, REFUSED_STATUS}
+            if delivery.state is DeliveryState.CONFIRMED or is_reported:
+                return ReceptionState.RECEIVED, delivery
+        for delivery in kept:
+            if delivery.state in OPEN_STATES:
+                return ReceptionState.IN_TRANSIT, delivery
+        for delivery in reversed(kept):  # the oldest is the one that the others wait for
+            if delivery.state in {DeliveryState.HELD, DeliveryState.PARKED}:
+                return ReceptionState.STUCK, delivery
+        if refusal is not None:
+            return ReceptionState.RETURNED, refusal
+        if kept and (is_wanted or kept[0].fetched_at is not None):
+            return ReceptionState.FAILED, kept[0]
+        return ReceptionState.RECALLED, versions[-1]
+
+    def _find_due_date(self, deliveries: Sequence[Delivery]) -> date | None:
+        documents = self._documents
+        standing = {
+            delivery.package_id
+            for delivery in deliveries
+            if has_arrived(delivery) and not documents.is_withdrawn(delivery, unless_declined=True)
+        }
+        # Earlier releases did not deliver the update that added an office and set its due date.
+        added_by = documents.get_address(deliveries[0]).added_by
+        if standing and added_by and all(d.package_id != added_by for d in deliveries):
+            standing.add(added_by)
+        return find_due_date(package for package in self._packages if package.id in standing)
+
+    def _summarize_requests(self, office_id: str, first: Delivery) -> tuple[RequestState, ...]:
+        by_change: dict[UUID, list[ChangeRequestRecord]] = defaultdict(list)
+        for request in self._requests[office_id]:
+            by_change[request.package_id].append(request)
+        states = []
+        for records in by_change.values():
+            main = min(records, key=lambda record: _OUTCOME_PRECEDENCE.index(record.outcome))
+            is_stopping = main.kind in STOPPING_CHANGE_KINDS
+            targets = [self._documents.packages[record.target_package_id] for record in records]
+            concerns_update = is_stopping and all(
+                is_update(target) and target.id != first.package_id for target in targets
+            )
+            routed_at = self._documents.get_delivery(main.delivery_id).routed_at
+            states.append(
+                RequestState(
+                    package_id=main.package_id,
+                    kind=main.kind,
+                    outcome=main.outcome,
+                    asked_at=main.asked_at,
+                    answered_at=main.answered_at,
+                    concerns_update=concerns_update,
+                    is_overridden=is_stopping
+                    and main.outcome is not ChangeOutcome.PENDING
+                    and (main.answered_at or main.asked_at) < routed_at,
+                )
+            )
+        return tuple(sorted(states, key=lambda state: (state.asked_at, state.package_id)))
+
+    def _get_package(self, delivery: Delivery) -> Package:
+        return self._documents.packages[delivery.package_id]
+
+
+def _is_cancelled(delivery: Delivery) -> bool:
+    is_given_up = delivery.state is DeliveryState.UNDELIVERABLE
+    return is_given_up and delivery.held_reason != SUPERSEDED_CAUSE
+
+
+def _find_dropped_packages(
+    documents: DocumentSet, recipients: Sequence[RecipientState]
+) -> set[UUID]:
+    """Return the packages that were recalled on their own or cancelled, wherever they were sent.
+
+    A recall or removal of the whole document says nothing about one of its packages.
+    """
+    dropped, kept = set[UUID](), set[UUID]()
+    for recipient in recipients:
+        first = recipient.deliveries[0]
+        whole = {request.package_id for request in documents.list_current_withdrawals(first)}
+        for delivery in recipient.deliveries:
+            withdrawals = documents.list_current_withdrawals(delivery)
+            # The recall of an update also removes the offices that the update added.
+            removed_by = documents.get_address(delivery).removed_by
+            is_recalled = is_update(documents.packages[delivery.package_id]) and any(
+                request.package_id not in whole
+                or (request.kind is ChangeKind.RECALL and request.package_id == removed_by)
+                for request in withdrawals
+            )
+            if is_recalled or _is_cancelled(delivery):
+                dropped.add(delivery.package_id)
+            elif not withdrawals:
+                kept.add(delivery.package_id)
+    return dropped - kept
+
+
+def _determine_outcome(
+    documents: DocumentSet, recipients: Sequence[RecipientState]
+) -> tuple[DocumentOutcome, tuple[Package, ...]]:
+    """Return a document's outcome, and the recalls or replacements that determine it."""
+    wanted = [recipient for recipient in recipients if recipient.is_wanted]
+    replacements = [
+        {r.package_id for r in recipient.requests if r.kind is ChangeKind.REPLACE}
+        for recipient in wanted
+    ]
+    standing = {
+        key
+        for key in set[UUID]().union(*replacements)
+        if key in documents.packages
+        and not all(
+            map(documents.is_withdrawn, documents.list_deliveries([documents.packages[key]]))
+        )
+    }
+    recalls = {
+        documents.get_address(recipient.deliveries[0]).recalled_by
+        for recipient in recipients
+        if not recipient.is_wanted
+    }
+    changes = {key for key in recalls if key is not None}
+    if wanted and all(standing.intersection(keys) for keys in replacements):
+        outcome, changes = DocumentOutcome.REPLACED, standing
+    elif recipients and not wanted:
+        outcome = DocumentOutcome.RECALLED
+    else:
+        outcome = DocumentOutcome.PARTLY_RECALLED if changes else DocumentOutcome.IN_FORCE
+    packages = (documents.packages[key] for key in changes if key in documents.packages)
+    return outcome, tuple(sorted(packages, key=lambda package: package.received_at))

@@ -1,0 +1,185 @@
+"""Describe the current state of a document in words and as JSON, for all readers alike."""
+
+from __future__ import annotations
+
+from collections import Counter
+from collections.abc import Iterator, Mapping
+from typing import Any, Final
+
+from axis import VIETNAM_TIMEZONE
+from axis.delivery.causes import DELIVERY_CAUSES
+from axis.delivery.document_state import (
+    DocumentOutcome,
+    DocumentState,
+    ReceptionState,
+    RecipientState,
+    RequestState,
+)
+from axis.delivery.status_rules import ChangeKind, ChangeOutcome
+from axis.delivery.values import Package
+from axis.envelope.types.rules import BilingualLabel
+from axis.errors import Lang
+from axis.services.search.trace.descriptions import select_translation
+from axis.services.search.trace.timeline import BUSINESS_STATUS_LABELS, REQUEST_OUTCOME_LABELS
+
+OUTCOME_LABELS: Final[Mapping[DocumentOutcome, BilingualLabel]] = {
+    DocumentOutcome.IN_FORCE: BilingualLabel(en="Not recalled", vi="Văn bản không bị thu hồi"),
+    DocumentOutcome.PARTLY_RECALLED: BilingualLabel(
+        en="Recalled from some recipients", vi="Nơi gửi đã thu hồi văn bản tại một số nơi nhận"
+    ),
+    DocumentOutcome.RECALLED: BilingualLabel(
+        en="Recalled by the sender", vi="Nơi gửi đã thu hồi văn bản"
+    ),
+    DocumentOutcome.REPLACED: BilingualLabel(
+        en="Replaced by another document", vi="Văn bản đã được thay thế"
+    ),
+}
+
+RECEPTION_LABELS: Final[Mapping[ReceptionState, BilingualLabel]] = {
+    ReceptionState.RECEIVED: BilingualLabel(en="has the document", vi="đã nhận văn bản"),
+    ReceptionState.IN_TRANSIT: BilingualLabel(en="in transit", vi="đang chuyển"),
+    ReceptionState.STUCK: BilingualLabel(en="held or parked", vi="tạm giữ hoặc tạm dừng"),
+    ReceptionState.FAILED: BilingualLabel(en="not delivered", vi="không chuyển phát được"),
+    ReceptionState.RETURNED: BilingualLabel(en="returned the document", vi="đã trả lại văn bản"),
+    ReceptionState.RECALLED: BilingualLabel(en="withdrawn", vi="đã thu hồi"),
+}
+
+_REQUEST_LABELS: Final[Mapping[ChangeKind, BilingualLabel]] = {
+    ChangeKind.RECALL: BilingualLabel(en="recall", vi="yêu cầu thu hồi"),
+    ChangeKind.TAKE_BACK: BilingualLabel(en="recall (13)", vi="yêu cầu lấy lại (13)"),
+    ChangeKind.REMOVAL: BilingualLabel(
+        en="removal from the recipients", vi="yêu cầu loại khỏi danh sách nơi nhận"
+    ),
+    ChangeKind.UPDATE: BilingualLabel(en="update", vi="yêu cầu cập nhật"),
+    ChangeKind.REPLACE: BilingualLabel(en="replacement", vi="yêu cầu thay thế"),
+}
+_UPDATE_RECALL: Final = BilingualLabel(en="recall of an update", vi="yêu cầu thu hồi bản cập nhật")
+_SENT_AGAIN: Final = BilingualLabel(en=", then sent again", vi=", sau đó văn bản được gửi lại")
+_OTHER_VERSION: Final = BilingualLabel(
+    en="does not have the version in force", vi="chưa có phiên bản đang có hiệu lực"
+)
+_RECEIVED_COUNT: Final = BilingualLabel(
+    en="Recipients that have the document: {} of {}.", vi="{}/{} nơi nhận đang có văn bản."
+)
+_ANSWER_COUNTS: Final = BilingualLabel(en="Answers: {}.", vi="Kết quả: {}.")
+_VERSION: Final = BilingualLabel(
+    en="The version in force was sent on {}.", vi="Phiên bản đang có hiệu lực được gửi ngày {}."
+)
+_DUE: Final = BilingualLabel(en="Due date: {:%d/%m/%Y}.", vi="Hạn xử lý: {:%d/%m/%Y}.")
+_OWN_DUE: Final = BilingualLabel(en="due {:%d/%m/%Y}", vi="hạn xử lý {:%d/%m/%Y}")
+
+
+def describe_outcome(state: DocumentState, lang: Lang) -> list[str]:
+    """Return sentences that say what became of a document, the most important one first."""
+    sentences = []
+    if state.outcome is not DocumentOutcome.IN_FORCE:
+        changes = ", ".join(map(_name_change, state.withdrawals[-3:]))
+        label = select_translation(OUTCOME_LABELS[state.outcome], lang)
+        sentences.append(f"{label} ({changes})." if changes else f"{label}.")
+        if answers := _count_answers(state, lang):
+            sentences.append(select_translation(_ANSWER_COUNTS, lang).format(answers))
+    # An office that an update has removed is not counted, unless it still has the document.
+    receptions = [
+        recipient.reception
+        for recipient in state.recipients
+        if recipient.is_wanted
+        or recipient.reception is not ReceptionState.RECALLED
+        or state.outcome is not DocumentOutcome.IN_FORCE
+    ]
+    received = receptions.count(ReceptionState.RECEIVED)
+    sentences.append(select_translation(_RECEIVED_COUNT, lang).format(received, len(receptions)))
+    if state.outcome not in {DocumentOutcome.RECALLED, DocumentOutcome.REPLACED}:
+        if state.version is not state.packages[0]:
+            sent = _format_day(state.version)
+            sentences.append(select_translation(_VERSION, lang).format(sent))
+        if state.due_on is not None:
+            sentences.append(select_translation(_DUE, lang).format(state.due_on))
+    return sentences
+
+
+def describe_recipient(recipient: RecipientState, state: DocumentState, lang: Lang) -> str:
+    """Return one line that says where a document stands at a recipient."""
+    return "; ".join(_iter_recipient_phrases(recipient, state, lang))
+
+
+def _iter_recipient_phrases(
+    recipient: RecipientState, state: DocumentState, lang: Lang
+) -> Iterator[str]:
+    reception = select_translation(RECEPTION_LABELS[recipient.reception], lang)
+    cause = DELIVERY_CAUSES.get(recipient.delivery.held_reason or "")
+    is_explained = recipient.reception in {ReceptionState.STUCK, ReceptionState.FAILED}
+    yield f"{reception} ({cause.get_text(lang)})" if cause and is_explained else reception
+    version, expected = recipient.version, recipient.expected_version
+    if version is not None and expected is not None and version.digest != expected.digest:
+        yield select_translation(_OTHER_VERSION, lang)
+    if recipient.status_code is not None:
+        yield BUSINESS_STATUS_LABELS[recipient.status_code][lang == "vi"]
+    if recipient.is_wanted and recipient.due_on not in {None, state.due_on}:
+        yield select_translation(_OWN_DUE, lang).format(recipient.due_on)
+    for request in recipient.requests:
+        yield describe_request(request, lang)
+
+
+def describe_request(request: RequestState, lang: Lang) -> str:
+    """Return a phrase such as ``recall: declined (16)``."""
+    kind = _UPDATE_RECALL if request.concerns_update else _REQUEST_LABELS[request.kind]
+    outcome = select_translation(REQUEST_OUTCOME_LABELS[request.outcome], lang)
+    suffix = select_translation(_SENT_AGAIN, lang) if request.is_overridden else ""
+    return f"{select_translation(kind, lang)}: {outcome}{suffix}"
+
+
+def _count_answers(state: DocumentState, lang: Lang) -> str:
+    changes = {package.id for package in state.withdrawals}
+    counts = Counter(
+        requests[-1].outcome
+        for recipient in state.recipients
+        if (requests := [r for r in recipient.requests if r.package_id in changes])
+    )
+    return ", ".join(
+        f"{counts[outcome]} {select_translation(REQUEST_OUTCOME_LABELS[outcome], lang)}"
+        for outcome in ChangeOutcome
+        if counts[outcome]
+    )
+
+
+def _name_change(change: Package) -> str:
+    is_numbered = change.sign and change.status_code is None
+    return f"{change.sign}, {_format_day(change)}" if is_numbered else _format_day(change)
+
+
+def _format_day(package: Package) -> str:
+    return f"{package.decided_at.astimezone(VIETNAM_TIMEZONE):%d/%m/%Y}"
+
+
+def serialize_document_state(state: DocumentState) -> dict[str, Any]:
+    """Return the state of a document as JSON values, as commands and APIs show it."""
+    return {
+        "id": str(state.document.id),
+        "outcome": state.outcome.value,
+        "version": str(state.version.id),
+        "due_date": state.due_on and state.due_on.isoformat(),
+        "withdrawn_by": [str(package.id) for package in state.withdrawals],
+        "recipients": [_serialize_recipient(recipient) for recipient in state.recipients],
+    }
+
+
+def _serialize_recipient(recipient: RecipientState) -> dict[str, Any]:
+    return {
+        "addresses": list(recipient.addresses),
+        "office_id": recipient.office_id,
+        "wanted": recipient.is_wanted,
+        "reception": recipient.reception.value,
+        "version": recipient.version and str(recipient.version.id),
+        "status_code": recipient.status_code,
+        "due_date": recipient.due_on and recipient.due_on.isoformat(),
+        "requests": [
+            {
+                "package_id": str(request.package_id),
+                "kind": request.kind.value,
+                "outcome": request.outcome.value,
+                "concerns_update": request.concerns_update,
+                "overridden": request.is_overridden,
+            }
+            for request in recipient.requests
+        ],
+    }
