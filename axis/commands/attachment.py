@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import hashlib
 import re
+from collections import Counter
 from datetime import UTC, datetime
 from pathlib import Path
 from typing import TYPE_CHECKING, Final
@@ -167,7 +168,8 @@ def block(session: CommandSession, sha256: str, why: str | None, yes: bool, as_j
             "system": recipient.delivery.system_id,
             "state": recipient.delivery.state.value,
             "cause": recipient.delivery.held_reason,
-            "received": recipient.delivery.fetched_at is not None,
+            "received": recipient.is_received,
+            "at_peer": recipient.is_at_peer,
             "fetched_at": recipient.delivery.fetched_at,
         }
         for recipient in found
@@ -175,7 +177,7 @@ def block(session: CommandSession, sha256: str, why: str | None, yes: bool, as_j
     if rows:
         columns = ("sign", "from", "to", "name", "state", "fetched_at")
         print_rows(rows, as_json=as_json, columns=columns)
-    received = sum(recipient.delivery.fetched_at is not None for recipient in found)
+    received = sum(recipient.is_received for recipient in found)
     print_message(
         "deliveries containing this file: {all}; already received: {received}",
         all=len(rows),
@@ -187,6 +189,14 @@ def block(session: CommandSession, sha256: str, why: str | None, yes: bool, as_j
         print_message(
             "to stop pending and future deliveries of this file, run the command again "
             "with --why and --yes"
+        )
+    for peer, count in Counter(r.delivery.system_id for r in found if r.is_at_peer).items():
+        print_message(
+            "the peer {peer} has this file (deliveries: {count}), and this axis cannot stop it "
+            "there; ask its operator to run: axis attachment block {sha256}",
+            peer=peer,
+            count=count,
+            sha256=sha256,
         )
 
 

@@ -203,6 +203,7 @@ DELIVERY_CAUSES: Final[Mapping[str, DeliveryCause]] = {
     ),
 }
 
+QUARANTINED_CAUSE: Final = "quarantined"
 EARLIER_VERSION_CAUSE: Final = "earlier-version"
 SUPERSEDED_CAUSE: Final = "superseded"
 EXPIRED_PARKED_CAUSE: Final = "expired-parked"

@@ -22,6 +22,7 @@ from axis.delivery.document import (
     is_update,
 )
 from axis.delivery.document_set import DocumentSet
+from axis.delivery.document_state import find_due_date
 from axis.delivery.originals import add_addresses, list_awaiting_routes, place_document
 from axis.delivery.reconciliation import build_route_to_holder, ensure_delivery
 from axis.delivery.references import (
@@ -34,6 +35,7 @@ from axis.delivery.references import (
 from axis.delivery.status_rules import STOPPING_CHANGE_KINDS, ChangeKind
 from axis.delivery.submission import PackageSubmission
 from axis.delivery.values import Delivery, Package
+from axis.delivery.versions import list_current_packages
 from axis.envelope.values import BusinessType, DocumentEnvelope, ReceiverType
 from axis.errors import AxisError
 
@@ -45,6 +47,7 @@ class RecipientAddition:
     route: DeliveryRoute
     version: Package | None  #: the earlier package with the document's content
     gets_update: bool
+    others: Sequence[Package] = ()  #: further earlier packages that the office needs
 
 
 @dataclass(slots=True, kw_only=True)
@@ -149,8 +152,8 @@ def _plan_update(
     staying |= submission.resolve((*envelope.addresses, *envelope.added))
     plan.ask(documents, ChangeKind.REMOVAL, plan.removed)
     plan.ask(documents, ChangeKind.UPDATE, select_deliveries(documents, remaining, staying))
-    versions = [p for p in documents.list_versions(match.document) if p in earlier]
-    _plan_additions(plan, documents, submission, versions, remaining, deliveries)
+    if admission.added:
+        _plan_additions(plan, documents, submission, match.document, remaining, deliveries)
     if late is not None and late.id not in documents.purged:
         plan.additions += [
             RecipientAddition(route=route, version=late, gets_update=False)
@@ -180,12 +183,13 @@ def _plan_additions(
     plan: ChangePlan,
     documents: DocumentSet,
     submission: PackageSubmission,
-    versions: Sequence[Package],
+    document: Document,
     remaining: Sequence[Delivery],
     deliveries: Sequence[Delivery],
 ) -> None:
     """Plan that each added office that lacks the document gets its current content."""
-    admission, version_ids = submission.admission, {package.id for package in versions}
+    admission, before = submission.admission, submission.received_at
+    version_ids = {p.id for p in documents.list_versions(document) if p.received_at <= before}
     having = [
         delivery
         for delivery in remaining
@@ -196,7 +200,11 @@ def _plan_additions(
     served = {key for delivery in having for key in (delivery.address, delivery.office_id)}
     former = {delivery.address for delivery in deliveries if delivery.package_id in version_ids}
     has_content = bool(admission.envelope.attachments or admission.parts)
-    version = versions[-1] if versions else None
+    due_on = admission.envelope.due_on
+    current = list_current_packages(documents, document, before=before, sets_due_date=bool(due_on))
+    version = next((package for package in reversed(current) if package.id in version_ids), None)
+    others = [p for p in current if p is not version and p.id not in documents.purged]
+    moves_due_date = due_on not in {None, find_due_date(current)}
     is_purged = version is not None and version.id in documents.purged
     for route in admission.added:
         is_former = route.address in former
@@ -206,11 +214,14 @@ def _plan_additions(
             raise AxisError("change.content-purged", address=route.address)
         # A peer needs the signed update before it can give the document to an added office.
         is_relayed = route.to_peer or admission.from_peer
+        needs_update = has_content or moves_due_date or version is None
+        needs_earlier = not (is_purged or (is_former and has_content))
         plan.additions.append(
             RecipientAddition(
                 route=route,
-                version=None if is_purged or (is_former and has_content) else version,
-                gets_update=has_content or is_former or is_relayed or version is None,
+                version=version if needs_earlier else None,
+                gets_update=needs_update or is_former or is_relayed,
+                others=others if needs_earlier else (),
             )
         )
 
@@ -275,6 +286,8 @@ def apply_change(
         )
     for addition in plan.additions:
         add_recipient(documents, owner, package, addition.route, addition.version, now)
+        for other in addition.others:
+            ensure_delivery(documents, other, addition.route, now)
     for route in plan.further_routes:
         ensure_delivery(documents, package, route, now)
 
@@ -306,7 +319,11 @@ def add_recipient(
     now: datetime,
 ) -> None:
     """Record that an update adds an office, and deliver a version of the document to it."""
-    address = RecipientAddress(route.address, route.group, added_by=update.id)
+    known = document.get_address(route.office_id, route.address)
+    former = (*known.former_changes, *filter(None, (known.added_by, known.removed_by)))
+    address = RecipientAddress(
+        route.address, route.group, added_by=update.id, former_changes=former, subunit=known.subunit
+    )
     earlier = (documents.find_delivery_to(key, route.address) for key in document.package_ids)
     for office_id in {route.office_id, *(delivery.office_id for delivery in earlier if delivery)}:
         documents.put_address(document, office_id, address)

@@ -6,6 +6,7 @@ from collections.abc import Iterable, Mapping
 from dataclasses import dataclass, field
 from datetime import date
 from hashlib import blake2b
+from types import MappingProxyType
 from typing import Final
 from uuid import UUID, uuid5
 
@@ -29,6 +30,9 @@ class RecipientAddress(msgspec.Struct, frozen=True, omit_defaults=True, gc=False
     added_by: UUID | None = None  #: the update that added the address
     removed_by: UUID | None = None  #: the update that removed it, or the recall of its addition
     recalled_by: UUID | None = None  #: the recall or status 13; a resubmission cancels it
+    #: the updates that added or removed the address before it was last added
+    former_changes: tuple[UUID, ...] = ()
+    subunit: str | None = None  #: the sender's description of the addressee, for routing rules
 
     @property
     def is_wanted(self) -> bool:
@@ -70,6 +74,15 @@ class Document:
         """Whether the axis knows the document only from references to it."""
         return self.fingerprint is None
 
+    def list_recipient_changes(self) -> set[UUID | None]:
+        """Return the ids of the updates that have added or removed an address."""
+        return {
+            key
+            for recipient in self.recipients.values()
+            for address in recipient.addresses
+            for key in (address.added_by, address.removed_by, *address.former_changes)
+        }
+
     def get_address(self, office_id: str, code: str) -> RecipientAddress:
         """Return the sender's decisions about an address of an office."""
         recipient = self.recipients.get(office_id)
@@ -83,6 +96,7 @@ def build_document(
     *,
     groups: Mapping[str, str | None],
     contents: str | None,
+    subunits: Mapping[str, str] = MappingProxyType({}),
 ) -> Document:
     """Return the document that an accepted package starts.
 
@@ -91,12 +105,13 @@ def build_document(
         deliveries: the deliveries of that package.
         groups: by address, the group through which it was addressed.
         contents: the digests of the attachments; needed only if there is no real number.
+        subunits: by address, the text in which the sender may have named a sub-unit.
     """
     recipients: dict[str, Recipient] = {}
     for delivery in deliveries:
         office_id, code = delivery.office_id, delivery.address
         others = recipients[office_id].addresses if office_id in recipients else ()
-        address = RecipientAddress(code, groups.get(code))
+        address = RecipientAddress(code, groups.get(code), subunit=subunits.get(code))
         recipients[office_id] = Recipient(office_id, (*others, address))
     return Document(
         id=package.id,

@@ -20,7 +20,7 @@ from axis.delivery.document import (
     is_update,
 )
 from axis.delivery.lanes import PriorityLane
-from axis.delivery.states import ENDED_STATES, FINAL_STATES, DeliveryState
+from axis.delivery.states import ENDED_STATES, FINAL_STATES, OPEN_STATES, DeliveryState
 from axis.delivery.status_rules import (
     REFUSED_STATUS,
     STOPPING_CHANGE_KINDS,
@@ -51,6 +51,7 @@ class DocumentSet:
         self.references: dict[str, list[UUID]] = {}  #: the packages that each name can refer to
         self.with_attachments: set[UUID] = set()  #: the updates that have attachments
         self.purged: set[UUID] = set()  #: the packages whose content has been deleted
+        self.quarantined: set[UUID] = set()  #: the packages whose new deliveries are quarantined
         self.refused_at: dict[UUID, datetime] = {}  #: by delivery, the arrival of its last 02
         self._owners: dict[UUID, Document] = {}
         self._by_fingerprint: dict[bytes | None, Document] = {}
@@ -186,6 +187,10 @@ class DocumentSet:
         """Return the current state of a delivery."""
         return self.changes.get_current(self._deliveries[delivery_id])
 
+    def get_stored_state(self, delivery_id: UUID) -> DeliveryState:
+        """Return the state that a delivery had before the event."""
+        return self._deliveries[delivery_id].state
+
     def find_delivery_to(self, package_id: UUID, address: str) -> Delivery | None:
         """Return the delivery of a package to an address, if there is one."""
         return self.find_delivery(self._by_address[package_id].get(address))
@@ -229,7 +234,7 @@ class DocumentSet:
     def is_missing(self, delivery: Delivery) -> bool:
         """Return whether a delivery has failed, or its office has returned the document."""
         carrier = self.get_carrier(delivery)
-        if carrier.state not in {DeliveryState.FETCHED, DeliveryState.CONFIRMED}:
+        if carrier.state not in OPEN_STATES and carrier.state is not DeliveryState.CONFIRMED:
             return carrier.state in ENDED_STATES - {DeliveryState.REDIRECTED}
         return carrier.status_code == REFUSED_STATUS or self.is_given_back(carrier)
 

@@ -8,15 +8,17 @@ from __future__ import annotations
 
 from collections import defaultdict
 from collections.abc import Iterable, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from datetime import date, datetime
 from enum import StrEnum
+from operator import itemgetter
 from typing import Final
 from uuid import UUID
 
 from axis.delivery.causes import EXPIRED_PARKED_CAUSE, SUPERSEDED_CAUSE
 from axis.delivery.document import Document, get_due_date, is_recall, is_update
 from axis.delivery.document_set import DocumentSet
+from axis.delivery.progress import DocumentProgress, summarize_progress
 from axis.delivery.states import OPEN_STATES, DeliveryState
 from axis.delivery.status_rules import (
     REFUSED_STATUS,
@@ -33,6 +35,7 @@ _OUTCOME_PRECEDENCE: Final = (
     *(ChangeOutcome.PENDING, ChangeOutcome.REFUSED, ChangeOutcome.AGREED),
     *(ChangeOutcome.STOPPED, ChangeOutcome.MOOT),
 )
+_ANSWER_CODES: Final = {ChangeOutcome.AGREED: "15", ChangeOutcome.REFUSED: "16"}
 
 
 class DocumentOutcome(StrEnum):
@@ -60,6 +63,7 @@ class RequestState:
     """What one recall, update or replacement asks of a recipient, and what became of that."""
 
     package_id: UUID  #: the change, or the status 13
+    office_id: str  #: the office that answers, which may be the recipient's successor
     kind: ChangeKind
     outcome: ChangeOutcome
     asked_at: datetime
@@ -102,6 +106,13 @@ class DocumentState:
     withdrawals: tuple[Package, ...]  #: the recalls or replacements that determine the outcome
     recipients: tuple[RecipientState, ...]
 
+    @property
+    def progress(self) -> DocumentProgress:
+        """How far the document has got, over all recipients that the sender still wants."""
+        if self.outcome is DocumentOutcome.RECALLED:
+            return DocumentProgress.RECALLED
+        return summarize_progress(r.delivery.state for r in self.recipients if r.is_wanted)
+
     def index_recipients(self) -> dict[UUID, RecipientState]:
         """Return the recipients by the ids of their deliveries."""
         return {d.id: recipient for recipient in self.recipients for d in recipient.deliveries}
@@ -132,6 +143,42 @@ def derive_document_state(documents: DocumentSet, document: Document) -> Documen
         withdrawals=withdrawals,
         recipients=recipients,
     )
+
+
+def derive_related_states(
+    documents: DocumentSet, candidates: Iterable[Document]
+) -> list[DocumentState]:
+    """Return the states of documents. A recall is represented by the documents that it recalls."""
+    states = [derive_document_state(documents, d) for d in candidates if d.package_ids]
+    return [state for state in states if not is_recall(state.version)] or states
+
+
+def show_reported_statuses(
+    deliveries: Iterable[Delivery], states: Iterable[DocumentState]
+) -> list[Delivery]:
+    """Return deliveries with the statuses that readers show for them.
+
+    The delivery that brought the document shows the recipient's furthest status, whichever package
+    the status named. The delivery of a recall or update shows the office's answer.
+    """
+    progress: dict[UUID | None, str] = {}
+    answers: dict[tuple[UUID, str], str] = {}
+    for recipient in (recipient for state in states for recipient in state.recipients):
+        if recipient.status_code in REGISTERED_STATUSES:
+            received = (d for d in recipient.deliveries if d.fetched_at or d.status_code)
+            progress[next((d.id for d in received), None)] = recipient.status_code
+        for request in recipient.requests:
+            code = _ANSWER_CODES.get(request.outcome)
+            if code and request.kind is not ChangeKind.REPLACE:
+                answers[request.package_id, request.office_id] = code
+
+    def show(delivery: Delivery) -> Delivery:
+        code = progress.get(delivery.carried_by or delivery.id)
+        if code is None and delivery.state is not DeliveryState.REDIRECTED:
+            code = answers.get((delivery.package_id, delivery.office_id))
+        return replace(delivery, status_code=code) if code else delivery
+
+    return list(map(show, deliveries))
 
 
 def find_due_date(packages: Iterable[Package]) -> date | None:
@@ -248,14 +295,24 @@ class _RecipientDeriver:
         is_wanted = any(addresses.values())
         registered = [d.status_code for d in deliveries if d.status_code in REGISTERED_STATUSES]
         status_code = max((*registered, *self._misplaced_statuses[office_id]), default=None)
-        # Status 02 returns the document, with every version that was sent up to then.
-        refusal = max(
-            (d for d in versions if d.status_code == REFUSED_STATUS and not status_code),
-            key=lambda delivery: delivery.routed_at,
-            default=None,
+        # Status 02 returns the document, with every version that was sent up to then. An office
+        # that refuses a later update keeps the document.
+        refusals = [
+            (documents.refused_at.get(delivery.id, delivery.routed_at), delivery)
+            for delivery in versions
+            if delivery.status_code == REFUSED_STATUS and not status_code
+            if delivery is versions[0] or not is_update(self._get_package(delivery))
+        ]
+        refused_at, refusal = max(refusals, key=itemgetter(0), default=(None, None))
+        current = [
+            delivery
+            for delivery in versions
+            if (refused_at is None or delivery.routed_at > refused_at)
+            and delivery.status_code != REFUSED_STATUS
+        ]
+        reception, decisive = self._determine_reception(
+            current if current or refusal else versions, refusal, is_wanted=is_wanted
         )
-        current = [d for d in versions if refusal is None or d.routed_at > refusal.routed_at]
-        reception, decisive = self._determine_reception(current, refusal, is_wanted=is_wanted)
         if reception is ReceptionState.RETURNED:
             status_code = REFUSED_STATUS
         expected = [
@@ -326,6 +383,7 @@ class _RecipientDeriver:
             states.append(
                 RequestState(
                     package_id=main.package_id,
+                    office_id=main.office_id,
                     kind=main.kind,
                     outcome=main.outcome,
                     asked_at=main.asked_at,

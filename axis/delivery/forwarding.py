@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections import defaultdict
 from collections.abc import Collection, Mapping
 from contextlib import suppress
 from dataclasses import dataclass, replace
@@ -10,6 +11,7 @@ from typing import Any, Final
 from uuid import UUID
 
 from axis.delivery.causes import DELIVERY_CAUSES
+from axis.delivery.document import is_update
 from axis.delivery.document_set import DocumentSet
 from axis.delivery.errors import DeliveryEndedError, TransitionRefusedError
 from axis.delivery.operator_actions import (
@@ -20,7 +22,7 @@ from axis.delivery.operator_actions import (
     redirect_delivery,
 )
 from axis.delivery.routing import NO_ROUTING_FACTS
-from axis.delivery.states import DeliveryEvent, DeliveryState
+from axis.delivery.states import OPEN_STATES, DeliveryEvent, DeliveryState
 from axis.delivery.status_rules import ChangeOutcome
 from axis.delivery.transitions import apply_event
 from axis.delivery.values import Delivery
@@ -55,7 +57,8 @@ def list_blocked_deliveries(documents: DocumentSet, unaccepted: Collection[UUID]
     """Return those of the deliveries that a peer has not accepted that must wait for another.
 
     A change waits for the document that it changes. A document for an added office waits for the
-    update, which proves to the peer that the sender has added the office.
+    update, which proves to the peer that the sender has added the office. Otherwise, an update
+    waits for the earlier packages of its document, because the peer orders them by their arrival.
     """
     requests = [
         request
@@ -66,7 +69,7 @@ def list_blocked_deliveries(documents: DocumentSet, unaccepted: Collection[UUID]
     ]
     changes = {request.package_id for request in requests}
     changed = {(request.package_id, request.delivery_id) for request in requests}
-    blocked = set()
+    blocked, queued = set(), defaultdict[UUID, list[UUID]](list)
     for delivery in map(documents.get_delivery, unaccepted):
         added_by = documents.get_address(delivery).added_by
         update = documents.find_delivery_to(added_by, delivery.address) if added_by else None
@@ -79,6 +82,11 @@ def list_blocked_deliveries(documents: DocumentSet, unaccepted: Collection[UUID]
         )
         if awaits_update or delivery.package_id in changes:
             blocked.add(delivery.id)
+        if not awaits_update and delivery.state in OPEN_STATES:
+            queued[delivery.package_id].append(delivery.id)
+    for document in documents.documents.values():
+        waiting = [p for p in documents.list_packages(document) if p.id in queued]
+        blocked.update(key for p in waiting[1:] if is_update(p) for key in queued[p.id])
     return blocked
 
 
@@ -138,9 +146,12 @@ def follow_peer_redirection(
     taken_back = _take_back(documents, replace(delivery, status_code=None), "redirected", now)
     target = redirect_delivery(documents, taken_back, context)
     for request in documents.list_requests_about(delivery):
+        moved = replace(request, delivery_id=target.id, office_id=target.office_id)
         if request.outcome is ChangeOutcome.PENDING:
             documents.put_request(replace(request, outcome=ChangeOutcome.MOOT))
-            documents.put_request(replace(request, delivery_id=target.id, asked_at=now))
+            documents.put_request(replace(moved, asked_at=now))
+        elif request.answered_at is not None and request.answered_at >= delivery.routed_at:
+            documents.put_request(replace(moved, answered_at=now))  # the new office has answered
     return fetch_for_peer(documents, replace(target, status_code=delivery.status_code), now)
 
 

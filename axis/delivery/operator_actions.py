@@ -3,20 +3,31 @@
 from __future__ import annotations
 
 from collections.abc import Mapping
+from contextlib import suppress
 from dataclasses import dataclass, replace
 from datetime import datetime
 from enum import StrEnum
 from typing import Any, Final
 
+from axis.delivery.causes import QUARANTINED_CAUSE
 from axis.delivery.change_set import DeliveryChanges
 from axis.delivery.document_set import DocumentSet
 from axis.delivery.ids import derive_delivery_id
-from axis.delivery.quarantine import QUARANTINED_CAUSE, is_quarantine_selected
+from axis.delivery.quarantine import is_quarantine_selected
+from axis.delivery.reconciliation import build_route_to_holder, ensure_delivery
 from axis.delivery.rerouting import release_delivery
 from axis.delivery.routing import RoutingFacts, RoutingResult, route_delivery
-from axis.delivery.states import ENDED_STATES, DeliveryEvent, DeliveryState, build_transition_error
+from axis.delivery.states import (
+    ENDED_STATES,
+    UNDELIVERED_STATES,
+    DeliveryEvent,
+    DeliveryState,
+    build_transition_error,
+)
+from axis.delivery.status_rules import ChangeOutcome
 from axis.delivery.transitions import DeliveryTransition, apply_event
 from axis.delivery.values import Delivery
+from axis.delivery.versions import VersionChain
 from axis.directory.scope import ProvinceScope
 from axis.directory.snapshot import Directory
 from axis.errors import AxisError
@@ -110,6 +121,32 @@ def apply_action(
             context.apply_event(delivery, DeliveryEvent.RELEASE, system=delivery.system_id)
         ]
     changes.record(delivery, *transitions)
+
+
+def redirect_chain(
+    documents: DocumentSet, delivery: Delivery, chain: VersionChain | None, context: ActionContext
+) -> None:
+    """Redirect a delivery together with the recipient's other packages of the document.
+
+    Raises:
+        AxisError: the package cannot be sent to that office; nothing is changed.
+    """
+    others = [other for other in chain or () if other.id != delivery.id]
+    later = {other.id for other in chain.list_later(delivery)} if chain else set()
+    target = redirect_delivery(documents, delivery, context)
+    route = replace(build_route_to_holder(target), is_holder=False)
+    for other in others:
+        if other.state in UNDELIVERED_STATES and other.fetched_at is None:
+            with suppress(AxisError):  # the other office has this package already
+                redirect_delivery(documents, other, context)
+        elif other.id in later and other.fetched_at and other.package_id not in documents.purged:
+            ensure_delivery(documents, documents.packages[other.package_id], route, context.now)
+            for request in documents.list_requests_about(delivery):
+                if (request.package_id, request.outcome) == (
+                    other.package_id,
+                    ChangeOutcome.PENDING,
+                ):
+                    documents.put_request(replace(request, office_id=target.office_id))
 
 
 def redirect_delivery(

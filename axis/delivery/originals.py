@@ -165,7 +165,10 @@ def _apply_withdrawals(
     others = recipient.addresses if recipient else ()
     known = withdrawn or next((a for a in others if not a.is_wanted), None)
     address = new.get_address(delivery.office_id, delivery.address)
-    address = structs.replace(address, added_by=documents.get_address(delivery).added_by)
+    stored = documents.get_address(delivery)
+    address = structs.replace(
+        address, added_by=stored.added_by, former_changes=stored.former_changes
+    )
     decisions = (
         ("removed_by", known and known.removed_by, first_received_at),
         ("recalled_by", known and known.recalled_by, package.received_at),

@@ -19,7 +19,7 @@ class DocumentProgress(StrEnum):
     DELIVERED = "delivered"  #: all receivers have confirmed it
     ENDED = "ended"  #: finished: only some receivers have it
     FAILED = "failed"  #: finished: no receiver has it
-    RECALLED = "recalled"  #: recalled before any receiver fetched it
+    RECALLED = "recalled"  #: a package: before any receiver fetched it; a document: at all
 
 
 def summarize_progress(

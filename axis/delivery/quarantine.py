@@ -4,15 +4,17 @@ from __future__ import annotations
 
 from collections.abc import Mapping
 from dataclasses import dataclass
+from datetime import datetime
 from typing import Final
 
 import msgspec
 
-from axis.delivery.states import FINAL_STATES
+from axis.delivery.causes import QUARANTINED_CAUSE
+from axis.delivery.states import FINAL_STATES, DeliveryEvent
+from axis.delivery.transitions import DeliveryTransition, apply_event
 from axis.delivery.values import Delivery
 from axis.envelope.findings import AttachmentFinding, FindingCode, ScreenedAttachment
-
-QUARANTINED_CAUSE: Final = "quarantined"  #: the cause of a parked delivery
+from axis.ledger.entry import EntrySealer
 
 #: Findings that stop a delivery only if the operator has chosen to quarantine executables.
 _OPTIONAL_FINDINGS: Final = frozenset({FindingCode.EXECUTABLE, FindingCode.ARCHIVE_UNREADABLE})
@@ -55,6 +57,16 @@ class QuarantinePolicy:
 def can_quarantine(delivery: Delivery) -> bool:
     """Return whether a delivery is unfinished and not yet in quarantine."""
     return delivery.state not in FINAL_STATES and delivery.held_reason != QUARANTINED_CAUSE
+
+
+def quarantine_delivery(
+    delivery: Delivery, sealer: EntrySealer, now: datetime, who: str | None, why: str | None
+) -> DeliveryTransition:
+    """Return the transition that quarantines a delivery."""
+    reason = QUARANTINED_CAUSE
+    return apply_event(
+        delivery, DeliveryEvent.PARK, sealer=sealer, now=now, reason=reason, who=who, why=why
+    )
 
 
 def is_quarantine_selected(selection: Mapping[str, object]) -> bool:

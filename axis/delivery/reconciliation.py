@@ -1,4 +1,4 @@
-"""Compare what the sender intends with the actual deliveries, and correct the difference.
+"""Give each office one copy of each package, and let recipients and requests follow deliveries.
 
 Every event that can change a document's recipients ends with :func:`reconcile`.
 """
@@ -75,7 +75,12 @@ def ensure_delivery(
 
 
 def reopen_delivery(
-    documents: DocumentSet, delivery: Delivery, route: DeliveryRoute | None, now: datetime
+    documents: DocumentSet,
+    delivery: Delivery,
+    route: DeliveryRoute | None,
+    now: datetime,
+    *,
+    reason: str | None = None,
 ) -> Delivery:
     """Start a delivery again. If it has no route to a system, it is held."""
     sealer, event = documents.sealer, DeliveryEvent.SEND_AGAIN
@@ -83,10 +88,10 @@ def reopen_delivery(
         rerouted = replace(delivery, office_id=route.office_id, system_id=route.system_id)
         system, served = route.system_id, route.served
         reopened = apply_event(
-            rerouted, event, sealer=sealer, now=now, system=system, served=served
+            rerouted, event, sealer=sealer, now=now, system=system, served=served, reason=reason
         )
         return documents.changes.record(delivery, reopened)
-    reopened = apply_event(delivery, event, sealer=sealer, now=now)
+    reopened = apply_event(delivery, event, sealer=sealer, now=now, reason=reason)
     reason = route.held_reason if route is not None else SENT_AGAIN_REASON
     waiting = replace(reopened.delivery, system_id=None)
     held = apply_event(waiting, DeliveryEvent.HOLD, sealer=sealer, now=now, reason=reason)

@@ -7,10 +7,10 @@ from datetime import datetime
 from typing import Final
 
 from axis.delivery.admission.admit import NO_SYSTEM
-from axis.delivery.causes import EARLIER_VERSION_CAUSE, EXPIRED_PARKED_CAUSE
+from axis.delivery.causes import EARLIER_VERSION_CAUSE, EXPIRED_PARKED_CAUSE, QUARANTINED_CAUSE
+from axis.delivery.document import is_recall
 from axis.delivery.document_set import DocumentSet
-from axis.delivery.quarantine import QUARANTINED_CAUSE
-from axis.delivery.reconciliation import reopen_delivery
+from axis.delivery.reconciliation import build_route_to_holder, reopen_delivery
 from axis.delivery.routing import (
     RoutingFacts,
     RoutingResult,
@@ -25,6 +25,8 @@ from axis.directory.snapshot import Directory
 from axis.directory.values import QUEUED_RECEIVE_METHODS, OfficeState, SystemState
 from axis.ledger.entry import EntrySealer
 
+#: The ledger's reason for a delivery that starts again because the wrong office had received it.
+MISDELIVERED_REASON: Final = "misdelivered"
 #: Causes of parked deliveries for which the recipient is not responsible.
 _WITHHOLDING_CAUSES: Final = frozenset({QUARANTINED_CAUSE, EARLIER_VERSION_CAUSE, "by-operator"})
 
@@ -196,3 +198,45 @@ def separate_delivery(documents: DocumentSet, delivery: Delivery, now: datetime)
     is_available = delivery.package_id not in documents.purged
     if is_available and documents.get_address(delivery).is_wanted:
         reopen_delivery(documents, delivery, None, now)
+
+
+def is_misdelivered(
+    delivery: Delivery, directory: Directory, now: datetime, facts: RoutingFacts
+) -> bool:
+    """Return whether a delivery went to an office or system that had no claim to it, then or now.
+
+    This is the case if the directory change that routed it has been revoked.
+    """
+
+    def is_right(at: datetime) -> bool:
+        system = directory.get_office_system(delivery.office_id, at)
+        if system is None or system.system_id != delivery.system_id:
+            return False
+        if is_still_carried(delivery, directory, at, facts):
+            return True
+        # A change follows its document to any successor of a divided office.
+        resolution = resolve_delivery_address(delivery, directory, at, facts)
+        return delivery.office_id in facts.asked and resolution is not None and resolution.by_rule
+
+    return not any(map(is_right, (delivery.routed_at, delivery.fetched_at or now, now)))
+
+
+def correct_misdelivery(
+    documents: DocumentSet, delivery: Delivery, route: RoutingResult, now: datetime
+) -> None:
+    """Start a delivery again for the right office, unless the sender has withdrawn it."""
+    package = documents.packages[delivery.package_id]
+    if (
+        package.id in documents.purged
+        or is_recall(package)
+        or documents.is_withdrawn(delivery)
+        or not documents.get_address(delivery).is_wanted
+    ):
+        return
+    target = replace(
+        build_route_to_holder(route.delivery),
+        served=route.served,
+        system_id=None if route.held_reason else route.delivery.system_id,
+        held_reason=route.held_reason,
+    )
+    reopen_delivery(documents, delivery, target, now, reason=MISDELIVERED_REASON)

@@ -7,16 +7,17 @@ still wants.
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Sequence
+from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass, replace
 from datetime import datetime, timedelta
+from functools import cache
 from typing import Final
 from uuid import UUID
 
 from axis.delivery.admission.admit import AdmissionResult
 from axis.delivery.change_requests import request_change
 from axis.delivery.changes import add_recipient
-from axis.delivery.document import Document, is_recall, is_update
+from axis.delivery.document import Document, is_change, is_recall, is_update
 from axis.delivery.document_set import DocumentSet
 from axis.delivery.originals import list_awaiting_routes
 from axis.delivery.reconciliation import build_route_to_holder, ensure_delivery, reopen_delivery
@@ -25,6 +26,7 @@ from axis.delivery.states import ENDED_STATES, DeliveryState
 from axis.delivery.status_rules import STOPPING_CHANGE_KINDS, ChangeOutcome, ChangeRequestRecord
 from axis.delivery.transitions import TIMESTAMP_STEP
 from axis.delivery.values import Delivery, Package
+from axis.delivery.versions import VersionChain, index_version_chains, list_current_packages
 
 #: Maximum tolerated difference between the clocks of two machines.
 MAX_CLOCK_SKEW: Final = timedelta(minutes=1)
@@ -86,15 +88,21 @@ def _list_due_deliveries(documents: DocumentSet, resent: Resubmission) -> list[D
     A submission from before the failure is a retry, or a message that a crash left behind. A peer's
     submission is a retry unless the peer has routed the delivery again.
     """
+    missing = list(filter(documents.is_missing, documents.list_deliveries([resent.package])))
+    chains = index_version_chains(documents, [resent.package.id]) if missing else {}
     return [
         delivery
-        for delivery in documents.list_deliveries([resent.package])
+        for delivery in missing
         if resent.is_meant_for(delivery.address)
-        and documents.is_missing(delivery)
+        and not _is_covered(chains, documents.get_carrier(delivery))
         and _is_wanted(documents, delivery)
         and resent.received_at > _get_failure_time(documents, documents.get_carrier(delivery))
         and (resent.routed_at is None or resent.routed_at > delivery.routed_at)
     ]
+
+
+def _is_covered(chains: Mapping[UUID, VersionChain], delivery: Delivery) -> bool:
+    return delivery.id in chains and chains[delivery.id].is_covered(delivery)
 
 
 def _is_wanted(documents: DocumentSet, delivery: Delivery) -> bool:
@@ -129,17 +137,35 @@ def _add_new_routes(
     addresses = [address for item in document.recipients.values() for address in item.addresses]
     known = {address.code for address in addresses}
     removed = {key for a in addresses if a.removed_by for key in (a.code, a.group) if key}
+
+    @cache
+    def list_needed(before: datetime) -> list[Package]:
+        current = list_current_packages(documents, document, before=before)
+        return [other for other in current if other.id not in documents.purged]
+
+    files = [p.id for p in documents.list_versions(document) if not is_change(p)]
     for route in admission.routes:
         is_wanted = is_recall(package) or removed.isdisjoint({route.address, route.group})
-        if is_wanted and _lacks_delivery(documents, resent, route.address):
+        if not (is_wanted and _lacks_delivery(documents, resent, route.address)):
+            continue
+        if package.id not in files:
             ensure_delivery(documents, package, route, now, is_addressed=True)
-    earlier = [v for v in documents.list_versions(document) if v.received_at < package.received_at]
-    version = earlier[-1] if earlier and earlier[-1].id not in documents.purged else None
+            continue
+        copies = filter(None, (documents.find_delivery_to(key, route.address) for key in files))
+        if all(map(documents.is_missing, copies)):
+            # A peer's axis forwards the updates itself.
+            updates = [] if admission.from_peer else list(filter(is_update, list_needed(now)))
+            ensure_delivery(documents, package, route, now, is_addressed=True)
+            for update in updates if not route.to_peer else ():
+                ensure_delivery(documents, update, route, now)
     for route in admission.added if is_update(package) else ():
         is_new = route.address not in known and route.group not in removed
         if is_new and resent.is_meant_for(route.address):
-            add_recipient(documents, document, package, route, version, now)
-            ensure_delivery(documents, package, route, now)
+            earlier = list_needed(package.received_at - TIMESTAMP_STEP)
+            needed = {other.id: other for other in (*earlier, package, *list_needed(now))}
+            add_recipient(documents, document, package, route, None, now)
+            for other in needed.values():
+                ensure_delivery(documents, other, route, now)
     for route in list_awaiting_routes(document, admission.unnamed):
         if _lacks_delivery(documents, resent, route.address):
             ensure_delivery(documents, package, route, now)

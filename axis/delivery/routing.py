@@ -28,6 +28,7 @@ class RoutingFacts:
     """The facts about a package that the routes of its deliveries depend on."""
 
     document_type: str | None = None  #: may decide between the successors of a divided office
+    subunits: Mapping[str, str] = field(default_factory=dict)  #: by address; takes precedence
     #: for a change: the offices that it asks, and whether each has fetched the changed document
     asked: Mapping[str, bool] = field(default_factory=dict)
 
@@ -41,7 +42,11 @@ def resolve_delivery_address(
     """Return the office that a delivery's address leads to, or None if the address is unknown."""
     try:
         return directory.resolve_through(
-            delivery.address, delivery.office_id, now, document_type=facts.document_type
+            delivery.address,
+            delivery.office_id,
+            now,
+            document_type=facts.document_type,
+            subunit=facts.subunits.get(delivery.address),
         )
     except (RecipientUnknownError, RecipientNotYetError):
         return None

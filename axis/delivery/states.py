@@ -48,7 +48,7 @@ class DeliveryEvent(StrEnum):
 
 #: A system may confirm a delivery at any time after fetching it, which
 #: :func:`axis.delivery.transitions.apply_event` checks. A delivery that ended without handover
-#: reopens when the sender sends the package again.
+#: reopens when the sender sends the package again, and so does one that the office has returned.
 TRANSITIONS: Final[Mapping[DeliveryState, Mapping[DeliveryEvent, DeliveryState]]] = {
     DeliveryState.HELD: {
         DeliveryEvent.RELEASE: DeliveryState.ROUTED,
@@ -64,6 +64,7 @@ TRANSITIONS: Final[Mapping[DeliveryState, Mapping[DeliveryEvent, DeliveryState]]
         DeliveryEvent.RELEASE: DeliveryState.ROUTED,
         DeliveryEvent.CONFIRM: DeliveryState.CONFIRMED,
         DeliveryEvent.OFFER: DeliveryState.OFFERED,
+        DeliveryEvent.SEND_AGAIN: DeliveryState.ROUTED,
         DeliveryEvent.FETCH: DeliveryState.FETCHED,
         DeliveryEvent.REFUSE: DeliveryState.REFUSED,
         DeliveryEvent.HOLD: DeliveryState.HELD,
@@ -77,6 +78,7 @@ TRANSITIONS: Final[Mapping[DeliveryState, Mapping[DeliveryEvent, DeliveryState]]
         DeliveryEvent.RELEASE: DeliveryState.ROUTED,
         DeliveryEvent.CONFIRM: DeliveryState.CONFIRMED,
         DeliveryEvent.OFFER: DeliveryState.OFFERED,  # a notification may be published twice
+        DeliveryEvent.SEND_AGAIN: DeliveryState.ROUTED,
         DeliveryEvent.FETCH: DeliveryState.FETCHED,
         DeliveryEvent.REFUSE: DeliveryState.REFUSED,
         DeliveryEvent.HOLD: DeliveryState.HELD,

@@ -1,7 +1,7 @@
 """Find the delivery that a business status refers to, and apply the status to it.
 
-Several packages may share one DocumentId. A status applies to the latest package that it advances,
-or else to the latest package that it repeats. If it fits none, the latest determines the error.
+Several documents may share one DocumentId. A status applies to the latest document that it
+advances, or else to the latest one that it repeats. Otherwise, the latest determines the error.
 
 An office reports on its own deliveries and on those of the closed offices that it succeeds. Only
 the sender can ask for a document back (status 13).
@@ -31,9 +31,11 @@ from axis.delivery.references import (
     to_number_reference,
     to_reference,
 )
+from axis.delivery.states import DeliveryState
 from axis.delivery.status_rules import (
     ANSWER_STATUSES,
     REFUSED_STATUS,
+    REGISTERED_STATUSES,
     SENDER_STATUSES,
     ChangeKind,
     ChangeRequestRecord,
@@ -42,8 +44,10 @@ from axis.delivery.status_rules import (
 )
 from axis.delivery.submission import PackageSubmission
 from axis.delivery.values import Delivery, Package
-from axis.envelope.values import StatusEnvelope
+from axis.envelope.values import StatusCode, StatusEnvelope
 from axis.errors import AxisError
+from axis.ledger.entry import LedgerEntry
+from axis.ledger.events import get_event_for_status
 
 #: Errors that mean only that this axis has not carried the document to the office.
 _NO_RECORD_ERRORS: Final = frozenset({"status.unknown-document", "status.not-addressed"})
@@ -58,6 +62,8 @@ class StatusMatch:
     document_id: str  #: the DocumentId under which the status is stored
     request: ChangeRequestRecord | None = None  #: for 15 and 16, the request that is answered
     recalled: Sequence[Delivery] = ()  #: for 13, the deliveries to take back
+    #: further deliveries of the document that the status advances
+    further: Sequence[Delivery] = ()
 
 
 def list_status_references(status: StatusEnvelope) -> list[DocumentReference]:
@@ -131,6 +137,10 @@ def apply_status(
     is_progress = advances and match.request is None and not match.recalled
     status_code = package.status_code if is_progress else delivery.status_code
     documents.changes.update(replace(delivery, last_entry=entry_id, status_code=status_code))
+    for other in match.further:
+        entry = documents.sealer.seal(build_status_entry(package, other, now))
+        advanced = replace(other, last_entry=entry.entry_id, status_code=package.status_code)
+        documents.changes.update(advanced, entry)
     if match.request is not None and advances:
         apply_answer(documents, match.request, package, submission.senders, now)
     take_backs = _list_take_backs(documents, match)
@@ -142,6 +152,22 @@ def apply_status(
         request_change(
             documents, target.id, kind=kind, by_package=package.id, now=now, office_id=office_id
         )
+
+
+def build_status_entry(status: Package, about: Delivery, now: datetime) -> LedgerEntry:
+    """Return the ledger entry that records an accepted status for a delivery."""
+    return LedgerEntry(
+        event=get_event_for_status(status.status_code or ""),
+        at=now,
+        package_id=about.package_id,
+        delivery_id=about.id,
+        occurrence=str(status.id),
+        prev=about.last_entry,
+        status=status.status_code,
+        body_sha256=status.digest,
+        sender=status.sender,
+        document=status.document_id,
+    )
 
 
 def _list_take_backs(documents: DocumentSet, match: StatusMatch) -> list[RequestedChange]:
@@ -175,10 +201,49 @@ class _StatusMatcher:
         self, candidates: Sequence[tuple[DocumentMatch, Sequence[Package]]]
     ) -> list[DocumentMatch]:
         selected = [
-            replace(match, deliveries=self._list_own(self.documents.list_deliveries(packages)))
+            replace(match, deliveries=self._rank(self._list_own(deliveries)))
             for match, packages in candidates
+            if (deliveries := self.documents.list_deliveries(packages))
         ]
         return [match for match in selected if match.deliveries]
+
+    def _rank(self, own: list[Delivery]) -> list[Delivery]:
+        """Return those deliveries of one document that a status can mean, the most likely last.
+
+        A recall or update may have the DocumentId and number of its document.
+        """
+        packages, number = self.documents.packages, self.status.response_for.code
+        own = [d for d in own if packages[d.package_id].sign == number] or own
+        if self.status.status_code is not StatusCode.ARRIVED:
+            own = [d for d in own if not is_recall(packages[d.package_id])] or own
+        return sorted(
+            own,
+            key=lambda d: (
+                d.fetched_at is not None,
+                not is_recall(packages[d.package_id]),
+                not is_change(packages[d.package_id]),
+            ),
+        )
+
+    def _list_further(self, match: DocumentMatch, main: Delivery) -> list[Delivery]:
+        """Return the other fetched deliveries of a document that a status advances."""
+        code, reporter = self.status.status_code.value, self.status.sender.organ_id
+        is_for_closed_office = (
+            main.address == reporter and main.office_id != self.submission.admission.sender_office
+        )
+        return [
+            other
+            for other in match.deliveries
+            if other.id != main.id
+            and other.state in {DeliveryState.FETCHED, DeliveryState.CONFIRMED}
+            and not self.documents.is_missing(other)
+            and (other.address == reporter or not is_for_closed_office)
+            and (other.status_code or "") < code
+            and (
+                code in REGISTERED_STATUSES
+                or (other.package_id == main.package_id and other.status_code in {None, "01"})
+            )
+        ]
 
     def _list_own(self, deliveries: Sequence[Delivery]) -> list[Delivery]:
         """Return the deliveries for which the reporter answers, the most likely one last."""
@@ -212,10 +277,12 @@ class _StatusMatcher:
         is_refusal = self.status.status_code.value == REFUSED_STATUS
         if is_refusal and len({match.document.id for match, _ in advanced}) > 1:
             raise self._build_ambiguity_error(matches)
-        result = (advanced or accepted or results)[0][1]
+        match, result = (advanced or accepted or results)[0]
         if isinstance(result, AxisError):
             raise result
-        return result
+        if result.delivery.status_code == REFUSED_STATUS:
+            return result
+        return replace(result, further=self._list_further(match, result.delivery))
 
     def _evaluate(self, delivery: Delivery) -> StatusMatch | AxisError:
         try:

@@ -7,7 +7,7 @@ from dataclasses import dataclass, replace
 from datetime import datetime, timedelta
 from typing import Any, Final
 
-from axis.delivery.quarantine import QUARANTINED_CAUSE
+from axis.delivery.causes import QUARANTINED_CAUSE
 from axis.delivery.states import (
     ENDED_STATES,
     OPEN_STATES,
@@ -160,4 +160,6 @@ def _needs_no_entry(delivery: Delivery, event: DeliveryEvent, new_state: Deliver
         return is_fetched or delivery.state is DeliveryState.CONFIRMED
     if event is DeliveryEvent.RELEASE:
         return delivery.state is DeliveryState.FETCHED
+    if event is DeliveryEvent.SEND_AGAIN:
+        return False
     return event is DeliveryEvent.OFFER or new_state is delivery.state

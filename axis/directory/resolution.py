@@ -30,7 +30,7 @@ from axis.directory.values import (
     SuccessionStep,
     from_micros,
 )
-from axis.formats.spelling import is_same_name
+from axis.formats.spelling import is_same_name, to_comparison_key
 
 #: Plain strings, because facts hold plain strings and looking up enumeration members is slow.
 _ACTIVE: Final = OfficeState.ACTIVE.value
@@ -166,19 +166,28 @@ def choose_split_rule(
 ) -> RuleFact | None:
     """Choose the routing rule for a document addressed to an office that has been split.
 
-    The order of precedence is sub-unit, document type, hold and default.
+    The order of precedence is sub-unit, document type, hold and default. ``subunit`` can be a list
+    separated by commas, such as a postal address; a rule matches if it names one of its parts.
     """
     live = [rule for rule in rules if rule.start <= t < rule.end]
-    criteria = ((SplitRuleKind.SUBUNIT, subunit), (SplitRuleKind.DOCUMENT_TYPE, document_type))
-    for kind, value in criteria:
-        for rule in live:
-            if rule.kind == kind and value is not None and is_same_name(rule.matches, value):
-                return rule
+    described = _to_parts_key(subunit or "")
+    for rule in live:
+        if rule.kind == SplitRuleKind.SUBUNIT and _to_parts_key(rule.matches) in described:
+            return rule
+    for rule in live:
+        if rule.kind == SplitRuleKind.DOCUMENT_TYPE and is_same_name(
+            rule.matches, document_type or ""
+        ):
+            return rule
     for kind in (SplitRuleKind.HOLD, SplitRuleKind.DEFAULT):
         for rule in live:
             if rule.kind == kind:
                 return rule
     return None
+
+
+def _to_parts_key(text: str) -> str:
+    return f",{','.join(map(to_comparison_key, text.split(',')))},"
 
 
 def _build_step(fact: SuccessionFact, successor_id: str, rule: RuleFact | None) -> SuccessionStep:

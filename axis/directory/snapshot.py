@@ -151,7 +151,13 @@ class Directory:
         return office
 
     def resolve_through(
-        self, code: str, office_id: str, at: datetime, *, document_type: str | None = None
+        self,
+        code: str,
+        office_id: str,
+        at: datetime,
+        *,
+        document_type: str | None = None,
+        subunit: str | None = None,
     ) -> ResolvedAddress | HeldAddress:
         """Resolve a code like :meth:`resolve`, for a document that is already with an office.
 
@@ -161,10 +167,12 @@ class Directory:
             RecipientUnknownError: no office has or ever had the code.
             RecipientNotYetError: the code takes effect later.
         """
-        current = self.resolve(code, at, document_type=document_type)
+        current = self.resolve(code, at, subunit=subunit, document_type=document_type)
         holders, t = self._lookup_holders(code), to_micros(at)
         former = (
-            resolve_address(self._records, [fact], code, t, document_type=document_type)
+            resolve_address(
+                self._records, [fact], code, t, subunit=subunit, document_type=document_type
+            )
             for fact in reversed(holders)
             if fact.start <= t and fact.office_id != current.written_office_id
         )
@@ -194,10 +202,10 @@ class Directory:
             RecipientUnknownError: no office has or ever had the code.
             RecipientNotYetError: the code takes effect later.
         """
-        if document_type is not None and scheme is None and subunit is None:
+        if scheme is None and (document_type is not None or subunit is not None):
             result = self.resolve(code, at)
             if not result.by_rule:
-                return result  # the common case: no rule depends on the document type
+                return result  # the common case: no rule depends on the document
         t = to_micros(at)
         plain = scheme is None and subunit is None and document_type is None
         if plain:

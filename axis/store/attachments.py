@@ -134,6 +134,15 @@ def select_attachment_reports(
     return dict(found)
 
 
+def filter_quarantined_packages(
+    connection: sa.Connection, package_ids: Collection[UUID]
+) -> set[UUID]:
+    """Return those of the given packages that have a quarantined attachment."""
+    c = _ATTACHMENT_COLUMNS
+    query = sa.select(c.package_id).where(c.package_id.in_(package_ids), c.quarantined)
+    return set(connection.scalars(query)) if package_ids else set()
+
+
 def filter_quarantined(connection: sa.Connection, delivery_ids: Collection[UUID]) -> list[UUID]:
     """Filter deliveries to those whose package has a quarantined attachment."""
     ids = list(delivery_ids)

@@ -26,6 +26,7 @@ from axis.store.bulk import (
 )
 from axis.store.tables.delivery import DELIVERY, PACKAGE
 from axis.store.tables.delivery_tracking import BODY_PURGE, SCHEDULER_ROUND
+from axis.store.tables.directory import SYSTEM_OFFICE
 from axis.store.types import select_type_roles
 
 #: Open states as stored: OFFERED is stored as routed with ``offered_at``, which is in no index.
@@ -57,6 +58,26 @@ MAILBOX_COLUMNS = (
     PACKAGE.c.document_id,
     PACKAGE.c.earlier_package_id,
     PACKAGE.c.business_type,
+)
+
+_IS_ASSIGNMENT: Final = (
+    SYSTEM_OFFICE.c.office_id == DELIVERY.c.office_id,
+    SYSTEM_OFFICE.c.system_id == DELIVERY.c.system_id,
+)
+_NOW: Final[sa.BindParameter[datetime]] = sa.bindparam(
+    "served_at", callable_=lambda: datetime.now(UTC), type_=SYSTEM_OFFICE.c.valid_to.type
+)
+#: Whether a delivery's system may see it. The scheduler moves a delivery some seconds after the
+#: system has ceased to serve the office; until then, it may only finish what it has fetched.
+IS_SERVED: Final = sa.or_(
+    sa.and_(DELIVERY.c.fetched_at.is_not(None), DELIVERY.c.confirmed_at.is_(None)),
+    sa.select(sa.true())
+    .where(*_IS_ASSIGNMENT, SYSTEM_OFFICE.c.until_version.is_(None))
+    .where(sa.or_(SYSTEM_OFFICE.c.valid_to.is_(None), SYSTEM_OFFICE.c.valid_to > _NOW))
+    .limit(sa.literal_column("1"))
+    .scalar_subquery()
+    .is_not(None),
+    ~sa.exists().where(*_IS_ASSIGNMENT),
 )
 
 #: The query whose rows :func:`row_to_delivery_with_body` reads; built once, because building it is
@@ -109,6 +130,7 @@ _MUTABLE_COLUMNS: Final = {
     "office_id": "text",
     "system_id": "text",
     "state": "text",
+    "lane": "text",
     "held_reason": "text",
     "routed_at": "timestamptz",
     "offered_at": "timestamptz",
@@ -199,7 +221,7 @@ def _build_mailbox_query(system_id: str, office_id: str | None, limit: int) -> s
         sa.select(*MAILBOX_COLUMNS)
         .join(PACKAGE, PACKAGE.c.id == DELIVERY.c.package_id)
         .where(DELIVERY.c.system_id == system_id)
-        .where(DELIVERY.c.state.in_(OPEN_STATE_VALUES))
+        .where(DELIVERY.c.state.in_(OPEN_STATE_VALUES), IS_SERVED)
         .order_by(DELIVERY.c.lane, DELIVERY.c.routed_at, DELIVERY.c.id)  # "express" < "normal"
         .limit(limit)
     )
@@ -247,6 +269,16 @@ def find_deliveries_with_bodies(
         )
     rows = connection.execute(SELECT_WITH_BODIES, {"ids": list(delivery_ids)})
     return {row.id: row_to_delivery_with_body(row) for row in rows}
+
+
+_SELECT_UNSERVED: Final = sa.select(DELIVERY.c.id).where(
+    DELIVERY.c.id.in_(sa.bindparam("ids", expanding=True)), ~IS_SERVED
+)
+
+
+def filter_unserved_deliveries(connection: sa.Connection, ids: Collection[UUID]) -> set[UUID]:
+    """Return those of the deliveries whose system no longer serves the office."""
+    return set(connection.scalars(_SELECT_UNSERVED, {"ids": list(ids)})) if ids else set()
 
 
 def lock_deliveries_with_bodies(
@@ -320,6 +352,7 @@ def save_deliveries(connection: sa.Connection, deliveries: Sequence[Delivery]) -
         columns[1 + list(_MUTABLE_COLUMNS).index("state")] = [
             _to_stored_state(delivery.state) for delivery in deliveries
         ]
+        columns[1 + list(_MUTABLE_COLUMNS).index("lane")] = [d.lane.value for d in deliveries]
         connection.exec_driver_sql(_BULK_UPDATE_SQL, tuple(columns))
         return
     rows = []

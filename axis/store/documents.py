@@ -16,6 +16,7 @@ from axis.delivery.document import Document, Recipient, RecipientAddress, is_upd
 from axis.delivery.document_set import DocumentSet
 from axis.delivery.status_rules import REFUSED_STATUS
 from axis.delivery.values import Delivery
+from axis.store.attachments import filter_quarantined_packages
 from axis.store.bulk import InsertBatch, build_upsert, insert_batches, insert_rows, prefer_indexes
 from axis.store.deliveries import row_to_delivery
 from axis.store.ledger import find_attachment_digests
@@ -57,6 +58,15 @@ _SELECT_DOCUMENTS: Final = (
     .outerjoin(DOCUMENT_LINK, DOCUMENT_LINK.c.document_id == DOCUMENT.c.id)
     .where(_IS_RELATED)
 )
+_SELECT_CHANGED: Final = sa.union(
+    *(
+        sa.select(column).where(column.in_(_IDS))
+        for column in (
+            *(DOCUMENT_LINK.c.package_id, DOCUMENT_LINK.c.document_id),
+            CHANGE_REQUEST.c.target_package_id,
+        )
+    )
+)
 
 
 class LoadDepth(IntEnum):
@@ -64,7 +74,7 @@ class LoadDepth(IntEnum):
 
     DELIVERIES = 1  #: packages and deliveries; the documents themselves are not locked
     RECIPIENTS = 2  #: recipients, change requests, and which updates have attachments
-    HISTORY = 3  #: which packages were purged, and when offices refused them
+    HISTORY = 3  #: which packages were purged or quarantined, and when offices refused them
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -121,6 +131,11 @@ def find_owner_ids(connection: sa.Connection, package_ids: Collection[UUID]) -> 
     query = sa.select(c.package_id, c.document_id).where(c.package_id.in_(package_ids), c.is_part)
     linked = {row[0]: row[1] for row in connection.execute(query)} if package_ids else {}
     return {key: linked.get(key, key) for key in package_ids}
+
+
+def filter_changed_packages(connection: sa.Connection, ids: Collection[UUID]) -> set[UUID]:
+    """Return those of the packages that are linked to another package or subject to a request."""
+    return set(connection.scalars(_SELECT_CHANGED, {"ids": list(ids)})) if ids else set()
 
 
 def select_document_packages(document_ids: Collection[UUID]) -> sa.CompoundSelect[Any]:
@@ -217,6 +232,14 @@ def _load_history(
     connection: sa.Connection, documents: DocumentSet, package_ids: Collection[UUID]
 ) -> None:
     documents.purged |= filter_purged_packages(connection, package_ids)
+    documents.quarantined |= filter_quarantined_packages(connection, package_ids)
+    load_refusal_times(connection, documents, package_ids)
+
+
+def load_refusal_times(
+    connection: sa.Connection, documents: DocumentSet, package_ids: Collection[UUID]
+) -> None:
+    """Load the times at which offices last answered the deliveries of packages with status 02."""
     c = PACKAGE.c
     refusals = (
         sa.select(c.about_delivery_id, sa.func.max(c.received_at, type_=c.received_at.type))

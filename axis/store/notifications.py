@@ -16,6 +16,7 @@ from axis.delivery.states import DeliveryState
 from axis.delivery.values import Delivery, ListedDelivery, Package
 from axis.directory.values import ReceiveMethod, SystemState
 from axis.store.deliveries import (
+    IS_SERVED,
     MAILBOX_COLUMNS,
     OPEN_STATE_VALUES,
     build_elapsed_filter,
@@ -167,7 +168,7 @@ def filter_open_deliveries(
         sa.select(*MAILBOX_COLUMNS)
         .join(PACKAGE, PACKAGE.c.id == DELIVERY.c.package_id)
         .where(DELIVERY.c.id.in_(delivery_ids), DELIVERY.c.system_id == system_id)
-        .where(DELIVERY.c.state.in_(OPEN_STATE_VALUES))
+        .where(DELIVERY.c.state.in_(OPEN_STATE_VALUES), IS_SERVED)
     )
     return {row.id: row_to_listed_delivery(row) for row in connection.execute(query)}
 
@@ -267,7 +268,9 @@ def _build_mailbox_query(system: sa.ColumnElement[str]) -> sa.Select[Any]:
     return (
         sa.select(*MAILBOX_COLUMNS)
         .join(PACKAGE, PACKAGE.c.id == DELIVERY.c.package_id)
-        .where(DELIVERY.c.system_id == system, DELIVERY.c.state.in_(_OPEN_STATE_LITERALS))
+        .where(
+            DELIVERY.c.system_id == system, DELIVERY.c.state.in_(_OPEN_STATE_LITERALS), IS_SERVED
+        )
         .order_by(DELIVERY.c.lane, DELIVERY.c.routed_at, DELIVERY.c.id)  # "express" < "normal"
         .limit(sa.bindparam("limit", type_=sa.Integer))
     )

@@ -160,6 +160,14 @@ def list_pending_forwards(
     ]
 
 
+def filter_forwarded_deliveries(
+    connection: sa.Connection, package_ids: Collection[UUID]
+) -> set[UUID]:
+    """Return the ids of the packages' deliveries that a peer has accepted."""
+    query = sa.select(DELIVERY.c.id).join(PEER_RELAY, PEER_RELAY.c.delivery_id == DELIVERY.c.id)
+    return set(connection.scalars(query.where(DELIVERY.c.package_id.in_(package_ids))))
+
+
 def list_unaccepted_deliveries(
     connection: sa.Connection, system_id: str, package_ids: Collection[UUID]
 ) -> list[Delivery]:

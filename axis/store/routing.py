@@ -4,21 +4,42 @@ from __future__ import annotations
 
 from collections import defaultdict
 from collections.abc import Iterable
+from datetime import datetime
 from uuid import UUID
 
 import sqlalchemy as sa
 
 from axis.delivery.routing import RoutingFacts
+from axis.delivery.states import DeliveryState
 from axis.delivery.values import Delivery
+from axis.store.deliveries import row_to_delivery
+from axis.store.documents import decode_addresses, find_owner_ids
 from axis.store.tables.delivery import DELIVERY, PACKAGE
 from axis.store.tables.delivery_tracking import CHANGE_REQUEST
+from axis.store.tables.directory import (
+    DIRECTORY_CHANGE,
+    OFFICE_CODE,
+    SPLIT_RULE,
+    SUCCESSION,
+    SYSTEM_OFFICE,
+)
+from axis.store.tables.documents import RECIPIENT
+from axis.store.visibility import build_membership_filter
 
 
 def load_routing_facts(
     connection: sa.Connection, deliveries: Iterable[Delivery]
 ) -> dict[UUID, RoutingFacts]:
     """Return the routing facts of the given deliveries, by package id."""
-    ids = {delivery.package_id for delivery in deliveries}
+    chosen = list(deliveries)
+    ids = {delivery.package_id for delivery in chosen}
+    owners, subunits = find_owner_ids(connection, ids), defaultdict[UUID, dict[str, str]](dict)
+    recipients = sa.select(RECIPIENT.c.document_id, RECIPIENT.c.addresses).where(
+        RECIPIENT.c.document_id.in_(set(owners.values())),
+        RECIPIENT.c.office_id.in_({delivery.office_id for delivery in chosen}),
+    )
+    for key, addresses in connection.execute(recipients):
+        subunits[key] |= {a.code: a.subunit for a in decode_addresses(addresses) if a.subunit}
     request, asked = CHANGE_REQUEST.c, defaultdict[UUID, dict[str, bool]](dict)
     requests = (
         sa.select(request.package_id, request.office_id, sa.func.count(DELIVERY.c.fetched_at))
@@ -31,6 +52,42 @@ def load_routing_facts(
     c = PACKAGE.c
     packages = sa.select(c.id, c.document_type).where(c.id.in_(ids))
     return {
-        row.id: RoutingFacts(document_type=row.document_type, asked=asked[row.id])
+        row.id: RoutingFacts(
+            document_type=row.document_type, subunits=subunits[owners[row.id]], asked=asked[row.id]
+        )
         for row in connection.execute(packages)
     }
+
+
+def list_deliveries_under_revoked_changes(
+    connection: sa.Connection, *, revoked_after: datetime, routed_after: datetime
+) -> list[Delivery]:
+    """Return the fetched deliveries whose routes a recently revoked change may have determined."""
+    change = DIRECTORY_CHANGE.c
+    query = sa.select(change.version).where(
+        change.kind == "revoke", change.recorded_at > revoked_after
+    )
+    versions = list(connection.scalars(query))
+    columns = (
+        *(SUCCESSION.c.successor_id, SPLIT_RULE.c.successor_id),
+        *(SYSTEM_OFFICE.c.office_id, OFFICE_CODE.c.office_id),
+    )
+    retired = [
+        row
+        for column in (columns if versions else ())
+        for row in connection.execute(
+            sa.select(column, change.recorded_at)
+            .join(DIRECTORY_CHANGE, change.version == column.table.c.since_version)
+            .where(column.table.c.until_version.in_(versions), column.is_not(None))
+        )
+    ]
+    if not retired:
+        return []
+    c = DELIVERY.c
+    deliveries = sa.select(DELIVERY).where(
+        c.routed_at > routed_after,
+        c.fetched_at >= min(recorded_at for _, recorded_at in retired),
+        build_membership_filter(c.office_id, {office_id for office_id, _ in retired}),
+        c.state.in_((DeliveryState.FETCHED.value, DeliveryState.CONFIRMED.value)),
+    )
+    return [row_to_delivery(row) for row in connection.execute(deliveries.order_by(c.routed_at))]

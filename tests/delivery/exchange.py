@@ -39,6 +39,7 @@ from axis.delivery.statuses import (
 )
 from axis.delivery.transitions import apply_event
 from axis.delivery.values import Delivery, Package
+from axis.delivery.versions import order_versions
 from axis.envelope.limits import PackageLimits
 from axis.envelope.values import Envelope
 from axis.errors import AxisError
@@ -292,6 +293,7 @@ class Exchange:
 
     def _save(self, documents: DocumentSet, indirect: Collection[UUID] = ()) -> None:
         reconcile(documents, self.now, indirect=indirect)
+        order_versions(documents, self.now)
         changes = self.changes = documents.changes
         self.documents |= {key: _copy_document(d) for key, d in changes.new_documents.items()}
         for key, stub in changes.filled_stubs.items():
@@ -327,7 +329,8 @@ class Exchange:
             first = last[delivery.redirect_of] if delivery.redirect_of else acceptance
             previous = last.get(delivery.id, first)
             assert entry.entry_id not in self.entries
-            assert (entry.package_id, fields["to"]) == (delivery.package_id, delivery.address)
+            assert entry.package_id == delivery.package_id
+            assert "status" in fields or fields["to"] == delivery.address
             assert fields["prev"] == str(previous)
             assert abs(datetime.fromisoformat(fields["time"]) - self.now) < timedelta(seconds=1)
             self.entries[entry.entry_id], last[delivery.id] = entry, entry.entry_id

@@ -196,7 +196,7 @@ def test_an_added_office_gets_the_latest_version(exchange) -> None:
     recalled = exchange.send(recall(name="doc-1", attachments=(FILE,)))
     change = exchange.send(update(number=95, add="B"))
     packages = (original, version, note, recalled, change)
-    assert [package for package in packages if "B" in exchange.states(package)] == [version]
+    assert [package for package in packages if "B" in exchange.states(package)] == [version, note]
 
 
 @pytest.mark.parametrize(
@@ -227,7 +227,8 @@ def test_a_former_recipient_that_is_added_gets_the_content_again(
     change = exchange.send(update(add="B", attachments=attachments))
     assert exchange.states(change)["B"] == "routed"
     assert (exchange.states(original)["B"] == "routed") is (not attachments)
-    assert exchange.addresses(original)["b"] == [RecipientAddress("B", added_by=change.id)]
+    (address,) = exchange.addresses(original)["b"]
+    assert (address.code, address.added_by, address.is_wanted) == ("B", change.id, True)
 
 
 def test_an_office_that_fetched_an_expired_document_is_not_sent_it_again(exchange) -> None:

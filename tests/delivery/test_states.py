@@ -22,8 +22,8 @@ from axis.delivery.states import (
 TABLE = """
                release  offer      fetch      confirm    refuse   expire   recall    redirect    park    give-up        hold  send-again
 held           routed   -          -          confirmed  -        expired  recalled  redirected  parked  undeliverable  held  -
-routed         routed   offered    fetched    confirmed  refused  expired  recalled  redirected  parked  undeliverable  held  -
-offered        routed   offered    fetched    confirmed  refused  expired  recalled  redirected  parked  undeliverable  held  -
+routed         routed   offered    fetched    confirmed  refused  expired  recalled  redirected  parked  undeliverable  held  routed
+offered        routed   offered    fetched    confirmed  refused  expired  recalled  redirected  parked  undeliverable  held  routed
 fetched        fetched  fetched    fetched    confirmed  refused  expired  -         -           parked  undeliverable  -     routed
 confirmed      -        confirmed  confirmed  confirmed  -        -        -         -           -       -              -     routed
 refused        -        -          -          confirmed  refused  -        -         -           -       -              -     routed

@@ -97,15 +97,37 @@ def test_a_placeholder_number_identifies_no_document(exchange) -> None:
         exchange.send(status("03", about="rebuilt", number="NA/CV"))
 
 
-def test_a_status_applies_to_the_latest_package_that_it_advances(exchange) -> None:
+def test_progress_applies_to_all_received_packages_with_the_name(exchange) -> None:
     first, latest = exchange.deliver(document()), exchange.deliver(update(name="doc-1"))
-    reports = [exchange.send(status(code)) for code in ("03", "02", "04", "01")]
-    assert [report.about_package_id for report in reports] == [
-        latest.id,
-        first.id,
-        latest.id,
-        latest.id,
-    ]
+    assert exchange.send(status("03")).about_package_id == first.id
+    with refused("status.registered-before"):
+        exchange.send(status("02"))
+    exchange.send(status("04"))
+    assert [exchange.get(package).status_code for package in (first, latest)] == ["04", "04"]
+    assert exchange.last_entry(latest)["status"] == "04"
+
+
+def test_a_refusal_applies_to_the_document_before_its_update(exchange) -> None:
+    first, latest = exchange.deliver(document()), exchange.deliver(update(name="doc-1"))
+    assert [exchange.send(status("02")).about_package_id for _ in "12"] == [first.id, latest.id]
+
+
+def test_a_recall_with_the_documents_name_gets_none_of_its_statuses(exchange) -> None:
+    letter = exchange.deliver(document())
+    notice = exchange.deliver(recall(name="doc-1", number=1))
+    for code in ("01", "01", "16", "03", "03", "04"):
+        exchange.send(status(code))
+    assert (exchange.get(letter).status_code, exchange.get(notice).status_code) == ("04", "01")
+
+
+def test_a_successor_reports_once_for_all_its_predecessors(exchange) -> None:
+    letter = exchange.deliver(document("B C"))
+    exchange.send(status("03", "B"))
+    exchange.reorganise(closed={"B": "A", "C": "A"})
+    exchange.send(status("04", "B"))
+    assert [exchange.get(letter, code).status_code for code in "BC"] == ["04", None]
+    exchange.send(status("06", "A"))
+    assert [exchange.get(letter, code).status_code for code in "BC"] == ["06", "06"]
 
 
 def test_an_update_with_its_own_id_has_its_own_statuses(exchange) -> None:

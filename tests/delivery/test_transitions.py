@@ -50,7 +50,10 @@ def test_every_step_that_is_news_has_its_evidence(
         assert moved.delivery.last_entry == moved.entry.entry_id
     assert (moved.entry is None) == (
         event is DeliveryEvent.OFFER
-        or (after is state and event not in {DeliveryEvent.RELEASE, DeliveryEvent.FETCH})
+        or (
+            after is state
+            and event not in {DeliveryEvent.RELEASE, DeliveryEvent.FETCH, DeliveryEvent.SEND_AGAIN}
+        )
         or (event is DeliveryEvent.RELEASE and state is DeliveryState.FETCHED)
         or (event is DeliveryEvent.FETCH and state is DeliveryState.CONFIRMED)
     )

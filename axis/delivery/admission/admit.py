@@ -153,6 +153,7 @@ def admit_package(
         directory=directory,
         now=now,
         document_type=get_document_type(envelope),
+        subunits=describe_addressees(envelope),
         sender_office=sender_office,
     )
     from_peer = directory.is_peer(system_id)
@@ -320,6 +321,19 @@ def get_document_type(envelope: Envelope) -> str | None:
     return envelope.document_type.type_name if isinstance(envelope, DocumentEnvelope) else None
 
 
+def describe_addressees(envelope: Envelope) -> dict[str, str]:
+    """Return, by address, the fields of a document's ``To`` element that can name a sub-unit."""
+    if not isinstance(envelope, DocumentEnvelope):
+        return {}
+    described = {
+        str(to.organ_id): ", ".join(
+            filter(None, (to.organ_name, to.organization_in_charge, to.organ_add))
+        )
+        for to in envelope.recipients
+    }
+    return {address: text for address, text in described.items() if text}
+
+
 @dataclass(frozen=True, slots=True, kw_only=True)
 class _AddressRouter:
     """A helper that resolves recipient addresses to delivery routes.
@@ -330,6 +344,7 @@ class _AddressRouter:
     directory: Directory
     now: datetime
     document_type: str | None
+    subunits: Mapping[str, str]
     sender_office: str
 
     def find_route(self, address: OrganId) -> DeliveryRoute:
@@ -339,7 +354,9 @@ class _AddressRouter:
             RecipientUnknownError, RecipientNotYetError: no office has this code now.
         """
         directory, now = self.directory, self.now
-        resolution = directory.resolve(address, now, document_type=self.document_type)
+        resolution = directory.resolve(
+            address, now, subunit=self.subunits.get(address), document_type=self.document_type
+        )
         if isinstance(resolution, HeldAddress):
             return DeliveryRoute(
                 address=address,

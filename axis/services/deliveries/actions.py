@@ -15,14 +15,17 @@ from uuid import UUID
 
 import sqlalchemy as sa
 
+from axis.delivery.causes import EARLIER_VERSION_CAUSE
 from axis.delivery.operator_actions import (
     ActionContext,
     ActionRequest,
     OperatorAction,
     apply_action,
-    redirect_delivery,
+    redirect_chain,
 )
 from axis.delivery.transitions import TIMESTAMP_STEP, assign_ordered_times
+from axis.delivery.values import Delivery
+from axis.delivery.versions import VersionChain, index_version_chains
 from axis.errors import AxisError, Refusal
 from axis.ledger.entry import EntrySealer
 from axis.services.documents.events import load_documents, save_event
@@ -36,6 +39,8 @@ from axis.store.routing import load_routing_facts
 
 #: The number of deliveries that one transaction changes.
 BATCH_SIZE: Final = 200
+
+_RELEASING_ACTIONS: Final = frozenset({OperatorAction.RELEASE, OperatorAction.RETRY})
 
 
 @dataclass(slots=True)
@@ -88,6 +93,7 @@ def apply_operator_action(
             documents = load_documents(connection, sealer, packages)
             locked = list(filter(None, map(documents.find_delivery, batch)))
             facts, changes = load_routing_facts(connection, locked), documents.changes
+            chains = index_version_chains(documents, packages)
             for stored, at in assign_ordered_times(locked, now, first=start):
                 delivery, entries = changes.get_current(stored), len(changes.entries)
                 context = ActionContext(
@@ -97,16 +103,25 @@ def apply_operator_action(
                     now=at,
                     facts=facts[delivery.package_id],
                 )
+                chain = chains.get(delivery.id)
                 try:
                     order.require_office(delivery.office_id)
                     if order.act is OperatorAction.REDIRECT:
-                        redirect_delivery(documents, delivery, context)
+                        if delivery.state is stored.state:  # else it went with another package
+                            redirect_chain(documents, delivery, chain, context)
+                    elif order.act in _RELEASING_ACTIONS and _is_waiting(delivery, chain):
+                        raise AxisError("dispatch.earlier-version", address=delivery.address)
                     else:
                         apply_action(changes, delivery, context, chosen)
                 except AxisError as error:
                     result.refused.append((delivery.id, error.refusal))
                     continue
-                is_changed = len(changes.entries) > entries
+                is_changed = len(changes.entries) > entries or delivery.state is not stored.state
                 (result.moved if is_changed else result.unchanged).append(delivery.id)
             save_event(connection, documents, now + TIMESTAMP_STEP * len(ids), screened=batch)
     return result
+
+
+def _is_waiting(delivery: Delivery, chain: VersionChain | None) -> bool:
+    is_parked = delivery.held_reason == EARLIER_VERSION_CAUSE
+    return is_parked and chain is not None and chain.must_wait(delivery)

@@ -10,11 +10,14 @@ from functools import partial
 
 import sqlalchemy as sa
 
+from axis.delivery.causes import EARLIER_VERSION_CAUSE
 from axis.delivery.change_set import DeliveryChanges
 from axis.delivery.lanes import PriorityLane
 from axis.delivery.rerouting import (
+    correct_misdelivery,
     end_overdue_delivery,
     find_current_route,
+    is_misdelivered,
     is_notified_through,
     is_still_carried,
     release_delivery,
@@ -22,10 +25,11 @@ from axis.delivery.rerouting import (
     reroute_delivery,
     separate_delivery,
 )
-from axis.delivery.routing import RoutingFacts
+from axis.delivery.routing import RoutingFacts, route_delivery
 from axis.delivery.states import OPEN_STATES, DeliveryState
 from axis.delivery.transitions import TIMESTAMP_STEP, DeliveryTransition, assign_ordered_times
 from axis.delivery.values import Delivery
+from axis.delivery.versions import index_version_chains
 from axis.delivery.workdays import WorkdayCalendar
 from axis.directory.snapshot import Directory
 from axis.directory.values import OfficeState
@@ -35,8 +39,9 @@ from axis.ledger.entry import EntrySealer
 from axis.services.deliveries.downtime import compute_next_round
 from axis.services.deliveries.notification import AUTO_RELEASE_REASONS
 from axis.services.deliveries.reminders import ReminderSender
-from axis.services.documents.events import load_documents_for_offices, save_event
+from axis.services.documents.events import load_documents, load_documents_for_offices, save_event
 from axis.services.documents.migration import migrate_next_batch
+from axis.services.documents.reading import read_documents
 from axis.settings import SchedulerSettings
 from axis.store.alarms import mark_alarms_ended, save_alarm
 from axis.store.deliveries import (
@@ -55,7 +60,7 @@ from axis.store.delivery_changes import save_changes
 from axis.store.directory import load_directory, refresh_directory
 from axis.store.documents import LoadDepth
 from axis.store.engine import transaction
-from axis.store.routing import load_routing_facts
+from axis.store.routing import list_deliveries_under_revoked_changes, load_routing_facts
 from axis.store.types import load_type_registry, select_types_version
 
 log = logging.getLogger(__name__)
@@ -84,6 +89,7 @@ class DeliveryScheduler:
     _period: tuple[int, int] | None = None  #: directory version and period of the last reassignment
     _types: tuple[int, TypeRegistry] | None = None  #: version and message types
     _aged_at: datetime | None = None  #: the last check for expired and late deliveries
+    _corrected_at: datetime | None = None  #: the last search for misdelivered packages
     _is_migrated: bool = False  #: whether all packages of earlier releases have their documents
 
     def run_round(self) -> None:
@@ -104,6 +110,7 @@ class DeliveryScheduler:
         ):
             return
         self._reroute(self._load_directory(), _is_outdated)
+        self._correct_misdeliveries(self._load_directory())
         if current_round.resumes_at is None:
             self.expire_deliveries()
         self.send_reminders()
@@ -125,7 +132,7 @@ class DeliveryScheduler:
 
         Return the number of deliveries that changed.
         """
-        return self._reassign() + self._release_held()
+        return self._reassign() + self._release_held() + self._release_updates()
 
     def _release_held(self) -> int:
         directory = self._load_directory()
@@ -136,6 +143,53 @@ class DeliveryScheduler:
             return release_held_delivery(delivery, directory, self.sealer, at, facts)
 
         return self._apply_to_pages(list_held_deliveries, release)
+
+    def _release_updates(self) -> int:
+        """Release the parked updates that no longer have to wait for an earlier package."""
+        directory = self._load_directory()
+
+        def list_ready(
+            connection: sa.Connection, *, after: Delivery | None, limit: int
+        ) -> list[Delivery]:
+            reasons = [EARLIER_VERSION_CAUSE]
+            while page := list_parked_deliveries(connection, reasons, after=after, limit=limit):
+                documents = read_documents(connection, {d.package_id for d in page})
+                chains = index_version_chains(documents, documents.packages)
+                if ready := [d for d in page if not (d.id in chains and chains[d.id].must_wait(d))]:
+                    return ready
+                after = page[-1]
+            return []
+
+        def release(delivery: Delivery, facts: RoutingFacts, at: datetime) -> _Transitions:
+            if delivery.held_reason != EARLIER_VERSION_CAUSE:
+                return []
+            route = find_current_route(delivery, directory, at, facts)
+            return release_delivery(route, self.sealer, at)
+
+        return self._apply_to_pages(list_ready, release)
+
+    def _correct_misdeliveries(self, directory: Directory) -> None:
+        """Deliver again what the wrong office has fetched because of a change that is revoked."""
+        now = self.clock()
+        since = now - timedelta(days=self.settings.expire_normal_days)
+        # Other processes follow a revocation with a delay, so it is examined more than once.
+        after = self._corrected_at - 2 * EXPIRY_CHECK_INTERVAL if self._corrected_at else since
+        with transaction(self.engine) as connection:
+            suspects = list_deliveries_under_revoked_changes(
+                connection, revoked_after=after, routed_after=since
+            )
+        for start in range(0, len(suspects), BATCH_SIZE):
+            with transaction(self.engine) as connection:
+                page = suspects[start : start + BATCH_SIZE]
+                facts = load_routing_facts(connection, page)
+                due = [d for d in page if is_misdelivered(d, directory, now, facts[d.package_id])]
+                documents = load_documents(connection, self.sealer, {d.package_id for d in due})
+                for delivery, at in assign_ordered_times(due, now):
+                    if documents.find_delivery(delivery.id) == delivery:
+                        route = route_delivery(delivery, directory, at, facts[delivery.package_id])
+                        correct_misdelivery(documents, delivery, route, at)
+                save_event(connection, documents, now + TIMESTAMP_STEP * len(due))
+        self._corrected_at = now
 
     def _reassign(self) -> int:
         """Reassign unfetched deliveries according to the current office directory.
@@ -157,6 +211,7 @@ class DeliveryScheduler:
             return [] if is_stuck else release_delivery(route, self.sealer, at)
 
         self._separate_carried(directory)
+        self._correct_misdeliveries(directory)
         count = self._reroute(directory, _may_need_rerouting)
         parked = partial(list_parked_deliveries, reasons=AUTO_RELEASE_REASONS)
         count += self._apply_to_pages(parked, unpark)
@@ -206,7 +261,9 @@ class DeliveryScheduler:
                 planned = [(d, rule(d, facts[d.package_id], now)) for d in page]
                 due = [delivery for delivery, transitions in planned if transitions]
                 results = [transitions[-1].delivery for _, transitions in planned if transitions]
-                documents = load_documents_for_offices(connection, self.sealer, [*due, *results])
+                documents = load_documents_for_offices(
+                    connection, self.sealer, [*due, *results], depth=LoadDepth.HISTORY
+                )
                 locked = filter(None, (documents.find_delivery(delivery.id) for delivery in due))
                 for delivery, at in assign_ordered_times(locked, now, first=count):
                     transitions = rule(delivery, facts[delivery.package_id], at)

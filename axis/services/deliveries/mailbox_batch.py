@@ -24,6 +24,7 @@ from axis.errors import AxisError
 from axis.ledger.entry import EntrySealer
 from axis.metrics import increment_counter, observe_histogram
 from axis.store.deliveries import (
+    filter_unserved_deliveries,
     find_confirmed_copies,
     find_deliveries_with_bodies,
     lock_deliveries_with_bodies,
@@ -74,6 +75,8 @@ def find_delivery_bodies(
         deliveries = find_deliveries_with_bodies(
             connection, {request.delivery_id for request in requests}
         )
+        for key in filter_unserved_deliveries(connection, deliveries):
+            del deliveries[key]
     return [_find_body(deliveries, request) for request in requests]
 
 

@@ -14,16 +14,19 @@ from uuid import UUID
 import sqlalchemy as sa
 
 from axis.delivery.document_set import DocumentSet
+from axis.delivery.quarantine import can_quarantine, quarantine_delivery
 from axis.delivery.reconciliation import reconcile
-from axis.delivery.states import FINAL_STATES
+from axis.delivery.states import DeliveryState
 from axis.delivery.values import Delivery
+from axis.delivery.versions import order_versions
 from axis.ledger.entry import EntrySealer
-from axis.services.attachments.inspection.quarantine import quarantine_deliveries
 from axis.services.documents.migration import adopt_packages
+from axis.store.attachments import filter_quarantined_packages
 from axis.store.delivery_changes import save_changes
 from axis.store.documents import DocumentScope, LoadDepth, load_document_set
 
 WHOLE_DOCUMENTS: Final = DocumentScope()
+_WAITING_STATES: Final = frozenset({DeliveryState.ROUTED, DeliveryState.OFFERED})
 
 
 def load_documents(
@@ -57,7 +60,11 @@ def load_documents_for_offices(
 ) -> DocumentSet:
     """Lock and return the documents of some deliveries, limited to the offices of those."""
     chosen = list(deliveries)
-    scope = DocumentScope(depth=depth, offices=frozenset(d.office_id for d in chosen))
+    offices, addresses = (
+        frozenset(d.office_id for d in chosen),
+        frozenset(d.address for d in chosen),
+    )
+    scope = DocumentScope(depth=depth, offices=offices, addresses=addresses)
     return load_documents(connection, sealer, {d.package_id for d in chosen}, scope)
 
 
@@ -68,6 +75,7 @@ def save_event(
     *,
     indirect: Collection[UUID] = (),
     screened: Collection[UUID] = (),
+    suspect: Collection[UUID] = (),
 ) -> set[UUID]:
     """Reconcile documents and save their changes. Return the deliveries that were quarantined.
 
@@ -77,12 +85,34 @@ def save_event(
         now: the time of the event.
         indirect: see :func:`reconcile`.
         screened: deliveries that the event has released, and that must not return to quarantine.
+        suspect: deliveries of new packages that may have to be quarantined.
     """
     reconcile(documents, now, indirect=indirect)
+    quarantined = _quarantine(connection, documents, now, suspect, screened)
+    opened = set(documents.changes.list_opened())
+    order_versions(documents, now)
+    reopened = [d for d in documents.changes.list_opened() if d not in opened]
+    # A delivery that was only moved within its mailbox has been screened before.
+    moved = [key for key in reopened if documents.get_stored_state(key) in _WAITING_STATES]
+    quarantined |= _quarantine(connection, documents, now, (), {*opened, *moved})
     save_changes(connection, documents.changes)
-    opened = [
-        key
-        for key in documents.changes.list_opened()
-        if key not in screened and documents.get_delivery(key).state not in FINAL_STATES
-    ]
-    return quarantine_deliveries(connection, opened, documents.sealer, now=now)
+    return quarantined
+
+
+def _quarantine(
+    connection: sa.Connection,
+    documents: DocumentSet,
+    now: datetime,
+    suspect: Collection[UUID],
+    screened: Collection[UUID],
+) -> set[UUID]:
+    """Quarantine the new and reopened deliveries of packages with harmful attachments."""
+    ids = dict.fromkeys((*suspect, *documents.changes.list_opened()))
+    found = (documents.find_delivery(key) for key in ids if key not in screened)
+    opened = list(filter(can_quarantine, filter(None, found)))
+    harmful = filter_quarantined_packages(connection, {d.package_id for d in opened})
+    stopped = [delivery for delivery in opened if delivery.package_id in harmful]
+    for delivery in stopped:
+        transition = quarantine_delivery(delivery, documents.sealer, now, None, None)
+        documents.changes.record(delivery, transition)
+    return {delivery.id for delivery in stopped}

@@ -13,10 +13,10 @@ from uuid import UUID
 import sqlalchemy as sa
 
 from axis.delivery.adoption import adopt_in_memory
-from axis.delivery.document import is_real_document_number
+from axis.delivery.document import is_real_document_number, is_recall
 from axis.delivery.document_set import DocumentSet
 from axis.delivery.document_state import DocumentState, derive_document_state
-from axis.delivery.values import Package
+from axis.delivery.values import Delivery, Package
 from axis.delivery.visibility import DocumentScope
 from axis.errors import AxisError
 from axis.store import documents as store
@@ -122,6 +122,8 @@ def read_documents(
         if related - set(ids):
             return read_documents(connection, related.union(ids), offices=offices)
         adopt_in_memory(documents, orphans)
+    if len(documents.packages) > len(documents.documents):  # the times only order several versions
+        store.load_refusal_times(connection, documents, list(documents.packages))
     return documents
 
 
@@ -136,6 +138,41 @@ def read_document_states(
     distinct = {owner.id: owner for owner in owners.values()}
     states = {key: derive_document_state(documents, owner) for key, owner in distinct.items()}
     return {key: states[owner.id] for key, owner in owners.items()}
+
+
+def read_changed_states(
+    connection: sa.Connection, ids: Collection[UUID], *, offices: frozenset[str] | None = None
+) -> dict[UUID, list[DocumentState]]:
+    """Return the states of the documents that packages are part of or change, their own first.
+
+    A package is omitted if it is a whole document that nothing has changed. Its deliveries then
+    tell everything, so that readers of many documents rarely have to load any.
+    """
+    changed = store.filter_changed_packages(connection, ids)
+    if not changed:
+        return {}
+    documents = read_documents(connection, changed, offices=offices)
+    related: dict[UUID, list[DocumentState]] = {key: [] for key in changed}
+    for document in documents.documents.values():
+        if not document.package_ids:
+            continue
+        state = derive_document_state(documents, document)
+        for key in changed.intersection(document.package_ids):
+            related[key].insert(0, state)
+        for key in changed.intersection(document.change_ids):
+            related[key].append(state)
+    return {
+        key: [state for state in states if not is_recall(state.version)] or states
+        for key, states in related.items()
+    }
+
+
+def derive_unchanged_state(package: Package, deliveries: Iterable[Delivery]) -> DocumentState:
+    """Return the state of a document that :func:`read_changed_states` omits."""
+    documents = DocumentSet()
+    documents.load_package(package, deliveries)
+    adopt_in_memory(documents, [package])
+    return derive_document_state(documents, documents.documents[package.id])
 
 
 def load_related_documents(

@@ -140,8 +140,8 @@ class _BatchProgress:
         batch: Sequence[PackageRecords],
         documents: DocumentSet,
         now: datetime,
-    ) -> None:
-        """Save new packages, and then their effects on documents."""
+    ) -> datetime:
+        """Save new packages and their effects on documents, and return the last time used."""
         if batch:
             save_package_batch(connection, batch, judged_again=self.judged_again)
         suspect: list[UUID] = []
@@ -161,13 +161,15 @@ class _BatchProgress:
                 for route in admission.routes
                 if route.served is not None
             }
-            save_event(connection, documents, now, indirect=indirect)
-            changed = documents.changes.updated | documents.changes.added
-            self.changed |= {key for key, d in changed.items() if d.state not in OPEN_STATES}
+            save_event(connection, documents, now, indirect=indirect, suspect=suspect)
+            changed = documents.changes.added | documents.changes.updated
+            self.deliveries = [changed.get(delivery.id, delivery) for delivery in self.deliveries]
+            now = max([now, *(delivery.routed_at for delivery in changed.values())])
             self.changed_packages |= {delivery.package_id for delivery in changed.values()}
             self.opened += documents.changes.list_opened()
         # Deliveries with harmful attachments are parked before any receiver can see them.
         self.changed |= quarantine_deliveries(connection, suspect, documents.sealer, now=now)
+        return now
 
     def save_resubmissions(
         self,
@@ -177,7 +179,7 @@ class _BatchProgress:
         now: datetime,
         *,
         with_withdrawals: bool,
-    ) -> None:
+    ) -> datetime:
         """Deliver accepted packages that were submitted again to the offices that lack them."""
         documents = load_documents(connection, sealer, [item.notice.package_id for item in resent])
         resubmissions = [
@@ -196,7 +198,27 @@ class _BatchProgress:
             self.refused_again[package.id] = (package, ())
         if with_withdrawals:
             repeat_withdrawals(documents, resubmissions, now + TIMESTAMP_STEP * len(resent))
-        self.save(connection, (), documents, now)
+        return self.save(connection, (), documents, now)
+
+    def list_notices(
+        self, connection: sa.Connection, interrupted: Collection[UUID]
+    ) -> list[tuple[str, DeliveryNotice]]:
+        """Return the notices for the receivers' queues, in the order of their mailboxes."""
+        notifications = {
+            delivery.id: _build_pending_notification(delivery, self.validated[delivery.package_id])
+            for delivery in self.deliveries
+            if delivery.state in OPEN_STATES and delivery.id not in self.changed
+        }
+        if interrupted or self.opened:
+            stored = list_pending_notifications(
+                connection, packages=interrupted, deliveries=self.opened
+            )
+            notifications |= {notification.delivery.id: notification for notification in stored}
+        return [
+            (notification.delivery.system_id, build_delivery_notice(notification))
+            for notification in sorted(notifications.values(), key=lambda n: n.delivery.routed_at)
+            if notification.delivery.system_id is not None
+        ]
 
     def get_results(self) -> dict[UUID, VerdictResult]:
         """Return the verdicts that can be sent to senders without another database query."""
@@ -247,7 +269,7 @@ def _commit_once(
     ]
     pairs = list(zip(documents_and_refusals, _link_earlier_packages(earlier, plain), strict=True))
     at = now + TIMESTAMP_STEP * len(plain)
-    progress.save(connection, *prepare_originals(connection, pairs, sealer, now=at), at)
+    at = progress.save(connection, *prepare_originals(connection, pairs, sealer, now=at), at)
 
     # 2. Document changes, one by one. Each sees the effects of the previous change and of the
     #    documents that were resent before it.
@@ -262,14 +284,13 @@ def _commit_once(
     if changes:
         first = min(package.notice.received_at for package in changes)
         before = [package for package in resent if package.notice.received_at < first]
-        progress.save_resubmissions(connection, before, sealer, at, with_withdrawals=False)
+        at = progress.save_resubmissions(connection, before, sealer, at, with_withdrawals=False)
         at += TIMESTAMP_STEP * len(before)
     for package in changes:
         records, affected = prepare_change(
             connection, package, sealer, types=document_types, now=at
         )
-        progress.save(connection, [records], affected, at)
-        at += TIMESTAMP_STEP
+        at = progress.save(connection, [records], affected, at) + TIMESTAMP_STEP
 
     # 3. Statuses, in bulk again.
     if reports := list(filter(_is_status, new)):
@@ -293,27 +314,7 @@ def _commit_once(
         | {key: package.accepted for key, (package, _) in progress.saved.items()}
         | dict.fromkeys(progress.refused_again, False),
         results=progress.get_results(),
-        deliveries=[
-            (notification.delivery.system_id, build_delivery_notice(notification))
-            for notification in [
-                *(
-                    _build_pending_notification(delivery, validated[delivery.package_id])
-                    for delivery in progress.deliveries
-                    if delivery.state in OPEN_STATES and delivery.id not in progress.changed
-                ),
-                *(
-                    list_pending_notifications(connection, packages=interrupted)
-                    if interrupted
-                    else ()
-                ),
-                *(
-                    list_pending_notifications(connection, deliveries=progress.opened)
-                    if progress.opened
-                    else ()
-                ),
-            ]
-            if notification.delivery.system_id is not None
-        ],
+        deliveries=progress.list_notices(connection, interrupted),
     )
 
 

@@ -7,7 +7,12 @@ from collections.abc import Sequence
 from datetime import datetime
 from uuid import UUID
 
-from axis.delivery.admission.admit import AdmissionResult, DeliveryRoute, get_document_type
+from axis.delivery.admission.admit import (
+    AdmissionResult,
+    DeliveryRoute,
+    describe_addressees,
+    get_document_type,
+)
 from axis.delivery.document import (
     MAX_NAME_LENGTH,
     Document,
@@ -18,11 +23,12 @@ from axis.delivery.ids import derive_delivery_id
 from axis.delivery.lanes import PriorityLane
 from axis.delivery.replies import list_answered_names
 from axis.delivery.states import DeliveryState
+from axis.delivery.statuses import build_status_entry
 from axis.delivery.values import Delivery, Package
 from axis.envelope.values import CustomMessage, DocumentEnvelope, Envelope, StatusEnvelope
 from axis.errors import Refusal
 from axis.ledger.entry import EntrySealer, LedgerEntry, SealedLedgerEntry
-from axis.ledger.events import RECEIVER_FACT, RECEIVER_HOLDER, LedgerEvent, get_event_for_status
+from axis.ledger.events import RECEIVER_FACT, RECEIVER_HOLDER, LedgerEvent
 from axis.services.packages.validation import ValidatedPackage
 from axis.store.detached_attachments import PackageAttachmentRecord
 from axis.store.messages import MessageRecord
@@ -75,23 +81,9 @@ def build_accepted_records(
                 route, delivery_id, position, admission.lane, entry.entry_id, judged, now
             )
         )
-    if about is not None and isinstance(envelope, StatusEnvelope):
-        status = sealer.seal(
-            LedgerEntry(
-                event=get_event_for_status(envelope.status_code.value),
-                at=now,
-                package_id=about.package_id,
-                delivery_id=about.id,
-                occurrence=str(notice.package_id),
-                prev=about.last_entry,
-                status=envelope.status_code.value,
-                body_sha256=digest,
-                sender=envelope.sender.organ_id,
-                document=document_id,
-            )
-        )
-        entries.append(status)
     package = _build_accepted_package(judged, admission, document_id, about, now)
+    if about is not None and envelope.is_status:
+        entries.append(sealer.seal(build_status_entry(package, about, now)))
     return PackageRecords(
         package=package,
         deliveries=tuple(deliveries),
@@ -129,6 +121,7 @@ def _build_document(
         package,
         deliveries,
         groups={route.address: route.group for route in admission.routes if route.group},
+        subunits=describe_addressees(admission.envelope),
         contents=None if is_numbered else json.loads(acceptance.opening).get("parts"),
     )
 

@@ -11,18 +11,20 @@ from uuid import UUID
 import sqlalchemy as sa
 
 from axis.delivery.change_set import DeliveryChanges
-from axis.delivery.quarantine import QUARANTINED_CAUSE, can_quarantine
-from axis.delivery.states import DeliveryEvent
-from axis.delivery.transitions import apply_event
+from axis.delivery.quarantine import can_quarantine, quarantine_delivery
 from axis.delivery.values import Delivery, Package
+from axis.directory.values import ReceiveMethod
 from axis.errors import AxisError
 from axis.ledger.entry import EntrySealer
+from axis.services.documents.events import load_documents, save_event
 from axis.store import attachments
 from axis.store.deliveries import list_package_deliveries, lock_deliveries
 from axis.store.delivery_changes import save_changes
 from axis.store.directory import find_office_names
 from axis.store.engine import open_read_connection, transaction
+from axis.store.notifications import select_systems_by_method
 from axis.store.packages import find_packages
+from axis.store.peers import filter_forwarded_deliveries
 
 #: A relay may still be recording packages that it screened before a file was blocked.
 _RELAY_DELAY: Final = timedelta(minutes=10)
@@ -35,6 +37,13 @@ class FileRecipient:
     package: Package
     delivery: Delivery
     office_name: str | None
+    is_at_peer: bool = False  #: the file has left for another axis, which must block it as well
+
+    @property
+    def is_received(self) -> bool:
+        """Whether the office's own system is known to have fetched the file."""
+        at = self.delivery.confirmed_at if self.is_at_peer else self.delivery.fetched_at
+        return at is not None
 
 
 def quarantine_deliveries(
@@ -48,21 +57,12 @@ def quarantine_deliveries(
 ) -> set[UUID]:
     """Suspend the deliveries whose packages are quarantined and return their ids.
 
-    Every transaction that creates or reopens deliveries calls this before it commits.
+    This is for new documents that are saved in bulk; ``save_event`` screens all other deliveries.
     """
     affected = attachments.filter_quarantined(connection, delivery_ids) if delivery_ids else []
     changes = DeliveryChanges()
     for delivery in filter(can_quarantine, lock_deliveries(connection, affected).values()):
-        parked = apply_event(
-            delivery,
-            DeliveryEvent.PARK,
-            sealer=sealer,
-            now=now,
-            reason=QUARANTINED_CAUSE,
-            who=who,
-            why=why,
-        )
-        changes.update(parked.delivery, parked.entry)
+        changes.record(delivery, quarantine_delivery(delivery, sealer, now, who, why))
     save_changes(connection, changes)
     return set(changes.updated)
 
@@ -80,11 +80,13 @@ def list_file_recipients(engine: sa.Engine, sha256: bytes, *, now: datetime) -> 
         packages = find_packages(connection, ids)
         deliveries = list_package_deliveries(connection, ids)
         names = find_office_names(connection, {delivery.address for delivery in deliveries}, at=now)
+        peers = select_systems_by_method(connection, ReceiveMethod.PEER)
     return [
         FileRecipient(
             package=packages[delivery.package_id],
             delivery=delivery,
             office_name=names.get(delivery.address),
+            is_at_peer=delivery.system_id in peers and delivery.fetched_at is not None,
         )
         for delivery in sorted(deliveries, key=lambda d: packages[d.package_id].decided_at)
     ]
@@ -158,9 +160,13 @@ def _apply_block(
     again: bool = False,
 ) -> set[UUID]:
     packages = attachments.mark_attachments_blocked(connection, block.sha256, again=again)
-    ids = (
-        [delivery.id for delivery in list_package_deliveries(connection, packages)]
-        if packages
-        else []
-    )
-    return quarantine_deliveries(connection, ids, sealer, now=now, who=block.who, why=block.why)
+    documents = load_documents(connection, sealer, packages)
+    deliveries = documents.list_deliveries(documents.packages[key] for key in packages)
+    # Only a peer can stop the deliveries that it has accepted.
+    forwarded = filter_forwarded_deliveries(connection, packages) if packages else set()
+    stopped = [d for d in deliveries if can_quarantine(d) and d.id not in forwarded]
+    for delivery in stopped:
+        transition = quarantine_delivery(delivery, sealer, now, block.who, block.why)
+        documents.changes.record(delivery, transition)
+    save_event(connection, documents, now)
+    return {delivery.id for delivery in stopped}

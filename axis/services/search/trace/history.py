@@ -10,9 +10,9 @@ from uuid import UUID
 
 import sqlalchemy as sa
 
-from axis.delivery.document import Document, is_recall
+from axis.delivery.document import Document
 from axis.delivery.document_set import DocumentSet
-from axis.delivery.document_state import DocumentState, derive_document_state
+from axis.delivery.document_state import DocumentState, derive_related_states
 from axis.delivery.states import DeliveryState
 from axis.delivery.status_rules import ANSWER_STATUSES, ChangeRequestRecord
 from axis.delivery.values import Delivery, Package
@@ -83,12 +83,14 @@ class DocumentHistory:
     documents: tuple[Document, ...] = ()
     requests: tuple[ChangeRequestRecord, ...] = ()  #: about these deliveries
     with_attachments: frozenset[UUID] = frozenset()  #: the updates that have attachments
+    refused_at: Mapping[UUID, datetime] = field(default_factory=dict)  #: the last 02, by delivery
 
     def derive_states(self) -> list[DocumentState]:
         """Return the state of each document, as far as this history shows it."""
         documents = DocumentSet()
         documents.packages |= {package.id: package for package in self.packages}
         documents.with_attachments |= self.with_attachments
+        documents.refused_at |= self.refused_at
         documents.load_deliveries(self.deliveries)
         documents.load_requests(r for r in self.requests if documents.find_delivery(r.delivery_id))
         visible = [
@@ -101,9 +103,7 @@ class DocumentHistory:
         ]
         for document in visible:
             documents.load_document(document)
-        states = [derive_document_state(documents, d) for d in visible if d.package_ids]
-        # The outcome of a recall is shown with the documents that it recalls.
-        return [state for state in states if not is_recall(state.version)] or states
+        return derive_related_states(documents, visible)
 
 
 def load_document_history(
@@ -154,6 +154,7 @@ def load_document_history(
             documents=_sort_documents(documents, named[0]),
             requests=tuple(documents.iter_requests()),
             with_attachments=frozenset(documents.with_attachments),
+            refused_at=documents.refused_at,
         )
 
 

@@ -8,6 +8,7 @@ from typing import Any, Final
 
 from axis import VIETNAM_TIMEZONE
 from axis.delivery.causes import DELIVERY_CAUSES
+from axis.delivery.document import is_update
 from axis.delivery.document_state import (
     DocumentOutcome,
     DocumentState,
@@ -69,12 +70,17 @@ _DUE: Final = BilingualLabel(en="Due date: {:%d/%m/%Y}.", vi="Hạn xử lý: {:
 _OWN_DUE: Final = BilingualLabel(en="due {:%d/%m/%Y}", vi="hạn xử lý {:%d/%m/%Y}")
 
 
+def describe_withdrawal(outcome: DocumentOutcome, lang: Lang) -> str | None:
+    """Return a phrase for a document that was recalled or replaced, or else None."""
+    is_in_force = outcome is DocumentOutcome.IN_FORCE
+    return None if is_in_force else select_translation(OUTCOME_LABELS[outcome], lang)
+
+
 def describe_outcome(state: DocumentState, lang: Lang) -> list[str]:
     """Return sentences that say what became of a document, the most important one first."""
     sentences = []
-    if state.outcome is not DocumentOutcome.IN_FORCE:
+    if label := describe_withdrawal(state.outcome, lang):
         changes = ", ".join(map(_name_change, state.withdrawals[-3:]))
-        label = select_translation(OUTCOME_LABELS[state.outcome], lang)
         sentences.append(f"{label} ({changes})." if changes else f"{label}.")
         if answers := _count_answers(state, lang):
             sentences.append(select_translation(_ANSWER_COUNTS, lang).format(answers))
@@ -102,6 +108,15 @@ def describe_recipient(recipient: RecipientState, state: DocumentState, lang: La
     return "; ".join(_iter_recipient_phrases(recipient, state, lang))
 
 
+def group_recipients(state: DocumentState, lang: Lang) -> list[tuple[str, list[str]]]:
+    """Return each distinct line of :func:`describe_recipient` with its addresses, largest first."""
+    groups: dict[str, list[str]] = {}
+    for recipient in state.recipients:
+        text = describe_recipient(recipient, state, lang)
+        groups.setdefault(text, []).append(recipient.addresses[0])
+    return sorted(groups.items(), key=lambda group: -len(group[1]))
+
+
 def _iter_recipient_phrases(
     recipient: RecipientState, state: DocumentState, lang: Lang
 ) -> Iterator[str]:
@@ -110,7 +125,12 @@ def _iter_recipient_phrases(
     is_explained = recipient.reception in {ReceptionState.STUCK, ReceptionState.FAILED}
     yield f"{reception} ({cause.get_text(lang)})" if cause and is_explained else reception
     version, expected = recipient.version, recipient.expected_version
-    if version is not None and expected is not None and version.digest != expected.digest:
+    if (
+        version
+        and expected
+        and version is not expected
+        and any(map(is_update, (version, expected)))
+    ):
         yield select_translation(_OTHER_VERSION, lang)
     if recipient.status_code is not None:
         yield BUSINESS_STATUS_LABELS[recipient.status_code][lang == "vi"]

@@ -11,6 +11,7 @@ from uuid import UUID
 
 from axis.delivery.causes import describe_reason
 from axis.delivery.document import is_recall
+from axis.delivery.document_state import DocumentState, show_reported_statuses
 from axis.delivery.progress import DocumentProgress, summarize_progress
 from axis.delivery.states import DeliveryState
 from axis.delivery.status_rules import (
@@ -126,6 +127,14 @@ REMINDER_TEXTS: Final[Mapping[str, tuple[str, str]]] = {
 #: All texts that depend on the reason of an event, not only on the event.
 TEXTS_BY_REASON: Final[Mapping[str, tuple[str, str]]] = {
     **REMINDER_TEXTS,
+    "misdelivered": (
+        "queued again for {to}, because a revoked directory change had sent it elsewhere",
+        "đã chuyển lại đến {to}, do trước đó bị chuyển nhầm theo một thay đổi danh mục đã hủy",
+    ),
+    "reordered": (
+        "queued again for {to}, so that the versions of the document arrive in order",
+        "đã xếp lại hàng đợi chuyển đến {to} để các phiên bản của văn bản đến đúng thứ tự",
+    ),
     "registered": (
         "treated as received because {to} has registered the document",
         "được coi là đã nhận vì {to} đã vào sổ văn bản đến",
@@ -221,6 +230,7 @@ def build_timelines(
     lang: Lang,
     name_of: Callable[[str], str],
     with_error_details: bool = True,
+    states: Sequence[DocumentState] = (),
 ) -> tuple[PackageTimeline, ...]:
     """Return the timeline of each package in a document history, in chronological order.
 
@@ -229,6 +239,7 @@ def build_timelines(
         lang: the language of the texts.
         name_of: converts an OrganId to its displayed form, such as ``H49 UBND tỉnh …``.
         with_error_details: whether the line of a refusal includes its details and error code.
+        states: the states of the history's documents, whose statuses the deliveries then show.
 
     Raises:
         AxisError: ``ledger.opening-mismatch``: an entry does not match its commitments; the ledger
@@ -247,7 +258,7 @@ def build_timelines(
         line = _build_timeline_event(entry, refusals, lang=lang, name_of=name_of)
         lines[subjects.get(entry.entry_id, entry.package_id)].append(line)
     deliveries: dict[UUID, list[Delivery]] = defaultdict(list)
-    for delivery in history.deliveries:
+    for delivery in show_reported_statuses(history.deliveries, states):
         deliveries[delivery.package_id].append(delivery)
     return tuple(
         PackageTimeline(
