@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Collection, Sequence
 from dataclasses import dataclass
 from datetime import datetime
+from typing import Final
 from uuid import UUID
 
 import sqlalchemy as sa
@@ -13,6 +14,7 @@ from axis.store.deliveries import UNFINISHED_STATE_VALUES
 from axis.store.tables.delivery import DELIVERY, PACKAGE
 from axis.store.tables.delivery_tracking import BODY_PURGE, LEGAL_HOLD
 from axis.store.tables.detached_attachments import PART
+from axis.store.tables.documents import DOCUMENT_LINK
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -26,6 +28,19 @@ class PurgeableBody:
 
 #: Exactly the condition of the partial index, so that both databases use that index.
 _NOT_PURGED_CONDITION = sa.text("not package.purged")
+
+_HOLDS: Final = sa.select(LEGAL_HOLD.c.package_id).where(LEGAL_HOLD.c.lifted_at.is_(None))
+_HELD_DOCUMENTS: Final = _HOLDS.union(
+    sa.select(DOCUMENT_LINK.c.document_id).where(
+        DOCUMENT_LINK.c.package_id.in_(_HOLDS), DOCUMENT_LINK.c.is_part
+    )
+).subquery()
+#: A hold on any package keeps its whole document, including the changes that arrive later.
+_SELECT_HELD: Final = sa.select(*_HELD_DOCUMENTS.c).union(
+    sa.select(DOCUMENT_LINK.c.package_id).where(
+        DOCUMENT_LINK.c.document_id.in_(sa.select(*_HELD_DOCUMENTS.c))
+    )
+)
 
 
 def list_purgeable_bodies(
@@ -75,9 +90,6 @@ def _build_purgeable_conditions(
         DELIVERY.c.package_id == PACKAGE.c.id,
         sa.func.coalesce(DELIVERY.c.confirmed_at, DELIVERY.c.ended_at) >= before,
     )
-    held = sa.exists().where(
-        LEGAL_HOLD.c.package_id == PACKAGE.c.id, LEGAL_HOLD.c.lifted_at.is_(None)
-    )
     return (
         PACKAGE.c.decided_at < before,
         PACKAGE.c.accepted.is_(accepted),
@@ -85,7 +97,8 @@ def _build_purgeable_conditions(
         sa.literal_column(_NOT_PURGED_CONDITION.text, sa.Boolean),
         ~unfinished,
         ~recently_ended,
-        ~held,
+        sa.func.coalesce(PACKAGE.c.about_package_id, PACKAGE.c.id).not_in(_SELECT_HELD),
+        PACKAGE.c.id.not_in(_HOLDS),
     )
 
 
@@ -182,6 +195,13 @@ def find_legal_holds(connection: sa.Connection, package_ids: Sequence[UUID]) -> 
         LEGAL_HOLD.c.package_id.in_(package_ids), LEGAL_HOLD.c.lifted_at.is_(None)
     )
     return {row.package_id: row.id for row in connection.execute(query)}
+
+
+def list_held_statuses(connection: sa.Connection, package_ids: Collection[UUID]) -> list[UUID]:
+    """Return the statuses about packages that have a legal hold of their own."""
+    c = PACKAGE.c
+    query = sa.select(c.id).where(c.id.in_(_HOLDS), c.about_package_id.in_(package_ids))
+    return list(connection.scalars(query))
 
 
 def insert_legal_hold(
