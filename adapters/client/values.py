@@ -7,6 +7,7 @@ from collections.abc import Mapping
 from dataclasses import dataclass, field
 from datetime import datetime
 from pathlib import Path
+from typing import Any
 from uuid import UUID
 
 import msgspec
@@ -49,6 +50,8 @@ class Submission(msgspec.Struct, frozen=True, kw_only=True):
     recipient_count: int = 0
     recipient_states: dict[str, int] = {}
     recipients: list[RecipientStatus] = []  #: in lists and immediate answers only if they are few
+    #: the current state of the document, as the HTTP API describes it; only for a single package
+    document: dict[str, Any] | None = None
 
 
 class Delivery(msgspec.Struct, frozen=True, kw_only=True):

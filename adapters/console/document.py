@@ -19,7 +19,6 @@ from adapters.console.render import render_page
 from adapters.console.request import ConsoleRequest
 from adapters.console.response import ConsoleResponse, build_download_response
 from adapters.console.visibility import build_document_scope
-from axis.delivery.document import get_due_date
 from axis.delivery.states import FINAL_STATES, DeliveryState
 from axis.delivery.values import Delivery
 from axis.formats.spelling import fold_diacritics
@@ -29,6 +28,8 @@ from axis.services.ledger.checkpoints import get_latest_signature_status
 from axis.services.ledger.receipts import get_entry_receipt, get_visible_receipt
 from axis.services.packages.repair import list_possible_repairs
 from axis.services.search.trace.history import filter_history_for_office, load_document_history
+from axis.services.search.trace.outcome import describe_outcome, group_recipients
+from axis.services.search.trace.summary import MAX_DETAILED_RECEIVERS
 from axis.services.search.trace.timeline import (
     BUSINESS_STATUS_LABELS,
     PackageTimeline,
@@ -79,7 +80,7 @@ class AddresseeRow:
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class UnconfirmedGroup:
-    """A group of addressees whose deliveries are unconfirmed for the same reason."""
+    """A group of addressees to which the same explanation applies."""
 
     why: str
     names: Sequence[OfficeLabel]  #: the first few addressees of the group
@@ -125,8 +126,13 @@ def show_document(visit: ConsoleRequest) -> ConsoleResponse:
             why=why.get(delivery.id),
         )
 
+    states = history.derive_states()
     timelines = build_timelines(
-        history, lang=visit.lang, name_of=lambda code: str(name(code)), with_error_details=False
+        history,
+        lang=visit.lang,
+        name_of=lambda code: str(name(code)),
+        with_error_details=False,
+        states=states,
     )
     sections = []
     for chapter in timelines:
@@ -166,9 +172,9 @@ def show_document(visit: ConsoleRequest) -> ConsoleResponse:
                 lateness=compute_lateness(pending, visit.installation.settings, now=visit.now),
             )
         )
+    state = states[0] if states else None
     first = next(
-        (shown_chapter for shown_chapter in sections if shown_chapter.chapter.has_statuses),
-        sections[0],
+        (s for s in sections if state and s.chapter.package.id == state.packages[0].id), sections[0]
     )
     installation, package = visit.installation, first.chapter.package
     return render_page(
@@ -183,7 +189,16 @@ def show_document(visit: ConsoleRequest) -> ConsoleResponse:
         ),
         told=sections,
         first=first,
-        due_on=get_due_date(first.chapter.package),
+        document=state,
+        outcome=describe_outcome(state, visit.lang) if state else (),
+        recipients=[
+            UnconfirmedGroup(
+                why=text,
+                names=[name(code) for code in codes[:MAX_DETAILED_RECEIVERS]],
+                others=len(codes[MAX_DETAILED_RECEIVERS:]),
+            )
+            for text, codes in (group_recipients(state, visit.lang) if state else ())
+        ],
         is_partial=scope is not None and not scope.has_sent(package),
         wanted=wanted,
         system_name=make_system_name_lookup(get_current_directory(visit)),

@@ -23,6 +23,7 @@ from axis.envelope.values import PRIORITY_NAMES
 from axis.errors import Lang
 from axis.services.accounts.console_accounts import ConsoleAccountKind
 from axis.services.search.queries import DocumentStatusFilter
+from axis.services.search.trace.outcome import OUTCOME_LABELS
 from axis.services.search.trace.summary import DELIVERY_STATE_LABELS, PROGRESS_LABELS
 
 #: A label in Vietnamese and in English, in that order.
@@ -32,6 +33,7 @@ LabelPair = tuple[str, str]
 _LABELS: Final[Sequence[tuple[object, LabelPair]]] = (
     *((state, (vi, en)) for state, (en, vi) in DELIVERY_STATE_LABELS.items()),
     *((total, (vi, en)) for total, (en, vi) in PROGRESS_LABELS.items()),
+    *((outcome, (label.vi, label.en)) for outcome, label in OUTCOME_LABELS.items()),
     (DocumentStatusFilter.UNDER_WAY, ("đang chuyển", "in transit")),
     (DocumentStatusFilter.STUCK, ("tạm giữ hoặc tạm dừng", "held or parked")),
     (DocumentStatusFilter.DELIVERED, ("đã chuyển phát", "delivered")),

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections import Counter
 from collections.abc import Mapping, Sequence
-from datetime import datetime
+from datetime import date, datetime
 from typing import Final
 from uuid import UUID
 
@@ -91,6 +91,41 @@ class Steps(ApiSchema, frozen=True):
     count: int  #: of all, of which ``skip`` and ``limit`` choose some
 
 
+class DocumentRequest(ApiSchema, frozen=True):
+    """What a recall, update or replacement asks of one recipient, and what became of that."""
+
+    package_id: UUID
+    kind: str  #: ``recall``, ``take-back``, ``removal``, ``update`` or ``replace``
+    outcome: str  #: ``pending``, ``stopped``, ``agreed``, ``refused`` or ``moot``
+    concerns_update: bool  #: it recalls an update, and not the document
+    overridden: bool  #: the document was sent again afterwards
+
+
+class DocumentRecipient(ApiSchema, frozen=True):
+    """The current state of a document at one office."""
+
+    addresses: list[str]
+    office_id: str
+    wanted: bool  #: whether the sender still wants the office to have the document
+    #: ``received``, ``in-transit``, ``stuck``, ``failed``, ``returned`` or ``recalled``
+    reception: str
+    version: UUID | None  #: the package with the latest version that the office has
+    status_code: str | None  #: its furthest status, from 01 to 06
+    due_date: date | None
+    requests: list[DocumentRequest]
+
+
+class Document(ApiSchema, frozen=True):
+    """The current state of the document that a package is part of or recalls."""
+
+    id: UUID
+    outcome: str  #: ``in-force``, ``partly-recalled``, ``recalled`` or ``replaced``
+    version: UUID  #: the package with the version in force
+    due_date: date | None
+    withdrawn_by: list[UUID]  #: the recalls or replacements that determine the outcome
+    recipients: list[DocumentRecipient]
+
+
 class Package(ApiSchema, frozen=True, omit_defaults=True):
     """A package and its verdict: ``waiting``, ``accepted`` or ``refused``."""
 
@@ -115,6 +150,7 @@ class Package(ApiSchema, frozen=True, omit_defaults=True):
     recipient_states: dict[str, int] = {}
     recipients: list[Recipient] = []
     receipts: Steps | None = None  #: in the answer to a submission that prefers them
+    document: Document | None = None  #: only in the answer for a single package
 
 
 class PackageList(ApiSchema, frozen=True):

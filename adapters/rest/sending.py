@@ -28,6 +28,7 @@ from adapters.rest.response import (
     make_json_response,
 )
 from adapters.rest.schemas import (
+    Document,
     Fault,
     Package,
     PackageList,
@@ -43,6 +44,7 @@ from axis.services.packages.peer_headers import parse_peer_headers
 from axis.services.packages.results import (
     PendingVerdict,
     VerdictWithDeliveries,
+    add_states,
     check_body_retained,
     claim_submission_key,
     find_pending_verdict,
@@ -50,6 +52,7 @@ from axis.services.packages.results import (
     list_sent_verdicts,
 )
 from axis.services.search.trace.history import find_failure_reasons
+from axis.services.search.trace.outcome import serialize_document_state
 from axis.structs import prepare_struct_type
 
 log = logging.getLogger(__name__)
@@ -143,10 +146,17 @@ async def get_package(call: RestRequest) -> ApiResponse:
         expected.cancel()
     if not await _can_read_package(call, verdict):
         raise AxisError("package.unknown", package_id=str(package_id))
-    reasons = await installation.in_thread(
-        find_failure_reasons, installation.engine, verdict.deliveries
-    )
-    return make_json_response(_build_api_package(call, verdict, everyone=True, reasons=reasons))
+
+    def describe(found: VerdictWithDeliveries) -> Package:
+        (found,) = add_states(installation.engine, [found], of_all=True)
+        reasons = find_failure_reasons(installation.engine, found.deliveries)
+        package = _build_api_package(call, found, everyone=True, reasons=reasons)
+        if found.document is None:
+            return package
+        document = msgspec.convert(serialize_document_state(found.document), Document)
+        return msgspec.structs.replace(package, document=document)
+
+    return make_json_response(await installation.in_thread(describe, verdict))
 
 
 async def list_sent_packages(call: RestRequest) -> ApiResponse:

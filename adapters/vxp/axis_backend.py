@@ -46,6 +46,7 @@ from axis.services.installation.alarms import raise_alarm
 from axis.services.packages.errors import build_set_aside_refusal
 from axis.services.packages.results import (
     VerdictWithDeliveries,
+    add_states,
     find_package_ids_in_range,
     list_packages_in_range,
     list_sent_verdicts,
@@ -178,7 +179,8 @@ class AxisVxpBackend:
                 package.notice.package_id: package
                 for package in list_undecided_packages(self._engine, system_id)
             }
-            verdicts = load_verdicts(self._engine, package_ids)
+            loaded = list(load_verdicts(self._engine, package_ids).values())
+            verdicts = {found.package.id: found for found in add_states(self._engine, loaded)}
             return [
                 self._describe_verdict(verdicts[package_id])
                 if package_id in verdicts

@@ -55,6 +55,11 @@ _MAX_LISTED_DELIVERIES: Final = 20
     is_flag=True,
     help="Show only the numbers of pending, held, parked, overdue and failed deliveries.",
 )
+@click.option(
+    "--requests",
+    is_flag=True,
+    help="List the recalls, updates and replacements that offices have not answered.",
+)
 @add_delivery_filter_options
 @add_output_format_options
 @click.pass_obj
@@ -65,6 +70,7 @@ def stuck(
     limit: int,
     by: str | None,
     summary: bool,
+    requests: bool = False,
     **words: Any,
 ) -> None:
     """List stuck deliveries with their cause, responsible party and next step.
@@ -82,6 +88,7 @@ def stuck(
       axis stuck --by cause
       axis stuck --by office --limit 500 --csv > call.csv  # offices to contact
       axis stuck --document 7816/VPCP-TTĐT
+      axis stuck --requests --older 3d
       axis stuck --older 2h --system vpubnd-h49 --json
     """
     from axis.services.deliveries.stuck import list_stuck_deliveries
@@ -89,6 +96,13 @@ def stuck(
     now = datetime.now(UTC)
     lang: Lang = "vi" if session.lang == "vi" else "en"
     chosen = build_delivery_filter(session, words)
+    if requests:
+        if by or summary or chosen.states or chosen.cause or chosen.overdue:
+            raise click.UsageError(
+                translate("--requests can only be limited by document, office, system or age")
+            )
+        _print_requests(session, chosen, now=now, limit=limit, as_json=as_json)
+        return
     if summary:
         if by or chosen.to_facts():
             raise click.UsageError(translate("--summary cannot be combined with --by or a filter"))
@@ -126,6 +140,37 @@ def stuck(
         return
     columns = ["to", "name", "sign", "why", "who_acts", "next", "waits"]
     print_rows(rows, as_json=as_json, columns=["package_id"] * bool(found.packages) + columns)
+
+
+def _print_requests(
+    session: CommandSession, chosen: DeliveryFilter, *, now: datetime, limit: int, as_json: bool
+) -> None:
+    from axis.services.deliveries.stuck import list_unanswered_requests
+    from axis.services.search.trace.timeline import REQUEST_KIND_LABELS
+
+    found, names = list_unanswered_requests(session.engine, chosen, now=now, limit=limit)
+    rows = [
+        {
+            "package_id": request.package_id,
+            "kind": request.kind.value,
+            "request": REQUEST_KIND_LABELS[request.kind.value][session.lang == "vi"],
+            "to": request.target.delivery.address,
+            "name": names.get(request.target.delivery.address),
+            "office_id": request.office_id,
+            "sign": request.target.sign,
+            "from": request.target.sender,
+            "target_package_id": request.target.delivery.package_id,
+            "asked_at": request.asked_at,
+            "waits": now - request.asked_at,
+        }
+        for request in found
+    ]
+    if rows or as_json:
+        print_rows(
+            rows, as_json=as_json, columns=("to", "name", "sign", "from", "request", "waits")
+        )
+    if not rows:
+        print_message("no request is waiting for an answer")
 
 
 def _print_summary(session: CommandSession, *, now: datetime, as_json: bool) -> None:

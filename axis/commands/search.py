@@ -20,6 +20,7 @@ from axis.commands.support.renamed_options import RenamedOption
 
 if TYPE_CHECKING:
     from axis.commands.support.session import CommandSession
+    from axis.errors import Lang
     from axis.services.search.queries import DocumentSearchResult
 
 #: Maximum time that the scheduler takes to index new documents.
@@ -89,7 +90,6 @@ def search(
         search_documents,
         search_office_ids,
     )
-    from axis.services.search.trace.summary import PROGRESS_LABELS
 
     session: CommandSession = context.obj
     office_ids: tuple[str, ...] = ()
@@ -114,9 +114,9 @@ def search(
         if is_found or not is_behind or time.monotonic() > deadline:
             break
         time.sleep(_POLL_INTERVAL_S)  # a document that was just sent is indexed shortly
-    which = 1 if session.lang == "vi" else 0
+    lang: Lang = "vi" if session.lang == "vi" else "en"
     rows = [
-        _build_result_row(document) | {"progress": PROGRESS_LABELS[document.sum][which]}
+        _build_result_row(document) | {"progress": _describe_progress(document, lang)}
         for document in (*matches.named, *matches.fitting)
     ]
     if rows or as_json:
@@ -138,6 +138,15 @@ def search(
         context.exit(1)
 
 
+def _describe_progress(document: DocumentSearchResult, lang: Lang) -> str:
+    from axis.services.search.trace.outcome import describe_withdrawal
+    from axis.services.search.trace.summary import PROGRESS_LABELS
+
+    return (
+        describe_withdrawal(document.outcome, lang) or PROGRESS_LABELS[document.sum][lang == "vi"]
+    )
+
+
 def _build_result_row(document: DocumentSearchResult) -> dict[str, object]:
     package = document.package
     return {
@@ -149,5 +158,6 @@ def _build_result_row(document: DocumentSearchResult) -> dict[str, object]:
         "decided_at": package.decided_at,
         "accepted": package.accepted,
         "sum": document.sum.value,
+        "outcome": document.outcome.value,
         "deliveries": sum(document.states.values()),
     }

@@ -81,10 +81,10 @@ def trace(session: CommandSession, document: str, every: bool, as_json: bool) ->
     names: Callable[[str], str] = (
         (lambda code: code) if as_json else _make_office_name_lookup(engine, codes)
     )
-    timelines = build_timelines(history, lang=session.lang, name_of=names)
+    states = history.derive_states()
+    timelines = build_timelines(history, lang=session.lang, name_of=names, states=states)
     lang: Lang = "vi" if session.lang == "vi" else "en"
     why = _explain_unconfirmed(engine, history.deliveries, lang=lang)
-    states = history.derive_states()
     if as_json:
         by_first_package = {state.packages[0].id: state for state in states}
         for chapter in timelines:
@@ -117,24 +117,16 @@ def _explain_unconfirmed(
 def _print_state(
     state: DocumentState, out: TextIO, *, lang: Lang, name_of: Callable[[str], str], every: bool
 ) -> None:
-    """Print a document's outcome and recipients. Those of a circular are grouped by their state."""
-    from axis.services.search.trace.outcome import describe_outcome, describe_recipient
+    """Print a document's outcome and recipients. Many recipients in one state are only counted."""
+    from axis.services.search.trace.outcome import describe_outcome, group_recipients
     from axis.services.search.trace.summary import MAX_DETAILED_RECEIVERS
 
     first = state.packages[0]
     print_line(f"{first.sign or first.id}  {' '.join(describe_outcome(state, lang))}", out=out)
-    lines = [(r.addresses[0], describe_recipient(r, state, lang)) for r in state.recipients]
-    if every or len(lines) <= MAX_DETAILED_RECEIVERS:
-        for code, text in lines:
-            print_line(f"  {name_of(code)}: {text}", out=out)
-    else:
-        groups: dict[str, list[str]] = {}
-        for code, text in lines:
-            groups.setdefault(text, []).append(code)
-        for text, codes in sorted(groups.items(), key=lambda item: -len(item[1])):
-            is_named = len(codes) <= _MAX_NAMED_ADDRESSEES
-            for label in map(name_of, codes) if is_named else [str(len(codes))]:
-                print_line(f"  {label}: {text}", out=out)
+    for text, codes in group_recipients(state, lang):
+        is_named = every or len(codes) <= MAX_DETAILED_RECEIVERS
+        for label in map(name_of, codes) if is_named else [str(len(codes))]:
+            print_line(f"  {label}: {text}", out=out)
     print_line("", out=out)
 
 

@@ -13,17 +13,22 @@ import sqlalchemy as sa
 
 from axis.delivery.causes import QUEUE_REJECTS_CAUSE
 from axis.delivery.deadlines import LateThresholds
+from axis.delivery.document_set import DocumentSet
 from axis.delivery.lanes import PriorityLane
 from axis.delivery.states import DeliveryState
-from axis.delivery.status_rules import STOPPING_CHANGE_KINDS
+from axis.delivery.status_rules import STOPPING_CHANGE_KINDS, ChangeKind, ChangeOutcome
 from axis.delivery.values import Delivery
+from axis.delivery.versions import index_version_chains
+from axis.store.bulk import is_postgresql
 from axis.store.deliveries import UNFINISHED_STATE_VALUES, build_registered_filter, row_to_delivery
 from axis.store.directory import build_valid_at_filter
+from axis.store.documents import DocumentScope, load_document_set
 from axis.store.packages import build_reference_filter
 from axis.store.systems import build_unconnected_filter
 from axis.store.tables.delivery import DELIVERY, PACKAGE
 from axis.store.tables.delivery_tracking import CHANGE_REQUEST, OPERATOR_ACT, SYSTEM_HEALTH
 from axis.store.tables.directory import OFFICE_CODE, SYSTEM_OFFICE
+from axis.store.tables.documents import DOCUMENT_LINK
 from axis.store.visibility import build_membership_filter
 
 #: Distinguishes a cause from a system id, which cannot contain a colon.
@@ -109,7 +114,7 @@ def select_deliveries(
     routed_at = sa.func.coalesce(c.routed_at, c.ended_at)
     queries += [
         query.where(*conditions).order_by(routed_at, c.id)
-        for conditions in build_failure_conditions(chosen)
+        for conditions in build_open_failure_conditions(connection, chosen)
     ]
     matches = [
         DeliveryMatch(
@@ -124,6 +129,68 @@ def select_deliveries(
         for row in connection.execute(part)
     ]
     return sorted(matches, key=lambda match: (match.delivery.routed_at, match.delivery.id))[:limit]
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class UnansweredRequest:
+    """A recall, update or replacement that an office has to answer."""
+
+    package_id: UUID  #: the change, or the status 13
+    kind: ChangeKind
+    asked_at: datetime
+    office_id: str  #: the office that must answer
+    target: DeliveryMatch  #: its copy of the document
+
+
+def select_unanswered_requests(
+    connection: sa.Connection, chosen: DeliveryFilter, *, limit: int
+) -> list[UnansweredRequest]:
+    """Return the oldest unanswered requests about the deliveries that match a filter.
+
+    ``before`` refers to the time of the request. An office is listed once for each change.
+    """
+    request, c = CHANGE_REQUEST.c, DELIVERY.c
+    conditions = _build_shared_conditions(replace(chosen, before=None, document=None))
+    if chosen.before is not None:
+        conditions.append(request.asked_at < chosen.before)
+    if chosen.document is not None:
+        named = (
+            sa.select(PACKAGE.c.id).where(build_reference_filter(chosen.document)).correlate(None)
+        )
+        conditions.append(request.package_id.in_(named) | c.package_id.in_(named))
+    rank = sa.func.row_number().over(
+        partition_by=(request.package_id, request.office_id), order_by=(c.routed_at, c.id)
+    )
+    asked = (
+        sa.select(request.package_id.label("change_id"), request.office_id.label("asked_id"))
+        .add_columns(request.kind.label("asks"), request.asked_at, request.delivery_id)
+        .add_columns(rank.label("rank"))
+        .join(DELIVERY, c.id == request.delivery_id)
+        .where(request.outcome == ChangeOutcome.PENDING.value, *conditions)
+        .subquery()
+    )
+    query = (
+        sa.select(asked, DELIVERY, PACKAGE.c.sign, PACKAGE.c.sender, PACKAGE.c.document_id)
+        .join_from(asked, DELIVERY, c.id == asked.c.delivery_id)
+        .join(PACKAGE, PACKAGE.c.id == c.package_id)
+        .where(asked.c.rank == 1)
+        .order_by(asked.c.asked_at, c.position, c.id)
+    )
+    return [
+        UnansweredRequest(
+            package_id=row.change_id,
+            kind=ChangeKind(row.asks),
+            asked_at=row.asked_at,
+            office_id=row.asked_id,
+            target=DeliveryMatch(
+                delivery=row_to_delivery(row),
+                sign=row.sign,
+                sender=row.sender,
+                document_id=row.document_id,
+            ),
+        )
+        for row in connection.execute(query.limit(limit))
+    ]
 
 
 def find_unknown_delivery_ids(connection: sa.Connection, ids: Collection[UUID]) -> list[UUID]:
@@ -186,6 +253,41 @@ def build_overdue_filter(late: LateThresholds) -> sa.ColumnElement[bool]:
         sa.and_(is_urgent, DELIVERY.c.routed_at <= late.express),
         sa.and_(~is_urgent, DELIVERY.c.routed_at < late.normal),
     )
+
+
+def build_open_failure_conditions(
+    connection: sa.Connection, chosen: DeliveryFilter
+) -> list[list[sa.ColumnElement[bool]]]:
+    """Build the conditions of :func:`build_failure_conditions` for failures that still matter.
+
+    A failure no longer matters if another file brings the document to the office.
+    """
+    kinds, c, link = build_failure_conditions(chosen), DELIVERY.c, DOCUMENT_LINK.c
+    is_linked = sa.exists().where(link.document_id == c.package_id) | sa.exists().where(
+        link.package_id == c.package_id
+    )
+    query = sa.select(DELIVERY).join(PACKAGE, PACKAGE.c.id == c.package_id).where(is_linked)
+    failed = [
+        row_to_delivery(row) for kind in kinds for row in connection.execute(query.where(*kind))
+    ]
+    if not failed:
+        return kinds
+    documents = DocumentSet()
+    offices, addresses = (
+        frozenset(d.office_id for d in failed),
+        frozenset(d.address for d in failed),
+    )
+    scope = DocumentScope(offices=offices, addresses=addresses, is_locked=False)
+    load_document_set(connection, documents, {delivery.package_id for delivery in failed}, scope)
+    chains = index_version_chains(documents, documents.packages)
+    covered = [
+        d.id for d in failed if d.id in chains and chains[d.id].is_covered(d, or_will_be=True)
+    ]
+    if is_postgresql(connection):
+        is_open = c.id != sa.all_(sa.literal(covered, sa.ARRAY(c.id.type)))
+    else:
+        is_open = c.id.not_in(covered)
+    return [[*kind, is_open] for kind in kinds]
 
 
 def build_failure_conditions(chosen: DeliveryFilter) -> list[list[sa.ColumnElement[bool]]]:
@@ -342,7 +444,7 @@ def _count_grouped(
     parts = [deliveries.add_columns(is_new).where(*build_delivery_conditions(chosen))]
     parts += [
         deliveries.add_columns(has_just_failed).where(*conditions)
-        for conditions in build_failure_conditions(chosen)
+        for conditions in build_open_failure_conditions(connection, chosen)
     ]
     c = sa.union_all(*parts).subquery("chosen").c
     query = sa.select(

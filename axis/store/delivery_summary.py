@@ -13,7 +13,7 @@ from axis.store.delivery_search import (
     DeliveryFilter,
     FailureScope,
     build_delivery_conditions,
-    build_failure_conditions,
+    build_open_failure_conditions,
     build_overdue_filter,
 )
 from axis.store.tables.delivery import DELIVERY
@@ -40,7 +40,7 @@ def count_delivery_summary(
 ) -> DeliverySummary:
     """Count the deliveries, or only those to the offices in ``within``."""
     chosen = DeliveryFilter(within=within, failures=FailureScope(ended_after=failed_after))
-    (failures,) = build_failure_conditions(chosen)
+    (failures,) = build_open_failure_conditions(connection, chosen)
     failed = connection.scalar(sa.select(sa.func.count()).select_from(DELIVERY).where(*failures))
     query = sa.select(
         sa.func.count(),

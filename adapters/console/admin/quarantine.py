@@ -19,7 +19,7 @@ from adapters.console.labels import get_label
 from adapters.console.render import format_short_datetime, render_page
 from adapters.console.request import ConsoleRequest
 from adapters.console.response import ConsoleResponse
-from axis.delivery.quarantine import QUARANTINED_CAUSE
+from axis.delivery.causes import QUARANTINED_CAUSE
 from axis.errors import AxisError
 from axis.services.accounts.console_accounts import ConsoleAccountKind
 from axis.services.attachments.inspection.quarantine import (
@@ -78,15 +78,24 @@ def _prepare_block(request: ConsoleRequest, given: FormInput) -> ActionPlan:
             f"Đã chặn tệp. Số lượt chuyển phát bị cách ly: {stopped}.",
             f"The file is blocked. Deliveries quarantined: {stopped}.",
         )
-        return _build_result(request, message)
+        return _build_result(request, " ".join([message, *warnings]))
 
-    received = sum(recipient.delivery.fetched_at is not None for recipient in recipients)
+    received = sum(recipient.is_received for recipient in recipients)
+    peers = sorted({item.delivery.system_id or "" for item in recipients if item.is_at_peer})
+    warnings = [
+        say(
+            f"Tệp đã sang trục liên kết {peer}. Hãy đề nghị đơn vị vận hành trục đó chặn tệp.",
+            f"The peer {peer} has this file. Ask its operator to block it there too.",
+        )
+        for peer in peers
+    ]
+    summary = say(
+        "Các lượt chuyển phát đang chờ và sau này có tệp này sẽ bị cách ly.",
+        "Pending and future deliveries that contain this file will be quarantined.",
+    )
     return ActionPlan(
         apply=apply,
-        summary=say(
-            "Các lượt chuyển phát đang chờ và sau này có tệp này sẽ bị cách ly.",
-            "Pending and future deliveries that contain this file will be quarantined.",
-        ),
+        summary=" ".join([summary, *warnings]),
         facts=[
             (say(*_DIGEST_LABEL), digest.hex()),
             (say("Số nơi đã nhận, cần được cảnh báo", "Already received; warn these"), received),

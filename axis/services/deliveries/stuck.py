@@ -28,10 +28,12 @@ from axis.store.delivery_search import (
     DeliveryFilter,
     DeliveryMatch,
     FailureScope,
+    UnansweredRequest,
     count_unfinished_deliveries,
     find_unknown_delivery_ids,
     is_known_address,
     select_deliveries,
+    select_unanswered_requests,
 )
 from axis.store.directory import find_office_names
 from axis.store.engine import transaction
@@ -107,6 +109,16 @@ def list_stuck_deliveries(
         under_way=count,
         oldest=oldest,
     )
+
+
+def list_unanswered_requests(
+    engine: sa.Engine, chosen: DeliveryFilter, *, now: datetime, limit: int
+) -> tuple[list[UnansweredRequest], Mapping[str, str]]:
+    """Return the oldest unanswered requests, and the names of the addressed offices by code."""
+    with transaction(engine) as connection:
+        found = select_unanswered_requests(connection, chosen, limit=limit)
+        codes = {request.target.delivery.address for request in found}
+        return found, find_office_names(connection, codes, at=now)
 
 
 def build_report_filter(

@@ -6,13 +6,14 @@ All functions that read the database raise DatabaseUnavailableError if it cannot
 from __future__ import annotations
 
 from collections.abc import Callable, Collection, Mapping, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from datetime import datetime
 from typing import Final
 from uuid import UUID
 
 import sqlalchemy as sa
 
+from axis.delivery.document_state import DocumentState, show_reported_statuses
 from axis.delivery.reconciliation import show_carried_deliveries
 from axis.delivery.values import Delivery, Package
 from axis.directory.ownership import FormerSystemIndex
@@ -20,6 +21,7 @@ from axis.directory.snapshot import Directory
 from axis.envelope.diagnosis import diagnose_package
 from axis.envelope.limits import PackageLimits
 from axis.errors import AxisError, Refusal
+from axis.services.documents.reading import derive_unchanged_state, read_changed_states
 from axis.services.packages.errors import build_set_aside_refusal
 from axis.services.packages.intake import SubmissionTicket
 from axis.store import notifications
@@ -44,6 +46,8 @@ class VerdictWithDeliveries:
 
     package: Package
     deliveries: tuple[Delivery, ...]  #: in the order of the addressees; () if refused
+    #: the state of the document that the package is part of or recalls; see :func:`add_states`
+    document: DocumentState | None = None
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -70,6 +74,33 @@ def _build_verdict(
         carriers = list_foreign_carriers(connection, deliveries)
         deliveries = show_carried_deliveries(deliveries, carriers)
     return VerdictWithDeliveries(package=package, deliveries=tuple(deliveries))
+
+
+def add_states(
+    engine: sa.Engine, verdicts: Sequence[VerdictWithDeliveries], *, of_all: bool = False
+) -> list[VerdictWithDeliveries]:
+    """Return verdicts with the states of their documents, and with the statuses of those states.
+
+    Without ``of_all``, a document that consists of one unchanged package gets no state.
+    """
+    papers = {
+        verdict.package.id
+        for verdict in verdicts
+        if verdict.package.accepted and verdict.package.status_code is None
+    }
+    with transaction(engine) as connection:
+        changed = read_changed_states(connection, papers)
+
+    def add(verdict: VerdictWithDeliveries) -> VerdictWithDeliveries:
+        if states := changed.get(verdict.package.id):
+            shown = tuple(show_reported_statuses(verdict.deliveries, states))
+            return replace(verdict, deliveries=shown, document=states[0])
+        if of_all and verdict.package.id in papers:
+            state = derive_unchanged_state(verdict.package, verdict.deliveries)
+            return replace(verdict, document=state)
+        return verdict
+
+    return list(map(add, verdicts))
 
 
 def find_verdict(engine: sa.Engine, package_id: UUID) -> VerdictWithDeliveries | None:
@@ -173,7 +204,8 @@ def list_sent_verdicts(
         deliveries: dict[UUID, list[Delivery]] = {package.id: [] for package in packages}
         for delivery in list_package_deliveries(connection, list(deliveries)):
             deliveries[delivery.package_id].append(delivery)
-        return [_build_verdict(connection, package, deliveries[package.id]) for package in packages]
+        found = [_build_verdict(connection, p, deliveries[p.id]) for p in packages]
+    return add_states(engine, found)
 
 
 def check_body_retained(engine: sa.Engine, package_id: UUID) -> None:

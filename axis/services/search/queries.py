@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import sys
-from collections.abc import Collection, Iterable, Mapping
+from collections.abc import Collection, Iterable, Mapping, Sequence
 from dataclasses import dataclass
 from datetime import datetime
 from typing import Final
@@ -12,12 +12,19 @@ from uuid import UUID
 import sqlalchemy as sa
 from sqlalchemy.exc import DBAPIError
 
+from axis.delivery.document import is_recall, is_update
+from axis.delivery.document_state import DocumentOutcome, DocumentState
 from axis.delivery.progress import DocumentProgress, summarize_progress
 from axis.delivery.states import DeliveryState
 from axis.delivery.values import Package
+from axis.delivery.visibility import DocumentScope
 from axis.directory.search import OfficeNameIndex
 from axis.errors import AxisError
-from axis.services.documents.reading import find_packages_by_id_or_name
+from axis.services.documents.reading import (
+    find_packages_by_id_or_name,
+    list_distinct_documents,
+    read_changed_states,
+)
 from axis.store.directory import load_directory
 from axis.store.engine import transaction
 from axis.store.errors import DatabaseUnavailableError
@@ -55,10 +62,18 @@ class DocumentSearchResult:
 
     package: Package
     states: Mapping[DeliveryState, int]
+    document: DocumentState | None = None  #: set if the document has further packages or requests
+
+    @property
+    def outcome(self) -> DocumentOutcome:
+        """What the sender has decided about the document."""
+        return self.document.outcome if self.document else DocumentOutcome.IN_FORCE
 
     @property
     def sum(self) -> DocumentProgress:
         """The overall progress of the document."""
+        if self.document is not None and not (is_update(self.package) or is_recall(self.package)):
+            return self.document.progress
         return summarize_progress(self.states, accepted=self.package.accepted)
 
 
@@ -72,12 +87,12 @@ class SearchResultPage:
     after: SearchCursor | None  #: cursor of the next page
     #: if the search stopped early: the date back to which it has searched
     looked_back_to: datetime | None
+    is_ambiguous: bool = False  #: whether ``named`` has the packages of several documents
 
     @property
     def only(self) -> UUID | None:
         """The package id of the exact match, or None unless exactly one document matches."""
-        documents = {listed.package.document_id or str(listed.package.id) for listed in self.named}
-        return self.named[-1].package.id if len(documents) == 1 else None
+        return self.named[-1].package.id if self.named and not self.is_ambiguous else None
 
 
 def search_documents(
@@ -121,6 +136,11 @@ def search_documents(
             rest = [packages[key] for key in listed.ids if key in packages and key not in seen]
             ids = [package.id for package in (*named, *rest)]
             states = count_delivery_states(connection, ids, only_of=wanted.only_of)
+            documents = _read_visible_states(connection, (*named, *rest), wanted.only_of)
+            is_ambiguous = len(list_distinct_documents(connection, named)) > 1 or (
+                len({(p.system_id, p.document_id or p.id) for p in named}) > 1
+                and not all(package.accepted for package in named)
+            )
     except DatabaseUnavailableError as error:
         cause = error.__cause__
         if (
@@ -130,8 +150,9 @@ def search_documents(
             raise AxisError("search.too-wide") from error
         raise
     return SearchResultPage(
-        named=_to_search_results(named, states),
-        fitting=_to_search_results(rest, states),
+        named=_to_search_results(named, states, documents),
+        fitting=_to_search_results(rest, states, documents),
+        is_ambiguous=is_ambiguous,
         after=listed.after,
         looked_back_to=listed.looked_back_to,
     )
@@ -172,10 +193,28 @@ def _find_exact_matches(connection: sa.Connection, wanted: SearchQuery) -> list[
     return [package for package in packages if known.is_paper(package.kind)]
 
 
+def _read_visible_states(
+    connection: sa.Connection, packages: Sequence[Package], scope: DocumentScope | None
+) -> dict[UUID, list[DocumentState]]:
+    """Return the states of changed documents. A scope sees only its part of what others sent."""
+    sent = {package.id for package in packages if scope is None or scope.has_sent(package)}
+    states = read_changed_states(connection, sent)
+    if scope is not None:
+        received = {package.id for package in packages} - sent
+        states |= read_changed_states(connection, received, offices=scope.office_ids)
+    return states
+
+
 def _to_search_results(
-    packages: Iterable[Package], states: Mapping[UUID, Mapping[DeliveryState, int]]
+    packages: Iterable[Package],
+    states: Mapping[UUID, Mapping[DeliveryState, int]],
+    documents: Mapping[UUID, Sequence[DocumentState]],
 ) -> tuple[DocumentSearchResult, ...]:
     return tuple(
-        DocumentSearchResult(package=package, states=states.get(package.id, {}))
+        DocumentSearchResult(
+            package=package,
+            states=states.get(package.id, {}),
+            document=next(iter(documents.get(package.id, ())), None),
+        )
         for package in packages
     )
