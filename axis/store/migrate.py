@@ -6,10 +6,12 @@ import, is imported only to change or compare the schema.
 
 from __future__ import annotations
 
+import time
 from importlib.resources import as_file, files
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING, Any, Final
 
 import sqlalchemy as sa
+from sqlalchemy.exc import DBAPIError
 
 from axis.store.engine import get_head_revision, select_current_revision, transaction
 from axis.store.errors import SchemaOutdatedError
@@ -17,18 +19,38 @@ from axis.store.errors import SchemaOutdatedError
 if TYPE_CHECKING:
     from alembic.config import Config
 
+#: Shorter than PostgreSQL's ``deadlock_timeout``, so that a request is never chosen as the victim.
+_LOCK_TIMEOUT_MS: Final = 250
+_MAX_ATTEMPTS: Final = 240
+_LOCK_NOT_AVAILABLE: Final = "55P03"  # SQLSTATE
+
 
 def upgrade_schema(engine: sa.Engine, revision: str = "head") -> str:
     """Migrate the schema to ``revision`` in one transaction, and return the new revision.
 
+    On PostgreSQL, the migration gives way to running processes: if it cannot get a lock at once, it
+    rolls back and starts again.
+
     Raises:
-        DatabaseUnavailableError: the database cannot be reached.
+        DatabaseUnavailableError: the database cannot be reached, or a table stays locked.
     """
     from alembic import command
 
-    with transaction(engine) as connection:
-        command.upgrade(_build_alembic_config(connection), revision)
-        return select_current_revision(connection) or "empty"
+    attempt = 0
+    while True:
+        attempt += 1
+        with transaction(engine) as connection:
+            if connection.dialect.name == "postgresql":
+                connection.exec_driver_sql(f"set local lock_timeout = {_LOCK_TIMEOUT_MS}")
+            try:
+                command.upgrade(_build_alembic_config(connection), revision)
+                return select_current_revision(connection) or "empty"
+            except DBAPIError as error:
+                is_locked = getattr(error.orig, "sqlstate", None) == _LOCK_NOT_AVAILABLE
+                if not is_locked or attempt == _MAX_ATTEMPTS:
+                    raise
+                connection.rollback()
+        time.sleep(_LOCK_TIMEOUT_MS / 1000)
 
 
 def downgrade_schema(engine: sa.Engine, revision: str) -> None:

@@ -13,6 +13,9 @@ depends_on = None
 
 def upgrade() -> None:
     """Add the columns. Older documents take their date from their DocumentId when they are read."""
+    if op.get_bind().dialect.name == "postgresql":
+        # The next migration changes this table, and fetches lock it before they read packages.
+        op.execute("lock table delivery in access exclusive mode")
     op.add_column("package", sa.Column("issued_on", sa.Date))
     op.add_column("unjudged_package", sa.Column("forwarded_to", sa.Text))
 
