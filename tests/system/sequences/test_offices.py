@@ -381,8 +381,9 @@ def test_who_gets_a_redirected_update_answers_it(world: World) -> None:
     paper = document(to=(OTHER,))
     update = change_of(paper, UPDATE, to=[OTHER])
     first, asked = world.send(paper), world.send(update)
+    both = [world.deliveries(package_id)[OTHER] for package_id in (first, asked)]
+    world.order(OperatorAction.REDIRECT, *both, to=PROVINCE)
     for package_id in (first, asked):
-        world.order(OperatorAction.REDIRECT, world.deliveries(package_id)[OTHER], to=PROVINCE)
         world.take(world.deliveries(package_id)[PROVINCE])
     assert world.answer(world.report("15", update, by=PROVINCE)) == "accepted"
     assert world.outcomes(asked) == ["agreed"]
@@ -407,10 +408,8 @@ def test_a_revoked_merger_takes_unfetched_deliveries_away_from_the_false_success
     assert world.deliveries(first)[OTHER].system_id == ("vpcp" if successor else "khac")
 
 
-@pytest.mark.parametrize(("fetched", "system"), [(False, "khac"), (True, "nghean")])
-def test_after_a_revoked_merger_an_update_is_with_the_office_that_has_the_document(
-    world, fetched, system
-):
+@pytest.mark.parametrize("fetched", [False, True])
+def test_after_a_revoked_merger_the_real_office_gets_and_answers_the_update(world, fetched):
     world.reorganise("merge", OTHER, PROVINCE)
     paper = document(to=(OTHER,))
     first = world.send(paper)
@@ -419,8 +418,8 @@ def test_after_a_revoked_merger_an_update_is_with_the_office_that_has_the_docume
     update = world.send(change_of(paper, UPDATE, to=[OTHER]))
     world.revoke_last_change()
     world.scheduler().release_deliveries()
-    assert [world.deliveries(sent)[OTHER].system_id for sent in (first, update)] == [system] * 2
-    assert world.answer(world.report("15", paper, by=PROVINCE if fetched else OTHER)) == "accepted"
+    assert [world.deliveries(sent)[OTHER].system_id for sent in (first, update)] == ["khac"] * 2
+    assert world.answer(world.report("15", paper, by=OTHER)) == "accepted"
 
 
 @pytest.mark.parametrize("backdated_s", [0, 6])
