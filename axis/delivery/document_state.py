@@ -294,7 +294,9 @@ class _RecipientDeriver:
         addresses = self._addresses[office_id] or {versions[0].address: True}
         is_wanted = any(addresses.values())
         registered = [d.status_code for d in deliveries if d.status_code in REGISTERED_STATUSES]
-        status_code = max((*registered, *self._misplaced_statuses[office_id]), default=None)
+        if any(delivery.fetched_at for delivery in versions):
+            registered += self._misplaced_statuses[office_id]
+        status_code = max(registered, default=None)
         # Status 02 returns the document, with every version that was sent up to then. An office
         # that refuses a later update keeps the document.
         refusals = [

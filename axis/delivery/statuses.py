@@ -34,6 +34,7 @@ from axis.delivery.references import (
 from axis.delivery.states import DeliveryState
 from axis.delivery.status_rules import (
     ANSWER_STATUSES,
+    NOT_HANDED_OVER_STATES,
     REFUSED_STATUS,
     REGISTERED_STATUSES,
     SENDER_STATUSES,
@@ -213,6 +214,7 @@ class _StatusMatcher:
         A recall or update may have the DocumentId and number of its document.
         """
         packages, number = self.documents.packages, self.status.response_for.code
+        own = [d for d in own if d.fetched_at or d.state not in NOT_HANDED_OVER_STATES] or own
         own = [d for d in own if packages[d.package_id].sign == number] or own
         if self.status.status_code is not StatusCode.ARRIVED:
             own = [d for d in own if not is_recall(packages[d.package_id])] or own

@@ -10,7 +10,7 @@ from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass, replace
 from datetime import datetime, timedelta
 from types import MappingProxyType
-from typing import Final
+from typing import TYPE_CHECKING, Final
 
 from axis.delivery.admission.policy import ALLOW_ALL_POLICY, SendingPolicy, enforce_policy
 from axis.delivery.admission.types import enforce_type_rules
@@ -33,10 +33,12 @@ from axis.envelope.types.registry import TypeRegistry
 from axis.envelope.values import DocumentEnvelope, Envelope, OrganId, StatusEnvelope
 from axis.errors import AxisError
 from axis.trust.errors import CertificateNotBoundError
-from axis.trust.inspection.inspect import PackageInspection
-from axis.trust.path import ValidCertificatePath
-from axis.trust.registry import CertificateRegistry
 from axis.trust.values import SignatureWeakness, VerifiedSignature
+
+if TYPE_CHECKING:  # readers of documents import this module, and need no XML or signature library
+    from axis.trust.inspection.inspect import PackageInspection
+    from axis.trust.path import ValidCertificatePath
+    from axis.trust.registry import CertificateRegistry
 
 EDXML_TYPES: Final = TypeRegistry()  #: edXML's own types only
 #: The errors for addresses that this axis does not know.
