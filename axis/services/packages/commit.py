@@ -36,7 +36,7 @@ from axis.services.packages.changes import prepare_change
 from axis.services.packages.dossier_calls import list_dossier_locks, refuse_conflicting_calls
 from axis.services.packages.originals import prepare_originals
 from axis.services.packages.records import build_accepted_records, build_refused_records
-from axis.services.packages.revision_order import check_revision_order
+from axis.services.packages.revision_order import OrderedBatch, check_revision_order
 from axis.services.packages.statuses import prepare_statuses
 from axis.services.packages.validation import ValidatedPackage
 from axis.store.alarms import save_alarm
@@ -171,6 +171,78 @@ class _BatchProgress:
         self.changed |= quarantine_deliveries(connection, suspect, documents.sealer, now=now)
         return now
 
+    def save_originals(
+        self,
+        connection: sa.Connection,
+        new: Sequence[ValidatedPackage],
+        sealer: EntrySealer,
+        now: datetime,
+        *,
+        ordered: OrderedBatch,
+        earlier: Mapping[tuple[str, str], UUID],
+    ) -> datetime:
+        """Save the new documents and refusals in bulk, and return the next free time.
+
+        Mailboxes sort by time, so each package gets a distinct timestamp. An update thus never
+        precedes its document, and statuses keep their order.
+        """
+        chosen = [package for package in new if not (_is_change(package) or _is_status(package))]
+        plain = [
+            _build_plain_records(
+                package,
+                sealer,
+                now
+                + TIMESTAMP_STEP * (index + len(new) * ordered.count_earlier_revisions(package)),
+            )
+            for index, package in enumerate(chosen)
+        ]
+        pairs = list(zip(chosen, _link_earlier_packages(earlier, plain), strict=True))
+        at = now + TIMESTAMP_STEP * len(plain)
+        return self.save(connection, *prepare_originals(connection, pairs, sealer, now=at), at)
+
+    def save_changes(
+        self,
+        connection: sa.Connection,
+        new: Sequence[ValidatedPackage],
+        sealer: EntrySealer,
+        at: datetime,
+        *,
+        resent: Sequence[ValidatedPackage],
+        types: TypeRegistry | None,
+    ) -> datetime:
+        """Save the new recalls, updates and replacements one by one, and return the next free time.
+
+        Each sees the effects of the previous one and of the documents that were resent before it.
+        """
+        changes = list(filter(_is_change, new))
+        if not changes:
+            return at
+        first = min(package.notice.received_at for package in changes)
+        before = [package for package in resent if package.notice.received_at < first]
+        at = self.save_resubmissions(connection, before, sealer, at, with_withdrawals=False)
+        at += TIMESTAMP_STEP * len(before)
+        papers = (types or EDXML_TYPES).roles.papers
+        for package in changes:
+            records, affected = prepare_change(connection, package, sealer, types=papers, now=at)
+            at = self.save(connection, [records], affected, at) + TIMESTAMP_STEP
+        return at
+
+    def save_statuses(
+        self,
+        connection: sa.Connection,
+        new: Sequence[ValidatedPackage],
+        sealer: EntrySealer,
+        at: datetime,
+        *,
+        types: TypeRegistry | None,
+    ) -> datetime:
+        """Save the new statuses in bulk, and return the next free time."""
+        if reports := list(filter(_is_status, new)):
+            statuses, reported = prepare_statuses(connection, reports, sealer, types=types, now=at)
+            at += TIMESTAMP_STEP * len(reports)
+            self.save(connection, statuses, reported, at)
+        return at
+
     def save_resubmissions(
         self,
         connection: sa.Connection,
@@ -254,60 +326,21 @@ def _commit_once(
     new = [validated[key] for key in validated if key in fresh]
     progress = _BatchProgress(validated, judged_again=revalidated.keys())
 
-    # 1. Documents and refusals, in bulk. Mailboxes sort by time, so each package gets a distinct
-    #    timestamp. An update thus never precedes its document, and statuses keep their order.
-    documents_and_refusals = [
-        package for package in new if not (_is_change(package) or _is_status(package))
-    ]
-    plain = [
-        _build_plain_records(
-            package,
-            sealer,
-            now + TIMESTAMP_STEP * (index + len(new) * ordered.count_earlier_revisions(package)),
-        )
-        for index, package in enumerate(documents_and_refusals)
-    ]
-    pairs = list(zip(documents_and_refusals, _link_earlier_packages(earlier, plain), strict=True))
-    at = now + TIMESTAMP_STEP * len(plain)
-    at = progress.save(connection, *prepare_originals(connection, pairs, sealer, now=at), at)
-
-    # 2. Document changes, one by one. Each sees the effects of the previous change and of the
-    #    documents that were resent before it.
-    document_types = (types or EDXML_TYPES).roles.papers
-    changes = list(filter(_is_change, new))
     accepted = {key for key, verdict in old.items() if verdict.accepted}
     resent = [
         package
         for key, package in validated.items()
         if key in accepted and package.notice.received_at != old[key].received_at
     ]
-    if changes:
-        first = min(package.notice.received_at for package in changes)
-        before = [package for package in resent if package.notice.received_at < first]
-        at = progress.save_resubmissions(connection, before, sealer, at, with_withdrawals=False)
-        at += TIMESTAMP_STEP * len(before)
-    for package in changes:
-        records, affected = prepare_change(
-            connection, package, sealer, types=document_types, now=at
-        )
-        at = progress.save(connection, [records], affected, at) + TIMESTAMP_STEP
-
-    # 3. Statuses, in bulk again.
-    if reports := list(filter(_is_status, new)):
-        statuses, reported = prepare_statuses(connection, reports, sealer, types=types, now=at)
-        at += TIMESTAMP_STEP * len(reports)
-        progress.save(connection, statuses, reported, at)
-
-    # 4. Alarms for the operator, in the same transaction as the verdict.
+    at = progress.save_originals(connection, new, sealer, now, ordered=ordered, earlier=earlier)
+    at = progress.save_changes(connection, new, sealer, at, resent=resent, types=types)
+    at = progress.save_statuses(connection, new, sealer, at, types=types)
     _raise_alarms(connection, new, now=now)
-
-    # 5. An accepted package that is resent goes to the receivers that do not have it. A resent
-    #    recall applies to the documents that were resent before it.
-    if resent:
+    if resent:  # a resent recall applies to the documents that were resent before it
         progress.save_resubmissions(connection, resent, sealer, at, with_withdrawals=True)
 
-    # 6. Redelivered packages: a crash may have come after the commit and before the queues were
-    #    notified, so they are notified again.
+    # A crash may have come after the commit of a redelivered package and before the queues were
+    # notified, so they are notified again.
     interrupted = [package_id for package_id in redelivered if package_id in accepted]
     return RecordedBatch(
         verdicts={key: verdict.accepted for key, verdict in old.items()}
