@@ -153,7 +153,8 @@ async def get_package(call: RestRequest) -> ApiResponse:
         package = _build_api_package(call, found, everyone=True, reasons=reasons)
         if found.document is None:
             return package
-        document = msgspec.convert(serialize_document_state(found.document), Document)
+        state = serialize_document_state(found.document)
+        document = msgspec.convert(state, prepare_struct_type(Document))
         return msgspec.structs.replace(package, document=document)
 
     return make_json_response(await installation.in_thread(describe, verdict))

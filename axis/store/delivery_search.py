@@ -22,7 +22,7 @@ from axis.delivery.versions import index_version_chains
 from axis.store.bulk import is_postgresql
 from axis.store.deliveries import UNFINISHED_STATE_VALUES, build_registered_filter, row_to_delivery
 from axis.store.directory import build_valid_at_filter
-from axis.store.documents import DocumentScope, load_document_set
+from axis.store.documents import LoadScope, load_document_set
 from axis.store.packages import build_reference_filter
 from axis.store.systems import build_unconnected_filter
 from axis.store.tables.delivery import DELIVERY, PACKAGE
@@ -277,7 +277,7 @@ def build_open_failure_conditions(
         frozenset(d.office_id for d in failed),
         frozenset(d.address for d in failed),
     )
-    scope = DocumentScope(offices=offices, addresses=addresses, is_locked=False)
+    scope = LoadScope(offices=offices, addresses=addresses, is_locked=False)
     load_document_set(connection, documents, {delivery.package_id for delivery in failed}, scope)
     chains = index_version_chains(documents, documents.packages)
     covered = [

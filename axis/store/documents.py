@@ -78,7 +78,7 @@ class LoadDepth(IntEnum):
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class DocumentScope:
+class LoadScope:
     """The part of some documents that is loaded."""
 
     depth: LoadDepth = LoadDepth.HISTORY
@@ -89,7 +89,7 @@ class DocumentScope:
 
 
 def load_document_set(
-    connection: sa.Connection, documents: DocumentSet, ids: Collection[UUID], scope: DocumentScope
+    connection: sa.Connection, documents: DocumentSet, ids: Collection[UUID], scope: LoadScope
 ) -> None:
     """Fill a set with packages, and with the documents that they belong to or change.
 
@@ -161,7 +161,7 @@ def _select_documents(connection: sa.Connection, ids: Collection[UUID]) -> dict[
 def _select_deliveries(
     connection: sa.Connection,
     package_ids: Collection[UUID],
-    scope: DocumentScope,
+    scope: LoadScope,
     ids: Collection[UUID] = (),
 ) -> list[Delivery]:
     c = DELIVERY.c
@@ -179,7 +179,7 @@ def _load_requests(
     connection: sa.Connection,
     documents: DocumentSet,
     deliveries: list[Delivery],
-    scope: DocumentScope,
+    scope: LoadScope,
 ) -> list[Delivery]:
     """Load the requests, and return the deliveries with any others that the rules then need."""
     c, package_ids = CHANGE_REQUEST.c, list(documents.packages)

@@ -205,7 +205,8 @@ def test_a_circular_that_many_offices_lack_for_one_reason_says_it_once(
     monkeypatch.setattr(summary, "MAX_DETAILED_RECEIVERS", 2)
     told = call(axis, "--lang", "vi", "trace", "0/VPCP-TTĐT").stdout
     assert told.count(reason) == 1
-    assert all(told.count(address) == 1 for address in (H14, H41, COMMUNE))
+    _outcome, events = told.split("\n\n", 1)
+    assert all(events.count(address) == 1 for address in (H14, H41, COMMUNE))
     assert call(axis, "--lang", "vi", "trace", "0/VPCP-TTĐT", "--all").stdout.count(reason) == 3
 
 

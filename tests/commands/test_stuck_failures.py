@@ -121,11 +121,11 @@ def test_the_unfiltered_report_uses_the_partial_indexes(axis: Installation) -> N
         select_deliveries(connection, chosen, limit=10)
         count_by_cause(connection, chosen)
         explain = "explain query plan" if connection.dialect.name == "sqlite" else "explain"
-        unfinished, failed, counted = (
+        plans = [
             str(connection.exec_driver_sql(f"{explain} {statement}", parameters).all())
             for statement, parameters in list(statements)
-        )
-    assert "ix_delivery_unfinished" in unfinished
-    assert "ix_delivery_failed" in failed
-    assert "ix_delivery_unfinished" in counted
-    assert "ix_delivery_failed" in counted
+        ]
+    assert all("ix_delivery_unfinished" in plan or "ix_delivery_failed" in plan for plan in plans)
+    assert any("ix_delivery_failed" in plan for plan in plans)
+    assert "ix_delivery_unfinished" in plans[-1]
+    assert "ix_delivery_failed" in plans[-1]

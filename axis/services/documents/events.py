@@ -23,9 +23,9 @@ from axis.ledger.entry import EntrySealer
 from axis.services.documents.migration import adopt_packages
 from axis.store.attachments import filter_quarantined_packages
 from axis.store.delivery_changes import save_changes
-from axis.store.documents import DocumentScope, LoadDepth, load_document_set
+from axis.store.documents import LoadDepth, LoadScope, load_document_set
 
-WHOLE_DOCUMENTS: Final = DocumentScope()
+WHOLE_DOCUMENTS: Final = LoadScope()
 _WAITING_STATES: Final = frozenset({DeliveryState.ROUTED, DeliveryState.OFFERED})
 
 
@@ -33,7 +33,7 @@ def load_documents(
     connection: sa.Connection,
     sealer: EntrySealer,
     ids: Collection[UUID],
-    scope: DocumentScope = WHOLE_DOCUMENTS,
+    scope: LoadScope = WHOLE_DOCUMENTS,
 ) -> DocumentSet:
     """Lock and return the documents that have the given ids, or whose packages have them.
 
@@ -64,7 +64,7 @@ def load_documents_for_offices(
         frozenset(d.office_id for d in chosen),
         frozenset(d.address for d in chosen),
     )
-    scope = DocumentScope(depth=depth, offices=offices, addresses=addresses)
+    scope = LoadScope(depth=depth, offices=offices, addresses=addresses)
     return load_documents(connection, sealer, {d.package_id for d in chosen}, scope)
 
 

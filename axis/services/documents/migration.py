@@ -19,7 +19,7 @@ from axis.store import document_migration as store
 from axis.store.deliveries import list_package_deliveries
 from axis.store.delivery_changes import save_changes
 from axis.store.document_references import find_known_documents
-from axis.store.documents import DocumentScope, LoadDepth, load_document_set
+from axis.store.documents import LoadDepth, LoadScope, load_document_set
 from axis.store.engine import transaction
 from axis.store.ledger import find_attachment_digests
 from axis.store.packages import find_packages, lock_document_ids
@@ -28,7 +28,7 @@ from axis.store.packages import find_packages, lock_document_ids
 BATCH_SIZE: Final = 1000
 
 _LOCK_NAME: Final = "document migration"
-_SCOPE: Final = DocumentScope(depth=LoadDepth.RECIPIENTS)
+_SCOPE: Final = LoadScope(depth=LoadDepth.RECIPIENTS)
 
 
 def migrate_next_batch(engine: sa.Engine) -> int | None:

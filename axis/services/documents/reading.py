@@ -113,7 +113,7 @@ def read_documents(
 
     With ``offices``, only the deliveries to these offices are loaded.
     """
-    scope = store.DocumentScope(depth=store.LoadDepth.RECIPIENTS, offices=offices, is_locked=False)
+    scope = store.LoadScope(depth=store.LoadDepth.RECIPIENTS, offices=offices, is_locked=False)
     documents = DocumentSet()
     store.load_document_set(connection, documents, ids, scope)
     if orphans := documents.list_orphans():
@@ -220,13 +220,15 @@ def _list_namesakes(documents: DocumentSet, namesakes: Sequence[Package]) -> lis
     deliveries = documents.list_deliveries(known)
     parties = {d.office_id for d in deliveries} | {p.sender_office for p in known if p.accepted}
     receiving_systems = {delivery.system_id for delivery in deliveries}
+    kinds = {package.kind for package in known}
     is_shared = any(package.accepted and package.status_code is None for package in others)
 
     def belongs(package: Package) -> bool:
-        if package.kind == "status":
+        is_refused_status = not package.accepted and package.kind not in {None, *kinds}
+        if package.status_code or (is_refused_status and package.system_id in receiving_systems):
             return not is_shared and package.system_id in receiving_systems
         if package.accepted and package.business_type is None:
-            return package.sender_office in parties and any(p.kind == package.kind for p in known)
+            return package.sender_office in parties and package.kind in kinds
         return any(
             _is_same_attempt(package, other)
             for other in known

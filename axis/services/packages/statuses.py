@@ -35,7 +35,7 @@ from axis.services.documents.events import load_documents
 from axis.services.packages.records import build_accepted_records, build_refused_records
 from axis.services.packages.validation import ValidatedPackage
 from axis.store.document_references import find_known_documents, find_named_packages
-from axis.store.documents import DocumentScope, LoadDepth
+from axis.store.documents import LoadDepth, LoadScope
 from axis.store.recording import PackageRecords
 
 
@@ -127,7 +127,7 @@ def _load_reported_documents(
     unknown = {name for names, _ in wanted if names[0] not in named for name in names}
     stubs = find_known_documents(connection, (), unknown) if unknown else ()
     ids = {stub.id for stub in stubs}.union(*named.values())
-    scope = DocumentScope(depth=depth, offices=frozenset(offices), addresses=frozenset(addresses))
+    scope = LoadScope(depth=depth, offices=frozenset(offices), addresses=frozenset(addresses))
     documents = load_documents(connection, sealer, ids, scope)
     documents.references = named
     return documents

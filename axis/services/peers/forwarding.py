@@ -45,7 +45,7 @@ from axis.store.deliveries import find_deliveries_with_bodies, lock_delivery_wit
 from axis.store.delivery_changes import save_changes
 from axis.store.detached_attachments import select_detached_attachments
 from axis.store.directory import load_directory
-from axis.store.documents import DocumentScope, LoadDepth
+from axis.store.documents import LoadDepth, LoadScope
 from axis.store.engine import transaction
 from axis.store.ledger import find_entry_by_id
 from axis.store.peers import (
@@ -74,7 +74,7 @@ FORWARD_RETRY_POLICY: Final = RetryPolicy(first=timedelta(seconds=30), most=time
 FIRST_POLL_DELAY: Final = timedelta(seconds=2)
 MAX_POLL_INTERVAL: Final = timedelta(minutes=5)
 
-_POLL_SCOPE: Final = DocumentScope(depth=LoadDepth.RECIPIENTS)
+_POLL_SCOPE: Final = LoadScope(depth=LoadDepth.RECIPIENTS)
 
 #: Errors that mean that the delivery has meanwhile ended here or was redirected.
 _STALE_DELIVERY_ERRORS: Final = (DeliveryEndedError, DeliveryUnknownError, TransitionRefusedError)
@@ -128,7 +128,7 @@ def list_packages_to_forward(
 def _build_bundles(
     connection: sa.Connection, sealer: EntrySealer, system_id: str, page: Sequence[PendingForward]
 ) -> list[ForwardingBundle]:
-    scope = DocumentScope(depth=LoadDepth.RECIPIENTS, is_locked=False)
+    scope = LoadScope(depth=LoadDepth.RECIPIENTS, is_locked=False)
     documents = load_documents(connection, sealer, {p.delivery.package_id for p in page}, scope)
     unaccepted = list_unaccepted_deliveries(connection, system_id, list(documents.packages))
     blocked = list_blocked_deliveries(

@@ -18,7 +18,9 @@ async def test_a_document_goes_from_system_to_system_byte_for_byte(gateway: Gate
     assert sent.json()["sha256"] == hashlib.sha256(signed).hexdigest()
     assert [recipient["address"] for recipient in sent.json()["recipients"]] == [H14]
     # The relay's notice brought the result; the records say the same.
-    assert (await sender.get(sent.headers["location"])).json() == sent.json()
+    recorded = (await sender.get(sent.headers["location"])).json()
+    assert recorded.pop("document")["outcome"] == "in-force"
+    assert recorded == sent.json()
 
     listed = (await receiver.get("/v1/mailbox")).json()
     (item,) = listed["items"]

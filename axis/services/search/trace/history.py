@@ -159,15 +159,17 @@ def load_document_history(
 
 
 def _list_packages(
-    connection: sa.Connection, documents: DocumentSet, named: Iterable[Package], max_statuses: int
+    connection: sa.Connection, documents: DocumentSet, named: Iterable[Package], limit: int
 ) -> list[Package]:
-    """Return the packages of a history, oldest first."""
+    """Return the packages of a history, oldest first, with as many statuses as ``limit`` allows."""
     packages = {
         key: package
         for key, package in documents.packages.items()
         if package.status_code not in ANSWER_STATUSES or package.about_package_id is None
     }
-    statuses = list_package_statuses(connection, list(packages), limit=max_statuses)
+    statuses = list_package_statuses(
+        connection, list(packages), limit=max(0, limit - len(packages))
+    )
     packages |= {package.id: package for package in (*statuses, *named)}
     return sorted(packages.values(), key=lambda p: (p.decided_at, p.received_at, str(p.id)))
 
@@ -195,7 +197,7 @@ def load_unambiguous_history(
         engine: the database.
         name: package id, DocumentId or number/notation.
         party: the requesting office; only documents that it sent or received are considered.
-        per_document: the maximum number of statuses.
+        per_document: the number of packages beyond which further statuses are omitted.
 
     Raises:
         AxisError: ``document.unknown``: no document has this name.
