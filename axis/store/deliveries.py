@@ -276,9 +276,12 @@ _SELECT_UNSERVED: Final = sa.select(DELIVERY.c.id).where(
 )
 
 
-def filter_unserved_deliveries(connection: sa.Connection, ids: Collection[UUID]) -> set[UUID]:
+def filter_unserved_deliveries(
+    connection: sa.Connection, ids: Collection[UUID], *, now: datetime | None = None
+) -> set[UUID]:
     """Return those of the deliveries whose system no longer serves the office."""
-    return set(connection.scalars(_SELECT_UNSERVED, {"ids": list(ids)})) if ids else set()
+    values = {"ids": list(ids), "served_at": now or datetime.now(UTC)}
+    return set(connection.scalars(_SELECT_UNSERVED, values)) if ids else set()
 
 
 def lock_deliveries_with_bodies(

@@ -125,7 +125,7 @@ def fetch_delivery(
     """
     # 1. Read the bytes and check their digest, before the ledger records the fetch.
     [found] = find_delivery_bodies(
-        engine, [DeliveryBodyRequest(delivery_id=delivery_id, system_id=system_id)]
+        engine, [DeliveryBodyRequest(delivery_id=delivery_id, system_id=system_id)], now=now
     )
     if isinstance(found, AxisError):
         raise found

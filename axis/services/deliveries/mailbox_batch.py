@@ -61,7 +61,7 @@ class DeliveryStepRequest:
 
 
 def find_delivery_bodies(
-    engine: sa.Engine, requests: Sequence[DeliveryBodyRequest]
+    engine: sa.Engine, requests: Sequence[DeliveryBodyRequest], *, now: datetime | None = None
 ) -> list[DeliveryWithBody | AxisError]:
     """Look up the delivery and package digest for each request, or return its error.
 
@@ -75,7 +75,7 @@ def find_delivery_bodies(
         deliveries = find_deliveries_with_bodies(
             connection, {request.delivery_id for request in requests}
         )
-        for key in filter_unserved_deliveries(connection, deliveries):
+        for key in filter_unserved_deliveries(connection, deliveries, now=now):
             del deliveries[key]
     return [_find_body(deliveries, request) for request in requests]
 

@@ -6,6 +6,7 @@ from collections.abc import Callable, Mapping
 from datetime import timedelta
 from functools import partial
 from typing import Final
+from uuid import UUID
 
 from adapters.tools.chaos.model import offices, product
 from adapters.tools.chaos.model.country import (
@@ -22,9 +23,22 @@ from adapters.tools.chaos.model.country import (
     SimulatedAxis,
 )
 from adapters.tools.chaos.model.event import ModelEvent
-from adapters.tools.chaos.model.packages import DETACHED_CONTENT, GROUP_ADDRESS, MESSAGES
+from adapters.tools.chaos.model.packages import (
+    DETACHED_CONTENT,
+    GROUP_ADDRESS,
+    MESSAGES,
+    REVISION,
+    build_attachment,
+)
 from adapters.tools.chaos.model.reference.country import ReferenceCountry
+from adapters.tools.chaos.model.reference.operations import (
+    apply_operator_action,
+    block_attachment,
+    end_quarantine,
+    run_scheduler,
+)
 from adapters.tools.chaos.model.world import ModelSimulation
+from axis.delivery.causes import QUARANTINED_CAUSE
 from axis.delivery.states import OPEN_STATES, DeliveryState
 
 CITY_SYSTEM: Final = SYSTEM_BY_OFFICE[CITY_CODE][1]
@@ -153,8 +167,40 @@ def make_operator_event(
     return ModelEvent(
         name=f"the operator {_ACTION_LABELS[act]} what {_SYSTEM_LABELS[system]} has not taken",
         do=do,
-        expect=lambda reference: reference.axes[axis].apply_operator_action(act, system, to),
+        expect=lambda reference: apply_operator_action(reference.axes[axis], act, system, to),
         is_possible=lambda world: bool(world.list_deliveries(axis, system, states)),
+    )
+
+
+def make_block_event(package: str) -> ModelEvent:
+    """Return an event that blocks the attachment of a package on the national axis."""
+
+    def do(world: ModelSimulation) -> None:
+        world.update_state(blocked=world.situation.blocked | {package})
+        product.block_attachment(world.home, build_attachment(package), now=world.now)
+
+    return ModelEvent(
+        name=f"the operator blocks the attachment of {package}",
+        do=do,
+        expect=lambda reference: block_attachment(reference.home, package),
+        is_possible=lambda world: package not in world.situation.blocked,
+    )
+
+
+def make_quarantine_event(act: str) -> ModelEvent:
+    """Return an event that releases or cancels all quarantined deliveries."""
+
+    def list_quarantined(world: ModelSimulation) -> list[UUID]:
+        deliveries = world.get_records().deliveries.values()
+        return [d.id for d in deliveries if d.held_reason == QUARANTINED_CAUSE]
+
+    return ModelEvent(
+        name=f"the operator {_ACTION_LABELS[act]} the quarantined deliveries",
+        do=lambda world: product.run_operator_action(
+            world.home, act, list_quarantined(world), now=world.now, cause=QUARANTINED_CAUSE
+        ),
+        expect=lambda reference: end_quarantine(reference.home, act),
+        is_possible=lambda world: bool(list_quarantined(world)),
     )
 
 
@@ -377,6 +423,8 @@ def _build_events() -> Mapping[str, ModelEvent]:
         make_operator_event("redirect", TOWN_SYSTEM, to=NEW_OFFICE),
         make_operator_event("redirect", REMOTE_SYSTEM, to=REMOTE_BRANCH, axis=PROVINCIAL_AXIS),
         make_operator_event("give-up", REMOTE_SYSTEM, axis=PROVINCIAL_AXIS),
+        *map(make_block_event, ("the circular", REVISION)),
+        *map(make_quarantine_event, ("release", "give-up")),
         ModelEvent(
             name="31 days pass, and bodies that are over are purged",
             do=_purge_bodies,
@@ -392,7 +440,7 @@ def _build_events() -> Mapping[str, ModelEvent]:
         ModelEvent(
             name="the machine's clock is a year ahead for one round",
             do=_run_with_skewed_clock,
-            expect=lambda reference: reference.home.run_scheduler(),
+            expect=lambda reference: run_scheduler(reference.home),
             can_fail=False,  # the wrong clock is the fault
         ),
         ModelEvent(name="notices are repeated for a day", do=_repeat_notices),

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Mapping
 from dataclasses import dataclass
+from datetime import date
 from hashlib import sha256
 from typing import Final
 from uuid import UUID
@@ -34,6 +35,7 @@ from axis.envelope.values import (
     DocumentEnvelope,
     DocumentId,
     OrganId,
+    OtherInfo,
     PromulgationInfo,
     ReceiverChange,
     ReceiverType,
@@ -51,6 +53,7 @@ GROUP_ADDRESS: Final = "nhom.cac-tinh"
 LARGE_PACKAGE: Final = "the large letter"
 DETACHED_PACKAGE: Final = "the report with a detached attachment"
 DETACHED_CONTENT: Final = b"detached attachment"
+REVISION: Final = "the revised version"
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -126,6 +129,17 @@ def _build_update(
     return _build_document(number, *to, business=business, subject="V/v cập nhật")
 
 
+def _set_due_date(document: DocumentEnvelope, month: int) -> DocumentEnvelope:
+    return structs.replace(document, due_date=format_edxml_date(date(2026, month, 15)))
+
+
+def _build_extension(number: int, of: DocumentEnvelope, month: int) -> DocumentEnvelope:
+    """Return an urgent update without attachments that only changes the due date."""
+    update = _build_update(number, of, CITY_CODE, TOWN_CODE, added=(), removed=())
+    update = structs.replace(update, manifest=(), other_info=OtherInfo(priority=2))
+    return _set_due_date(update, month)
+
+
 def _build_recall_by_number(number: int, of: DocumentEnvelope, *to: str) -> DocumentEnvelope:
     recall = _build_document(number, *to, business=BusinessInfo(doc_type=BusinessType.RECALL))
     reference = ResponseFor(
@@ -148,7 +162,9 @@ def _issue_next_year(document: DocumentEnvelope) -> DocumentEnvelope:
 
 
 def _build_messages() -> Mapping[str, ModelMessage]:
-    circular = _build_document(1, CITY_CODE, TOWN_CODE)
+    circular = _set_due_date(_build_document(1, CITY_CODE, TOWN_CODE), month=4)
+    revision = _build_update(32, circular, CITY_CODE, TOWN_CODE, added=(), removed=())
+    adding_new = _build_update(34, circular, CITY_CODE, added=(NEW_OFFICE,), removed=())
     letter = _build_document(2, CITY_CODE, REMOTE_OFFICE)
     to_group = _build_document(3, GROUP_ADDRESS)
     to_ward = _build_document(4, WARD_CODE)
@@ -212,6 +228,12 @@ def _build_messages() -> Mapping[str, ModelMessage]:
         "the bare update that adds the new office": structs.replace(
             _build_update(29, circular, CITY_CODE, added=(NEW_OFFICE,), removed=()), manifest=()
         ),
+        REVISION: _set_due_date(revision, month=5),
+        "the recall of the revised version": _build_recall(18, revision, CITY_CODE, TOWN_CODE),
+        "the urgent extension": _build_extension(33, circular, month=6),
+        "the bare update that adds the new office and sets a due date": _set_due_date(
+            structs.replace(adding_new, manifest=()), month=7
+        ),
         "revision 1 of the town": DossierRevision(sender=TOWN_CODE, revision=1),
         "revision 2 of the town": DossierRevision(sender=TOWN_CODE, revision=2),
         "revision 2 of the city": DossierRevision(sender=CITY_CODE, revision=2),
@@ -229,6 +251,9 @@ def _build_messages() -> Mapping[str, ModelMessage]:
         "status 02 of the town": build_status_envelope(
             StatusCode.REFUSED, circular, reporter=TOWN_CODE
         ),
+        "status 02 of the town with another reason": build_status_envelope(
+            StatusCode.REFUSED, circular, reporter=TOWN_CODE, text="Gửi nhầm nơi nhận"
+        ),
         "status 03 of the town": build_status_envelope(
             StatusCode.REGISTERED, circular, reporter=TOWN_CODE
         ),
@@ -237,6 +262,9 @@ def _build_messages() -> Mapping[str, ModelMessage]:
         ),
         "status 05 of the town": build_status_envelope(
             StatusCode.PROCESSING, circular, reporter=TOWN_CODE
+        ),
+        "status 06 of the town": build_status_envelope(
+            StatusCode.COMPLETED, circular, reporter=TOWN_CODE
         ),
         "status 03 of the city": build_status_envelope(
             StatusCode.REGISTERED, circular, reporter=CITY_CODE
@@ -272,6 +300,11 @@ def get_sender(name: str) -> str:
     return message.sender if isinstance(message, DossierRevision) else message.sender.organ_id
 
 
+def build_attachment(name: str) -> bytes:
+    """Return the attachment of a package, which no other package contains."""
+    return name.encode().ljust(_ATTACHMENT_SIZES.get(name, 100), b"0")
+
+
 def _sign_message(name: str, signer: Signer) -> bytes:
     message = MESSAGES[name]
     if isinstance(message, DossierRevision):
@@ -279,8 +312,8 @@ def _sign_message(name: str, signer: Signer) -> bytes:
     if name == DETACHED_PACKAGE:
         digests = {"1": sha256(DETACHED_CONTENT).digest()}
         return sign_package(encode_package(message), signer, SignatureShape.MANIFEST, apart=digests)
-    content = b"0" * _ATTACHMENT_SIZES.get(name, 100)
-    return sign_package(encode_package(message, {"1": content} if message.manifest else {}), signer)
+    attachments = {"1": build_attachment(name)} if message.manifest else {}
+    return sign_package(encode_package(message, attachments), signer)
 
 
 class ModelPackageCache:

@@ -6,6 +6,8 @@ from collections.abc import AsyncIterator, Callable, Coroutine, Sequence
 from concurrent.futures import ThreadPoolExecutor
 from dataclasses import replace
 from datetime import datetime, timedelta
+from functools import partial
+from hashlib import sha256
 from typing import Any, Final, TypeVar
 from uuid import UUID, uuid5
 
@@ -24,6 +26,7 @@ from axis.envelope.limits import PackageLimits
 from axis.errors import AxisError, Refusal
 from axis.services.attachments.cleanup import clean_up_attachments
 from axis.services.attachments.inspection.guard import AttachmentGuard
+from axis.services.attachments.inspection.quarantine import block_file
 from axis.services.attachments.inspection.signatures import SignatureChecker
 from axis.services.attachments.storage import record_stored_attachment
 from axis.services.audit.consistency import check_consistency
@@ -38,13 +41,14 @@ from axis.services.packages.reference_data import ReferenceDataCache
 from axis.services.packages.validation import ReferenceData, validate_package
 from axis.services.retention.classes import build_retention_rules
 from axis.services.retention.purge import purge_expired_bodies
-from axis.settings import RetentionSettings, Settings
+from axis.settings import RetentionSettings
 from axis.store import webhooks
 from axis.store.deliveries import SchedulerRun, mark_offered, save_scheduler_run
 from axis.store.engine import transaction
 from axis.store.peers import select_peers
 from axis.store.systems import list_queued_systems
 from axis.trust.inspection.inspect import PackageInspection
+from axis.trust.material import TrustFolder
 from axis.workers.notary.term import ActiveNotary
 from axis.workers.relay.contents import PackageContents
 from axis.workers.relay.inspectors import PackageInspectors
@@ -83,12 +87,17 @@ def relay_batch(
     """Validate and record one batch as :mod:`axis.workers.relay.pipeline` does."""
     inspections = [(notice.system_id, examined) for notice, examined in batch]
     uploads = load_detached_attachments(axis.engine, inspections, now=now)
-    validated = [
-        validate_package(
-            notice, examined, reference, now=now, parts=uploads.get(notice.system_id, {})
-        )
-        for notice, examined in batch
-    ]
+    guard = _create_guard(axis, axis.trust, now)
+    policy = guard.choose_policy(reference.blocked, is_upgraded=reference.is_upgraded)
+    validated = []
+    for notice, examined in batch:
+        parts = uploads.get(notice.system_id, {})
+        package = validate_package(notice, examined, reference, now=now, parts=parts)
+        if package.admission is not None:
+            read = partial(axis.bodies.read, bytes.fromhex(notice.digest))
+            admission = guard.inspect(package.admission, read, notice.system_id, policy)
+            package = replace(package, admission=admission)
+        validated.append(package)
     return commit_batch(
         axis.engine,
         validated,
@@ -97,6 +106,17 @@ def relay_batch(
         clock=lambda: now,
         types=reference.types,
     )
+
+
+def _create_guard(axis: SimulatedAxis, trust: TrustFolder, now: datetime) -> AttachmentGuard:
+    checker = SignatureChecker(
+        engine=axis.engine,
+        settings=axis.settings,
+        bodies=axis.bodies,
+        trust=trust,
+        clock=lambda: now,
+    )
+    return AttachmentGuard(checker)
 
 
 def record_offered(axis: SimulatedAxis, committed: RecordedBatch, *, now: datetime) -> None:
@@ -158,13 +178,6 @@ def process_intake_queues(
         return None
 
     queues: Any = broker
-    checker = SignatureChecker(
-        engine=axis.engine,
-        settings=Settings(),
-        bodies=axis.bodies,
-        trust=references.trust,
-        clock=lambda: now,
-    )
     for lane in PriorityLane:
         batch = broker.consume_batch(get_intake_queue(lane))
         if not batch:
@@ -177,7 +190,7 @@ def process_intake_queues(
             ),
             reference=references,
             examiners=_INSPECTORS,
-            guard=AttachmentGuard(checker),
+            guard=_create_guard(axis, references.trust, now),
             sealer=axis.sealer,
             consumer=queues,
             publisher=queues,
@@ -253,18 +266,28 @@ def run_operator_action(
     *,
     now: datetime,
     to: str | None = None,
+    cause: str | None = None,
 ) -> list[str]:
-    """Apply an operator action to deliveries and return the codes of any refusals."""
+    """Apply an operator action to deliveries and return the codes of any refusals.
+
+    ``cause`` is the cause by which the operator has selected them.
+    """
     done = apply_operator_action(
         axis.engine,
         axis.sealer,
         ActionRequest(act=OperatorAction(act), who="operator", why="model", to=to),
         deliveries,
-        chosen={},
+        chosen={"cause": cause} if cause else {},
         act_id=uuid5(PACKAGE_ID_NAMESPACE, f"{act} {now}"),
         now=now,
     )
     return [refusal.code for _, refusal in done.refused]
+
+
+def block_attachment(axis: SimulatedAxis, content: bytes, *, now: datetime) -> None:
+    """Block a file, as ``axis attachment block`` does."""
+    digest = sha256(content).digest()
+    block_file(axis.engine, axis.sealer, digest, who="operator", why="model", now=now)
 
 
 def purge_old_bodies(axis: SimulatedAxis, *, days: int, now: datetime) -> None:

@@ -76,7 +76,7 @@ def describe_reference(axis: ReferenceAxis) -> VisibleState:
         verdicts=axis.verdicts,
         deliveries=(
             _VisibleDelivery(
-                copy.package, address, copy.state, copy.status, copy.is_resubmission_refused
+                copy.package, address, copy.state, copy.status, copy.cause == "resubmission-refused"
             )
             for copy in axis.copies
             for address in copy.addresses

@@ -36,6 +36,7 @@ from adapters.tools.chaos.model.packages import GROUP_ADDRESS, ModelPackage, Mod
 from adapters.tools.chaos.model.records import DatabaseSnapshot, read_snapshot
 from adapters.tools.chaos.model.reference.country import ReferenceCountry
 from axis.broker.notices import IntakeNotice
+from axis.delivery.errors import DeliveryUnknownError
 from axis.delivery.ids import derive_package_id
 from axis.delivery.lanes import PriorityLane
 from axis.delivery.states import OPEN_STATES, DeliveryState
@@ -76,6 +77,7 @@ class SimulationState:
     package_bytes: int = (
         MAX_PACKAGE_BYTES  #: size of the largest package that the other axis accepts
     )
+    blocked: frozenset[str] = frozenset()  #: the packages whose attachments are blocked
     is_clock_right: bool = True  #: the clocks were never wrong
     is_fault_free: bool = True  #: no fault has happened, so the reference still applies
     is_lost: bool = False  #: a proxy answers instead of the other axis
@@ -184,6 +186,7 @@ class ModelSimulation:
             situation.queued,
             situation.package_bytes,
             situation.is_lost,
+            situation.blocked,
             (situation.now - START_TIME).days,
             tuple(self.get_records(name).get_state_key() for name in self.axes),
         )
@@ -281,7 +284,7 @@ class ModelSimulation:
 
     def get_reference_data(self, name: str = NATIONAL_AXIS) -> ReferenceData:
         """Return an installation's current directory, certificates and message types."""
-        key = name, self.situation.directory_changes
+        key = name, (self.situation.directory_changes, self.situation.blocked)
         if key not in self._references:
             self._references[key] = product.create_reference_source(self.axes[name]).get_current()
         return self._references[key]
@@ -307,7 +310,8 @@ class ModelSimulation:
     def fetch_all(self, axis: str, system: str) -> None:
         """Fetch a system's unfetched deliveries."""
         for delivery in self.list_unfetched(axis, system):
-            product.fetch_delivery(self.axes[axis], delivery.id, system, self.now)
+            with suppress(DeliveryUnknownError):  # the system no longer serves the office
+                product.fetch_delivery(self.axes[axis], delivery.id, system, self.now)
 
     def confirm_all(self, axis: str, system: str) -> None:
         """Confirm a system's fetched deliveries, no matter how much time has passed."""

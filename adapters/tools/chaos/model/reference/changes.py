@@ -5,6 +5,17 @@ from __future__ import annotations
 from collections.abc import Collection, Iterable, Sequence
 
 from adapters.tools.chaos.model.packages import MESSAGES
+from adapters.tools.chaos.model.reference.documents import (
+    find_due_date,
+    get_document,
+    get_reference,
+    is_update,
+    list_full_versions,
+    list_in_force,
+    list_orphans,
+    list_updates,
+    list_versions,
+)
 from adapters.tools.chaos.model.reference.transport import (
     OfficeCopy,
     ReferenceAxis,
@@ -13,7 +24,6 @@ from adapters.tools.chaos.model.reference.transport import (
 from axis.delivery.states import DeliveryState as State
 from axis.delivery.status_rules import ChangeOutcome as Outcome
 from axis.envelope.values import (
-    BusinessType,
     DocumentEnvelope,
     ReceiverType,
     ResponseFor,
@@ -23,23 +33,6 @@ from axis.envelope.values import (
 
 class ExpectedRefusalError(Exception):
     """The axis must refuse the package with the error code in the first argument."""
-
-
-def get_document(package: str) -> DocumentEnvelope:
-    """Return the envelope of a package that is known to be a document."""
-    message = MESSAGES[package]
-    assert isinstance(message, DocumentEnvelope)  # noqa: S101
-    return message
-
-
-def get_reference(change: DocumentEnvelope | StatusEnvelope) -> ResponseFor:
-    """Return the fields by which a change or status identifies its target."""
-    if isinstance(change, StatusEnvelope):
-        return change.response_for
-    named = [change.business.document_id, *(r.document_id for r in change.business.replacements)]
-    if not any(named) and change.response_for:
-        return change.response_for[0]
-    return ResponseFor(document_id=next(filter(None, named), change.document_id))
 
 
 def find_packages(axis: ReferenceAxis, reference: ResponseFor, sender: str) -> list[str]:
@@ -61,11 +54,6 @@ def find_packages(axis: ReferenceAxis, reference: ResponseFor, sender: str) -> l
     ]
 
 
-def list_versions(axis: ReferenceAxis, original: str) -> list[str]:
-    """Return a document's original package and its updates."""
-    return [original, *(name for name, of in axis.originals.items() if of == original)]
-
-
 def find_target(axis: ReferenceAxis, change: str) -> list[str]:
     """Return the packages of the document that a change is about, or none if it is unknown."""
     message = MESSAGES[change]
@@ -83,6 +71,9 @@ def find_target(axis: ReferenceAxis, change: str) -> list[str]:
         own = [name for name in own if _is_outstanding(axis, name, message.addresses)] or own[-1:]
     if len(own) > 1:
         raise ExpectedRefusalError(f"{prefix}.ambiguous")
+    if own and is_update(own[0]):  # a recall of an update applies to the later ones too
+        updates = list_updates(axis, own[0])
+        return [name for name in updates[updates.index(own[0]) :] if name in earlier]
     if own:
         return [name for name in list_versions(axis, own[0]) if name in earlier]
     # Without their original, the updates stand for the document.
@@ -100,28 +91,6 @@ def _is_outstanding(axis: ReferenceAxis, original: str, codes: Collection[str]) 
         (copy.is_waiting or copy.is_received) and copy not in asked
         for copy in select_copies(axis, list_versions(axis, original), codes)
     )
-
-
-def list_orphans(axis: ReferenceAxis, document_id: str | None, sender: str) -> list[str]:
-    """Return a sender's updates of a document that has not arrived."""
-    return [
-        name
-        for name in axis.list_accepted()
-        if isinstance(message := MESSAGES[name], DocumentEnvelope)
-        and message.business.doc_type is BusinessType.UPDATE
-        and name not in axis.originals
-        and message.sender.organ_id == sender
-        and get_reference(message).document_id == document_id
-    ]
-
-
-def list_updates(axis: ReferenceAxis, package: str) -> list[str]:
-    """Return the updates of a package's document, whether or not its original has arrived."""
-    if isinstance(message := MESSAGES[package], DocumentEnvelope):
-        orphans = list_orphans(axis, get_reference(message).document_id, message.sender.organ_id)
-        if package in orphans:
-            return orphans
-    return list_versions(axis, axis.originals.get(package, package))[1:]
 
 
 def list_receivers(update: str, kind: ReceiverType) -> list[str]:
@@ -226,9 +195,13 @@ def apply_update(
     )
     kept = [code for code in added if versions and not is_removed(axis, versions[0], [code])]
     lacking = [code for code in added if not _is_supplied(axis, versions, code)]
-    latest = next(reversed(list_full_versions(versions)), None)
+    current = list_current(axis, versions, sets_due_date=envelope.due_date is not None)
+    latest = next(reversed(list_full_versions(current)), None)
+    moves_due_date = find_due_date([*current, update]) != find_due_date(current)
     if lacking and latest in axis.purged and not envelope.manifest:
         raise ExpectedRefusalError("change.content-purged")
+    if lacking or select_copies(axis, versions, removed):
+        axis.recipient_changes.add(update)
     withdraw(axis, update, select_copies(axis, versions, removed), removed)
     leaving = select_copies(axis, versions, removed)  # shared copies may have been split
     addressed = select_copies(axis, versions, [*envelope.addresses, *(() if is_relayed else kept)])
@@ -237,9 +210,32 @@ def apply_update(
     for code in lacking:
         was_recipient = any(code in copy.addresses for copy in axis.list_copies(*versions))
         if latest and latest not in axis.purged and not (was_recipient and envelope.manifest):
-            _deliver_again(axis, latest, code)
-        if envelope.manifest or directory.is_remote(code) or was_recipient or latest is None:
+            for package in current:
+                if package not in axis.purged:
+                    _deliver_again(axis, package, code)
+        is_needed = envelope.manifest or moves_due_date or latest is None
+        if is_needed or was_recipient or directory.is_remote(code):
             axis.deliver(update, code)
+
+
+def list_current(axis: ReferenceAxis, packages: Sequence[str], *, sets_due_date: bool) -> list[str]:
+    """Return the packages that give an added office a document as it stands."""
+    in_force = list_in_force(axis, packages)
+    needed = []
+    for name in reversed(list_full_versions(in_force)):
+        needed.append(name)
+        if name not in axis.blocked:
+            break
+    if not needed:
+        return []
+    due_date = None if sets_due_date else find_due_date(in_force)
+    needed += [name for name in in_force if due_date and find_due_date([name]) == due_date][-1:]
+    needed += [
+        name
+        for name in in_force[in_force.index(needed[0]) + 1 :]
+        if name not in axis.recipient_changes and find_due_date([name]) in {None, due_date}
+    ]
+    return [name for name in in_force if name in needed]
 
 
 def _is_supplied(axis: ReferenceAxis, versions: Sequence[str], code: str) -> bool:
@@ -259,15 +255,11 @@ def _is_recipient(axis: ReferenceAxis, copy: OfficeCopy) -> bool:
     return not all(is_removed(axis, copy.package, [code, *copy.aliases]) for code in copy.addresses)
 
 
-def list_full_versions(packages: Sequence[str]) -> list[str]:
-    """Return the original and the updates with attachments."""
-    return [name for name in packages if get_document(name).manifest]
-
-
 def _deliver_again(axis: ReferenceAxis, package: str, code: str) -> None:
     for copy in axis.list_copies(package):
         if code in copy.addresses:
-            axis.reopen(axis.split(copy, [code]))
+            if not axis.is_alive(copy):
+                axis.reopen(axis.split(copy, [code]))
             return
     axis.deliver(package, code)
 

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections.abc import Sequence
 from dataclasses import dataclass, field, replace
 from datetime import datetime
 
@@ -15,8 +16,11 @@ from adapters.tools.chaos.model.country import (
     TOWN_CODE,
 )
 from adapters.tools.chaos.model.packages import LARGE_PACKAGE, get_sender
-from adapters.tools.chaos.model.reference.changes import list_receivers, list_updates
+from adapters.tools.chaos.model.reference.changes import list_receivers
 from adapters.tools.chaos.model.reference.directory import ReferenceDirectory
+from adapters.tools.chaos.model.reference.documents import is_update, list_parts, list_updates
+from adapters.tools.chaos.model.reference.operations import run_scheduler
+from adapters.tools.chaos.model.reference.ordering import finish_event
 from adapters.tools.chaos.model.reference.submissions import submit
 from adapters.tools.chaos.model.reference.transport import (
     FAILED,
@@ -75,7 +79,7 @@ class ReferenceCountry:
     def run_schedulers(self) -> None:
         """Run one scheduler round on each axis."""
         for axis in self.axes.values():
-            axis.run_scheduler()
+            run_scheduler(axis)
 
     def run_link(self) -> None:
         """Forward packages and copy their states back, twice in each direction."""
@@ -83,25 +87,30 @@ class ReferenceCountry:
             here = self.axes[name]
             there = self.axes[here.directory.peer]
             copies = here.list_system_copies(here.directory.peer, IN_MAILBOX)
-            for package in dict.fromkeys(copy.package for copy in copies if not copy.is_forwarded):
-                unsent = [c for c in copies if c.package == package and not c.is_forwarded]
-                self._forward(name, package, unsent)
+            queued = [copy for copy in copies if not copy.is_forwarded]
+            while queued:
+                package = min(queued, key=lambda copy: _must_wait(here, copy, queued)).package
+                self._forward(name, package, [copy for copy in queued if copy.package == package])
+                queued = [copy for copy in queued if copy.package != package]
             if not (self.is_proxy_answering and name == NATIONAL_AXIS):
                 for copy in copies:
                     if copy.is_forwarded:
                         _copy_state(here, there, copy)
+                finish_event(here)
 
     def _forward(self, name: str, package: str, copies: list[OfficeCopy]) -> None:
         there = self.axes[self.axes[name].directory.peer]
         is_down = name == NATIONAL_AXIS and self.is_proxy_answering
+        queued = self.axes[name].list_system_copies(self.axes[name].directory.peer, IN_MAILBOX)
+        unsent = [copy for copy in queued if not copy.is_forwarded]
         for copy in copies:
-            if not (is_down and _must_wait(self.axes[name], copy)):
+            if not (is_down and _must_wait(self.axes[name], copy, unsent)):
                 copy.state, copy.is_fetched = State.FETCHED, True
         if is_down:
             return
         if name == NATIONAL_AXIS and self.has_size_limit and package == LARGE_PACKAGE:
             for copy in copies:
-                copy.state = State.REFUSED
+                copy.end(State.REFUSED, there.now)
             return
         at = max([there.now, *there.received_at.values()]) + there.now.resolution
         submit(there, package, name, at, [code for copy in copies for code in copy.addresses])
@@ -109,13 +118,21 @@ class ReferenceCountry:
             copy.is_forwarded = there.verdicts[package] is None
 
 
-def _must_wait(axis: ReferenceAxis, copy: OfficeCopy) -> bool:
-    """Return whether the peer must first accept a change's target, or an office's addition."""
-    queued = axis.list_system_copies(axis.directory.peer, IN_MAILBOX)
-    unsent = [other for other in queued if not other.is_forwarded]
+def _must_wait(axis: ReferenceAxis, copy: OfficeCopy, unsent: Sequence[OfficeCopy]) -> bool:
+    """Return whether the peer must first accept another of the unsent copies."""
     pending = [r for r in axis.requests if r.outcome is Outcome.PENDING and r.copy in unsent]
     if any(r.change == copy.package != r.copy.package for r in pending):
         return True
+    parts = list_parts(axis, copy.package) if is_update(copy.package) else [copy.package]
+    earlier = [other for other in unsent if other.package in parts[: parts.index(copy.package)]]
+    return _awaits_addition(axis, copy, unsent) or not all(
+        _awaits_addition(axis, other, unsent) for other in earlier
+    )
+
+
+def _awaits_addition(axis: ReferenceAxis, copy: OfficeCopy, unsent: Sequence[OfficeCopy]) -> bool:
+    """Return whether the update that proves the addition of a copy's office is still unsent."""
+    pending = [r for r in axis.requests if r.outcome is Outcome.PENDING]
     return any(
         axis.received_at[update] > axis.received_at[copy.package]
         and not any(r.change == update and r.copy is copy for r in pending)
@@ -137,9 +154,14 @@ def _copy_state(here: ReferenceAxis, there: ReferenceAxis, copy: OfficeCopy) -> 
                 if request.copy is copy and request.outcome is Outcome.PENDING
             ]
             new = here.redirect(copy, target.addresses[0])
+            for request in here.requests:
+                if request.copy is copy and request.outcome in {Outcome.AGREED, Outcome.REFUSED}:
+                    request.copy = new
+                request.office = new.office if request.copy is new else request.office
+            new.status = copy.status
             here.requests[:0] = moot
             new.state, new.is_fetched, new.is_forwarded = State.FETCHED, True, True
         elif remote.state is State.RECALLED:
             here.recall(copy)
         elif remote.state in FAILED | {State.CONFIRMED}:
-            copy.state = remote.state
+            copy.end(remote.state, here.now, remote.cause)

@@ -8,10 +8,13 @@ from adapters.tools.chaos.model.packages import MESSAGES
 from adapters.tools.chaos.model.reference.changes import (
     ExpectedRefusalError,
     find_packages,
+    record_request,
+)
+from adapters.tools.chaos.model.reference.documents import (
     get_reference,
     list_orphans,
+    list_parts,
     list_versions,
-    record_request,
 )
 from adapters.tools.chaos.model.reference.transport import OfficeCopy, ReferenceAxis
 from axis.delivery.states import DeliveryState as State
@@ -40,13 +43,24 @@ def apply_progress(axis: ReferenceAxis, status: StatusEnvelope) -> None:
     advancing = [copy for copy in own if _get_effect(copy, code) == _ADVANCE]
     if code == "02" and len({copy.package for copy in advancing}) > 1:
         raise ExpectedRefusalError("status.ambiguous")
-    if advancing:
-        latest = [copy for copy in advancing if copy.package == advancing[-1].package]
-        max(latest, key=lambda copy: copy.office == status.sender.organ_id).status = code
-        return
-    effects = [_get_effect(copy, code) for copy in own]
-    if _REPEAT not in effects:
-        raise ExpectedRefusalError(effects[-1])
+    fitting = advancing or [copy for copy in own if _get_effect(copy, code) == _REPEAT]
+    if not fitting:
+        raise ExpectedRefusalError(_get_effect(own[-1], code))
+    reporter, document = status.sender.organ_id, list_parts(axis, fitting[-1].package)
+    latest = [copy for copy in fitting if copy.package == fitting[-1].package]
+    main = max(reversed(latest), key=lambda copy: copy.office == reporter)
+    further = [
+        copy
+        for copy in own
+        if copy.package in document
+        and (copy.package == main.package or code >= "03")
+        and copy.state in {State.FETCHED, State.CONFIRMED}
+        and not (axis.is_returned(copy) or main.status == "02")
+        and (copy.status or "") < code
+    ]
+    for copy in (main, *further):
+        copy.status = max(copy.status or "", code)
+        copy.refused_at = axis.now if code == "02" else copy.refused_at
 
 
 def _find_named(axis: ReferenceAxis, status: StatusEnvelope) -> list[str]:

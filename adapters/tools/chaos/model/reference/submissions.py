@@ -14,6 +14,8 @@ from adapters.tools.chaos.model.packages import (
 )
 from adapters.tools.chaos.model.reference import changes, statuses
 from adapters.tools.chaos.model.reference.changes import ExpectedRefusalError
+from adapters.tools.chaos.model.reference.documents import get_document, list_orphans
+from adapters.tools.chaos.model.reference.ordering import finish_event, is_covered
 from adapters.tools.chaos.model.reference.transport import FAILED, OfficeCopy, ReferenceAxis
 from axis.delivery.states import DeliveryState as State
 from axis.envelope.values import BusinessType, DocumentEnvelope, ReceiverType, StatusEnvelope
@@ -36,6 +38,7 @@ def submit(
         error = error or "attachment.missing"
     if package in axis.list_accepted():
         _resubmit(axis, package, forwarded_to, is_valid=error is None)
+        finish_event(axis)
         return
     axis.received_at[package] = at
     try:
@@ -47,6 +50,7 @@ def submit(
     message = MESSAGES[package]
     if error is None and isinstance(message, DocumentEnvelope) and not message.is_change:
         _adopt_early_updates(axis, package, is_relayed=forwarded_to is not None)
+    finish_event(axis)
 
 
 def _apply(axis: ReferenceAxis, package: str, forwarded_to: Sequence[str] | None) -> None:
@@ -61,7 +65,7 @@ def _apply(axis: ReferenceAxis, package: str, forwarded_to: Sequence[str] | None
     elif message.business.doc_type is BusinessType.UPDATE:
         versions = changes.find_target(axis, package)
         changes.apply_update(axis, package, versions, is_relayed=forwarded_to is not None)
-        if versions and not changes.get_document(versions[0]).is_change:
+        if versions and not get_document(versions[0]).is_change:
             axis.originals[package] = versions[0]
     elif message.business.doc_type is BusinessType.REPLACE:
         versions = changes.find_target(axis, package)
@@ -133,8 +137,8 @@ def _check_revision(axis: ReferenceAxis, dossier: DossierRevision) -> None:
 
 def _adopt_early_updates(axis: ReferenceAxis, original: str, *, is_relayed: bool) -> None:
     """Send a document to the offices that were added before it arrived."""
-    document = changes.get_document(original)
-    updates = changes.list_orphans(axis, document.document_id, document.sender.organ_id)
+    document = get_document(original)
+    updates = list_orphans(axis, document.document_id, document.sender.organ_id)
     axis.originals |= dict.fromkeys(updates, original)
     for update in updates:
         for code in changes.list_receivers(update, ReceiverType.ADDED):
@@ -186,11 +190,11 @@ def _resubmit(
         is_due = (copy.state in FAILED or is_returned) and (
             forwarded_to is None or not set(forwarded_to).isdisjoint(copy.addresses)
         )
-        if is_due and _is_wanted(axis, copy):
+        if is_due and _is_wanted(axis, copy) and not is_covered(axis, copy):
             if is_valid:
                 axis.reopen(copy, is_routed=not addressed.isdisjoint(copy.addresses))
-            else:
-                copy.is_resubmission_refused = copy.state in FAILED
+            elif copy.state in FAILED:
+                copy.cause = "resubmission-refused"
     if is_valid:
         _deliver_to_addressees(axis, package, forwarded_to)
         if _is_recall(package):

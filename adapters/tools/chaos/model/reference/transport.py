@@ -1,10 +1,10 @@
-"""The reference's rules for routing, fetching, operator actions and deadlines."""
+"""The reference's rules for routing, fetching and redirecting copies."""
 
 from __future__ import annotations
 
 from collections.abc import Container, Iterable
 from dataclasses import dataclass, field, replace
-from datetime import datetime, timedelta
+from datetime import datetime
 from typing import Final
 
 from adapters.tools.chaos.model.packages import DETACHED_PACKAGE, MESSAGES
@@ -34,7 +34,23 @@ class OfficeCopy:
     aliases: frozenset[str] = frozenset()  #: its group, and addresses that were redirected to it
     withdrawn: frozenset[str] = frozenset()  #: addresses that were recalled after the fetch
     is_forwarded: bool = False  #: the peer has accepted it
-    is_resubmission_refused: bool = False
+    is_urgent: bool = False  #: it is in the express lane
+    cause: str | None = None  #: why it is parked or has failed, if the state does not say that
+    ended_at: datetime | None = None
+    refused_at: datetime | None = None  #: when the office last answered it with status 02
+
+    def end(self, state: State, now: datetime, cause: str | None = None) -> None:
+        """Put the copy into a final state."""
+        self.state, self.ended_at, self.cause = state, now, cause
+
+    def park(self, cause: str) -> None:
+        """Take the copy out of its mailbox."""
+        self.state, self.cause = State.PARKED, cause
+
+    @property
+    def is_cancelled(self) -> bool:
+        """Whether an operator has cancelled the copy."""
+        return self.state is State.UNDELIVERABLE and self.cause != "superseded"
 
     @property
     def is_waiting(self) -> bool:
@@ -75,8 +91,14 @@ class ReferenceAxis:
     originals: dict[str, str] = field(default_factory=dict)  #: update → the package it updates
     copies: list[OfficeCopy] = field(default_factory=list)
     requests: list[ReferenceRequest] = field(default_factory=list)
+    recipient_changes: set[str] = field(default_factory=set)  #: updates that changed the recipients
     purged: set[str] = field(default_factory=set)
     batch: set[str] = field(default_factory=set)  #: the packages that are validated together
+    blocked: set[str] = field(default_factory=set)  #: the packages with a blocked attachment
+    #: the copies that the current event has created or reopened
+    opened: list[OfficeCopy] = field(default_factory=list)
+    #: the copies that the current event has put into a mailbox
+    entered: list[OfficeCopy] = field(default_factory=list)
     has_upload: bool = False  #: the detached attachment is stored
 
     def list_accepted(self) -> list[str]:
@@ -99,6 +121,10 @@ class ReferenceAxis:
             for request in self.requests
             if request.copy is copy
         )
+
+    def list_withdrawals(self, copy: OfficeCopy) -> list[ReferenceRequest]:
+        """Return the requests that withdraw a copy, unless it has been sent again since."""
+        return [r for r in self.requests if r.copy is copy and r.is_withdrawal and r.is_current]
 
     def is_alive(self, copy: OfficeCopy) -> bool:
         """Return whether the office has a copy or is going to receive it."""
@@ -125,8 +151,10 @@ class ReferenceAxis:
                 office=address,
                 since=self.now,
                 aliases=frozenset(aliases),
+                is_urgent=_is_urgent(package),
             )
             self.copies.append(copy)
+            self.opened.append(copy)
             if is_routed:
                 self.route(copy)
 
@@ -137,7 +165,8 @@ class ReferenceAxis:
             has_package and copy.system == self._find_system(copy) != self.directory.peer
         )
         copy.state, copy.status, copy.since = State.HELD, None, self.now
-        copy.is_forwarded = copy.is_resubmission_refused = False
+        copy.is_forwarded, copy.cause = False, None
+        self.opened.append(copy)
         copy.withdrawn = frozenset()
         self.purged.discard(copy.package)
         for request in self.requests:
@@ -148,6 +177,8 @@ class ReferenceAxis:
     def route(self, copy: OfficeCopy) -> None:
         """Put an unfetched copy into its office's mailbox, unless the office has another one."""
         office, system = self._resolve(copy, copy.addresses[0]), self._find_system(copy)
+        if copy.state is State.HELD or (office, system) != (copy.office, copy.system):
+            self.entered.append(copy)
         if system is not None and (copy.state is State.HELD or system != copy.system):
             copy.state, copy.since = State.ROUTED, self.now
         for request in self.requests:
@@ -169,14 +200,14 @@ class ReferenceAxis:
 
     def recall(self, copy: OfficeCopy) -> None:
         """End a copy as recalled, together with the requests that are about it or made by it."""
-        copy.state = State.RECALLED
+        copy.end(State.RECALLED, self.now)
         for request in self.requests:
             if request.copy is copy and request.outcome is Outcome.PENDING:
                 request.outcome = Outcome.STOPPED if request.is_withdrawal else Outcome.MOOT
-        for request in self._list_pending(copy):
+        for request in self.list_pending(copy):
             request.outcome = Outcome.MOOT
 
-    def _list_pending(self, change: OfficeCopy) -> list[ReferenceRequest]:
+    def list_pending(self, change: OfficeCopy) -> list[ReferenceRequest]:
         """Return the requests that a copy of a change asks its office to answer."""
         return [
             request
@@ -198,11 +229,11 @@ class ReferenceAxis:
 
     def _resolve(self, copy: OfficeCopy, address: str) -> str:
         """Return the office for an address. A change stays with an open office that it asks."""
-        if self._list_pending(copy) and copy.office not in self.directory.successors:
+        if self.list_pending(copy) and copy.office not in self.directory.successors:
             return copy.office
-        return self._lead(copy, address)
+        return self.lead(copy, address)
 
-    def _lead(self, copy: OfficeCopy, address: str) -> str:
+    def lead(self, copy: OfficeCopy, address: str) -> str:
         """Return the office to which the directory sends a package for an address."""
         is_document = isinstance(MESSAGES[copy.package], DocumentEnvelope)
         return self.directory.resolve(address, is_document=is_document)
@@ -213,77 +244,37 @@ class ReferenceAxis:
     # --- the recipients' systems ---
 
     def fetch(self, system: str) -> None:
-        """Fetch everything in a system's mailbox."""
+        """Fetch everything in a system's mailbox that is for the offices that it serves."""
         for copy in self.list_system_copies(system, IN_MAILBOX):
-            copy.state, copy.is_fetched = State.FETCHED, True
+            if copy.is_fetched or self.directory.systems.get(copy.office) == system:
+                copy.state, copy.is_fetched = State.FETCHED, True
 
     def confirm(self, system: str) -> None:
         """Confirm everything that a system has fetched, however late."""
         for copy in self.copies:
             if copy.system == system and copy.is_stored:
-                copy.state, copy.is_resubmission_refused = State.CONFIRMED, False
+                copy.end(State.CONFIRMED, self.now)
 
     def refuse(self, system: str) -> None:
         """Refuse everything in a system's mailbox that it has not confirmed for another office."""
         confirmed = {copy.package for copy in self.list_system_copies(system, {State.CONFIRMED})}
         for copy in self.list_system_copies(system, IN_MAILBOX):
             if copy.package not in confirmed:
-                copy.state = State.REFUSED
+                copy.end(State.REFUSED, self.now)
 
     # --- the operator ---
 
-    def apply_operator_action(self, act: str, system: str, to: str | None) -> None:
-        """Apply an operator's action to all of a system's copies that it is valid for."""
-        for copy in self.list_system_copies(system, IN_MAILBOX | {State.PARKED}):
-            if act == "park":
-                copy.state = State.PARKED
-            elif act == "give-up":
-                copy.state = State.UNDELIVERABLE
-            elif act == "release" and copy.state is State.PARKED:
-                copy.state = State.ROUTED if copy.is_fetched else State.HELD
-                copy.since = self.now
-                if not copy.is_fetched:
-                    self.route(copy)
-            elif act == "redirect" and to is not None and not copy.is_fetched:
-                offices = {other.office for other in self.list_copies(copy.package)}
-                if to not in offices:
-                    self.redirect(copy, to)
-
     def redirect(self, copy: OfficeCopy, to: str) -> OfficeCopy:
         """Replace a copy with one for another office, which then answers in its place."""
-        copy.state, copy.is_fetched = State.REDIRECTED, False
+        copy.state, copy.is_fetched, copy.cause = State.REDIRECTED, False, None
         self.deliver(copy.package, to, {*copy.addresses, *copy.aliases})
-        for request in self._list_pending(copy):
+        for request in self.list_pending(copy):
             request.office = to
         new = next(other for other in self.list_copies(copy.package) if to in other.addresses)
         for request in self.requests:
             if request.copy is copy and request.outcome is Outcome.PENDING:
                 request.copy = new
         return new
-
-    # --- the scheduler ---
-
-    def run_scheduler(self) -> None:
-        """Follow the changes of the directory, and end the copies that are overdue."""
-        for copy in list(self.copies):
-            moved = [code for code in copy.addresses if self._lead(copy, code) != copy.office]
-            if moved and moved != copy.addresses and self.is_alive(copy):
-                self._undo_merger(copy, set(moved) - copy.withdrawn)
-            elif copy.state in {State.HELD, State.ROUTED} and not copy.is_fetched:
-                self.route(copy)
-        for copy in self.copies:
-            if copy.state in UNFINISHED and self.now - copy.since > _get_lifetime(copy.package):
-                is_registered = copy.is_fetched and (copy.status or "") >= "03"
-                copy.state = State.CONFIRMED if is_registered else State.EXPIRED
-
-    def _undo_merger(self, copy: OfficeCopy, addresses: set[str]) -> None:
-        if addresses and self.now - copy.since <= timedelta(days=60):
-            part = self.split(copy, addresses)
-            part.is_fetched, part.office = False, self._lead(part, part.addresses[0])
-            for request in self._list_pending(copy):
-                if request.copy.office == part.office:
-                    request.office = part.office
-            self.reopen(part)
 
     def purge(self) -> None:
         """Delete the content of the finished documents, and the upload unless one refers to it."""
@@ -297,8 +288,8 @@ class ReferenceAxis:
         self.has_upload &= DETACHED_PACKAGE in documents.keys() - self.purged
 
 
-def _get_lifetime(package: str) -> timedelta:
-    """Return how long the deliveries of a package may stay unconfirmed."""
+def _is_urgent(package: str) -> bool:
+    """Return whether a package travels in the express lane, as all statuses do."""
     message = MESSAGES[package]
     has_priority = isinstance(message, DocumentEnvelope) and message.other_info.priority
-    return timedelta(days=15 if has_priority or isinstance(message, StatusEnvelope) else 60)
+    return bool(has_priority) or isinstance(message, StatusEnvelope)
