@@ -46,8 +46,3 @@ def build_number_name(sign: str | None, issued_on: date | None) -> str | None:
     if issued_on is None or not is_real_document_number(sign):
         return None
     return f"{_NUMBER_PREFIX}{issued_on}:{fold_diacritics(sign or '').lstrip('0')}"
-
-
-def is_number_name(name: str) -> bool:
-    """Return whether a name consists of a number and a date, which several offices may share."""
-    return name.startswith(_NUMBER_PREFIX)

@@ -1,38 +1,33 @@
-"""Decide which documents are tasks, and determine the state of each task.
+"""Decide which recipients of a document have a task, and determine the state of each task.
 
-A document with a due date is one task for each recipient office, however many packages and
-deliveries it takes. All reports and pages that count due dates use :func:`derive_tasks`.
+A document with a due date is one task for each office that it has reached, however many packages
+and deliveries it takes. All reports and pages that count due dates use :func:`derive_tasks`.
 """
 
 from __future__ import annotations
 
 from collections import defaultdict
-from collections.abc import Callable, Collection, Iterable, Iterator, Mapping, Sequence
-from dataclasses import dataclass, field
+from collections.abc import Iterable, Iterator
 from datetime import date, datetime
 from enum import StrEnum
 from typing import Final, NamedTuple
 from uuid import UUID
 
 from axis import VIETNAM_TIMEZONE
-from axis.delivery.replies import is_number_name
-from axis.delivery.states import DeliveryState
-from axis.delivery.status_rules import (
-    REFUSED_STATUS,
-    REGISTERED_STATUSES,
-    STOPPING_CHANGE_KINDS,
-    ChangeKind,
-    ChangeOutcome,
-    ChangeRequestRecord,
+from axis.delivery.document_set import DocumentSet
+from axis.delivery.document_state import (
+    DocumentState,
+    ReceptionState,
+    RecipientState,
+    RequestState,
+    has_arrived,
 )
-from axis.envelope.values import BusinessType
+from axis.delivery.rewinding import StatusTimes
+from axis.delivery.status_rules import ChangeKind, ChangeOutcome
+from axis.delivery.task_replies import ReplyIndex, is_returned, is_standing
+from axis.delivery.values import Delivery
 
 COMPLETED_STATUS: Final = "06"
-#: Returns the ids of an office and of all its successors.
-LineageLookup = Callable[[str], Collection[str]]
-
-_CANCELLING_KINDS: Final = STOPPING_CHANGE_KINDS | {ChangeKind.REPLACE}
-_CANCELLED_STATES: Final = frozenset({DeliveryState.RECALLED, DeliveryState.REDIRECTED})
 
 
 class TaskState(StrEnum):
@@ -67,7 +62,7 @@ _PROGRESS_BY_STATUS: Final = {
 
 
 class TaskPackage(NamedTuple):
-    """A package of a document that has a due date in at least one of its packages."""
+    """The package by which lists name a task."""
 
     id: UUID
     document: UUID  #: the id of the document that it is part of
@@ -75,54 +70,6 @@ class TaskPackage(NamedTuple):
     document_id: str | None
     sign: str | None
     subject: str | None
-    business_type: int | None
-    received_at: datetime
-    due_on: date | None  #: None if it is before the date of issue
-    names: Sequence[str]  #: the names by which replies can cite it
-
-
-class TaskDelivery(NamedTuple):
-    """A delivery of a :class:`TaskPackage`."""
-
-    id: UUID
-    package_id: UUID
-    office_id: str
-    address: str
-    routed_at: datetime
-    final_state: DeliveryState | None  #: None if it was still pending
-
-
-class TaskReply(NamedTuple):
-    """A document that cites another one, on its way to one of its recipients."""
-
-    package_id: UUID
-    received_at: datetime
-    delivery_id: UUID | None
-    recipient_id: str | None
-    routed_at: datetime | None
-
-
-class ReportedStatus(NamedTuple):
-    """A business status, and the time at which it reached the axis."""
-
-    code: str
-    at: datetime
-
-
-@dataclass(frozen=True, slots=True, kw_only=True)
-class TaskRecords:
-    """The records of some documents, without anything that happened after ``as_of``."""
-
-    as_of: datetime
-    packages: Mapping[UUID, TaskPackage]
-    deliveries: Sequence[TaskDelivery]
-    statuses: Mapping[UUID, Sequence[ReportedStatus]] = field(default_factory=dict)  #: by delivery
-    #: by the delivery that they concern, including the deliveries of replies
-    requests: Mapping[UUID, Sequence[ChangeRequestRecord]] = field(default_factory=dict)
-    #: by the cited name and the replying office
-    replies: Mapping[tuple[str, str], Sequence[TaskReply]] = field(default_factory=dict)
-    #: by document and office, the updates that added the office
-    additions: Mapping[tuple[UUID, str], Sequence[UUID]] = field(default_factory=dict)
 
 
 class OfficeTask(NamedTuple):
@@ -139,12 +86,43 @@ class OfficeTask(NamedTuple):
 
 
 def derive_tasks(
-    records: TaskRecords, lineage_of: LineageLookup, now: datetime
+    documents: DocumentSet,
+    state: DocumentState,
+    *,
+    times: StatusTimes,
+    replies: ReplyIndex,
+    now: datetime,
 ) -> Iterator[OfficeTask]:
-    """Yield one task for each document with a due date and each office that is to act on it."""
-    for office_id, deliveries in _group_deliveries(records, lineage_of):
-        if task := _derive_task(records, office_id, deliveries, lineage_of, now):
-            yield task
+    """Yield a task for each recipient that is to act on a document by a due date."""
+    for recipient in state.recipients:
+        if recipient.due_on is None or not is_standing(state, recipient):
+            continue
+        if any(_is_replaced_by(documents, request) for request in recipient.requests):
+            continue
+        first = documents.packages[recipient.deliveries[0].package_id]
+        reply = replies.find_first(state, recipient.office_id)
+        ends = [reply.sent_at] if reply else []
+        if recipient.status_code == COMPLETED_STATUS:
+            ends.append(_find_completion_time(recipient, times))
+        completed_at = min(ends, default=None)
+        yield OfficeTask(
+            package=TaskPackage(
+                *(first.id, state.document.id, first.sender_office or ""),
+                *(first.document_id, first.sign, first.subject),
+            ),
+            office_id=recipient.office_id,
+            assigned_at=_find_assignment(documents, recipient).routed_at,
+            due_on=recipient.due_on,
+            state=determine_task_state(
+                recipient.due_on,
+                completed_at=completed_at,
+                is_returned=is_returned(recipient),
+                now=now,
+            ),
+            progress=TaskProgress.REPLIED if reply else _determine_progress(recipient),
+            completed_at=completed_at,
+            reply_id=reply.package_id if reply else None,
+        )
 
 
 def determine_task_state(
@@ -173,158 +151,29 @@ def count_document_outcomes(tasks: Iterable[OfficeTask]) -> tuple[int, int]:
     return on_time, sum(not late.isdisjoint(states) for states in documents.values())
 
 
-def _group_deliveries(
-    records: TaskRecords, lineage_of: LineageLookup
-) -> Iterator[tuple[str, list[TaskDelivery]]]:
-    """Yield the deliveries that are still in force for each document and office, oldest first.
-
-    If an office has closed, later packages go to its successor but belong to the same task.
-    """
-    deliveries = sorted(records.deliveries, key=lambda delivery: delivery.routed_at)
-    asked = _find_asked_offices(records)
-    groups: defaultdict[tuple[UUID, str], list[TaskDelivery]] = defaultdict(list)
-    addressees: dict[tuple[UUID, str], str] = {}
-    for delivery in deliveries:
-        package = records.packages[delivery.package_id]
-        requests = records.requests.get(delivery.id, ())
-        if (
-            package.business_type == BusinessType.RECALL
-            or delivery.final_state in _CANCELLED_STATES
-            or _is_withdrawn(delivery.routed_at, requests, _CANCELLING_KINDS, records.as_of)
-        ):
-            continue
-        offices = asked.get((package.id, delivery.office_id))
-        if offices is None or package.business_type != BusinessType.UPDATE:
-            first = addressees.setdefault((package.document, delivery.address), delivery.office_id)
-            is_same = first == delivery.office_id or delivery.office_id in lineage_of(first)
-            offices = {first if is_same else delivery.office_id}
-        for office_id in offices:
-            groups[package.document, office_id].append(delivery)
-    return ((office_id, group) for (_, office_id), group in groups.items())
-
-
-def _find_asked_offices(records: TaskRecords) -> dict[tuple[UUID, str], set[str]]:
-    """Map each change and its recipient to the offices whose tasks it updates.
-
-    The set is empty if the change only tells the recipient that it has been removed.
-    """
-    asked: dict[tuple[UUID, str], set[str]] = {}
-    for delivery in records.deliveries if records.requests else ():
-        for request in records.requests.get(delivery.id, ()):
-            offices = asked.setdefault((request.package_id, request.office_id), set())
-            if request.kind is ChangeKind.UPDATE and delivery.final_state not in _CANCELLED_STATES:
-                offices.add(delivery.office_id)
-    return asked
-
-
-def _is_withdrawn(
-    routed_at: datetime,
-    requests: Iterable[ChangeRequestRecord],
-    kinds: Collection[ChangeKind],
-    as_of: datetime,
-) -> bool:
-    """Return whether a request has withdrawn a delivery, and was neither refused nor overridden.
-
-    The sender overrides a settled request by submitting the package again.
-    """
-    for request in requests:
-        settled_at = request.answered_at or request.asked_at
-        is_settled = request.outcome is not ChangeOutcome.PENDING and settled_at <= as_of
-        is_void = request.outcome is ChangeOutcome.REFUSED or settled_at < routed_at
-        if request.kind in kinds and not (is_settled and is_void):
-            return True
-    return False
-
-
-def _derive_task(
-    records: TaskRecords,
-    office_id: str,
-    deliveries: Sequence[TaskDelivery],
-    lineage_of: LineageLookup,
-    now: datetime,
-) -> OfficeTask | None:
-    packages = [records.packages[delivery.package_id] for delivery in deliveries]
-    first = packages[0]
-    added_by = records.additions.get((first.document, office_id), ())
-    packages += [records.packages[key] for key in added_by if key in records.packages]
-    # The latest package with a due date decides, so an update without one changes nothing.
-    dated = [(package.received_at, package.due_on) for package in packages if package.due_on]
-    if not dated:
-        return None
-    _, due_on = max(dated)
-    statuses = [status for item in deliveries for status in records.statuses.get(item.id, ())]
-    reply = _find_first_reply(records, packages, office_id, lineage_of)
-    times = [status.at for status in statuses if status.code == COMPLETED_STATUS]
-    completed_at = min([*times, reply.received_at] if reply else times, default=None)
-    is_returned = completed_at is None and _is_returned(records, deliveries, statuses)
-    return OfficeTask(
-        package=first,
-        office_id=office_id,
-        assigned_at=next(
-            (d.routed_at for d in deliveries if records.packages[d.package_id].due_on),
-            deliveries[0].routed_at,
-        ),
-        due_on=due_on,
-        state=determine_task_state(
-            due_on, completed_at=completed_at, is_returned=is_returned, now=now
-        ),
-        progress=TaskProgress.REPLIED if reply else _determine_progress(deliveries, statuses),
-        completed_at=completed_at,
-        reply_id=reply.package_id if reply else None,
-    )
-
-
-def _find_first_reply(
-    records: TaskRecords, packages: Sequence[TaskPackage], office_id: str, lineage_of: LineageLookup
-) -> TaskReply | None:
-    """Return the first reply by an office or its successors that has not been recalled.
-
-    Different offices use the same numbers, so a reply that cites a number and a date counts only if
-    it is addressed to the document's sender.
-    """
-    if not records.replies:
-        return None
-    replies = [
-        reply
-        for package in packages
-        for name in package.names
-        for author in lineage_of(office_id)
-        for reply in records.replies.get((name, author), ())
-        if reply.received_at >= package.received_at
-        and (not is_number_name(name) or reply.recipient_id in lineage_of(package.sender_office))
-        and not _is_recalled(records, reply)
-    ]
-    return min(replies, key=lambda reply: reply.received_at, default=None)
-
-
-def _is_recalled(records: TaskRecords, reply: TaskReply) -> bool:
-    if reply.delivery_id is None or reply.routed_at is None:
+def _is_replaced_by(documents: DocumentSet, request: RequestState) -> bool:
+    """Return whether a request is a replacement that was neither declined nor recalled."""
+    if request.kind is not ChangeKind.REPLACE or request.outcome is ChangeOutcome.REFUSED:
         return False
-    requests = records.requests.get(reply.delivery_id, ())
-    return _is_withdrawn(reply.routed_at, requests, STOPPING_CHANGE_KINDS, records.as_of)
+    replacement = documents.packages.get(request.package_id)
+    sent = documents.list_deliveries([replacement] if replacement else [])
+    own = [delivery for delivery in sent if delivery.office_id == request.office_id] or sent
+    return not own or not all(documents.is_withdrawn(d, unless_declined=True) for d in own)
 
 
-def _is_returned(
-    records: TaskRecords, deliveries: Sequence[TaskDelivery], statuses: Sequence[ReportedStatus]
-) -> bool:
-    """Return whether an office has returned a document, and has not been sent it again since."""
-    if all(delivery.final_state is DeliveryState.REFUSED for delivery in deliveries):
-        return True
-    returned_at = max((at for code, at in statuses if code == REFUSED_STATUS), default=None)
-    if returned_at is None or any(code in REGISTERED_STATUSES for code, _ in statuses):
-        return False
-    return all(
-        delivery.routed_at <= returned_at
-        or records.packages[delivery.package_id].business_type == BusinessType.UPDATE
-        for delivery in deliveries
-    )
+def _find_assignment(documents: DocumentSet, recipient: RecipientState) -> Delivery:
+    """Return the first delivery that brought an office a due date."""
+    arrived = list(filter(has_arrived, recipient.deliveries))
+    return next((d for d in arrived if documents.packages[d.package_id].due_on), arrived[0])
 
 
-def _determine_progress(
-    deliveries: Sequence[TaskDelivery], statuses: Sequence[ReportedStatus]
-) -> TaskProgress:
-    """Return the step of the highest status, whatever the order in which the statuses arrived."""
-    if statuses:
-        return _PROGRESS_BY_STATUS.get(max(statuses).code, TaskProgress.RECEIVED)
-    is_received = any(delivery.final_state is DeliveryState.CONFIRMED for delivery in deliveries)
-    return TaskProgress.RECEIVED if is_received else TaskProgress.NOT_RECEIVED
+def _find_completion_time(recipient: RecipientState, times: StatusTimes) -> datetime:
+    completed = [d for d in recipient.deliveries if d.status_code == COMPLETED_STATUS]
+    found = (times.find(d, COMPLETED_STATUS) for d in completed or recipient.deliveries)
+    return min(filter(None, found), default=recipient.delivery.routed_at)
+
+
+def _determine_progress(recipient: RecipientState) -> TaskProgress:
+    if recipient.reception not in {ReceptionState.RECEIVED, ReceptionState.RETURNED}:
+        return TaskProgress.NOT_RECEIVED
+    return _PROGRESS_BY_STATUS.get(recipient.status_code or "", TaskProgress.RECEIVED)

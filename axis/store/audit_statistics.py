@@ -3,16 +3,15 @@
 from __future__ import annotations
 
 from collections import Counter, defaultdict
-from collections.abc import Callable, Mapping
+from collections.abc import Callable, Iterable, Mapping
 from dataclasses import dataclass, field
 from datetime import date, datetime, time
 
 import sqlalchemy as sa
 
 from axis import VIETNAM_TIMEZONE
-from axis.delivery.tasks import LineageLookup, count_document_outcomes
+from axis.delivery.tasks import OfficeTask, count_document_outcomes
 from axis.store.tables.delivery import DELIVERY, PACKAGE
-from axis.store.tasks import TaskFilter, iter_tasks
 
 
 @dataclass(slots=True, kw_only=True)
@@ -47,7 +46,7 @@ def select_audit_statistics(
     *,
     includes: Callable[[str], bool] = lambda _office_id: True,
     find_office_id: Callable[[str, datetime], str] = lambda _code, _at: "",
-    lineage_of: LineageLookup = lambda office_id: (office_id,),
+    tasks: Iterable[OfficeTask] = (),
 ) -> AuditStatistics:
     """Return statistics on the packages validated in a period.
 
@@ -58,7 +57,7 @@ def select_audit_statistics(
         now: the current time.
         includes: selects the offices whose sent packages and incoming deliveries are counted.
         find_office_id: identifies the sender of a refused package by its code.
-        lineage_of: returns an office and its successors, which can complete its tasks.
+        tasks: the tasks that were assigned in the period.
     """
     period = sa.and_(PACKAGE.c.decided_at >= begin, PACKAGE.c.decided_at < end)
     days: dict[date, tuple[int, int]] = {}
@@ -95,8 +94,6 @@ def select_audit_statistics(
             deliveries[str(state)] += count
             if reason is not None:
                 held[reason] += count
-    assigned = TaskFilter(assigned=(begin, end))
-    tasks = iter_tasks(connection, assigned, as_of=now, lineage_of=lineage_of)
     kept, missed = count_document_outcomes(t for t in tasks if includes(t.package.sender_office))
     return AuditStatistics(
         days=dict(sorted(days.items())),

@@ -10,8 +10,9 @@ from typing import Any, Final
 
 import sqlalchemy as sa
 
+from axis.delivery.causes import EXPIRED_PARKED_CAUSE
 from axis.delivery.lanes import PriorityLane
-from axis.delivery.states import DeliveryState
+from axis.delivery.states import OPEN_STATES, DeliveryState
 from axis.store.bulk import build_upsert
 from axis.store.deliveries import UNFINISHED_STATE_VALUES
 from axis.store.statistics import BUCKET_BOUNDS_S, SLOWEST_BUCKET
@@ -291,6 +292,22 @@ def build_routed_filter(
     c = DELIVERY.c
     return sa.and_(
         c.routed_at >= begin, c.routed_at < min(end, as_of), _build_document_filter(connection)
+    )
+
+
+def build_arrival_filter() -> sa.ColumnElement[bool]:
+    """Build the SQL form of :func:`axis.delivery.document_state.has_arrived`."""
+    c = DELIVERY.c
+    in_mailbox = (*OPEN_STATES, DeliveryState.CONFIRMED, DeliveryState.REFUSED)
+    return sa.or_(
+        c.state.in_(sorted(state.value for state in in_mailbox)),
+        c.fetched_at.is_not(None),
+        c.status_code.is_not(None),
+        sa.and_(
+            c.state == DeliveryState.EXPIRED.value,
+            c.system_id.is_not(None),
+            c.held_reason.is_distinct_from(EXPIRED_PARKED_CAUSE),
+        ),
     )
 
 

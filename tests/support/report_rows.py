@@ -99,6 +99,15 @@ def keep(
             connection.execute(
                 sa.update(DELIVERY).where(DELIVERY.c.id == delivery.id).values(**ends)
             )
+        for row in rows:
+            if (
+                isinstance(row, Package)
+                and row.accepted
+                and "01" <= (row.status_code or "") <= "06"
+            ):
+                is_behind = sa.func.coalesce(DELIVERY.c.status_code, "") < row.status_code
+                about = sa.update(DELIVERY).where(DELIVERY.c.id == row.about_delivery_id, is_behind)
+                connection.execute(about.values(status_code=row.status_code))
         insert_answered_documents(
             connection,
             {package.id: [document_id] for package, document_id in (answers or {}).items()},

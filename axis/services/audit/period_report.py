@@ -23,6 +23,7 @@ from axis.services.ledger.checkpoints import resolve_log_year
 from axis.services.reports.locations import OfficeSnapshot, get_office_snapshot, make_lineage_lookup
 from axis.services.reports.presentation import complete_letterhead
 from axis.services.reports.scope import limit_report_scope, resolve_report_scope
+from axis.services.reports.task_loading import iter_tasks
 from axis.settings import Settings
 from axis.store.audit_statistics import get_local_midnight, select_audit_statistics
 from axis.store.checkpoints import (
@@ -32,6 +33,7 @@ from axis.store.checkpoints import (
 )
 from axis.store.directory import load_directory
 from axis.store.engine import transaction
+from axis.store.tasks import TaskFilter
 
 
 def create_audit_report(
@@ -122,6 +124,7 @@ def _load_audit_report(
         office = directory.find(code, sent_at)
         return office.office_id if office else ""
 
+    assigned = TaskFilter(assigned=(get_local_midnight(begin), until))
     statistics = select_audit_statistics(
         connection,
         get_local_midnight(begin),
@@ -129,7 +132,9 @@ def _load_audit_report(
         now,
         includes=lambda office_id: scope.includes(locate(office_id)),
         find_office_id=find_office_id,
-        lineage_of=make_lineage_lookup(directory),
+        tasks=iter_tasks(
+            connection, assigned, as_of=now, lineage_of=make_lineage_lookup(directory)
+        ),
     )
     lines = [
         AuditReportLine(place=locate(office_id), counts=counts)

@@ -27,12 +27,13 @@ from axis.services.reports.figures import (
 from axis.services.reports.locations import make_lineage_lookup
 from axis.services.reports.periods import ReportingPeriod
 from axis.services.reports.receipts import load_receipt_compliance
+from axis.services.reports.task_loading import iter_tasks
 from axis.store import reports
 from axis.store.attachments import count_signature_statuses
 from axis.store.directory import load_directory
 from axis.store.engine import transaction
 from axis.store.reports import ClosedReport, insert_closed_report, select_closed_report
-from axis.store.tasks import TaskFilter, iter_tasks
+from axis.store.tasks import TaskFilter
 from axis.structs import prepare_struct_type
 
 ReportT = TypeVar("ReportT", PeriodReport, DailyReport)

@@ -25,10 +25,11 @@ from axis.services.reports.receipts import (
     compute_receipt_share,
     load_receipt_compliance,
 )
+from axis.services.reports.task_loading import iter_tasks
 from axis.store.directory import load_directory
 from axis.store.engine import transaction
 from axis.store.reports import ReportDeliveryRow, list_report_deliveries
-from axis.store.tasks import TaskFilter, iter_tasks
+from axis.store.tasks import TaskFilter
 from axis.store.types import select_type_roles
 
 _SIGNING_DATE_PATTERN: Final = re.compile(r",(\d{4}/\d{2}/\d{2}),")

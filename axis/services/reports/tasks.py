@@ -20,8 +20,9 @@ from axis.services.reports.locations import (
     get_office_snapshot,
     make_lineage_lookup,
 )
+from axis.services.reports.task_loading import iter_tasks
 from axis.store.engine import transaction
-from axis.store.tasks import TaskFilter, iter_tasks
+from axis.store.tasks import TaskFilter
 
 #: Without a first day, finished tasks are shown for this many days after their due date.
 RECENT_TASK_DAYS: Final = 30

@@ -13,11 +13,11 @@ import sqlalchemy as sa
 from adapters.console import tasks
 from axis.store.engine import transaction
 from axis.store.tables.delivery import PACKAGE
-from tests.adapters.console.troubles import FOREIGN_COMMUNE, FOREIGN_SUBJECT, Troubles
+from tests.adapters.console.troubles import FOREIGN_SUBJECT, Troubles
 from tests.support.commands import call
 from tests.support.documents import G22, H14, H41
 
-OVERDUE = {FOREIGN_COMMUNE: 2, G22: 1, H14: 1, H41: 1}
+OVERDUE = {G22: 1, H14: 1, H41: 1}
 
 
 def test_the_page_and_the_command_count_the_same_tasks(troubles: Troubles) -> None:

@@ -16,6 +16,7 @@ from openpyxl import load_workbook
 from pypdf import PdfReader
 
 from axis.delivery.states import DeliveryState
+from axis.delivery.tasks import OfficeTask
 from axis.delivery.values import Delivery, Package
 from axis.directory.importing import plan_office_import
 from axis.directory.scope import build_province_scope
@@ -24,13 +25,15 @@ from axis.errors import AxisError, FaultCategory, Refusal
 from axis.ledger.entry import EntrySealer
 from axis.services.audit.period_report import create_audit_report
 from axis.services.installation.key_files import create_notary_key, create_salt_key
+from axis.services.reports.task_loading import iter_tasks
 from axis.settings import ConsoleSettings, Settings
 from axis.store import ledger
 from axis.store.audit_statistics import AuditStatistics, get_local_midnight, select_audit_statistics
 from axis.store.directory import load_directory
 from axis.store.directory_changes import update_directory
 from axis.store.engine import transaction
-from axis.store.packages import insert_packages
+from axis.store.tables.delivery import DELIVERY
+from axis.store.tasks import TaskFilter
 from axis.workers.notary.process import sequence_pending_entries
 from cli import axis
 from tests.support.documents import G22, H41
@@ -80,6 +83,11 @@ RECORDS = [
 ]
 
 
+def load_tasks(connection: sa.Connection) -> list[OfficeTask]:
+    later = AT + timedelta(days=9)
+    return list(iter_tasks(connection, TaskFilter(), as_of=later, lineage_of=lambda key: {key}))
+
+
 def counted(engine: sa.Engine) -> AuditStatistics:
     keep(engine, *RECORDS, *ASSIGNED)
     with transaction(engine) as connection:
@@ -88,6 +96,7 @@ def counted(engine: sa.Engine) -> AuditStatistics:
             get_local_midnight(date(2026, 7, 1)),
             get_local_midnight(date(2026, 7, 4)),
             AT + timedelta(days=10),
+            tasks=load_tasks(connection),
         )
 
 
@@ -129,8 +138,8 @@ def settings(sqlite_engine: sa.Engine, tmp_path: Path) -> Settings:
         record(3, sender=COMMUNE, accepted=False, refusal=refusal),
         record(4, sender="no such code", accepted=False, refusal=refusal),
     ]
+    keep(sqlite_engine, *others)
     with transaction(sqlite_engine) as connection:
-        insert_packages(connection, others)
         ledger.append_ledger_entries(connection, sealed(EntrySealer(b"k" * 32), 5))
     sequence_pending_entries(sqlite_engine, settings)
     return settings
@@ -189,9 +198,13 @@ def test_due_date_is_met_when_all_recipients_outside_the_scope_have_completed(
     def count() -> tuple[object, ...]:
         with transaction(sqlite_engine) as connection:
             later = AT + timedelta(days=9)
-            figures = select_audit_statistics(connection, AT, later, later, includes=central.__eq__)
+            figures = select_audit_statistics(
+                connection, AT, later, later, includes=central.__eq__, tasks=load_tasks(connection)
+            )
         return figures.due_kept, figures.due_missed, figures.deliveries
 
+    with transaction(sqlite_engine) as connection:
+        connection.execute(sa.update(DELIVERY).values(state="confirmed", confirmed_at=AT))
     assert count() == (0, 1, {})
     keep(sqlite_engine, complete(9, delivery(record(1), commune)))
     assert count() == (1, 0, {})

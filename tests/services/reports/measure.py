@@ -48,6 +48,15 @@ select gen_random_uuid(), p.id, n, 'o' || n, 'o' || abs(hashtext(p.id::text || n
   p.decided_at + random() ^ 4 * interval '3 days', '06', gen_random_uuid()
 from package p, generate_series(0, 2 + (abs(hashtext(p.id::text)::bigint) % 5 < 3)::int) n
 """
+DOCUMENTS = """
+insert into document (id, sender_office, name, sign, fingerprint)
+select id, sender_office, document_id, sign, uuid_send(id) from package
+"""
+RECIPIENTS = """
+insert into recipient (document_id, office_id, addresses)
+select package_id, office_id, json_agg(json_build_object('code', address))::text
+from delivery group by package_id, office_id
+"""
 STATUSES = """
 insert into package (id, system_id, digest, size_bytes, door, received_at, decided_at, accepted,
   kind, document_id, sender, sender_office, status_code, about_package_id, about_delivery_id)
@@ -77,8 +86,8 @@ def main(deliveries: int) -> None:
             for month in ("2026-09", "2026-10"):
                 values = {"month": month, "documents": round(deliveries / 3.6)}
                 connection.execute(sa.text(PACKAGES), values)
-            connection.execute(sa.text(DELIVERIES))
-            connection.execute(sa.text(STATUSES))
+            for statement in (DELIVERIES, DOCUMENTS, RECIPIENTS, STATUSES):
+                connection.execute(sa.text(statement))
         with engine.connect().execution_options(isolation_level="AUTOCOMMIT") as connection:
             connection.execute(sa.text("vacuum analyze"))
         now = datetime.now(UTC)

@@ -156,6 +156,7 @@ def test_an_answer_is_a_status_or_a_document_by_the_end_of_the_day(engine: sa.En
         *due, other, recall, b, c, d, e, f, g, gone, refused, given_back,
         delivery(other, "b"), delivery(recall, "b"),
         reply, late_reply, stranger,
+        *(delivery(one, "a", routed_at=at("16 08:00")) for one in (reply, late_reply, stranger)),
         status("03", b, at("03 09:00")),
         status("06", b, at("12 23:59:59")),
         status("06", b, at("14 09:00")),  # said again

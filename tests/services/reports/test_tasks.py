@@ -9,10 +9,12 @@ from typing import Any
 from uuid import UUID
 
 import pytest
+import sqlalchemy as sa
 from msgspec.structs import replace
 
 from axis import VIETNAM_TIMEZONE
 from axis.delivery.operator_actions import OperatorAction
+from axis.delivery.states import DeliveryState
 from axis.delivery.tasks import OfficeTask
 from axis.delivery.workdays import WorkdayCalendar
 from axis.envelope.dates import format_edxml_date
@@ -29,6 +31,9 @@ from axis.services.reports.deadlines import list_deadline_compliance
 from axis.services.reports.periods import PeriodKind, get_period_containing
 from axis.services.reports.tally import PeriodTally
 from axis.services.reports.tasks import list_tasks
+from axis.store.engine import transaction
+from axis.store.tables.delivery import DELIVERY
+from tests.support import report_rows as rows
 from tests.support.batch_axis import BUILDING, UNCONNECTED, World, build_country, change_of
 from tests.support.commands import call
 from tests.support.documents import G22, H14, H41, document
@@ -93,11 +98,7 @@ def test_statuses_advance_a_task_and_late_ones_do_not_move_it_back(world: World)
     deliver(world, paper)
     deliver(world, document(1))
     report(world, paper, H41, "03", "04")
-    assert read(world, "progress") == {
-        H41: "assigned",
-        H14: "received",
-        UNCONNECTED: "not_received",
-    }
+    assert read(world, "progress") == {H41: "assigned", H14: "received"}
     report(world, paper, H41, "05", "01")
     assert world.answer(world.report("06", paper, by=H14)) == "status.before-registration"
     assert read(world, "progress")[H41] == "in_progress"
@@ -186,14 +187,20 @@ def test_a_returned_task_is_reopened_by_resending_and_copies_count_once(world: W
 
 
 def test_a_recall_cancels_a_task_unless_the_office_refuses(world: World) -> None:
-    everyone = (H41, H14, UNCONNECTED)
+    everyone = (H41, H14, BUILDING)
     paper = due(document(to=everyone))
-    deliver(world, paper)
+    sent = world.deliveries(world.send(paper))
+    world.take(sent[H41])
+    world.take(sent[H14])
     before, world.now = world.now, world.now + timedelta(hours=1)
     recall = due(change_of(paper, BusinessType.RECALL, to=everyone))
     deliver(world, recall)
     assert read(world) == {}
-    assert len(read(world, now=before)) == 3
+    assert read(world, "progress", now=before) == {
+        H41: "received",
+        H14: "received",
+        BUILDING: "not_received",
+    }
     report(world, recall, H41, "15")
     report(world, recall, H14, "16")
     assert read(world) == {H14: "open"}
@@ -209,16 +216,16 @@ def test_a_replacement_is_a_new_task(world: World) -> None:
 
 
 def test_an_update_changes_the_due_date_and_the_recipients(world: World) -> None:
-    paper = due(document(to=(H41, H14, UNCONNECTED)))
+    paper = due(document(to=(H41, H14, A80)))
     deliver(world, paper)
     report(world, paper, H41, "03", "05")
     update = change_of(paper, BusinessType.UPDATE, to=[H41], added=[BUILDING], removed=[H14])
     deliver(world, due(update, LATER))
-    expected = {H41: LATER, BUILDING: LATER, UNCONNECTED: DUE}
+    expected = {H41: LATER, BUILDING: LATER, A80: DUE}
     assert read(world, "due_on") == expected
     assert read(world, "progress")[H41] == "in_progress"
     assert read(world, "due_on", of=BUILDING, first=LATER) == {BUILDING: LATER}
-    assert read(world, last=DUE) == {UNCONNECTED: "open"}
+    assert read(world, last=DUE) == {A80: "open"}
     deliver(world, change_of(paper, BusinessType.UPDATE, to=[H41], number=100))
     assert read(world, "due_on") == expected
 
@@ -252,3 +259,139 @@ def test_each_member_of_a_group_has_one_task(world: World) -> None:
     world.now = datetime.now(UTC)
     deliver(world, due(document(to=("tinh", H41))))
     assert read(world) == {H41: "open", H14: "open"}
+
+
+def wait(world: World) -> datetime:
+    """Let an hour pass, and return the time before it."""
+    before, world.now = world.now, world.now + timedelta(hours=1)
+    return before
+
+
+def test_a_task_begins_when_the_document_reaches_the_mailbox(world: World) -> None:
+    sent = world.deliveries(world.send(due(document(to=(H41, H14, BUILDING, UNCONNECTED)))))
+    world.order(OperatorAction.PARK, sent[H41], sent[H14])
+    world.order(OperatorAction.GIVE_UP, sent[H14])
+    assert read(world, now=MIDNIGHT) == {BUILDING: "overdue"}
+    before = wait(world)
+    world.order(OperatorAction.RELEASE, sent[H41])
+    assert read(world, "progress") == {H41: "not_received", BUILDING: "not_received"}
+    assert read(world, now=before) == {BUILDING: "open"}
+
+
+def test_a_due_date_counts_while_its_update_is_with_the_office(world: World) -> None:
+    paper = due(document(to=(H41, H14)))
+    deliver(world, paper)
+    update = due(change_of(paper, BusinessType.UPDATE, to=[H41, H14]), LATER)
+    sent = world.deliveries(world.send(update))
+    world.order(OperatorAction.PARK, sent[H14])
+    assert read(world, "due_on") == {H41: LATER, H14: DUE}
+    world.order(OperatorAction.RELEASE, sent[H14])
+    for delivery in sent.values():
+        world.take(delivery)
+    before = wait(world)
+    recall = change_of(update, BusinessType.RECALL, to=[H41, H14], number=100)
+    deliver(world, recall)
+    report(world, recall, H14, "16")
+    assert read(world, "due_on") == {H41: DUE, H14: LATER}
+    assert read(world, "due_on", now=before) == {H41: LATER, H14: LATER}
+
+
+def test_a_task_returns_if_its_replacement_is_declined_or_recalled(world: World) -> None:
+    paper = due(document(to=(H41, H14)))
+    deliver(world, paper)
+    replaced = ReplacementInfo(document_id=paper.document_id)
+    business = BusinessInfo(doc_type=BusinessType.REPLACE, replacements=(replaced,))
+    replacement = replace(document(2, to=(H41, H14)), business=business)
+    deliver(world, replacement)
+    assert read(world) == {}
+    report(world, replacement, H41, "16")
+    assert read(world) == {H41: "open"}
+    deliver(world, change_of(replacement, BusinessType.RECALL, to=[H41, H14]))
+    assert read(world) == {H41: "open", H14: "open"}
+
+
+def test_earlier_lists_ignore_later_statuses_and_resubmissions(world: World) -> None:
+    paper = due(document(to=(H41, H14)))
+    signed = world.sign(paper)
+    for delivery in world.deliveries(world.relay(signed)[0]).values():
+        world.take(delivery)
+    report(world, paper, H14, "03", "04")
+    started = wait(world)
+    report(world, paper, H41, "02")
+    report(world, paper, H14, "06")
+    returned = wait(world)
+    world.relay(signed)
+    assert read(world, "progress", now=started)[H14] == "assigned"
+    assert read(world, now=returned) == {H41: "returned", H14: "completed"}
+    assert read(world) == {H41: "open", H14: "completed"}
+
+
+def test_one_status_of_a_successor_completes_the_tasks_of_all_merged_offices(world: World) -> None:
+    paper = due(document(to=(H41, H14)))
+    deliver(world, paper)
+    for code in (H41, H14):
+        report(world, paper, code, "03")
+        world.reorganise("merge", code, A80)
+    before = wait(world)
+    report(world, paper, A80, "06")
+    assert read(world, "completed_at") == {H41: world.now, H14: world.now}
+    for code in (H41, H14):
+        assert read(world, "completed_at", of=code) == {code: world.now}
+    assert read(world, now=before) == {H41: "open", H14: "open"}
+
+
+def test_a_status_follows_a_redirection_by_a_peer(engine: sa.Engine) -> None:
+    letter = rows.package("a", rows.at("09 08:00"), due_on=date(2026, 11, 12))
+    repeated = rows.at("13 08:00")
+    old = rows.delivery(letter, "b", state=DeliveryState.REDIRECTED, ended_at=repeated)
+    new = rows.delivery(letter, "c", 1, redirect_of=old.id, routed_at=repeated)
+    rows.keep(engine, letter, old, new, rows.status("06", old, rows.at("12 16:00")))
+    with transaction(engine) as connection:
+        connection.execute(sa.update(DELIVERY).values(status_code=None))
+        connection.execute(sa.update(DELIVERY).filter_by(id=new.id).values(status_code="06"))
+    for offices in (None, {"c"}):
+        directory = load_current_directory(engine)
+        (task,) = list_tasks(engine, directory, now=rows.at("14 08:00"), office_ids=offices)
+        assert (task.office_id, task.state) == ("c", "completed")
+        assert task.completed_at == rows.at("12 16:00")
+
+
+def test_a_reply_counts_only_while_it_is_with_the_office_that_asked(world: World) -> None:
+    paper = due(document(to=(H41,)))
+    deliver(world, paper)
+    reply(world, 1, H41, to=BUILDING, document_id=paper.document_id)
+    assert read(world) == {H41: "open"}
+    answer = reply(world, 2, H41, document_id=paper.document_id)
+    delivery = world.deliveries(read(world, "reply_id")[H41])[G22]
+    world.order(OperatorAction.PARK, delivery)
+    assert read(world) == {H41: "open"}
+    world.order(OperatorAction.RELEASE, delivery)
+    assert read(world) == {H41: "completed"}
+    world.take(delivery)
+    assert world.answer(world.report("02", answer, by=G22, to=H41)) == "accepted"
+    assert read(world) == {H41: "open"}
+    world.reorganise("merge", G22, H14)
+    reply(world, 3, H41, to=H14, document_id=paper.document_id)
+    assert read(world) == {H41: "completed"}
+
+
+def test_a_reply_to_a_shared_document_id_completes_one_task(world: World) -> None:
+    papers = [
+        replace(due(document(number, sender=sender)), document_id="X1")
+        for number, sender in ((1, G22), (2, G22), (3, G22), (4, H14))
+    ]
+    for paper in papers:
+        assert world.answer(world.send(paper)) == "accepted"
+
+    def list_completed() -> set[str | None]:
+        tasks = list_tasks(world.engine, load_current_directory(world.engine), now=world.now)
+        assert len(tasks) == len(papers)
+        return {task.package.sign for task in tasks if task.completed_at}
+
+    issued = papers[0].promulgation_info.promulgation_date
+    reply(world, 11, H41, document_id="X1", code=papers[0].sign, promulgation_date=issued)
+    assert list_completed() == {papers[0].sign}
+    reply(world, 12, H41, document_id="X1")
+    assert list_completed() == {papers[0].sign, papers[2].sign}
+    reply(world, 13, H41, to=H14, document_id="X1")
+    assert list_completed() == {papers[0].sign, papers[2].sign, papers[3].sign}
