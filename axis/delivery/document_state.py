@@ -195,7 +195,7 @@ def has_arrived(delivery: Delivery) -> bool:
         return True
     if delivery.state is DeliveryState.EXPIRED:
         return delivery.system_id is not None and delivery.held_reason != EXPIRED_PARKED_CAUSE
-    return delivery.state in OPEN_STATES or delivery.state is DeliveryState.REFUSED
+    return delivery.state in {*OPEN_STATES, DeliveryState.CONFIRMED, DeliveryState.REFUSED}
 
 
 class _RecipientDeriver:

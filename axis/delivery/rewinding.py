@@ -144,7 +144,7 @@ def _rewind_delivery(
         return delivery
     is_fetched = delivery.fetched_at is not None and delivery.fetched_at <= as_of
     was_in_mailbox = has_arrived(delivery) or (
-        delivery.state in {*_MOVED_STATES, DeliveryState.CONFIRMED}
+        delivery.state in _MOVED_STATES
         and delivery.system_id is not None
         and delivery.package_id not in documents.quarantined
     )
