@@ -1,6 +1,6 @@
 """Fetch deliveries from the mailbox into the spool and ``inbox``, then confirm them.
 
-1. Record the mailbox's deliveries in the spool.
+1. Record the mailbox's deliveries in the spool. One that the axis has reopened starts again.
 2. Fetch, verify and save each package. A package that fails goes to ``suspect`` and is not
    confirmed.
 3. Create the document's folder in ``inbox``, under a name that was recorded before.
@@ -24,6 +24,7 @@ import msgspec
 from msgspec.structs import replace
 
 from adapters.agent import staff_notes
+from adapters.agent.arrivals import follow_mailbox_item, record_arrival
 from adapters.agent.attachment_notes import AttachmentNoteUpdater, delete_attachment_summary
 from adapters.agent.compose import build_staff_note
 from adapters.agent.file_names import format_local_date, make_safe_file_name
@@ -35,17 +36,17 @@ from adapters.agent.folders import (
     remove_path,
     write_file_atomically,
 )
-from adapters.agent.register import DocumentRegister, RegisterEntry
+from adapters.agent.register import DocumentRegister
 from adapters.agent.reporting import STATUS_FILE_NAMES, create_status_job, extract_status_fields
 from adapters.agent.retry import compute_retry_time
 from adapters.agent.settings import AgentSettings
 from adapters.agent.spool import AgentSpool, SendJob, SpooledDelivery, SpooledDeliveryState
-from adapters.agent.summary import summarize_envelope
 from adapters.agent.unpack import extract_attachments
 from adapters.client import Client, Delivery, Received
 from adapters.client.errors import ProblemError
 from adapters.client.files import get_reporting_office
 from adapters.client.flows import poll_mailbox
+from axis.delivery.lanes import PriorityLane
 from axis.envelope.values import (
     CustomMessage,
     DocumentEnvelope,
@@ -53,7 +54,7 @@ from axis.envelope.values import (
     StatusCode,
     StatusEnvelope,
 )
-from axis.errors import AxisError, FaultCategory, Lang
+from axis.errors import AxisError, FaultCategory
 from axis.structs import prepare_struct_type
 from axis.trust.sign import Signer
 
@@ -62,6 +63,7 @@ log = logging.getLogger(__name__)
 #: States of deliveries still to receive, and of those to confirm or refuse at the axis.
 RECEIVING_STATES = ("known", "kept", "shown")
 SETTLING_STATES = ("agreed", "declined", "confirmed")
+_UNSAVED_STATES: Final = ("known", "kept")
 _DEFAULT_REFUSAL_REASON: Final = "updateStatus fail"
 #: Error codes of deliveries that were recalled, refused, expired, set aside or redirected.
 #: Only the axis's own codes count; a 404 from a proxy proves nothing.
@@ -71,8 +73,7 @@ _DELIVERY_ENDED_CODES: Final = frozenset(
 #: Maps the local state of a delivery to its new state when the axis offers it again. If it is done
 #: locally, the axis missed the confirmation. If it could not be fetched, it has since been
 #: released. If verification failed, it may succeed now with other settings or authorities.
-_STATE_WHEN_OFFERED: Final[Mapping[str | None, SpooledDeliveryState]] = {
-    None: "known",
+_STATE_WHEN_OFFERED: Final[Mapping[str, SpooledDeliveryState]] = {
     "gone": "known",
     "refused": "known",
     "suspect": "known",
@@ -126,8 +127,27 @@ class InboxReceiver:
         )
         if not self._offers:
             self._confirm_withdrawn()
-        for delivery in self._spool.list_due(SpooledDelivery, self._open, time.time()):
-            progressed += self._process_delivery(delivery)
+        return progressed + self._process_due_deliveries()
+
+    def _process_due_deliveries(self) -> int:
+        """Process the due deliveries in the mailbox's order, which is the order of versions."""
+        now, progressed = time.time(), 0
+        due = {each.id: each for each in self._spool.list_due(SpooledDelivery, self._open, now)}
+        unsaved = self._spool.list_due(SpooledDelivery, _UNSAVED_STATES, float("inf"))
+        waiting: set[tuple[object, object]] = set()
+        for delivery in sorted(
+            ({each.id: each for each in unsaved} | due).values(), key=_get_mailbox_position
+        ):
+            facts = delivery.facts
+            document = facts.get("from"), facts.get("sign") or delivery.id
+            if delivery.id not in due:
+                waiting.add(document)
+            elif delivery.state == "known" and document in waiting:
+                self._spool.put(delivery, due=now + self._settings.retry_first_s)
+            elif self._process_delivery(delivery):
+                progressed += 1
+            elif delivery.state in _UNSAVED_STATES:
+                waiting.add(document)
         return progressed
 
     def settle(self) -> int:
@@ -169,22 +189,31 @@ class InboxReceiver:
         new = 0
         with self._spool.transaction():
             for item in page.items:
-                known = self._spool.find(SpooledDelivery, str(item.delivery_id))
-                state = _STATE_WHEN_OFFERED.get(known.state if known else None)
-                if state is not None:
-                    facts: dict[str, Any] = msgspec.to_builtins(item)
-                    delivery = known or SpooledDelivery(id=str(item.delivery_id))
-                    if delivery.state == "suspect":
-                        delivery = replace(delivery, target=None)
-                    self._spool.put(replace(delivery, state=state, facts=facts, tries=0, told=None))
-                    new += 1
+                new += self._record_item(item)
         self._cursor = page.cursor
         return new
+
+    def _record_item(self, item: Delivery) -> bool:
+        """Save a mailbox item, and return whether that has changed the spool."""
+        known = self._spool.find(SpooledDelivery, str(item.delivery_id))
+        if known is None:
+            delivery = SpooledDelivery(id=str(item.delivery_id), facts=msgspec.to_builtins(item))
+        else:
+            delivery = follow_mailbox_item(self._spool, known, item)
+        if state := _STATE_WHEN_OFFERED.get(delivery.state):
+            target = None if delivery.state == "suspect" else delivery.target
+            delivery = replace(delivery, state=state, target=target, tries=0, told=None)
+        elif known and delivery.facts["routed_at"] == known.facts.get("routed_at"):
+            return False
+        self._spool.put(delivery)
+        return True
 
     def _process_delivery(self, delivery: SpooledDelivery) -> bool:
         try:
             self._run_steps(delivery)
         except ProblemError as error:
+            # Keep the steps that were recorded meanwhile, such as the name of the folder.
+            delivery = self._spool.find(SpooledDelivery, delivery.id) or delivery
             if error.problem.code in _DELIVERY_ENDED_CODES and delivery.state != "confirmed":
                 reason = build_staff_note(error, self._settings.lang)
                 self._spool.put(replace(delivery, state="gone", told=reason))
@@ -200,7 +229,7 @@ class InboxReceiver:
         return False
 
     def _run_steps(self, delivery: SpooledDelivery) -> None:
-        if delivery.state in ("known", "kept"):
+        if delivery.state in _UNSAVED_STATES:
             try:
                 received = self._fetch_package(delivery)
             except ProblemError:
@@ -265,7 +294,13 @@ class InboxReceiver:
                 received.body, envelope, received.parts, taken=taken, most=max_length
             )
         generated["thong-tin.txt"] = staff_notes.render_received_note(
-            envelope, delivery.facts, received.signature, list(files), lang, received.instead
+            envelope,
+            delivery.facts,
+            received.signature,
+            list(files),
+            lang,
+            received.instead,
+            is_reopened=delivery.is_reopened,
         ) + (self._notes.fetch_section(delivery.id) if files else b"")
         if delivery.target is None:
             name = find_unused_name(
@@ -278,7 +313,9 @@ class InboxReceiver:
             self._places.inbox / delivery.target, generated | files, making=self._places.staging
         )
         if not is_listed:
-            register.add(_build_register_entry(delivery, received, lang))
+            instead = received.instead
+            note = staff_notes.describe_redirection(instead, lang) if instead else ""
+            record_arrival(self._spool, delivery, received, note=note)
         # from an earlier failure
         for suspect in list(self._places.suspect.glob(f"* {delivery.id}")):
             remove_path(suspect)
@@ -325,7 +362,7 @@ class InboxReceiver:
         report = None
         if delivery.about and self._settings.arrived:
             # A fixed id for this report, so that after a crash here there is still only one job.
-            job_id = uuid5(NAMESPACE_URL, f"{delivery.id}/01").hex
+            job_id = uuid5(NAMESPACE_URL, f"{delivery.entry_id}/01").hex
             if self._spool.find(SendJob, job_id) is None:
                 report = create_status_job(
                     delivery,
@@ -375,16 +412,10 @@ class InboxReceiver:
         )
 
 
-def _build_register_entry(
-    delivery: SpooledDelivery, received: Received, lang: Lang
-) -> RegisterEntry:
-    return RegisterEntry(
-        id=delivery.id,
-        direction="in",
-        at=datetime.now(UTC),
-        summary=summarize_envelope(received.envelope),
-        note=staff_notes.describe_redirection(received.instead, lang) if received.instead else "",
-    )
+def _get_mailbox_position(delivery: SpooledDelivery) -> tuple[bool, float]:
+    routed_at = delivery.facts.get("routed_at")
+    is_normal = delivery.facts.get("lane") != PriorityLane.EXPRESS
+    return is_normal, datetime.fromisoformat(routed_at).timestamp() if routed_at else 0.0
 
 
 def _build_suspect_folder_name(delivery: SpooledDelivery) -> str:

@@ -1,8 +1,8 @@
 """The incoming and outgoing registers, which index the spool for the web mailbox.
 
-An entry has the id of its delivery or send job, and the spool remains the record of their
-progress. The register adds the document's details, the statuses about it, and the clerk's own
-data: whether it has been read, and its incoming number.
+An entry stands for a send job or for one arrival of a delivery, and the spool remains the record
+of their progress. The register adds the document's details, the statuses about it, and the clerk's
+own data: whether it has been read, and its incoming number.
 """
 
 from __future__ import annotations
@@ -51,6 +51,25 @@ class RegisterEntry(msgspec.Struct, frozen=True, kw_only=True, omit_defaults=Tru
     registered_at: datetime | None = None
     handler: str = ""  #: the unit or person to whom the clerk passed the document
     dismissed: str = ""  #: the problems that the clerk has acknowledged
+    is_removal: bool = False  #: it is an update that removes this office from the recipients
+    stands_alone: bool = False  #: it is an update that has brought this office the document
+    next_arrival: str = ""  #: the entry that took its place when the axis reopened the delivery
+    folder: str | None = None  #: the name of its folder in ``inbox``, if it has a next arrival
+
+    @property
+    def delivery_id(self) -> str:
+        """The id of an incoming document's delivery."""
+        return self.id.partition(".")[0]
+
+    @property
+    def is_document(self) -> bool:
+        """Whether it gets a line in the printed register."""
+        return self.summary.is_document or self.stands_alone
+
+    @property
+    def is_withdrawal(self) -> bool:
+        """Whether it asks this office to give a document back."""
+        return self.summary.action == "recall" or self.is_removal
 
 
 class ReportedStatus(msgspec.Struct, frozen=True, kw_only=True):
@@ -82,14 +101,24 @@ class DocumentRegister:
     def add(self, entry: RegisterEntry) -> None:
         """Add an entry and link it to the documents that it refers to, unless it exists."""
         with self._spool.transaction():
-            if self.find(entry.id) is not None:
-                return
-            for target in self._resolve_references(entry):
+            if self.find(entry.id) is None:
+                self.save_and_link(entry)
+
+    def save_and_link(self, entry: RegisterEntry) -> None:
+        """Save an entry, and link it also to the documents that have arrived since it was added."""
+        with self._spool.transaction():
+            for target in self.resolve_references(entry):
                 self._execute(
                     "insert or ignore into register_link (entry_id, target_id) values (?, ?)",
                     (entry.id, target.id),
                 )
             self._save(entry)
+
+    def close_arrival(self, entry_id: str, *, next_arrival: str, folder: str | None) -> None:
+        """Record that another entry takes the place of an incoming one, which keeps its history."""
+        with self._spool.transaction():
+            if (entry := self.find(entry_id)) is not None:
+                self._save(replace(entry, next_arrival=next_arrival, folder=folder, is_read=True))
 
     def add_job(self, job: SendJob, summary: DocumentSummary | None) -> None:
         """Add the entry for a send job. A job without a package is listed under its name."""
@@ -173,7 +202,7 @@ class DocumentRegister:
         """
         with self._spool.transaction():
             entry = self.find(entry_id)
-            if entry is None or entry.number is not None or not entry.summary.is_document:
+            if entry is None or entry.number is not None or not entry.is_document:
                 return
             free = self.get_next_number(entry)
             if next(self._select("where year = ? and number = ?", _get_year(entry), number), None):
@@ -253,19 +282,27 @@ class DocumentRegister:
         job = self._spool.find(SendJob, entry.id)
         return job is not None and not job.is_refused
 
-    def _resolve_references(self, entry: RegisterEntry) -> Iterator[RegisterEntry]:
-        """Yield the documents that a new entry refers to. Only its sender can change a document."""
+    def resolve_references(self, entry: RegisterEntry) -> Iterator[RegisterEntry]:
+        """Yield all copies of the documents that an entry refers to.
+
+        Only its sender can change a document. A recall can also name an update.
+        """
         summary = entry.summary
         opposite: Direction = "out" if entry.direction == "in" else "in"
         for name in summary.references:
-            for each in self.find_documents(
-                entry.direction if summary.is_change else opposite, name
-            ):
-                is_foreign = summary.is_change and each.summary.sender.code != summary.sender.code
-                is_real = each.direction == "in" or self._was_sent(each)
-                if each.summary.is_document and is_real and not is_foreign:
-                    yield each
-                    break
+            named = [
+                each
+                for each in self.find_documents(
+                    entry.direction if summary.is_change else opposite, name
+                )
+                if each.id != entry.id and not each.next_arrival
+                if not summary.is_change or each.summary.sender.code == summary.sender.code
+                if each.direction == "in" or self._was_sent(each)
+            ]
+            found = [each for each in named if each.is_document]
+            if not found and summary.action == "recall":
+                found = [each for each in named if each.summary.action == "update"]
+            yield from (e for e in found if e.summary.identity == found[0].summary.identity)
 
     def _describe_problems(self, entry_id: str) -> str:
         """Return a text that changes whenever an outgoing document gets another problem."""
@@ -281,9 +318,12 @@ class DocumentRegister:
         is_urgent = entry.summary.priority > 0
         if not entry.is_read:
             return RANK_ALARM if is_urgent else RANK_UNREAD
-        return RANK_URGENT if is_urgent and not self.list_statuses(entry.id) else RANK_NORMAL
+        is_open = is_urgent and not entry.next_arrival and not self.list_statuses(entry.id)
+        return RANK_URGENT if is_open else RANK_NORMAL
 
     def _save(self, entry: RegisterEntry) -> None:
+        # Later changes name the original, even if this office has received only an update of it.
+        names = entry.summary.references if entry.stands_alone else ()
         self._execute(
             "insert or replace into register (id, direction, rank, at, year, number, document_id, "
             "sign, search, value) values (?, ?, ?, ?, ?, ?, ?, ?, ?, ?)",
@@ -294,7 +334,7 @@ class DocumentRegister:
                 entry.at.timestamp(),
                 _get_year(entry),
                 entry.number,
-                entry.summary.document_id,
+                names[0] if names else entry.summary.document_id,
                 entry.summary.sign,
                 _build_search_text(entry),
                 msgspec.json.encode(entry),

@@ -31,7 +31,8 @@ def backfill_registers(spool: AgentSpool, places: AgentFolders, stop: threading.
     for delivery in spool.iter_all(SpooledDelivery):
         if stop.is_set():
             return
-        if delivery.target and delivery.state in _SHOWN_STATES and not register.find(delivery.id):
+        is_missing = delivery.state in _SHOWN_STATES and not register.find(delivery.entry_id)
+        if delivery.target and is_missing:
             _add_delivery(register, delivery, places.inbox / delivery.target)
     for job in spool.iter_all(SendJob):
         if stop.is_set():
@@ -58,7 +59,7 @@ def _add_delivery(register: DocumentRegister, delivery: SpooledDelivery, folder:
     summary = summarize_envelope(envelope) if envelope else known
     at = datetime.fromisoformat(facts["routed_at"]) if facts.get("routed_at") else datetime.now(UTC)
     register.add(
-        RegisterEntry(id=delivery.id, direction="in", at=at, summary=summary, is_read=True)
+        RegisterEntry(id=delivery.entry_id, direction="in", at=at, summary=summary, is_read=True)
     )
 
 

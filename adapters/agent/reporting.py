@@ -136,9 +136,11 @@ def queue_status_job(spool: AgentSpool, job: SendJob, comment: str | None) -> No
 
     Status 03 gives the document its incoming number, however it was reported.
     """
-    register, entry_id, code = DocumentRegister(spool), str(job.report_of), StatusCode(job.name)
+    register, code = DocumentRegister(spool), StatusCode(job.name)
     at = datetime.fromisoformat(job.made_at)
     with spool.transaction():
+        delivery = spool.find(SpooledDelivery, str(job.report_of))
+        entry_id = delivery.entry_id if delivery else str(job.report_of)
         spool.put(job)
         register.add_status(
             entry_id, ReportedStatus(id=job.id, code=code, at=at, comment=comment or "")

@@ -341,14 +341,14 @@ class OutboxSender:
     def _write_status_result(self, job: SendJob) -> None:
         """Save the outcome of sending a status report in the document's folder."""
         folder = (self._places.home / job.sources[0].path).parent if job.sources else None
+        delivery = self._spool.find(SpooledDelivery, str(job.report_of))
         if folder is None and job.name != StatusCode.ARRIVED:
-            delivery = self._spool.find(SpooledDelivery, str(job.report_of))
             folder = self._places.inbox / delivery.target if delivery and delivery.target else None
         if folder is None or not folder.is_dir():
             return  # staff have moved it, or the agent created the report itself
         code = job.name
         if job.state == "accepted":
-            entry = DocumentRegister(self._spool).find(str(job.report_of))
+            entry = DocumentRegister(self._spool).find(delivery.entry_id) if delivery else None
             number = entry.number if entry and code == StatusCode.REGISTERED else None
             text = staff_notes.render_reported_note(code, number, self._settings.lang)
             write_file_atomically(folder / f"trang-thai-{code}-da-gui.txt", text)

@@ -126,6 +126,13 @@ class SpooledDelivery(msgspec.Struct, frozen=True, kw_only=True):
     tries: int = 0
     given_at: str | None = None  #: when the local eOffice fetched it
     declined_why: str | None = None  #: the reason that the local eOffice gave for refusing it
+    arrival: int = 1  #: increases when the axis reopens it and the office's work starts again
+    is_reopened: bool = False  #: whether the office has had a folder for it before
+
+    @property
+    def entry_id(self) -> str:
+        """The id of the register entry for its latest arrival."""
+        return self.id if self.arrival == 1 else f"{self.id}.{self.arrival}"
 
 
 #: States of jobs and deliveries whose bytes are still needed.

@@ -54,6 +54,8 @@ _LABELS: Final[Mapping[Lang, Mapping[str, str]]] = {
         "signed": "Chứng thư số dùng để ký",
         "weak": "Chữ ký số không đủ an toàn hoặc chưa ký số",
         "note": "LƯU Ý",
+        "reopened": "Văn bản này đã đến trước đây và nay được chuyển lại. Hãy xử lý văn bản trong "
+        "thư mục này. Nếu cơ quan đã trả lại hoặc đã đồng ý thu hồi văn bản, cần tiếp nhận lại.",
         "delivery": "Mã lượt chuyển phát",
         "status": "Trạng thái xử lý",
         "said": "Nội dung",
@@ -92,6 +94,8 @@ _LABELS: Final[Mapping[Lang, Mapping[str, str]]] = {
         "signed": "Signing certificate",
         "weak": "Weak or missing signature",
         "note": "NOTE",
+        "reopened": "This document has been delivered again. Continue your work in this folder. If "
+        "the office had returned it or agreed to its recall, it must be registered again.",
         "delivery": "Delivery",
         "status": "Status",
         "said": "Text",
@@ -210,6 +214,8 @@ def render_received_note(
     files: Sequence[str],
     lang: Lang,
     instead: ProvenRedirection | None = None,
+    *,
+    is_reopened: bool = False,
 ) -> bytes:
     """Render the text that describes a received document to staff.
 
@@ -256,6 +262,8 @@ def render_received_note(
         ("signed", signature.certificate_sha256.hex()[:12] or None),
         ("weak", str(signature.weak) if signature.weak else None),
     ]
+    if is_reopened:
+        lines.insert(0, ("note", _LABELS[lang]["reopened"]))
     if instead is not None:
         lines.insert(0, ("note", describe_redirection(instead, lang)))
     return _render_note(None, lines, lang, end=end)

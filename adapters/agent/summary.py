@@ -67,6 +67,11 @@ class DocumentSummary(msgspec.Struct, frozen=True, kw_only=True, omit_defaults=T
         """Whether this is a document of its own, which gets a line in the printed register."""
         return self.action in {"new", "replace"}
 
+    @property
+    def identity(self) -> tuple[object, ...]:
+        """The details that all copies and regenerated files of one document share."""
+        return self.sender.code, self.document_id, self.sign, self.issued_on, self.subject
+
 
 def summarize_envelope(envelope: Envelope) -> DocumentSummary:
     """Return the details of any kind of package."""
@@ -114,14 +119,20 @@ def _summarize_status(envelope: StatusEnvelope) -> DocumentSummary:
     )
 
 
-def _list_current_recipients(envelope: DocumentEnvelope) -> tuple[NamedOffice, ...]:
+def list_removed_offices(envelope: Envelope) -> set[str]:
+    """Return the codes of the offices that an update removes from the recipients."""
+    if not isinstance(envelope, DocumentEnvelope):
+        return set()
     changes = envelope.business.receivers
     removed = {each.organ_id for each in changes if each.receiver_type is ReceiverType.REMOVED}
+    return set(map(str, removed.difference(envelope.added)))
+
+
+def _list_current_recipients(envelope: DocumentEnvelope) -> tuple[NamedOffice, ...]:
+    removed = list_removed_offices(envelope)
     offices = {code: NamedOffice(code) for code in (*envelope.addresses, *envelope.added)}
     offices |= {each.organ_id: _name_office(each) for each in envelope.recipients}
-    return tuple(
-        office for code, office in offices.items() if code not in removed or code in envelope.added
-    )
+    return tuple(office for code, office in offices.items() if code not in removed)
 
 
 def _list_references(envelope: DocumentEnvelope) -> tuple[str, ...]:

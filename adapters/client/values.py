@@ -73,6 +73,8 @@ class Delivery(msgspec.Struct, frozen=True, kw_only=True):
     sha256: str
     size_bytes: int
     routed_at: datetime | None = None
+    fetched_at: datetime | None = None
+    earlier_package_id: UUID | None = None  #: the sender's previous package with this DocumentId
 
 
 class MailboxPage(msgspec.Struct, frozen=True, kw_only=True):

@@ -10,10 +10,11 @@ from msgspec.structs import replace
 from starlette.responses import Response
 from starlette.routing import Route
 
+from adapters.agent.arrivals import list_incoming_changes, list_sent_statuses
 from adapters.agent.attachment_notes import read_attachment_reports
-from adapters.agent.register import RegisterEntry
+from adapters.agent.register import RegisterEntry, ReportedStatus
 from adapters.agent.reporting import MAX_COMMENT_LENGTH, create_status_job, queue_status_job
-from adapters.agent.spool import SendJob, SpooledDelivery
+from adapters.agent.spool import AgentSpool, SendJob, SpooledDelivery
 from adapters.agent.web.files import (
     DocumentFile,
     list_document_files,
@@ -21,8 +22,14 @@ from adapters.agent.web.files import (
     serve_document_file,
 )
 from adapters.agent.web.listing import find_office_names, load_register_page
-from adapters.agent.web.progress import get_incoming_state, list_allowed_statuses
+from adapters.agent.web.progress import (
+    find_due_date,
+    get_incoming_state,
+    list_allowed_statuses,
+    list_updates_in_force,
+)
 from adapters.agent.web.request import MailboxRequest, create_route, redirect, render_page
+from axis.delivery.status_rules import ANSWER_STATUSES
 from axis.envelope.dates import format_edxml_date
 from axis.envelope.values import StatusCode
 from axis.errors import AxisError
@@ -48,7 +55,10 @@ def _show_register(request: MailboxRequest) -> Response:
         request,
         "incoming.html",
         page=page,
-        rows=[(entry, get_incoming_state(spool, entry)) for entry in page.entries],
+        rows=[
+            (entry, get_incoming_state(spool, entry), find_due_date(spool, entry))
+            for entry in page.entries
+        ],
         names=find_office_names(request, (entry.summary.sender for entry in page.entries)),
         unavailable=[delivery for delivery in unavailable if delivery.told],
     )
@@ -60,6 +70,7 @@ def _show_document(request: MailboxRequest, error: AxisError | None = None) -> R
         register.mark_read(entry.id)
         entry = replace(entry, is_read=True)
     statuses = register.list_statuses(entry.id)
+    changes = list_incoming_changes(spool, entry)
     related = [*register.list_targets(entry.id), *register.list_followers(entry.id)]
     return render_page(
         request,
@@ -72,16 +83,18 @@ def _show_document(request: MailboxRequest, error: AxisError | None = None) -> R
         allowed=list_allowed_statuses(spool, entry),
         next_number=register.get_next_number(entry),
         files=_list_files(request, entry),
-        reports=read_attachment_reports(spool, entry.id),
+        reports=read_attachment_reports(spool, entry.delivery_id),
         statuses=[(status, spool.find(SendJob, status.id)) for status in statuses],
         related=related,
-        open_changes=[
-            each
-            for each in register.list_followers(entry.id)
-            if each.direction == "in"
-            and StatusCode.CHANGE_AGREED in list_allowed_statuses(spool, each)
-        ],
+        due_on=find_due_date(spool, entry),
+        updates=list_updates_in_force(spool, entry),
+        changes=[(each, _find_answer(spool, each)) for each in changes],
     )
+
+
+def _find_answer(spool: AgentSpool, change: RegisterEntry) -> ReportedStatus | None:
+    statuses = list_sent_statuses(spool, change)
+    return next((each for each in statuses if each.code in ANSWER_STATUSES), None)
 
 
 def _serve_file(request: MailboxRequest) -> Response:
@@ -91,8 +104,9 @@ def _serve_file(request: MailboxRequest) -> Response:
 
 
 def _list_files(request: MailboxRequest, entry: RegisterEntry) -> list[DocumentFile]:
-    delivery = request.spool.find(SpooledDelivery, entry.id)
-    folder = request.agent.places.inbox / delivery.target if delivery and delivery.target else None
+    delivery = request.spool.find(SpooledDelivery, entry.delivery_id)
+    name = entry.folder or (delivery.target if delivery else None)
+    folder = request.agent.places.inbox / name if name else None
     return list_document_files(list_folder(folder), entry.summary.attachments)
 
 
@@ -101,7 +115,7 @@ def _report_status(request: MailboxRequest) -> Response:
     entry, spool = request.get_entry("in"), request.spool
     try:
         with spool.transaction():
-            allowed = list_allowed_statuses(spool, entry)
+            allowed = list_allowed_statuses(spool, request.get_entry("in"))
             for code in (code for code in allowed if code == request.text("code")):
                 _queue_status(request, entry, code)
     except AxisError as error:
@@ -136,7 +150,7 @@ def _queue_status(request: MailboxRequest, entry: RegisterEntry, code: StatusCod
 
 def _load_delivery(request: MailboxRequest, entry: RegisterEntry) -> SpooledDelivery:
     """Return an entry's delivery with the fields for a status, even if it is a status 13."""
-    delivery, summary = request.spool.find(SpooledDelivery, entry.id), entry.summary
+    delivery, summary = request.spool.find(SpooledDelivery, entry.delivery_id), entry.summary
     assert delivery is not None  # noqa: S101  an entry is added after its delivery
     about = {
         "reporter": request.agent.settings.office,

@@ -25,6 +25,7 @@ STATE_LABELS: Final = {
     "unregistered": StateLabel("Chưa vào sổ", "Not registered"),
     "unanswered": StateLabel("Chưa trả lời", "Not answered", "held"),
     "read": StateLabel("Đã đọc", "Read", "ended"),
+    "redelivered": StateLabel("Đã được gửi lại", "Delivered again", "ended"),
     "queued": StateLabel("Đang chờ gửi", "Waiting to be sent", "held"),
     "unsent": StateLabel("Không gửi được", "Not sent", "failed"),
     "accepted": StateLabel("Trục đã tiếp nhận", "Accepted by the axis"),

@@ -5,12 +5,19 @@ from __future__ import annotations
 from collections import Counter
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, replace
-from datetime import datetime
+from datetime import date, datetime
 from typing import Any, Final
 
+from adapters.agent.arrivals import (
+    is_given_back,
+    list_agreed_changes,
+    list_incoming_changes,
+    list_sent_codes,
+)
 from adapters.agent.register import DocumentRegister, RegisterEntry, ReportedStatus
 from adapters.agent.spool import AgentSpool, SendJob
 from axis.delivery.states import DeliveryState
+from axis.delivery.status_rules import REGISTERED_STATUSES
 from axis.envelope.values import StatusCode
 
 _STATE_BY_DELIVERY: Final[Mapping[str, str]] = {
@@ -24,7 +31,7 @@ _STATE_BY_DELIVERY: Final[Mapping[str, str]] = {
 }
 #: States that are listed before all others.
 _PROBLEM_STATES: Final = ("failed", "02", "16", "blocked", "pending")
-_STATE_AFTER_CHANGE: Final = {"recall": "recalled", "update": "updated", "replace": "replaced"}
+_STATE_AFTER_CHANGE: Final = {"recall": "recalled", "replace": "replaced"}
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -126,27 +133,40 @@ def _list_open_requests(
     return found
 
 
-def list_sent_statuses(spool: AgentSpool, entry: RegisterEntry) -> list[ReportedStatus]:
-    """Return this office's statuses about an incoming document, except those that were refused."""
-    statuses = DocumentRegister(spool).list_statuses(entry.id)
-    jobs = (spool.find(SendJob, status.id) for status in statuses)
-    return [each for each, job in zip(statuses, jobs, strict=True) if job and not job.is_refused]
-
-
 def get_incoming_state(spool: AgentSpool, entry: RegisterEntry) -> str:
     """Return the state of an incoming document."""
     if not entry.is_read:
         return "unread"
-    for change in reversed(DocumentRegister(spool).list_followers(entry.id)):
-        codes = [status.code for status in list_sent_statuses(spool, change)]
-        if change.direction == "in" and StatusCode.CHANGE_AGREED in codes:
-            return _STATE_AFTER_CHANGE.get(change.summary.action, "read")
-    codes = [each.code for each in list_sent_statuses(spool, entry) if each.code in _SHOWN_CODES]
-    if codes:
-        return codes[-1].value
-    if entry.summary.is_change:
-        return "unanswered"
-    return "unregistered" if entry.summary.is_document else "read"
+    agreed = list_agreed_changes(spool, entry)
+    if any(change.is_withdrawal for change in agreed):
+        return "recalled"
+    if any(change.summary.action == "replace" for change in agreed):
+        return "replaced"
+    if codes := [code for code in list_sent_codes(spool, entry) if code in _SHOWN_CODES]:
+        return max(REGISTERED_STATUSES.intersection(codes), default=codes[-1].value)
+    if entry.next_arrival:
+        return "redelivered"
+    if agreed:
+        return "updated"
+    if entry.is_document:
+        return "unregistered"
+    return "unanswered" if entry.summary.is_change else "read"
+
+
+def list_updates_in_force(spool: AgentSpool, entry: RegisterEntry) -> list[RegisterEntry]:
+    """Return the updates of an incoming document that the office still has, oldest first."""
+    return [
+        each
+        for each in list_incoming_changes(spool, entry)
+        if each.summary.action == "update" and not each.is_removal
+        if not each.next_arrival and not is_given_back(spool, each)
+    ]
+
+
+def find_due_date(spool: AgentSpool, entry: RegisterEntry) -> date | None:
+    """Return the due date of an incoming document, which its updates may have moved."""
+    versions = reversed([entry, *list_updates_in_force(spool, entry)])
+    return next(filter(None, (each.summary.due_on for each in versions)), None)
 
 
 _SHOWN_CODES: Final = frozenset(StatusCode) - {StatusCode.ARRIVED, StatusCode.RECALL_REQUESTED}
@@ -154,11 +174,13 @@ _SHOWN_CODES: Final = frozenset(StatusCode) - {StatusCode.ARRIVED, StatusCode.RE
 
 def list_allowed_statuses(spool: AgentSpool, entry: RegisterEntry) -> list[StatusCode]:
     """Return the statuses that the clerk can report about an incoming document now."""
-    sent = {status.code for status in list_sent_statuses(spool, entry)}
+    if entry.next_arrival:
+        return []
+    sent = set(list_sent_codes(spool, entry))
     answers = [StatusCode.CHANGE_AGREED, StatusCode.CHANGE_REFUSED]
     allowed = answers if entry.summary.is_change and sent.isdisjoint(answers) else []
     is_closed = get_incoming_state(spool, entry) in ("recalled", "replaced")
-    if not entry.summary.is_document or is_closed or StatusCode.REFUSED in sent:
+    if not entry.is_document or is_closed or StatusCode.REFUSED in sent:
         return allowed
     steps = [
         StatusCode.REGISTERED,

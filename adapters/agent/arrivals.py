@@ -1,0 +1,114 @@
+"""Decide what a delivery means to the office when it arrives, or when the axis reopens it."""
+
+from __future__ import annotations
+
+from datetime import UTC, datetime
+from typing import Any
+
+import msgspec
+from msgspec.structs import replace
+
+from adapters.agent.register import DocumentRegister, RegisterEntry, ReportedStatus
+from adapters.agent.spool import AgentSpool, SendJob, SpooledDelivery
+from adapters.agent.summary import list_removed_offices, summarize_envelope
+from adapters.client import Delivery, Received
+from axis.delivery.status_rules import REGISTERED_STATUSES
+from axis.envelope.values import StatusCode
+
+
+def list_sent_statuses(spool: AgentSpool, entry: RegisterEntry) -> list[ReportedStatus]:
+    """Return this office's statuses about an incoming document, except those that were refused."""
+    statuses = DocumentRegister(spool).list_statuses(entry.id)
+    jobs = (spool.find(SendJob, status.id) for status in statuses)
+    return [each for each, job in zip(statuses, jobs, strict=True) if job and not job.is_refused]
+
+
+def list_sent_codes(spool: AgentSpool, entry: RegisterEntry) -> list[StatusCode]:
+    """Return the codes of :func:`list_sent_statuses`, oldest first."""
+    return [status.code for status in list_sent_statuses(spool, entry)]
+
+
+def list_incoming_changes(spool: AgentSpool, entry: RegisterEntry) -> list[RegisterEntry]:
+    """Return the recalls, updates and replacements of an incoming document, oldest first."""
+    followers = DocumentRegister(spool).list_followers(entry.id)
+    return [each for each in followers if each.direction == "in" and each.summary.is_change]
+
+
+def list_agreed_changes(spool: AgentSpool, entry: RegisterEntry) -> list[RegisterEntry]:
+    """Return the changes of an incoming document that this office has agreed to."""
+    changes = list_incoming_changes(spool, entry)
+    return [each for each in changes if StatusCode.CHANGE_AGREED in list_sent_codes(spool, each)]
+
+
+def is_given_back(spool: AgentSpool, entry: RegisterEntry) -> bool:
+    """Return whether this office has returned a document, or has agreed to its withdrawal."""
+    return StatusCode.REFUSED in list_sent_codes(spool, entry) or any(
+        change.is_withdrawal for change in list_agreed_changes(spool, entry)
+    )
+
+
+def follow_mailbox_item(
+    spool: AgentSpool, known: SpooledDelivery, item: Delivery
+) -> SpooledDelivery:
+    """Return a known delivery with its current data, ready to be received again if it was reopened.
+
+    Call this in the transaction that saves the result. A reopened delivery gets a new folder. It
+    also gets a new register entry, unless the axis only repeats it to restore the order.
+    """
+    register, facts = DocumentRegister(spool), msgspec.to_builtins(item)
+    was_shown = known.target is not None and known.state not in ("kept", "suspect")
+    if not (was_shown and _is_routed_later(item, known.facts)):
+        return replace(known, facts=facts)
+    entry = register.find(known.entry_id)
+    was_given_back = entry is not None and is_given_back(spool, entry)
+    # The time also changes when a parked delivery is released, but then it still counts as fetched.
+    if item.fetched_at is not None and not was_given_back:
+        return replace(known, facts=facts)
+    reopened = SpooledDelivery(
+        id=known.id, facts=facts, about=known.about, arrival=known.arrival, is_reopened=True
+    )
+    # An original always comes first, so the axis never repeats it because of the order.
+    is_later_version = entry is not None and (entry.summary.is_change or item.earlier_package_id)
+    if entry and is_later_version and not entry.is_withdrawal and not was_given_back:
+        return reopened
+    reopened = replace(reopened, arrival=known.arrival + 1)
+    register.close_arrival(known.entry_id, next_arrival=reopened.entry_id, folder=known.target)
+    return reopened
+
+
+def record_arrival(
+    spool: AgentSpool, delivery: SpooledDelivery, received: Received, *, note: str
+) -> None:
+    """Add a received package to the incoming register, or move a repeated version up in it."""
+    register, now = DocumentRegister(spool), datetime.now(UTC)
+    with spool.transaction():
+        entry = register.find(delivery.entry_id)
+        if entry is None:
+            entry = RegisterEntry(
+                id=delivery.entry_id,
+                direction="in",
+                at=now,
+                summary=summarize_envelope(received.envelope),
+                note=note,
+                is_removal=received.delivery.address in list_removed_offices(received.envelope),
+            )
+            register.add(replace(entry, stands_alone=_brings_document(spool, entry)))
+        elif delivery.is_reopened:
+            is_registered = not REGISTERED_STATUSES.isdisjoint(list_sent_codes(spool, entry))
+            if entry.number is None:  # otherwise the printed register has its date of arrival
+                entry = replace(entry, at=now, is_read=is_registered)
+            register.save_and_link(entry)
+
+
+def _brings_document(spool: AgentSpool, entry: RegisterEntry) -> bool:
+    """Return whether a package is an update that contains a document that the office lacks."""
+    summary = entry.summary
+    if summary.action != "update" or entry.is_removal or not summary.attachments:
+        return False
+    targets = DocumentRegister(spool).resolve_references(entry)
+    return all(is_given_back(spool, target) for target in targets)
+
+
+def _is_routed_later(item: Delivery, facts: dict[str, Any]) -> bool:
+    before = facts.get("routed_at")
+    return bool(before and item.routed_at and item.routed_at > datetime.fromisoformat(before))
