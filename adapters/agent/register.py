@@ -268,7 +268,22 @@ class DocumentRegister:
             comment=envelope.description or "",
         )
         self.add_status(entry.id, status)
+        self.request_tracking(entry.id)
         return True
+
+    def request_tracking(self, entry_id: str) -> None:
+        """Make the tracker ask the axis about an outgoing entry in its next round."""
+        with self._spool.transaction():
+            job = self._spool.find(SendJob, entry_id)
+            if job is not None and job.state == "done" and job.package_id is not None:
+                self._spool.put(replace(job, is_stale=True))
+
+    def list_related(self, entry_id: str) -> list[RegisterEntry]:
+        """Return the other copies of an outgoing entry, its changes, and what it changes."""
+        entry = self.find(entry_id)
+        copies = self.find_documents("out", entry.summary.document_id) if entry else []
+        found = (*copies, *self.list_targets(entry_id), *self.list_followers(entry_id))
+        return [each for each in found if each.id != entry_id and each.direction == "out"]
 
     def list_statuses(self, entry_id: str) -> list[ReportedStatus]:
         """Return the statuses about an entry, oldest first."""

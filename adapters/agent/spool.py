@@ -107,6 +107,10 @@ class SendJob(msgspec.Struct, frozen=True, kw_only=True):
     asked_at: float = 0.0  #: when they were reported (seconds since the epoch)
     shown_states: Mapping[str, int] = {}  #: recipient counts by state, as last shown to staff
     notice: str | None = None  #: name of the folder in ``rejected`` that reports failed deliveries
+    #: the state of its document at each recipient, as the HTTP API last described it
+    document_state: tuple[dict[str, Any], ...] = ()
+    tracked_at: float = 0.0  #: when that state was requested (seconds since the epoch)
+    is_stale: bool = False  #: whether something has happened to the document since then
 
     @property
     def is_refused(self) -> bool:
@@ -211,6 +215,11 @@ class AgentSpool:
             (*states, now, limit),
         )
         return [msgspec.json.decode(row[0], type=prepare_struct_type(kind)) for row in rows]
+
+    def has_tracked_jobs(self) -> bool:
+        """Return whether any sent package will be checked again."""
+        query = "select 1 from job where state = 'done' and due < ? limit 1"
+        return self.connection.execute(query, (float("inf"),)).fetchone() is not None
 
     def list_all(self, kind: type[T]) -> list[T]:
         """Return all jobs or all deliveries, newest first."""

@@ -9,6 +9,7 @@ from __future__ import annotations
 import logging
 import math
 import sys
+import time
 from collections.abc import Mapping, Sequence
 from contextlib import suppress
 from datetime import datetime, timedelta
@@ -49,10 +50,13 @@ _BLOCKED_STATES: Final = frozenset({DeliveryState.HELD, DeliveryState.PARKED})
 _MAX_NAMED_RECIPIENTS: Final = 50
 #: Maximum number of packages that one check asks about.
 _MAX_PACKAGES_PER_CHECK: Final = 100
-#: A failed delivery can still be confirmed or reopened, so it is checked at this interval (s).
+#: The axis can reopen a delivery, so an ended one is checked again after this time (s) or later.
 _RECHECK_S: Final = 3600.0
 #: Age of a document after which only its pending deliveries are tracked.
 _MAXIMUM_AGE: Final = timedelta(days=30)
+_TRACKED_FIELDS: Final = (
+    *("told", "shown_states", "notice", "recipients", "document_state", "tracked_at"),
+)
 
 
 def fetch_office_names(
@@ -127,20 +131,31 @@ class DeliveryTracker:
         Raises:
             AxisError: the axis does not answer.
         """
-        jobs = self._select_jobs(now)
-        if not jobs:
+        if not self._spool.has_tracked_jobs():
             return 0
-        pending = {
-            str(sent.package_id): sent.recipient_states
-            for sent in self._client.sent(open_only=True)
-        }
-        changed = [job for job in jobs if pending.get(str(job.package_id)) != job.shown_states]
+        pending = {str(sent.package_id): sent for sent in self._client.sent(open_only=True)}
+        self._resume_tracking(pending)
+        changed = [
+            job
+            for job in self._select_jobs(now)
+            if job.is_stale
+            or (sent := pending.get(str(job.package_id))) is None
+            or sent.recipient_states != job.shown_states
+        ]
         for job in changed[-_MAX_PACKAGES_PER_CHECK:]:  # the newest first, if there is a backlog
             try:
                 self._update_job(job, now)
             except OSError as error:  # a program may have a note open; continue with the others
                 log.warning("could not write a note file", extra={"why": error.strerror})
         return len(changed[-_MAX_PACKAGES_PER_CHECK:])
+
+    def _resume_tracking(self, pending: Mapping[str, Submission]) -> None:
+        """Make the jobs due whose deliveries had ended, but of which one is pending again."""
+        for name in {sent.document_id for sent in pending.values() if sent.document_id}:
+            for job in self._spool.list_by_field(SendJob, "document_id", name):
+                had_ended = job.shown_states and FINAL_STATES.issuperset(job.shown_states)
+                if had_ended and job.package_id in pending:
+                    DocumentRegister(self._spool).request_tracking(job.id)
 
     def _select_jobs(self, now: datetime) -> list[SendJob]:
         """Return the send jobs that are due for a delivery check.
@@ -152,7 +167,8 @@ class DeliveryTracker:
             for job in self._spool.list_due(SendJob, ("done",), now.timestamp()):
                 is_automatic = job.name == StatusCode.ARRIVED and job.report_of and not job.sources
                 is_recent = now - datetime.fromisoformat(job.made_at) < _MAXIMUM_AGE
-                is_tracked = is_recent or not FINAL_STATES.issuperset(job.shown_states)
+                has_ended = FINAL_STATES.issuperset(job.shown_states)
+                is_tracked = is_recent or job.is_stale or not has_ended
                 if job.package_id is not None and is_tracked and not is_automatic:
                     jobs.append(job)
                 else:
@@ -160,6 +176,8 @@ class DeliveryTracker:
         return jobs
 
     def _update_job(self, job: SendJob, now: datetime) -> None:
+        started_at, register = time.time(), DocumentRegister(self._spool)
+        statuses = len(register.list_statuses(job.id))
         try:
             sent = self._client.verdict(UUID(job.package_id), job.sha256)
         except ProblemError as error:
@@ -170,13 +188,21 @@ class DeliveryTracker:
         states = sent.recipient_states
         if states != job.shown_states:
             job = self._write_notes(job, sent)
-        job = replace(job, recipients=list_recipient_states(sent))
-        if not FINAL_STATES.issuperset(states):
-            self._save_job(job, due=0.0)
-        elif _FAILED_STATES.isdisjoint(states):
-            self._save_job(job, due=math.inf)
-        else:
-            self._save_job(job, due=now.timestamp() + _RECHECK_S)
+        state = tuple(sent.document["recipients"]) if sent.document else ()
+        due = 0.0
+        if FINAL_STATES.issuperset(states):
+            age_s = (now - datetime.fromisoformat(job.made_at)).total_seconds()
+            if not _FAILED_STATES.isdisjoint(states):
+                due = now.timestamp() + _RECHECK_S
+            else:
+                due = math.inf if job.report_of else now.timestamp() + max(_RECHECK_S, age_s)
+        with self._spool.transaction():
+            for entry in register.list_related(job.id) if state != job.document_state else ():
+                register.request_tracking(entry.id)
+            tracked = {"document_state": state, "tracked_at": started_at}
+            self._save_job(replace(job, recipients=list_recipient_states(sent), **tracked), due=due)
+            if len(register.list_statuses(job.id)) != statuses:  # one has arrived meanwhile
+                register.request_tracking(job.id)
 
     def _write_notes(self, job: SendJob, sent: Submission) -> SendJob:
         """Write a package's delivery states to files for staff and return the updated job."""
@@ -241,8 +267,8 @@ class DeliveryTracker:
     def _save_job(self, job: SendJob, *, due: float) -> None:
         with self._spool.transaction():  # the VXP API saves other fields of the same job
             current = self._spool.find(SendJob, job.id) or job
-            tracked = {"told": job.told, "shown_states": job.shown_states, "notice": job.notice}
-            self._spool.put(replace(current, recipients=job.recipients, **tracked), due=due)
+            tracked = {name: getattr(job, name) for name in _TRACKED_FIELDS}
+            self._spool.put(replace(current, is_stale=False, **tracked), due=due)
             DocumentRegister(self._spool).refresh_rank(job.id)
 
 

@@ -47,12 +47,13 @@ def _show_register(request: MailboxRequest) -> Response:
 
 
 def _show_document(request: MailboxRequest) -> Response:
-    request.agent.tracking_requested.set()
     register, entry = request.register, request.get_entry("out")
+    register.request_tracking(entry.id)
+    request.agent.tracking_requested.set()
     progress = load_outgoing_progress(request.spool, entry)
     reached = [NamedOffice(each.code, each.name) for each in progress.recipients]
     followers = register.list_followers(entry.id)
-    changes = [each for each in followers if each.direction == "out"]
+    changes = [load_outgoing_progress(request.spool, e) for e in followers if e.direction == "out"]
     return render_page(
         request,
         "outgoing_document.html",
@@ -61,7 +62,8 @@ def _show_document(request: MailboxRequest) -> Response:
         names=find_office_names(request, [*reached, *entry.summary.recipients]),
         causes=DELIVERY_CAUSES,
         has_new_problems=register.has_new_problems(entry),
-        changes=[load_outgoing_progress(request.spool, each) for each in changes],
+        changes=changes,
+        answers=[(c.entry.summary.action, {r.code: r for r in c.recipients}) for c in changes],
         related=[*register.list_targets(entry.id), *(e for e in followers if e.direction == "in")],
         files=_list_files(request, entry),
     )

@@ -16,8 +16,9 @@ from adapters.agent.arrivals import (
 )
 from adapters.agent.register import DocumentRegister, RegisterEntry, ReportedStatus
 from adapters.agent.spool import AgentSpool, SendJob
+from axis.delivery.document_state import ReceptionState
 from axis.delivery.states import DeliveryState
-from axis.delivery.status_rules import REGISTERED_STATUSES
+from axis.delivery.status_rules import REGISTERED_STATUSES, ChangeKind, ChangeOutcome
 from axis.envelope.values import StatusCode
 
 _STATE_BY_DELIVERY: Final[Mapping[str, str]] = {
@@ -28,6 +29,18 @@ _STATE_BY_DELIVERY: Final[Mapping[str, str]] = {
     DeliveryState.EXPIRED: "failed",
     DeliveryState.UNDELIVERABLE: "failed",
     DeliveryState.RECALLED: "recalled",
+}
+_STATE_BY_RECEPTION: Final[Mapping[str, str]] = {
+    ReceptionState.RECEIVED: "delivered",
+    ReceptionState.IN_TRANSIT: "moving",
+    ReceptionState.STUCK: "blocked",
+    ReceptionState.FAILED: "failed",
+    ReceptionState.RETURNED: "02",
+    ReceptionState.RECALLED: "recalled",
+}
+_STATE_BY_OUTCOME: Final[Mapping[str, str]] = {
+    ChangeOutcome.AGREED: "15",
+    ChangeOutcome.REFUSED: "16",
 }
 #: States that are listed before all others.
 _PROBLEM_STATES: Final = ("failed", "02", "16", "blocked", "pending")
@@ -63,28 +76,82 @@ class OutgoingProgress:
 
 
 def load_outgoing_progress(spool: AgentSpool, entry: RegisterEntry) -> OutgoingProgress:
-    """Return the state at each recipient. For a change, this is the outcome of the request."""
+    """Return the state at each recipient. For a change, this is the outcome of the request.
+
+    The states are those that the axis has last reported. A status is shown from its own arrival,
+    because it carries the recipient's comment.
+    """
     register, job = DocumentRegister(spool), spool.find(SendJob, entry.id)
     assert job is not None  # noqa: S101  an entry is saved together with its job
-    recipients = _list_deliveries(job)
-    if entry.summary.is_change and job.package_id is not None:
-        for target in register.list_targets(entry.id):
-            earlier = _list_deliveries(spool.find(SendJob, target.id) or job)
-            recipients |= _list_open_requests(entry, recipients, earlier)
-    for status in register.list_statuses(entry.id):
+    recipients, statuses = _list_deliveries(job), register.list_statuses(entry.id)
+    related = [(each, register.list_statuses(each.id)) for each in register.list_related(entry.id)]
+    arrived = [*(status for _, found in related for status in found), *statuses]
+    details = {
+        (r.code, r.state): r for r in (*recipients.values(), *map(_describe_status, arrived))
+    }
+    # A successor reports under its own code.
+    foreign = {each.state: each for each in details.values() if each.code not in recipients}
+    for code, state in _list_reported_states(spool, entry, job).items():
+        if found := details.get((code, state)) or foreign.get(state):
+            recipients[code] = replace(found, code=code)
+        elif not state.isdigit():
+            recipients[code] = RecipientProgress(code=code, state=state)
+        elif code not in recipients:
+            recipients[code] = RecipientProgress(code=code, state="delivered")
+
+    def is_reported(status: ReportedStatus) -> bool:
+        return bool(job.document_state) and status.at.timestamp() < job.tracked_at
+
+    for status in statuses:
         known = recipients.get(status.office)
+        if is_reported(status) and (known or not entry.summary.is_change):
+            continue
         if status.code is not StatusCode.ARRIVED:
             recipients[status.office] = _describe_status(status)
         elif known is not None and known.state == "moving":
             recipients[status.office] = replace(known, state="delivered", at=status.at)
-    for change in register.list_followers(entry.id):
-        for status in register.list_statuses(change.id) if change.summary.is_change else ():
-            if status.code is StatusCode.CHANGE_AGREED and change.summary.action != "update":
-                state = _STATE_AFTER_CHANGE[change.summary.action]
-                recipients[status.office] = replace(_describe_status(status), state=state)
+    for change, answers in related if entry.is_document else ():
+        state = _STATE_AFTER_CHANGE.get(change.summary.action)
+        for status in answers if state and change.at > entry.at else ():
+            if status.code is StatusCode.CHANGE_AGREED and not is_reported(status):
+                recipients[status.office] = replace(_describe_status(status), state=str(state))
     order = {state: index for index, state in enumerate(_PROBLEM_STATES)}
     listed = sorted(recipients.values(), key=lambda each: order.get(each.state, len(order)))
     return OutgoingProgress(entry=entry, job=job, recipients=listed)
+
+
+def _list_reported_states(spool: AgentSpool, entry: RegisterEntry, job: SendJob) -> dict[str, str]:
+    """Return by address what the axis has reported about a document, or about a change."""
+    states: dict[str, str] = {}
+    if not entry.summary.is_change or entry.is_document:
+        for recipient in job.document_state:
+            states |= dict.fromkeys(recipient["addresses"], _name_reception(recipient))
+    if not entry.summary.is_change:
+        return states
+    targets = (spool.find(SendJob, t.id) for t in DocumentRegister(spool).list_targets(entry.id))
+    deliveries = _list_deliveries(job)
+    for source in sorted(filter(None, (job, *targets)), key=lambda each: each.tracked_at):
+        for recipient in source.document_state:
+            for request in recipient["requests"]:
+                if request["package_id"] != job.package_id:
+                    continue
+                outcome = _STATE_BY_OUTCOME.get(request["outcome"], request["outcome"])
+                for code in recipient["addresses"]:
+                    is_on_its_way = code in deliveries and deliveries[code].state != "delivered"
+                    is_further = states.get(code) in REGISTERED_STATUSES  # with the replacement
+                    if not is_further and not (outcome == "pending" and is_on_its_way):
+                        states[code] = outcome
+    return states
+
+
+def _name_reception(recipient: Mapping[str, Any]) -> str:
+    if recipient["reception"] != ReceptionState.RECEIVED:
+        return _STATE_BY_RECEPTION[recipient["reception"]]
+    for request in recipient["requests"]:
+        if (request["kind"], request["outcome"]) == (ChangeKind.REPLACE, ChangeOutcome.AGREED):
+            return "replaced"
+    code = recipient["status_code"]
+    return code if code in REGISTERED_STATUSES else "delivered"
 
 
 def _list_deliveries(job: SendJob) -> dict[str, RecipientProgress]:
@@ -112,25 +179,6 @@ def _describe_status(status: ReportedStatus) -> RecipientProgress:
         comment=status.comment,
         at=status.at,
     )
-
-
-def _list_open_requests(
-    change: RegisterEntry,
-    deliveries: Mapping[str, RecipientProgress],
-    earlier: Mapping[str, RecipientProgress],
-) -> dict[str, RecipientProgress]:
-    """Return the outcome of a change at each earlier recipient, before that recipient answers."""
-    found = {}
-    for code, original in earlier.items():
-        own = deliveries.get(code)
-        is_addressed = own is not None or any(o.code == code for o in change.summary.recipients)
-        if original.state == "recalled" and (is_addressed or change.summary.action == "update"):
-            found[code] = RecipientProgress(code=code, state="stopped")
-        elif original.state == "failed" and own is None and is_addressed:
-            found[code] = RecipientProgress(code=code, state="moot")
-        elif own is not None and own.state == "delivered":
-            found[code] = replace(own, state="moot" if original.state == "failed" else "pending")
-    return found
 
 
 def get_incoming_state(spool: AgentSpool, entry: RegisterEntry) -> str:

@@ -4,11 +4,13 @@ from __future__ import annotations
 
 import json
 import shutil
-from datetime import UTC, datetime, timedelta
+from datetime import UTC, datetime
 
 import pytest
 from click.testing import CliRunner
 
+from adapters.agent.outbox import SENT_PACKAGE_NAME
+from adapters.agent.web.progress import load_outgoing_progress
 from adapters.client import Delivery
 from axis.delivery.states import DeliveryEvent
 from axis.delivery.transitions import apply_event
@@ -18,8 +20,9 @@ from axis.store.deliveries import lock_deliveries, save_deliveries
 from axis.store.engine import transaction
 from cli import axis
 from tests.adapters.agent.commands import UNSERVED
+from tests.adapters.agent.exchanges import list_entries, receive, report, submit, track
 from tests.adapters.agent.outbox_files import WHOLE, text_of
-from tests.support.agent import FORM, Office, is_done
+from tests.support.agent import FORM, Office, is_done, states
 from tests.support.documents import H41
 from tests.support.running_axis import Running
 
@@ -28,11 +31,6 @@ def send_letter(office: Office, form: str = FORM) -> None:
     office.drop("a.pdf", WHOLE)
     office.drop("a.toml", form)
     office.send(until=lambda: bool(office.names("sent")) and not office.names("outbox"))
-
-
-def track(office: Office, *, hours: int = 0) -> int:
-    with office.agent.open_tracker() as tracker:
-        return tracker.check(datetime.now(UTC) + timedelta(hours=hours))
 
 
 def list_codes(office: Office) -> list[str]:
@@ -92,7 +90,7 @@ def test_a_delivery_that_ends_is_reported_until_it_is_confirmed_after_all(
         client.confirm(delivery)
     track(sender, hours=2)
     assert (sender.names("rejected"), list_codes(sender)) == ([], [])
-    assert track(sender, hours=4) == 0
+    assert track(sender, hours=3) == 0
 
 
 def test_a_held_delivery_is_shown_but_is_no_failure(sender: Office) -> None:
@@ -138,3 +136,25 @@ def test_a_status_that_is_not_delivered_is_reported_to_its_author(
             client.refuse(delivery, "không đọc được")
     track(receiver)
     assert "trang-thai 03" in receiver.only("rejected").name
+
+
+def test_the_outgoing_register_follows_a_delivery_that_the_axis_reopens(
+    sender: Office, receiver: Office, world: Running
+) -> None:
+    def read_states(*, statuses: int) -> list[str]:
+        sender.take(until=lambda: states(sender) == ["done"] * statuses)
+        track(sender)
+        with sender.agent.open_spool() as spool:
+            (entry,) = list_entries(sender, "out")
+            return [each.state for each in load_outgoing_progress(spool, entry).recipients]
+
+    send_letter(sender)
+    report(receiver, *receive(receiver, 1), "02")
+    assert read_states(statuses=2) == ["02"]
+    assert track(sender) == 0
+    submit(world, (sender.only("sent") / SENT_PACKAGE_NAME).read_bytes())
+    assert read_states(statuses=2) == ["moving"]
+    (folder,) = receive(receiver, 2)
+    assert read_states(statuses=3) == ["delivered"]
+    report(receiver, folder, "03")
+    assert read_states(statuses=4) == ["03"]
