@@ -19,6 +19,7 @@ from axis.delivery.states import DeliveryState
 from axis.delivery.tasks import COMPLETED_STATUS
 from axis.envelope.types.rules import MessageTypeRules, RankingRules
 from axis.store.directory import find_successors
+from axis.store.reports import build_arrival_filter
 from axis.store.tables.delivery import DELIVERY, PACKAGE
 from axis.store.tables.types import MESSAGE, STORY
 from axis.store.types import select_type_roles
@@ -35,6 +36,7 @@ _ASSIGNMENT_COLUMNS: Final = (
     DELIVERY.c.confirmed_at,
     MESSAGE.c.due_at,
     MESSAGE.c.sender_office,
+    build_arrival_filter().label("has_arrived"),
 )
 
 
@@ -55,6 +57,7 @@ class OfficeAssignment:
     answered_at: datetime | None = None  #: the completion time, by the rules of the type
     revision: int | None = None  #: the revision of the last answer
     documents: int = 0  #: documents from this office that belong to the same case
+    has_arrived: bool = True  #: whether the request has reached the office's mailbox
 
 
 def select_assignments(
@@ -202,6 +205,7 @@ class _AssignmentReader:
                 asked_at=row.routed_at,
                 due_at=extended[-1] if extended else row.due_at,
                 asked_due_at=row.due_at,
+                has_arrived=row.has_arrived,
                 answered_at=_get_completion_time(
                     self._rules, row, answer, completed.get(row.id), self._as_of
                 ),
@@ -325,6 +329,7 @@ def _list_implicit_assignments(
             asked_at=row.routed_at,
             due_at=row.due_at,
             asked_due_at=row.due_at,
+            has_arrived=row.has_arrived,
             answered_at=_get_completion_time(rules, row, None, completed.get(row.id), as_of),
         )
 

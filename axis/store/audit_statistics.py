@@ -11,6 +11,7 @@ import sqlalchemy as sa
 
 from axis import VIETNAM_TIMEZONE
 from axis.delivery.tasks import OfficeTask, count_document_outcomes
+from axis.store.reports import build_incoming_filter
 from axis.store.tables.delivery import DELIVERY, PACKAGE
 
 
@@ -20,7 +21,8 @@ class OfficeAuditCounts:
 
     accepted: int = 0
     refused: int = 0
-    deliveries: Counter[str] = field(default_factory=Counter)  #: by state
+    deliveries: Counter[str] = field(default_factory=Counter)  #: of all message types, by state
+    incoming: Counter[str] = field(default_factory=Counter)  #: as in the period reports, by state
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -94,6 +96,10 @@ def select_audit_statistics(
             deliveries[str(state)] += count
             if reason is not None:
                 held[reason] += count
+    incoming = _build_delivery_query(build_incoming_filter(connection, begin, end, now))
+    for office_id, state, _, count in connection.execute(incoming):
+        if includes(office_id):
+            offices[office_id].incoming[str(state)] += count
     kept, missed = count_document_outcomes(t for t in tasks if includes(t.package.sender_office))
     return AuditStatistics(
         days=dict(sorted(days.items())),

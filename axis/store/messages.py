@@ -210,16 +210,13 @@ def list_undelivered_messages(
             package_id=row.id,
             facts={},
         )
-    later = PACKAGE.alias("later")
     refused = (
         sa.select(PACKAGE)
         .where(
             PACKAGE.c.kind == name,
             PACKAGE.c.accepted.is_(False),
             PACKAGE.c.decided_at >= sa.literal(refused_since, PACKAGE.c.decided_at.type),
-            ~sa.exists().where(
-                later.c.document_id == PACKAGE.c.document_id, later.c.kind == name, later.c.accepted
-            ),
+            ~_build_resent_filter(),
         )
         .order_by(PACKAGE.c.decided_at, PACKAGE.c.id)
     )
@@ -272,28 +269,40 @@ def count_refused_packages(
         until: end of the period, excluded.
         as_of: packages accepted after this time do not count.
     """
-    later, at = PACKAGE.alias("later"), PACKAGE.c.decided_at
+    at = PACKAGE.c.decided_at
     query = sa.select(
-        PACKAGE.c.kind, PACKAGE.c.sender, PACKAGE.c.refusal, PACKAGE.c.document_id
+        PACKAGE.c.kind, PACKAGE.c.sender, PACKAGE.c.refusal, PACKAGE.c.document_id, PACKAGE.c.sign
     ).where(
         PACKAGE.c.accepted.is_(False),
         at >= sa.literal(since, at.type),
         at < sa.literal(until, at.type),
         PACKAGE.c.kind.in_(kinds),
-        ~sa.exists().where(
-            later.c.document_id == PACKAGE.c.document_id,
-            later.c.kind == PACKAGE.c.kind,
-            later.c.accepted,
-            later.c.decided_at <= sa.literal(as_of, at.type),
-        ),
+        ~_build_resent_filter(as_of),
     )
     # A message that was refused several times counts once, with the last reason.
-    found: dict[tuple[str, str, str], tuple[str, str, str]] = {}
+    found: dict[tuple[str, ...], tuple[str, str, str]] = {}
     for number, row in enumerate(connection.execute(query.order_by(at))):
         code, sender = row.refusal["code"], row.sender or ""
         if code != "order.revision-known":  # otherwise an accepted message has the same content
-            found[row.kind, sender, row.document_id or str(number)] = (row.kind, sender, code)
+            key = (row.kind, sender, row.document_id or str(number), row.sign)
+            found[key] = (row.kind, sender, code)
     return [
         RefusedPackageCount(type=kind, sender=sender, code=code, packages=packages)
         for (kind, sender, code), packages in sorted(Counter(found.values()).items())
     ]
+
+
+def _build_resent_filter(as_of: datetime | None = None) -> sa.Exists:
+    """Build the condition that the message in a refused package was accepted in another package.
+
+    A DocumentId can be reused, so the sender and the number must match too, if they were readable.
+    """
+    c, other = PACKAGE.c, PACKAGE.alias("other").c
+    return sa.exists().where(
+        other.document_id == c.document_id,
+        other.kind == c.kind,
+        other.accepted,
+        sa.or_(other.sender == c.sender, c.sender.is_(None) & (other.system_id == c.system_id)),
+        sa.or_(other.sign == c.sign, c.sign.is_(None)),
+        sa.true() if as_of is None else other.decided_at <= as_of,
+    )

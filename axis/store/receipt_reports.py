@@ -13,7 +13,7 @@ from axis.delivery.states import DeliveryState
 from axis.delivery.status_rules import list_receiver_statuses
 from axis.envelope.values import BusinessType
 from axis.store.bulk import is_postgresql
-from axis.store.reports import build_routed_filter, build_seconds_between
+from axis.store.reports import build_arrival_filter, build_routed_filter, build_seconds_between
 from axis.store.tables.delivery import DELIVERY, PACKAGE
 from axis.store.tables.documents import DOCUMENT_LINK
 
@@ -49,7 +49,10 @@ def count_receipt_reports(
     """
     c, link, statuses = DELIVERY.c, DOCUMENT_LINK.c, _select_first_statuses(begin, as_of)
     is_exempt = sa.and_(c.state.in_([state.value for state in _EXEMPT_STATES]), c.ended_at <= as_of)
-    arrived, reported = sa.func.min(c.routed_at), sa.func.min(statuses.c.at)
+    former = statuses.alias("former")  # a redirection by a peer keeps the earlier statuses
+    is_kept = sa.and_(former.c.about_delivery_id == c.redirect_of, c.status_code.is_not(None))
+    arrived = sa.func.min(c.routed_at)
+    reported = sa.func.min(sa.func.coalesce(former.c.at, statuses.c.at))
     documents = (
         sa.select(
             c.office_id,
@@ -59,8 +62,9 @@ def count_receipt_reports(
         .join(PACKAGE, PACKAGE.c.id == c.package_id)
         .outerjoin(DOCUMENT_LINK, sa.and_(link.package_id == c.package_id, link.is_part))
         .outerjoin(statuses, statuses.c.about_delivery_id == c.id)
+        .outerjoin(former, is_kept)
         .where(build_routed_filter(connection, begin, end, as_of))
-        .where(PACKAGE.c.business_type.in_(_REPORTED_TYPES), c.system_id.is_not(None))
+        .where(PACKAGE.c.business_type.in_(_REPORTED_TYPES), build_arrival_filter())
         .where(sa.not_(sa.func.coalesce(is_exempt, sa.false())))
         .group_by(sa.func.coalesce(link.document_id, c.package_id), c.office_id)
         .subquery()
@@ -73,14 +77,14 @@ def count_receipt_reports(
         yield ReceiptReportCount(office_id, first + day * _DAY, reported_by, count)
 
 
-def _select_first_statuses(begin: datetime, as_of: datetime) -> sa.Subquery:
+def _select_first_statuses(begin: datetime, as_of: datetime) -> sa.CTE:
     c = PACKAGE.c
     return (
         sa.select(c.about_delivery_id, sa.func.min(c.received_at).label("at"))
         .where(c.decided_at >= begin, c.decided_at <= as_of, c.accepted)
         .where(c.status_code.in_(list(list_receiver_statuses())))
         .group_by(c.about_delivery_id)
-        .subquery()
+        .cte("first_status")
     )
 
 

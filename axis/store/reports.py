@@ -5,7 +5,7 @@ from __future__ import annotations
 import zlib
 from collections.abc import Collection, Iterator, Mapping, Sequence
 from dataclasses import dataclass
-from datetime import datetime, timedelta
+from datetime import date, datetime, timedelta
 from typing import Any, Final
 
 import sqlalchemy as sa
@@ -43,6 +43,8 @@ class ReportDeliveryRow:
     received_at: datetime
     routed_at: datetime
     confirmed_at: datetime | None
+    issued_on: date | None = None
+    has_arrived: bool = True  #: whether it has reached the office's mailbox
 
 
 def list_report_deliveries(
@@ -91,6 +93,8 @@ def list_report_deliveries(
             DELIVERY.c.routed_at,
             DELIVERY.c.confirmed_at,
             DELIVERY.c.ended_at,
+            PACKAGE.c.issued_on,
+            build_arrival_filter().label("has_arrived"),
         )
         .join(PACKAGE, PACKAGE.c.id == DELIVERY.c.package_id)
         .where(period, PACKAGE.c.kind.in_(kinds))
@@ -124,7 +128,7 @@ class SentDocumentCount:
     weak: str | None
     changes: bool  #: recalls, updates and replacements
     late: bool | None  #: None if the day of signing is not among ``mornings``
-    signed: str  #: if ``late`` is None, the text between the first two commas of DocumentId
+    signed: str  #: if ``late`` is None, the date of issue in the format of DocumentId
     documents: int
 
 
@@ -154,17 +158,20 @@ def count_sent_documents(
         begin: start of the period.
         end: end of the period, excluded.
         as_of: ignore everything after this time.
-        mornings: day of signing, as written in DocumentId → the latest time at which a document
+        mornings: date of issue, in the format of DocumentId → the latest time at which a document
             signed on that day is sent in time.
     """
     c = PACKAGE.c
     before_end = c.decided_at < min(end, as_of)
+    # Early releases stored the date of issue only within the DocumentId.
     if connection.dialect.name == "sqlite":
+        issued: sa.ColumnElement[Any] = sa.func.replace(c.issued_on, "-", "/")
         comma = sa.func.instr(c.document_id, ",")
         signed: sa.ColumnElement[Any] = sa.func.substr(c.document_id, comma + 1, 10)
     else:
+        issued = sa.func.to_char(c.issued_on, "YYYY/MM/DD")
         signed = sa.func.left(sa.func.split_part(c.document_id, ",", 2), 10)
-    known = sa.func.coalesce(signed, "")
+    known = sa.func.coalesce(issued, signed, "")
     late = sa.case(
         *(
             (known == day, c.received_at > sa.literal(morning, _TIMESTAMP_TYPE))
@@ -205,10 +212,7 @@ def count_sent_deliveries(
     query = (
         sa.select(PACKAGE.c.sender_office, sa.func.count())
         .join(DELIVERY, DELIVERY.c.package_id == PACKAGE.c.id)
-        .where(
-            build_routed_filter(connection, begin, end, as_of),
-            sa.not_(_build_redirected_filter(as_of)),
-        )
+        .where(build_incoming_filter(connection, begin, end, as_of))
         .group_by(PACKAGE.c.sender_office)
     )
     return {row[0]: row[1] for row in connection.execute(query)}
@@ -254,7 +258,7 @@ def count_delivery_outcomes(
         (sa.and_(confirmed, in_time), OUTCOME_ON_TIME),
         (confirmed, OUTCOME_LATE),
         (ended, c.state),
-        (overdue, OUTCOME_OVERDUE),
+        (sa.and_(overdue, build_arrival_filter()), OUTCOME_OVERDUE),
         else_=OUTCOME_IN_PROGRESS,
     )
     bucket = sa.case(
@@ -293,6 +297,14 @@ def build_routed_filter(
     return sa.and_(
         c.routed_at >= begin, c.routed_at < min(end, as_of), _build_document_filter(connection)
     )
+
+
+def build_incoming_filter(
+    connection: sa.Connection, begin: datetime, end: datetime, as_of: datetime
+) -> sa.ColumnElement[bool]:
+    """Build an SQL condition for the deliveries that reports call incoming or outgoing."""
+    routed = build_routed_filter(connection, begin, end, as_of)
+    return sa.and_(routed, sa.not_(_build_redirected_filter(as_of)))
 
 
 def build_arrival_filter() -> sa.ColumnElement[bool]:

@@ -140,6 +140,8 @@ def _write_audit_export(
             who=visit.person.name,
             max_rows=MAX_ROWS,
             progress=progress,
+            # People open a workbook on its own, so its name must say what it is.
+            stem=folder.name if order.form == "xlsx" else "part",
         )
     return Path(shutil.make_archive(str(folder), "zip", folder.parent, folder.name))
 

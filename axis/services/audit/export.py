@@ -70,6 +70,7 @@ class _ExportParameters:
     part_rows: int
     lang: Lang | None
     max_rows: int | None
+    stem: str
 
     @property
     def identity(self) -> str:
@@ -104,6 +105,7 @@ def export_audit_rows(
     who: str | None = None,
     max_rows: int | None = None,
     progress: ProgressCallback = lambda done, size: None,
+    stem: str = "part",
 ) -> AuditExport:
     """Export signed ledger entries for an auditor and record the export in the ledger.
 
@@ -124,6 +126,7 @@ def export_audit_rows(
         who: the auditor's console account; default: the operating system account.
         max_rows: the maximum number of rows.
         progress: called with the number of processed entries and the total.
+        stem: the beginning of the names of the files with the rows.
 
     Raises:
         AxisError: ``audit.not-an-auditor``: the account or the database user is not authorised.
@@ -167,6 +170,7 @@ def export_audit_rows(
         part_rows=part_rows,
         lang=earlier.lang if earlier else lang,
         max_rows=max_rows,
+        stem=stem,
     )
     signer, sealer = load_export_signer(settings, year), create_export_sealer(settings)
     # 2. Resume an interrupted run of the same export; complete parts are kept.
@@ -225,7 +229,7 @@ def _write_part_files(
     """
     start = files[-1].until if files else 0
     while start < parameters.size:
-        name = f"part-{len(files):05}.{parameters.format}"
+        name = f"{parameters.stem}-{len(files):05}.{parameters.format}"
         counter = _RowCounter(islice(source, parameters.part_rows))
         EXPORT_WRITERS[parameters.format](folder / f".{name}", counter, layout)
         if not counter.count and files:

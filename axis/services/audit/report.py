@@ -25,10 +25,12 @@ from axis.formats.reports.document import (
     format_value,
 )
 from axis.services.audit.labels import describe_value
+from axis.services.reports.columns import DAILY_COLUMNS_BY_KEY
 from axis.services.reports.locations import OfficeSnapshot
 from axis.services.reports.presentation import (
     PROVINCE_HEADING,
     PROVINCE_SUMMARY_TITLE,
+    build_key_figures,
     capitalize_first,
     choose_text,
     describe_scope,
@@ -47,24 +49,25 @@ _SUBJECT: Final = (
 )
 _ACCEPTED, _REFUSED = ("Tiếp nhận", "Accepted"), ("Từ chối", "Refused")
 _PACKAGES, _DELIVERIES = ("Số gói tin", "Packages"), ("Số lượt", "Deliveries")
-_RECEIVED: Final = ("Đã nhận", "Received")
 _UNKNOWN_SENDER: Final = ("Không xác định được nơi gửi", "Unidentified senders")
 _OFFICE_HEADINGS: Final = (
     ("Gói tin được tiếp nhận", "Packages accepted"),
     ("Gói tin bị từ chối", "Packages refused"),
-    ("Lượt đến", "Incoming deliveries"),
-    _RECEIVED,
-    ("Chưa nhận", "Pending"),
-    ("Kết thúc khác", "Ended otherwise"),
+    *(
+        (DAILY_COLUMNS_BY_KEY[key].vi, DAILY_COLUMNS_BY_KEY[key].en)
+        for key in ("arose", "delivered", "left", "ended")
+    ),
 )
 _SUMMARY_NOTE: Final = (
     (
-        "Gói tin được tính cho nơi gửi; lượt chuyển phát được tính cho nơi nhận. Kết thúc khác gồm "
-        "các lượt bị thu hồi, bị từ chối, được chuyển hướng, quá hạn chuyển phát hoặc bị hủy."
+        "Gói tin mọi loại được tính cho nơi gửi. Lượt đến chỉ gồm văn bản, như trong báo cáo tuần; "
+        "không gồm gói tin trạng thái và lượt đã chuyển hướng. Kết thúc khác gồm các lượt bị thu "
+        "hồi, bị từ chối, quá hạn chuyển phát hoặc bị hủy."
     ),
     (
-        "Packages are counted for their sender, and deliveries for their recipient. A delivery has "
-        "ended otherwise if it was recalled, refused, redirected or cancelled, or if it expired."
+        "Packages of all types are counted for their sender. As in the weekly report, incoming "
+        "deliveries are those of documents, without statuses and redirected deliveries. A delivery "
+        "has ended otherwise if it was recalled, refused or cancelled, or if it expired."
     ),
 )
 
@@ -119,9 +122,15 @@ def build_audit_document(report: AuditReport, letterhead: Letterhead, lang: Lang
             *describe_scope(report.scope, lang),
             choose_text(time, lang),
         ],
-        sections=[_build_summary(report, lang), *details],
+        sections=[*_build_key_figures(report, lang), _build_summary(report, lang), *details],
         data_sheets=_build_data_sheets(report, details, lang),
     )
+
+
+def _build_key_figures(report: AuditReport, lang: Lang) -> list[Section]:
+    headings = (choose_text(heading, lang) for heading in _OFFICE_HEADINGS)
+    figures = zip(headings, _sum_counts(report.lines), strict=True)
+    return [build_key_figures(figures, lang)] if report.lines else []
 
 
 def _build_summary(report: AuditReport, lang: Lang) -> Section:
@@ -149,7 +158,7 @@ def _sum_counts(lines: Sequence[AuditReportLine]) -> list[int]:
     """Return the values of the columns in ``_OFFICE_HEADINGS``."""
     states: Counter[str] = Counter()
     for line in lines:
-        states.update(line.counts.deliveries)
+        states.update(line.counts.incoming)
     received = states[DeliveryState.CONFIRMED]
     final = sum(states[state] for state in FINAL_STATES)
     return [
@@ -206,7 +215,10 @@ def _build_count_sections(report: AuditReport, lang: Lang) -> list[Section]:
             ((_describe_refusal(code, lang), n) for code, n in statistics.refusals.items()),
         ),
         build(
-            ("Lượt chuyển phát theo trạng thái", "Deliveries by state"),
+            (
+                "Lượt chuyển phát mọi loại gói tin theo trạng thái",
+                "Deliveries of all message types by state",
+            ),
             ("Trạng thái", "State"),
             _DELIVERIES,
             ((_describe_state(name, lang), n) for name, n in statistics.deliveries.items()),
@@ -323,8 +335,6 @@ def _describe_refusal(code: str, lang: Lang) -> str:
 
 
 def _describe_state(name: str, lang: Lang) -> str:
-    if name == DeliveryState.CONFIRMED:
-        return choose_text(_RECEIVED, lang)
     if name not in list(DeliveryState):
         return name
     return DELIVERY_STATE_LABELS[DeliveryState(name)][lang == "vi"]

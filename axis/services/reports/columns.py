@@ -82,8 +82,8 @@ SENT_COLUMNS: Final = ColumnGroup(
             "undated",
             "Không rõ ngày ký",
             "Undated",
-            "văn bản không có ngày ký trong mã văn bản (DocumentId)",
-            "documents whose DocumentId contains no date",
+            "văn bản không có ngày ban hành",
+            "documents without a date of issue",
         ),
         _make_column(
             "strong",
@@ -153,15 +153,15 @@ RECEIVED_COLUMNS: Final = ColumnGroup(
             "not_taken",
             "Quá hạn chưa nhận",
             "Overdue, not received",
-            "văn bản đã quá hạn và chưa được nhận tại thời điểm chốt số liệu",
-            "overdue deliveries that were still unconfirmed when the report was closed",
+            "văn bản trong hộp thư đã quá hạn và chưa được nhận tại thời điểm chốt số liệu",
+            "overdue deliveries in the mailbox that were unconfirmed when the report was closed",
         ),
         _make_column(
             "under_way",
             "Chưa đến hạn",
             "Not due yet",
-            "văn bản chưa nhận nhưng còn trong hạn; chỉ có trong số liệu tạm tính",
-            "unconfirmed deliveries that are not due yet (provisional reports only)",
+            "văn bản chưa nhận nhưng còn trong hạn, kể cả văn bản bị giữ lại, chưa vào hộp thư",
+            "unconfirmed deliveries that are not due yet, including held and parked ones",
         ),
         _make_column(
             "recalled",
@@ -234,8 +234,8 @@ DUE_DATE_COLUMNS: Final = ColumnGroup(
         ),
         _make_column(
             "awaited",
-            "Chưa đến hạn",
-            "Not due yet",
+            "Chưa đến hạn trả lời",
+            "Answer not due yet",
             "văn bản chưa trả lời nhưng còn trong hạn; chỉ có trong số liệu tạm tính",
             "unanswered tasks that are not due yet (provisional reports only)",
         ),
@@ -276,8 +276,8 @@ PDF_SIGNATURE_COLUMNS: Final = ColumnGroup(
         ),
         _make_column(
             "pdf_unsigned",
-            "Không ký số",
-            "Unsigned",
+            "Tệp không ký số",
+            "Unsigned file",
             "tệp PDF không có chữ ký số",
             "PDF files that have no signature",
         ),
@@ -430,15 +430,18 @@ DAILY_COLUMNS: Final = ColumnGroup(
         ),
         _make_column(
             "overdue",
-            "Quá hạn chưa nhận",
-            "Overdue, not received",
-            "số lượt còn tồn, kể cả từ các ngày trước, đã quá hạn nhận: 12 giờ trưa ngày làm "
-            "việc tiếp theo hoặc thời gian quy định đối với văn bản khẩn",
-            "pending deliveries of any day that were not confirmed by noon on the next working "
-            "day or, if urgent, within the configured time limit",
+            "Tồn quá hạn",
+            "Overdue backlog",
+            "số lượt còn tồn trong hộp thư, kể cả từ các ngày trước, đã quá hạn nhận: 12 giờ "
+            "trưa ngày làm việc tiếp theo hoặc thời gian quy định đối với văn bản khẩn",
+            "deliveries of any day in the mailbox that were not confirmed by noon on the next "
+            "working day or, if urgent, within the configured time limit",
         ),
     ),
 )
+
+#: The columns of the daily report by key. The audit report has some of the same figures.
+DAILY_COLUMNS_BY_KEY: Final = {column.key: column for column in DAILY_COLUMNS.columns}
 
 LEVEL_NAMES: Final[Mapping[str, tuple[str, str]]] = {
     "central": ("Trung ương", "Central"),

@@ -34,6 +34,7 @@ _PERIOD_HEADINGS: Final = {
     "asked": ("Có hạn trong kỳ", "Asked"),
     "answered_in_time": ("Trả lời đúng hạn", "In time"),
     "answered_late": ("Trả lời muộn", "Late"),
+    "awaited": ("Chưa đến hạn", "Not due yet"),
     "pdf_unsigned": ("Chưa ký số", "Unsigned"),
 }
 _DAILY_HEADINGS: Final = {
@@ -46,6 +47,7 @@ _DAILY_HEADINGS: Final = {
     "in_time": ("Đúng hạn", "In time"),
     "late": ("Quá hạn", "Late"),
     "awaited": ("Chưa đến hạn", "Not due yet"),
+    "overdue": ("Quá hạn chưa nhận", "Overdue, not received"),
     "why": ("Lý do", "Why"),
     "owners": ("Ai xử lý", "Owners"),
 }

@@ -38,7 +38,7 @@ class DailyTally(msgspec.Struct, kw_only=True):
     refused: int = 0  #: the office's packages that were refused and not resent
     arose: int = 0  #: deliveries routed to the office on this day, until 17:00
     delivered: int = 0  #: of these, confirmed
-    ended: int = 0  #: of these, ended otherwise: recalled, refused, redirected …
+    ended: int = 0  #: of these, ended otherwise: recalled, refused, expired or cancelled
     left: int = 0  #: of these, still in progress
     backlog: int = 0  #: open deliveries from earlier days
     due: int = 0  #: deliveries that were due on this day, by the rules of their type
@@ -122,6 +122,8 @@ def count_daily_deliveries(
     period = get_period_containing(PeriodKind.DAILY, day)
     days: DailyTallies = {}
     for line in lines:
+        if line.state is DeliveryState.REDIRECTED:  # its replacement is counted
+            continue
         tally = _get_or_create_tally(days, line.office_id, line.type)
         is_final = line.state in FINAL_STATES
         if period.begin <= line.routed_at < period.end:
@@ -130,19 +132,18 @@ def count_daily_deliveries(
             tally.delivered += done
             tally.ended += is_final and not done
             tally.left += not is_final
-            if line.type in day_close and line.state not in _WITHDRAWN_STATES:
+            if line.type in day_close and line.has_arrived and line.state not in _WITHDRAWN_STATES:
                 tally.due += 1
                 tally.in_time += done
                 if as_of is not None and as_of < period.end:
                     tally.awaited += not done
                 else:
                     tally.late += not done
-            if line.state is not DeliveryState.REDIRECTED:
-                _get_or_create_tally(days, line.sender_office, line.type).sent += 1
+            _get_or_create_tally(days, line.sender_office, line.type).sent += 1
         elif not is_final:
             tally.backlog += 1
         if not is_final:
-            if deadlines is not None:
+            if deadlines is not None and line.has_arrived:
                 due_at = deadlines.compute_deadline(line.lane, line.routed_at)
                 tally.overdue += due_at <= (as_of or period.end)
             known = DELIVERY_CAUSES.get(line.cause or "")
@@ -154,7 +155,7 @@ def count_daily_deliveries(
 def add_due_requests(days: DailyTallies, type_name: str, asked: Iterable[OfficeAssignment]) -> None:
     """Add the requests that are due on a day to its tallies, noting which were answered on time."""
     for request in asked:
-        if request.due_at is None or request.state in _WITHDRAWN_STATES:
+        if request.due_at is None or not request.has_arrived or request.state in _WITHDRAWN_STATES:
             continue
         day = _get_or_create_tally(days, request.office_id, type_name)
         day.due += 1

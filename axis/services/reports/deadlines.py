@@ -6,19 +6,17 @@ completion.
 
 from __future__ import annotations
 
-import re
 from collections.abc import Iterable, Mapping
 from dataclasses import dataclass
 from datetime import date, datetime, timedelta
-from typing import Final
 
 import sqlalchemy as sa
 
 from axis import VIETNAM_TIMEZONE
+from axis.delivery.document import parse_issue_date
 from axis.delivery.states import FINAL_STATES, DeliveryState
 from axis.delivery.tasks import OfficeTask, TaskState
 from axis.delivery.workdays import WorkdayCalendar, compute_delivery_deadline, is_sent_late
-from axis.services.reports.figures import parse_signing_date
 from axis.services.reports.locations import make_lineage_lookup
 from axis.services.reports.receipts import (
     ReceiptCompliance,
@@ -31,8 +29,6 @@ from axis.store.engine import transaction
 from axis.store.reports import ReportDeliveryRow, list_report_deliveries
 from axis.store.tasks import TaskFilter
 from axis.store.types import select_type_roles
-
-_SIGNING_DATE_PATTERN: Final = re.compile(r",(\d{4}/\d{2}/\d{2}),")
 
 
 @dataclass(slots=True)
@@ -107,8 +103,7 @@ def measure_deadline_compliance(
             continue
         sender = offices.setdefault(line.sender_office, DeadlineCompliance())
         sender.sent += 1
-        written = _SIGNING_DATE_PATTERN.search(line.document_id or "")
-        signed = parse_signing_date(written[1]) if written else None
+        signed = line.issued_on or parse_issue_date(line.document_id)
         if signed is not None and is_sent_late(signed, line.received_at, days=days):
             sender.sent_late += 1
         receiver = offices.setdefault(line.office_id, DeadlineCompliance())
@@ -119,7 +114,7 @@ def measure_deadline_compliance(
                 receiver.in_time += 1
             else:
                 receiver.late += 1
-        elif line.state not in FINAL_STATES and now >= due:
+        elif line.has_arrived and line.state not in FINAL_STATES and now >= due:
             receiver.open_late += 1
     return offices
 

@@ -15,6 +15,7 @@ from axis.formats.reports.document import (
     Table,
     TableRow,
     TableValue,
+    format_value,
 )
 from axis.services.reports.columns import DELIVERY_TIME_COLUMNS, RECEIPT_COLUMNS, ReportColumn
 from axis.services.reports.periods import PeriodKind
@@ -22,6 +23,7 @@ from axis.services.reports.presentation import (
     PROVINCE_HEADING,
     PROVINCE_SUMMARY_TITLE,
     build_bar_chart,
+    build_key_figures,
     capitalize_first,
     choose_text,
 )
@@ -35,6 +37,11 @@ _DAILY_SUMMARY: Final = (
 _PERIOD_SUMMARY: Final = (
     *("documents", "sent_late", "came", "in_time", "late", "not_taken", "asked", "unanswered"),
     "receipt_share",
+)
+#: The key figures. The report names the province with the highest value of the last one.
+_DAILY_KEY_FIGURES: Final = ("arose", "delivered", "left", "refused", "overdue")
+_PERIOD_KEY_FIGURES: Final = (
+    *("documents", "came", "in_time", "receipt_share", "unanswered", "not_taken"),
 )
 _NO_TIME_NOTE: Final = (
     "Dấu gạch ngang (–): không đủ số lượt đã nhận để tính.",
@@ -60,6 +67,8 @@ def build_report_document(sheet: ReportSheet, letterhead: Letterhead) -> ReportD
     is_daily = sheet.period.kind is PeriodKind.DAILY
     sections = [_build_summary(sheet, _DAILY_SUMMARY if is_daily else _PERIOD_SUMMARY)]
     if not sheet.notes:
+        keys = _DAILY_KEY_FIGURES if is_daily else _PERIOD_KEY_FIGURES
+        sections.insert(0, _build_key_figures(sheet, keys))
         sections += _build_daily_details(sheet) if is_daily else _build_period_details(sheet)
     return ReportDocument(
         lang=sheet.lang,
@@ -86,6 +95,17 @@ def _format_subject(sheet: ReportSheet) -> str:
         f"Electronic documents sent and received {en}",
     )
     return choose_text(texts, sheet.lang)
+
+
+def _build_key_figures(sheet: ReportSheet, keys: Sequence[str]) -> Section:
+    titles = {column.key: column.title(sheet.lang) for column in sheet.columns}
+    figures = [(titles[key], sheet.total.values[key]) for key in keys if key in titles]
+    overdue = [(row.values.get(keys[-1]), row.labels["name"]) for row in sheet.provinces]
+    count, name = max((pair for pair in overdue if pair[0]), default=(0, ""))
+    if count and len(overdue) > 1:
+        heading = choose_text(("Nơi quá hạn nhiều nhất", "Most overdue deliveries"), sheet.lang)
+        figures.append((heading, f"{name} ({format_value(count, sheet.lang)})"))
+    return build_key_figures(figures, sheet.lang)
 
 
 def _build_summary(sheet: ReportSheet, keys: Sequence[str]) -> Section:

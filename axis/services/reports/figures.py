@@ -90,7 +90,7 @@ class AggregatedReportRows:
 
 
 def parse_signing_date(text: str) -> date | None:
-    """Return the signing date from the second part of a DocumentId, or None."""
+    """Return a date of issue that has the format of DocumentId, or None."""
     match = _SIGNING_DATE_PATTERN.fullmatch(text)
     if match is None:
         return None

@@ -8,7 +8,14 @@ from typing import Final
 
 from axis.directory.values import OfficeLevel
 from axis.errors import Lang
-from axis.formats.reports.document import BarChart, Letterhead
+from axis.formats.reports.document import (
+    BarChart,
+    Letterhead,
+    Paragraph,
+    Section,
+    TableValue,
+    format_value,
+)
 from axis.services.reports.columns import LEVEL_NAMES
 from axis.services.reports.locations import OfficeSnapshot
 from axis.services.reports.scope import ReportScope
@@ -61,6 +68,13 @@ def name_province_group(places: Sequence[OfficeSnapshot], lang: Lang) -> str:
     if all(place.level == OfficeLevel.CENTRAL for place in places):
         return choose_text(("Cơ quan trung ương", "Central offices"), lang)
     return choose_text(("Cơ quan trung ương và cơ quan khác", "Central and other offices"), lang)
+
+
+def build_key_figures(figures: Iterable[tuple[str, TableValue]], lang: Lang) -> Section:
+    """Return the section that opens a report, with one line for each figure that has a value."""
+    lines = [f"{name}: {format_value(value, lang)}" for name, value in figures if value is not None]
+    title = choose_text(("Số liệu chính", "Key figures"), lang)
+    return Section(title=title, blocks=[Paragraph(line) for line in lines])
 
 
 def build_bar_chart(title: str, bars: Iterable[tuple[str, int]], lang: Lang) -> list[BarChart]:

@@ -18,6 +18,7 @@ from pypdf import PdfReader
 from axis.delivery.states import DeliveryState
 from axis.delivery.tasks import OfficeTask
 from axis.delivery.values import Delivery, Package
+from axis.delivery.workdays import WorkdayCalendar
 from axis.directory.importing import plan_office_import
 from axis.directory.scope import build_province_scope
 from axis.directory.snapshot import Directory
@@ -25,6 +26,8 @@ from axis.errors import AxisError, FaultCategory, Refusal
 from axis.ledger.entry import EntrySealer
 from axis.services.audit.period_report import create_audit_report
 from axis.services.installation.key_files import create_notary_key, create_salt_key
+from axis.services.reports.closing import compute_period_report
+from axis.services.reports.periods import PeriodKind, parse_period
 from axis.services.reports.task_loading import iter_tasks
 from axis.settings import ConsoleSettings, Settings
 from axis.store import ledger
@@ -172,6 +175,23 @@ def test_summary_counts_packages_for_senders_and_deliveries_for_recipients(
     assert total == [2, 2, 2, 1, 1, 0]
     assert "CỤC VẬN HÀNH" in page.decode()
     assert "no-system" not in page.decode()
+
+
+def test_incoming_deliveries_are_the_same_figure_as_in_the_monthly_report(
+    sqlite_engine: sa.Engine, settings: Settings
+) -> None:
+    status, letter = record(5, kind="status", status_code="01"), record(6, sender_office="a")
+    moved = delivery(letter, "b", 1, state=DeliveryState.REDIRECTED, ended_at=AT)
+    keep(sqlite_engine, status, letter, delivery(status, "a"), delivery(letter, "c"), moved)
+    monthly = compute_period_report(
+        sqlite_engine,
+        parse_period(PeriodKind.MONTHLY, "2026-07"),
+        now=AT + timedelta(days=40),
+        express=timedelta(hours=1),
+        days=WorkdayCalendar(),
+    )
+    total = read_summary(create(sqlite_engine, settings, "html"))[-1]
+    assert total[2] == sum(line.tally.came for line in monthly.lines) == 3
 
 
 def test_limited_report_contains_nothing_of_other_offices(

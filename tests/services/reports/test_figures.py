@@ -130,7 +130,7 @@ def test_each_delivery_counts_once_by_what_became_of_it_until_the_close(
         "b": {"came": 4, "express": 1, "in_time": 3, "recalled": 1, "redirected": 1} | due,
         "c": {"came": 4, "express": 1, "in_time": 1, "late": 2, "refused": 1} | due,
         "d": {"came": 3, "express": 1, "not_taken": 2, "lapsed": 1} | due,
-        "e": {"came": 2, "not_taken": 2, "receipt_due": 1},
+        "e": {"came": 2, "under_way": 2},  # neither has reached its mailbox
     }  # fmt: skip
     assert report.closed
     assert figures["c"].get_percentile("express", "p50") is None  # one value has no median

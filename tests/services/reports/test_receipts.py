@@ -80,6 +80,10 @@ def test_only_documents_that_an_office_could_receive_count(engine: sa.Engine) ->
         *(delivery(paper, "b") for paper in papers),
         *(delivery(papers[0], state, state=state, ended_at=at("10 10:00")) for state in ended),
         delivery(papers[0], "held", state=DeliveryState.HELD, system_id=None),
+        delivery(papers[0], "quarantined", state=DeliveryState.PARKED),
+        delivery(
+            papers[0], "cancelled", state=DeliveryState.UNDELIVERABLE, ended_at=at("10 10:00")
+        ),
     )
     assert count(engine) == {"b": (2, 0)}
 

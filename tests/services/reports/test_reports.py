@@ -97,7 +97,7 @@ def test_what_is_left_at_five_has_a_cause_and_an_owner() -> None:
             line("20 09:00", state=DeliveryState.CONFIRMED),
             line("20 10:00", state=DeliveryState.RECALLED),
             line("20 11:00"),
-            line("20 12:00", state=DeliveryState.HELD, cause="no-successor"),
+            line("20 12:00", state=DeliveryState.HELD, cause="no-successor", has_arrived=False),
             line("19 17:00", state=DeliveryState.CONFIRMED),  # arose after 17:00: of this day
             line("20 17:00"),  # of the next
             line("19 10:00", state=DeliveryState.PARKED, cause="not-taken"),
@@ -109,7 +109,7 @@ def test_what_is_left_at_five_has_a_cause_and_an_owner() -> None:
     )
     day = days["receiver", "document"]
     assert (day.arose, day.delivered, day.ended, day.left, day.backlog) == (5, 2, 1, 2, 2)
-    assert (day.due, day.in_time, day.late) == (4, 2, 2)
+    assert (day.due, day.in_time, day.late) == (3, 2, 1)
     assert day.why == {"waits-routed": 2, "no-successor": 1, "not-taken": 1}
     assert day.owners == {"receiver": 2, "operator": 1, "axis": 1}
     assert days["sender", "document"].sent == 5

@@ -81,6 +81,6 @@ async def test_a_circular_its_receipts_and_its_answers_are_counted(axis: Install
             "documents": 1, "sent_late": 1, "strong": 1, "sends": 1, "pdf_indeterminate": 1,
             "came": 1, "express": 1, "in_time": 1, "asked": 1, "answered_in_time": 1,
         },
-        NOT_CONNECTED: {"came": 1, "express": 1, "under_way": 1, "asked": 1, "awaited": 1},
+        NOT_CONNECTED: {"came": 1, "express": 1, "under_way": 1},
     }  # fmt: skip
     assert {line.place.province for line in report.lines} == {"", H41, H14}
