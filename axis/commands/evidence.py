@@ -44,8 +44,8 @@ MAX_LISTED_RECIPIENTS: Final = 10
 def make(session: CommandSession, document: str, out: Path) -> None:
     """Export the evidence for a document as a sealed ZIP file (ASiC-E).
 
-    The file holds the packages, receipts, timestamps and certificates. Its page index.html presents
-    and verifies them in a browser, without a network connection.
+    The file holds the packages, attachments, receipts, timestamps and certificates. Its page
+    index.html presents and verifies them in a browser, without a network connection.
 
     \b
     Examples:
@@ -113,8 +113,10 @@ def verify(
       axis evidence verify 7816.zip --key axis.vkey
       axis evidence verify 7816.asice --key axis.vkey --tsa-roots tsa.pem --json
     """
+    import msgspec
+
     from axis.commands.support.ledger_files import load_verifier_keys
-    from axis.services.audit.evidence.summary import summarize_evidence
+    from axis.services.audit.evidence.summary import summarize_documents, summarize_evidence
     from axis.services.audit.evidence.verify import verify_evidence
     from axis.trust.certificates import parse_certificates
 
@@ -128,6 +130,7 @@ def verify(
         else (),
     )
     fingerprints = sorted({r.signed.log_key.fingerprint for r in evidence.receipts.values()})
+    statement = evidence.statement
     row = {
         "good": True,
         "seal_sha256": evidence.seal_sha256,
@@ -141,11 +144,22 @@ def verify(
             for name, receipt in evidence.receipts.items()
         ],
         "stamped": {name: at.isoformat() for name, at in evidence.stamped.items()},
+        "documents": msgspec.to_builtins(statement.documents if statement else ()),
+        "attachments": [
+            {"package": package.id, **msgspec.to_builtins(item)}
+            for package in (statement.packages if statement else ())
+            for item in package.attachments
+        ],
     }
     if as_json:
         print_json_object(row)
         return
     _print_verdict(evidence, fingerprints, is_seal_expected=seal is not None)
+    if statement is not None and statement.documents:
+        click.echo()
+        print_result("summary stated by the axis and signed with the ledger key:")
+        for line in summarize_documents(statement, session.lang):
+            print_line(line)
     for package in summarize_evidence(evidence, session.lang):
         _print_package(package)
 
@@ -196,6 +210,17 @@ def _print_package(package: PackageSummary) -> None:
         print_result("sent by {sender} and accepted at {at}", sender=package.sender, at=package.at)
     else:
         print_result("refused by the axis at {at}", at=package.at)
+    if package.reason:
+        print_result("reason given by the sender: {reason}", reason=package.reason)
+    for item in package.attachments:
+        if item.file:
+            print_result("verified attachment: {file}", file=item.file)
+        elif item.omission:
+            print_result(
+                "attachment not included ({cause}): {name}",
+                cause=item.omission.value,
+                name=item.name,
+            )
     for line in package.signatures:
         print_line(f"  {line}")
     for recipient in package.recipients[:MAX_LISTED_RECIPIENTS]:

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections import defaultdict
+from collections.abc import Sequence
 from dataclasses import dataclass
 from datetime import datetime
 
@@ -124,6 +125,20 @@ def find_certificate_der(connection: sa.Connection, sha256: bytes) -> bytes | No
         sa.select(CERTIFICATE.c.der).where(CERTIFICATE.c.sha256 == sha256)
     )
     return der
+
+
+def select_certificate_ders(
+    connection: sa.Connection, digests: Sequence[bytes]
+) -> dict[bytes, bytes]:
+    """Return the DER bytes of those certificates that are registered, by SHA-256."""
+    query = sa.select(CERTIFICATE.c.sha256, CERTIFICATE.c.der)
+    return {
+        row.sha256: row.der
+        for start in range(0, len(digests), 5000)
+        for row in connection.execute(
+            query.where(CERTIFICATE.c.sha256.in_(digests[start : start + 5000]))
+        )
+    }
 
 
 def insert_certificate(

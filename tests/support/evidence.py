@@ -5,7 +5,7 @@ from __future__ import annotations
 import hashlib
 import io
 import zipfile
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 from datetime import UTC, datetime, timedelta
 from pathlib import Path
@@ -21,27 +21,35 @@ from msgspec import structs
 from adapters.tools.documents import build_status_envelope
 from adapters.tools.signed_pdfs import create_pdf, sign_pdf
 from axis.delivery.operator_actions import OperatorAction
-from axis.envelope.values import StatusCode
+from axis.directory.importing import plan_office_import
+from axis.envelope.values import BusinessInfo, BusinessType, DocumentEnvelope, StatusCode
 from axis.envelope.writer import encode_package
+from axis.ledger.note import NoteSigner
 from axis.services.audit.evidence.container import (
     MIMETYPE_PATH,
     SIGNATURES_PATH,
     create_container,
     list_sealed_files,
 )
+from axis.services.audit.evidence.create import create_evidence_package
 from axis.services.audit.evidence.seal import create_one_time_signer
 from axis.services.audit.evidence.xades import sign_digests
 from axis.services.installation.key_files import create_notary_key
+from axis.services.ledger.signing import load_log_signer
+from axis.store.directory import load_directory
+from axis.store.engine import transaction
 from axis.trust.pki import KeyKind, issue_certificate
 from axis.trust.sign import Signer
 from axis.workers.notary.process import sequence_pending_entries
 from tests.support.attachments import build_package, check_all
 from tests.support.batch_axis import BUILDING, UNCONNECTED, World, build_country
-from tests.support.documents import G22, H14, H41, document
+from tests.support.documents import G22, H14, H41, document, status
+from tests.support.installation import certify
 
 AT = datetime(2026, 11, 21, 20, 0, tzinfo=UTC)
 #: Text that would end the page's data, start a comment or run if it were not kept as text.
 MARKUP = "</script><!--<img src=x onerror=window.hacked=1> {time} &amp;"
+RECALL_REASON = f"Ghi nhầm số liệu {MARKUP}"
 
 
 def make_seal(folder: Path, key: rsa.RSAPrivateKey | ec.EllipticCurvePrivateKey) -> None:
@@ -91,12 +99,44 @@ class Case:
         sequence_pending_entries(self.world.engine, self.world.axis.settings)
 
 
-def build_case(folder: Path, subject: str = f"V/v ứng phó bão số 3 {MARKUP}") -> Case:
-    """Send a signed PDF that one office registers, one refuses, and a third never gets."""
+def build_world(folder: Path) -> World:
+    """Return an installation with default settings and a ledger key."""
     (folder / "country").mkdir()
     world = World(build_country(folder / "country"), folder / "home")
+    create_notary_key(world.axis.settings.path(world.axis.settings.notary.key))
+    return world
+
+
+def send_circular(world: World, numbers: range, statuses: Sequence[str] = ("03",)) -> UUID:
+    """Send a document to new communes, each of which reports with a certificate of its own."""
+    axis, codes = world.axis, [f"{n // 99 + 1:03}.{n % 99 + 1:02}.01.H41" for n in numbers]
+    rows = "".join(f"{code},UBND xã {code},commune,{H41}\n" for code in codes)
+    table = f"code,name,level,parent_code\n{rows}".encode()
+    world.change(lambda d: plan_office_import(d, table, world.now, source="test"), kind="import")
+    world.assign("khac", *codes)
+    with transaction(world.engine) as connection:
+        directory = load_directory(connection)
+    for code in codes:
+        axis.signers[code] = certify(
+            world.engine, axis.settings.path("certs"), code, now=world.now, directory=directory
+        )
+    world.worker = axis.make_worker()
+    paper = document(numbers.stop, to=tuple(codes))
+    package_id = world.send(paper)
+    for delivery in world.deliveries(package_id).values():
+        world.take(delivery)
+    for code in map(StatusCode, statuses):
+        reports = [axis.sign(c, status(code, paper, reporter=c, target=G22)) for c in codes]
+        for start in range(0, len(reports), 200):
+            for report in world.relay(*reports[start : start + 200], system="khac"):
+                world.take(world.deliveries(report)[G22])
+    return package_id
+
+
+def build_case(folder: Path, subject: str = f"V/v ứng phó bão số 3 {MARKUP}") -> Case:
+    """Send a signed PDF that one office registers, one refuses, and a third never gets."""
+    world = build_world(folder)
     axis = world.axis
-    create_notary_key(axis.settings.path(axis.settings.notary.key))
     signer = issue_certificate(
         axis.settings.path("certs"), name="Nguyễn Văn Mẫu", now=world.now, kind=KeyKind.P256
     )
@@ -116,6 +156,39 @@ def build_case(folder: Path, subject: str = f"V/v ứng phó bão số 3 {MARKUP
     case = Case(world, package_id, pdf)
     case.sign_ledger()
     return case
+
+
+def send_files(world: World, files: Mapping[str, bytes], paper: DocumentEnvelope) -> UUID:
+    """Send a document of the ministry with attachments, given by name."""
+    return world.relay(world.axis.sign(G22, build_package(paper, files)))[0]
+
+
+def send_recalled(world: World, files: Mapping[str, bytes], number: int) -> tuple[UUID, UUID]:
+    """Send and recall a document. One office agrees, and the other declines and registers it."""
+    paper = document(number, to=(H41, H14))
+    package_id = send_files(world, files, paper)
+    for delivery in world.deliveries(package_id).values():
+        world.take(delivery)
+    business = BusinessInfo(
+        doc_type=BusinessType.RECALL, document_id=paper.document_id, reason=RECALL_REASON
+    )
+    recall_id = world.send(structs.replace(paper, business=business))
+    for delivery in world.deliveries(recall_id).values():
+        world.take(delivery)
+    for code, office in (("15", H41), ("16", H14), ("03", H14)):
+        assert world.answer(world.report(code, paper, by=office)) == "accepted"
+    return package_id, recall_id
+
+
+def make_evidence(world: World, name: object) -> bytes:
+    """Sign the ledger, and return the evidence file of a document."""
+    engine, settings = world.engine, world.axis.settings
+    sequence_pending_entries(engine, settings)
+    return create_evidence_package(engine, settings, str(name), now=lambda: datetime.now(UTC))
+
+
+def load_signer(world: World) -> NoteSigner:
+    return load_log_signer(world.axis.settings, datetime.now(UTC).year)
 
 
 def read_container(container: bytes) -> dict[str, bytes]:

@@ -121,7 +121,7 @@ def test_the_console_and_the_commands_show_the_same_fingerprint(
     summary = call(console.axis, *verify).stdout
     assert key["fingerprint"] in summary
     assert "UBND tỉnh Nghệ An" in summary
-    assert len(summary.splitlines()) < 15
+    assert len(summary.splitlines()) < 25
 
 
 @pytest.mark.system

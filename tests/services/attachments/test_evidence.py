@@ -24,9 +24,10 @@ from axis.store.engine import transaction
 from axis.store.ledger import find_latest_log
 from axis.workers.notary.process import sequence_pending_entries
 from tests.services.attachments.sending import FILES, TO_KHAC, send
+from tests.support.attachments import build_zip
 from tests.support.detached_attachments import apart, bring
 from tests.support.documents import G22, document, package
-from tests.support.evidence import make_seal, repacked
+from tests.support.evidence import make_seal, read_container, repacked, sealed
 from tests.support.installation import Installation
 
 
@@ -34,7 +35,7 @@ def now() -> datetime:
     return datetime.now(UTC)
 
 
-async def accepted(axis: Installation) -> tuple[bytes, list, list]:
+async def accepted(axis: Installation, files: dict = FILES) -> tuple[bytes, list, list]:
     """Submit a package with separate attachments; return the evidence package, keys and parts."""
     from cryptography.hazmat.primitives.asymmetric import ec
 
@@ -42,9 +43,9 @@ async def accepted(axis: Installation) -> tuple[bytes, list, list]:
     axis.settings = structs.replace(axis.settings, evidence=own)
     create_notary_key(axis.settings.path(axis.settings.notary.key))
     make_seal(Path(axis.settings.home), ec.generate_private_key(ec.SECP256R1()))
-    parts = await bring(axis, *FILES.values())
+    parts = await bring(axis, *files.values())
     async with axis.running():
-        answer = await send(axis, apart(axis, FILES, **TO_KHAC))
+        answer = await send(axis, apart(axis, files, **TO_KHAC))
     assert answer.accepted
     sequence_pending_entries(axis.engine, axis.settings, now=now, elapsed=lambda: 0.0)
     content = create_evidence_package(axis.engine, axis.settings, str(answer.id), now=now)
@@ -81,8 +82,16 @@ async def test_large_attachments_are_listed_and_given_beside(
 async def test_an_attachment_that_was_exchanged_breaks_the_seal(
     axis_on_postgresql: Installation,
 ) -> None:
-    content, keys, parts = await accepted(axis_on_postgresql)
-    name = f"attachments/{parts[0].digest.hex()}.bin"
+    wrapper = build_zip({"0001": b"%PDF wrapped"})
+    content, keys, parts = await accepted(axis_on_postgresql, {"phụ lục.pdf": wrapper})
+    verify_evidence(content, keys)
+    files, name = read_container(content), "attachments/001-phụ lục.pdf"
+    assert files[name] == b"%PDF wrapped"
+    assert files[json.loads(files["attachments/index.json"])[0]["file"]] == wrapper
+    # Earlier releases stored every such attachment under its digest.
+    earlier = {path: files[path] for path in files.keys() - {name, "index.html"}}
+    assert f"attachments/{parts[0].digest.hex()}.bin" in earlier
+    verify_evidence(sealed(earlier), keys)
     with pytest.raises(AxisError) as caught:
         verify_evidence(repacked(content, **{name: b"another"}), keys)
     assert caught.value.code == "evidence.signature"

@@ -234,6 +234,20 @@ def test_a_file_of_an_earlier_release_verifies_until_a_signed_bit_changes() -> N
         assert code_of(changed, key) == "evidence.signature"
 
 
+def test_a_file_with_the_first_version_of_the_page_verifies() -> None:
+    path = EARLIER_RELEASE.with_name("4e83cd5.asice")
+    key = path.with_suffix(".vkey")
+    (package,) = summarize_evidence(
+        verify_evidence(path, [parse_verifier_key(key.read_text())]), "en"
+    )
+    assert [len(recipient.statuses) for recipient in package.recipients] == [1, 1, 0, 0]
+    for options in ([], ["--json"]):
+        result = CliRunner().invoke(
+            axis, ["evidence", "verify", str(path), "--key", str(key), *options]
+        )
+        assert result.exit_code == 0, result.output
+
+
 def test_a_new_seal_cannot_hide_a_change_to_the_page_or_a_missing_receipt(
     container: bytes, key: VerifierKey
 ) -> None:

@@ -2,9 +2,12 @@
 
 from __future__ import annotations
 
+import hashlib
+import io
 import json
 import random
 import re
+import time
 import zipfile
 from base64 import b64decode, b64encode
 from collections.abc import Iterator
@@ -25,8 +28,19 @@ from axis.services.audit.evidence.page import EmbeddedFiles, parse_statement, re
 from axis.services.audit.evidence.seal import append_ledger_signature
 from axis.services.ledger.signing import load_log_signer
 from tests.adapters.console.conftest import browser
+from tests.support.attachments import PROGRAM, build_zip
 from tests.support.chromium import SCREENSHOTS
-from tests.support.evidence import MARKUP, Case, build_case, flip_bit, read_container, repacked
+from tests.support.evidence import (
+    MARKUP,
+    RECALL_REASON,
+    Case,
+    build_case,
+    flip_bit,
+    make_evidence,
+    read_container,
+    repacked,
+    send_recalled,
+)
 
 __all__ = ["browser"]
 
@@ -132,6 +146,73 @@ def test_the_intact_page_is_green_and_says_who_sent_what_to_whom(
         page.click("#language")
 
 
+def test_the_first_screen_tells_of_a_recall_and_opens_the_attachments(
+    reader: Reader, case: Case
+) -> None:
+    script = b"<script>document.title = 'ran'; opener.document.title = 'ran'</script>"
+    attachments = {
+        "quyết định #1 100%.pdf": build_zip({"wrapped.pdf": case.pdf}),
+        "trang.html": b"<html>" + script,
+        "hình.svg": b'<svg xmlns="http://www.w3.org/2000/svg">' + script + b"</svg>",
+        "virus.exe": PROGRAM,
+    }
+    container = make_evidence(case.world, send_recalled(case.world, attachments, 4440)[0])
+    with zipfile.ZipFile(io.BytesIO(container)) as archive:
+        archive.extractall(reader.folder)
+    page = reader.page
+    page.set_viewport_size({"width": 1366, "height": 768})
+    assert reader.open((reader.folder / PAGE_PATH).read_bytes()) == "valid"
+    page.screenshot(path=SCREENSHOTS / "evidence-recalled.png", full_page=True)
+    assert page.get_attribute("#outcome > div", "data-outcome") == "recalled"
+    assert RECALL_REASON in page.inner_text("#outcome .reason")
+    lines = page.locator("#outcome .states li")
+    codes = [re.findall(r"H\d\d|\b(?:03|15|16)\b", line) for line in lines.all_inner_texts()]
+    assert codes == [["H41", "15"], ["H14", "03", "16"]]
+    expect(lines.last).to_be_in_viewport(ratio=1)
+    statuses = [
+        [
+            re.findall(r"(?m)^(\d\d),", cell)
+            for cell in table.locator("td:last-child").all_inner_texts()
+        ]
+        for table in page.locator("table.recipient").all()
+    ]
+    assert statuses == [[[], ["03"]], [["15"], ["16"]]]
+    assert Axe().run(page).response["violations"] == []
+
+    links, copies = page.locator("#outcome a.file"), page.locator("#outcome a.copy")
+    assert (links.count(), copies.count()) == (3, 3)
+    for link in (copies.first, links.first):
+        with page.context.expect_page() as opened:
+            link.click()
+        assert count_pdf_pages(opened.value) == 1
+    for link in links.all()[1:]:
+        with page.context.expect_page() as opened:
+            link.click()
+        opened.value.wait_for_load_state()
+        assert opened.value.evaluate("[document.contentType, opener]") == ["text/plain", None]
+    with page.expect_download() as download:
+        copies.nth(1).click()
+    assert download.value.suggested_filename == "002-trang.html.txt"
+    assert page.title() != "ran"
+
+    pdf = next(name for name in read_container(container) if name.endswith(".pdf"))
+    assert reader.select({"a.zip": container, "a.pdf": case.pdf}) == "valid"
+    for changed in (None, flip_bit(case.pdf, 9000)):
+        assert reader.select({"a.zip": repacked(container, **{pdf: changed})}) == "invalid"
+        assert pdf in page.inner_text("#verdict")
+
+
+def count_pdf_pages(tab: Page) -> int:
+    """Wait until Chromium's PDF viewer has loaded a file, and return its number of pages."""
+    deadline = time.monotonic() + 60
+    while not (viewers := [f for f in tab.frames if f.url.startswith("chrome-extension:")]):
+        assert time.monotonic() < deadline, tab.frames
+        tab.wait_for_timeout(100)
+    length = viewers[0].locator("#pagelength")
+    expect(length).to_have_text(re.compile("[1-9]"), timeout=60_000)
+    return int(length.text_content())
+
+
 def test_another_published_fingerprint_turns_the_page_red(
     reader: Reader, html: bytes, signer: NoteSigner
 ) -> None:
@@ -192,11 +273,13 @@ def test_the_page_checks_the_receipts_even_if_the_ledger_key_signed_it(
     package = f"packages/{statement.packages[0].id}.edxml"
     (report,) = (name for name in files if re.fullmatch(r"signatures/\w{64}\.json", name))
 
+    (pdf,) = (name for name in files if name.endswith(".pdf"))
+
     def build(changes: dict[str, bytes]) -> bytes:
         embedded = EmbeddedFiles()
         for path, content in (files | changes).items():
             embedded.add(path, content)
-        page = render_page(statement, embedded.finish({}))
+        page = render_page(statement, embedded.finish({pdf: hashlib.sha256(files[pdf]).digest()}))
         return append_ledger_signature(PAGE_PATH, page, signer)
 
     def flip_in(encoded: bytes) -> bytes:
@@ -212,6 +295,7 @@ def test_the_page_checks_the_receipts_even_if_the_ledger_key_signed_it(
         (name, flip_in(root)),
         (name, flip_in(signature)),
         (package, flip_bit(files[package], 4000)),
+        (pdf, flip_bit(files[pdf], 4000)),
         (report, json.dumps(json.loads(files[report]) | {"signatures": []}).encode()),
     ):
         assert reader.open(build({path: forged})) == "invalid"

@@ -22,23 +22,50 @@ MIMETYPE_PATH: Final = "mimetype"
 SIGNATURES_PATH: Final = "META-INF/signatures0.xml"
 MANIFEST_PATH: Final = "META-INF/manifest.xml"
 PAGE_PATH: Final = "index.html"
+ATTACHMENT_INDEX_PATH: Final = "attachments/index.json"
 
 #: Limits for reading. A circular to every commune has about 20,000 files for each status reported.
 MAX_FILES: Final = 200_000
-MAX_BYTES: Final = 4 << 30
+MAX_BYTES: Final = 8 << 30
 
 #: Larger files are stored as they are. Compressing them takes long and saves only a quarter.
 _MAX_COMPRESSED_BYTES: Final = 32 * 1024 * 1024
 _ODF_NAMESPACE: Final = "urn:oasis:names:tc:opendocument:xmlns:manifest:1.0"
 _DAMAGED_REASON: Final = "the file is not a ZIP archive, or is damaged or incomplete"
 _TOO_LARGE_REASON: Final = "the uncompressed content is too large"
+_OFFICE: Final = "application/vnd.openxmlformats-officedocument"
+#: The formats that keep their extension as attachments, because a browser does not run them.
+DOCUMENT_MEDIA_TYPES: Final = {
+    "pdf": "application/pdf",
+    "doc": "application/msword",
+    "xls": "application/vnd.ms-excel",
+    "ppt": "application/vnd.ms-powerpoint",
+    "docx": f"{_OFFICE}.wordprocessingml.document",
+    "xlsx": f"{_OFFICE}.spreadsheetml.sheet",
+    "pptx": f"{_OFFICE}.presentationml.presentation",
+    "odt": "application/vnd.oasis.opendocument.text",
+    "ods": "application/vnd.oasis.opendocument.spreadsheet",
+    "odp": "application/vnd.oasis.opendocument.presentation",
+    "rtf": "application/rtf",
+    "txt": "text/plain",
+    "csv": "text/csv",
+    "json": "application/json",
+    **{name: f"image/{name}" for name in ("png", "jpeg", "gif", "bmp", "tiff", "webp")},
+    "jpg": "image/jpeg",
+    "tif": "image/tiff",
+    "dwg": "image/vnd.dwg",
+    "mp3": "audio/mpeg",
+    "mp4": "video/mp4",
+    "zip": "application/zip",
+    "rar": "application/vnd.rar",
+    "7z": "application/x-7z-compressed",
+    "bin": "application/octet-stream",
+}
 _MEDIA_TYPES: Final = {
+    **DOCUMENT_MEDIA_TYPES,
     "edxml": "application/xml",
     "xml": "application/xml",
     "html": "text/html",
-    "json": "application/json",
-    "txt": "text/plain",
-    "bin": "application/octet-stream",
     "pem": "application/x-pem-file",
     "crl": "application/pkix-crl",
     "cer": "application/pkix-cert",
@@ -49,7 +76,17 @@ _MEDIA_TYPES: Final = {
 
 def get_media_type(name: str) -> str:
     """Return the media type for a file name, based on its extension."""
-    return _MEDIA_TYPES.get(name.rsplit(".", 1)[-1], "text/plain")
+    return _MEDIA_TYPES.get(name.rsplit(".", 1)[-1].lower(), "text/plain")
+
+
+def get_package_path(package_id: object) -> str:
+    """Return the path of a package in the container."""
+    return f"packages/{package_id}.edxml"
+
+
+def get_wrapper_path(sha256: str) -> str:
+    """Return the path of a separately uploaded attachment that is kept as it was sent."""
+    return f"attachments/{sha256}.bin"
 
 
 class ContainerWriter:
@@ -117,11 +154,20 @@ class ContainerReader:
         with _translate_zip_errors(), self._archive.open(info) as file:
             return file.read(info.file_size)
 
-    def _hash(self, name: str) -> bytes:
-        digest = hashlib.sha256()
+    def stream(self, name: str) -> Iterator[bytes]:
+        """Yield the content of one of the files in ``digests``."""
         with _translate_zip_errors(), self._archive.open(name) as file:
             while chunk := file.read(256 * 1024):
-                digest.update(chunk)
+                yield chunk
+
+    def get_size(self, name: str) -> int:
+        """Return the size in bytes of one of the files in ``digests``."""
+        return self._archive.getinfo(name).file_size
+
+    def _hash(self, name: str) -> bytes:
+        digest = hashlib.sha256()
+        for chunk in self.stream(name):
+            digest.update(chunk)
         return digest.digest()
 
 

@@ -3,21 +3,28 @@
 from __future__ import annotations
 
 import io
-import json
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Iterator, Mapping
+from contextlib import ExitStack
 from dataclasses import dataclass, field
 from datetime import datetime
 from functools import partial
 from typing import IO, Final
+from uuid import UUID
 
 import sqlalchemy as sa
 
 from axis import VIETNAM_TIMEZONE
+from axis.delivery.document import is_change
+from axis.delivery.values import Package
+from axis.envelope.errors import EnvelopeError
 from axis.errors import AxisError
 from axis.ledger.checkpoint import verify_checkpoint
+from axis.ledger.entry import parse_leaf
+from axis.ledger.events import LedgerEvent
 from axis.ledger.note import NoteSigner
 from axis.ledger.timestamp import extract_timestamp_token
 from axis.services.audit.evidence import descriptions, materials
+from axis.services.audit.evidence.attachments import AttachmentUnpacker
 from axis.services.audit.evidence.container import (
     MANIFEST_PATH,
     PAGE_PATH,
@@ -25,8 +32,10 @@ from axis.services.audit.evidence.container import (
     ContainerWriter,
     build_manifest,
     create_container,
+    get_package_path,
     list_sealed_files,
 )
+from axis.services.audit.evidence.contents import PackageContents, open_scratch
 from axis.services.audit.evidence.page import EmbeddedFiles, render_page
 from axis.services.audit.evidence.readme import README
 from axis.services.audit.evidence.seal import (
@@ -35,20 +44,27 @@ from axis.services.audit.evidence.seal import (
     has_configured_seal,
     load_evidence_signer,
 )
-from axis.services.audit.evidence.statement import EvidenceStatement
+from axis.services.audit.evidence.statement import (
+    AttachmentDescription,
+    EvidenceStatement,
+    Omission,
+)
 from axis.services.audit.evidence.xades import sign_digests
 from axis.services.ledger.receipts import ReceiptSource
 from axis.services.ledger.signing import load_log_signer
 from axis.services.ledger.timestamping import request_timestamp
 from axis.services.search.trace.history import DocumentHistory, load_unambiguous_history
 from axis.settings import Settings
+from axis.store.attachments import list_file_blocks
 from axis.store.bodies import BodyStore, open_configured_body_store
+from axis.store.engine import transaction
+from axis.trust.certificates import Certificate
 
 #: The maximum total size of the packages in one container. Further packages are only named.
 MAX_PACKAGE_BYTES: Final = 2_000_000_000
-#: The maximum total size of the detached attachments in one container.
-MAX_ATTACHMENT_BYTES: Final = 128 * 1024 * 1024
-#: The maximum total size of the packages of which the page holds a copy.
+#: The maximum total size of the attachments in one container. Further ones are only named.
+MAX_ATTACHMENT_BYTES: Final = 4 << 30
+#: The maximum total size of the packages of which the page holds a copy, and of the attachments.
 MAX_EMBEDDED_BYTES: Final = 8 * 1024 * 1024
 #: The maximum number of packages for one DocumentId: six statuses from each of 3,321 communes.
 #: Later statuses still have their receipts, but not their own packages.
@@ -104,6 +120,7 @@ def write_evidence_file(
             bodies=open_configured_body_store(settings),
             history=history,
             presented=descriptions.select_presented_history(history),
+            certificates=materials.load_signing_certificates(engine, history.packages),
             container=container,
             check_cancelled=check_cancelled,
         )
@@ -111,7 +128,7 @@ def write_evidence_file(
         container.add("README.txt", README.encode())
         builder.add_receipts()
         builder.add_packages()
-        builder.add_attachments()
+        builder.unpack_packages()
         builder.add_materials()
         # 2. The page, which lists the digests of all files so far.
         sealed = [*list_sealed_files(container.digests), PAGE_PATH]
@@ -135,6 +152,7 @@ class _EvidenceBuilder:
     bodies: BodyStore
     history: DocumentHistory
     presented: DocumentHistory
+    certificates: Mapping[bytes, Certificate]
     container: ContainerWriter
     check_cancelled: Callable[[], None]
     embedded: EmbeddedFiles = field(default_factory=EmbeddedFiles)
@@ -143,6 +161,8 @@ class _EvidenceBuilder:
     checkpoints: dict[str, tuple[int, int]] = field(default_factory=dict)
     #: the ids of the packages for which a receipt states the digest
     proven: set[str] = field(default_factory=set)
+    attachments: dict[UUID, tuple[AttachmentDescription, ...]] = field(default_factory=dict)
+    reasons: dict[UUID, str | None] = field(default_factory=dict)
     unsigned_entries: int = 0
 
     def add_receipts(self) -> None:
@@ -178,41 +198,53 @@ class _EvidenceBuilder:
             if not (fits and str(package.id) in self.proven and self.bodies.has(package.digest)):
                 continue
             remaining -= package.size_bytes
-            name = f"packages/{package.id}.edxml"
+            name = get_package_path(package.id)
             self.container.add_stream(name, self._stream(package.digest), package.size_bytes)
             if package.id in presented and package.size_bytes <= embeddable:
                 embeddable -= package.size_bytes
                 self.embedded.add(name, self.bodies.read(package.digest))
 
-    def add_attachments(self) -> None:
-        """Add the separately uploaded attachments and an index of them.
+    def unpack_packages(self) -> None:
+        """Add the attachments of the accepted packages, and read the reasons for changes."""
+        with transaction(self.engine) as connection:
+            blocked = {block.sha256 for block in list_file_blocks(connection)}
+        unpacker = AttachmentUnpacker(
+            history=self.history,
+            bodies=self.bodies,
+            blocked=blocked,
+            container=self.container,
+            embedded=self.embedded,
+            check_cancelled=self.check_cancelled,
+            remaining_bytes=MAX_ATTACHMENT_BYTES,
+            embeddable_bytes=MAX_EMBEDDED_BYTES,
+        )
+        purged = {
+            entry.package_id
+            for entry in self.presented.entries
+            if entry.delivery_id is None and parse_leaf(entry.leaf).event == LedgerEvent.BODY_PURGE
+        }
+        for package in self.presented.packages:
+            if not package.accepted or str(package.id) not in self.proven:
+                continue
+            with ExitStack() as stack:
+                contents: PackageContents | Omission
+                if get_package_path(package.id) in self.container.digests:
+                    contents = self._read_contents(package, stack)
+                elif self.bodies.has(package.digest):
+                    contents = Omission.TOO_LARGE
+                else:
+                    contents = Omission.PURGED if package.id in purged else Omission.MISSING
+                self.attachments[package.id] = unpacker.add_package(package.id, contents)
+        unpacker.add_index()
 
-        Attachments that exceed the size limit must be handed over separately. Their digests are in
-        the index, in the receipt and in the package that the sender signed.
-        """
-        listed = []
-        remaining = MAX_ATTACHMENT_BYTES
-        for package_id, parts in self.history.parts.items():
-            for part in parts if str(package_id) in self.proven else ():
-                name = f"attachments/{part.digest.hex()}.bin"
-                is_new = name not in self.container.digests
-                if is_new and part.size_bytes <= remaining and self.bodies.has(part.digest):
-                    self.container.add_stream(name, self._stream(part.digest), part.size_bytes)
-                    remaining -= part.size_bytes
-                listed.append(
-                    {
-                        "package": str(package_id),
-                        "content_id": part.content_id,
-                        "name": part.name,
-                        "content_type": part.content_type,
-                        "size_bytes": part.size_bytes,
-                        "sha256": part.digest.hex(),
-                        "file": name if name in self.container.digests else None,
-                    }
-                )
-        if listed:
-            text = json.dumps(listed, ensure_ascii=False, indent=2)
-            self.container.add("attachments/index.json", f"{text}\n".encode())
+    def _read_contents(self, package: Package, stack: ExitStack) -> PackageContents | Omission:
+        try:
+            contents = PackageContents(self._stream(package.digest), open_scratch(stack))
+            if is_change(package) or package.status_code:
+                self.reasons[package.id] = contents.read_reason()
+        except EnvelopeError:  # the package and its receipts are evidence all the same
+            return Omission.MISSING
+        return contents
 
     def add_materials(self) -> None:
         """Add the signature reports, the timestamps, and the keys and certificates."""
@@ -226,13 +258,17 @@ class _EvidenceBuilder:
         ).items():
             self.container.add(name, content)
         keys = [signer.verifier for signer in self.signers.values()]
-        for name, content in materials.iter_trust_material(engine, self.settings, history, keys):
+        for name, content in materials.iter_trust_material(
+            engine, self.settings, self.certificates, keys
+        ):
             if name not in self.container.digests:
                 self.container.add(name, content)
 
     def build_page(self, at: datetime, seal_subject: str | None) -> bytes:
         """Return the unsigned page for the files that have been added."""
-        packages = descriptions.describe_packages(self.engine, self.presented)
+        packages = descriptions.describe_packages(
+            self.presented, self.certificates, self.attachments, self.reasons
+        )
         statement = EvidenceStatement(
             created_at=at,
             axis=self.settings.console.name,
@@ -245,6 +281,8 @@ class _EvidenceBuilder:
             offices=descriptions.load_party_names(self.engine, self.presented),
             status_notes=descriptions.collect_status_notes(self.history),
             labels=descriptions.build_labels(self.presented.entries),
+            documents=descriptions.describe_documents(self.history),
+            placements=descriptions.place_statuses(self.history),
         )
         return render_page(statement, self.embedded.finish(self.container.digests))
 

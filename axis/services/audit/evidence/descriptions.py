@@ -6,34 +6,44 @@ from collections.abc import Iterable, Mapping
 from dataclasses import replace
 from datetime import datetime
 from typing import Final
+from uuid import UUID
 
 import sqlalchemy as sa
 
 from axis.delivery.causes import describe_reason
-from axis.delivery.values import Package
+from axis.delivery.document_state import DocumentState
+from axis.delivery.states import DeliveryState
+from axis.delivery.status_rules import SENDER_STATUSES
 from axis.directory.snapshot import Directory
+from axis.errors import Lang
 from axis.ledger.entry import StoredLedgerEntry, parse_leaf
 from axis.ledger.opening import verify_entry_opening
-from axis.services.audit.evidence.materials import load_signing_certificates
 from axis.services.audit.evidence.statement import (
     OUTCOME_TEXTS,
     AttachmentDescription,
+    DocumentDescription,
     PackageDescription,
+    RecipientGroup,
+    StatusPlacement,
     TextPair,
 )
 from axis.services.search.trace.history import DocumentHistory
+from axis.services.search.trace.outcome import describe_outcome, describe_recipient
 from axis.services.search.trace.timeline import (
     BUSINESS_STATUS_LABELS,
     EVENT_TEXTS,
     REQUEST_KIND_LABELS,
     TEXTS_BY_REASON,
     build_timelines,
+    find_entry_subjects,
 )
 from axis.store.directory import load_directory
 from axis.store.engine import transaction
 from axis.trust.attachments import translate_status
+from axis.trust.certificates import Certificate
 from axis.trust.pdf.values import SignatureStatus
 
+_LANGUAGES: Final[tuple[Lang, Lang]] = ("en", "vi")
 #: The words of :func:`translate_status` that describe a PDF signature.
 _SIGNATURE_WORDS: Final = ("unchecked", "seal", "timestamp", "signer", "weak", "unknown")
 
@@ -42,9 +52,14 @@ def select_presented_history(history: DocumentHistory) -> DocumentHistory:
     """Return the part of a history that the page presents.
 
     A status is an entry of the delivery that it is about. Its own package, and the delivery of that
-    package to the document's sender, would multiply the size of the page.
+    package to the document's sender, would multiply the size of the page. A recall by status 13 is
+    presented like any other recall.
     """
-    packages = tuple(package for package in history.packages if package.about_delivery_id is None)
+    packages = tuple(
+        package
+        for package in history.packages
+        if package.about_delivery_id is None or package.status_code in SENDER_STATUSES
+    )
     ids = {package.id for package in packages}
     return replace(
         history,
@@ -54,9 +69,48 @@ def select_presented_history(history: DocumentHistory) -> DocumentHistory:
     )
 
 
-def describe_packages(engine: sa.Engine, history: DocumentHistory) -> list[PackageDescription]:
+def describe_documents(history: DocumentHistory) -> tuple[DocumentDescription, ...]:
+    """Return what became of each document of a history."""
+    return tuple(
+        DocumentDescription(
+            number=state.packages[0].sign,
+            subject=state.version.subject,
+            outcome=state.outcome.value,
+            text=(" ".join(describe_outcome(state, "en")), " ".join(describe_outcome(state, "vi"))),
+            version=str(state.version.id),
+            withdrawn_by=tuple(str(package.id) for package in state.withdrawals),
+            recipients=_group_recipients(state),
+        )
+        for state in history.derive_states()
+    )
+
+
+def place_statuses(history: DocumentHistory) -> dict[str, StatusPlacement]:
+    """Return where the statuses belong that ``axis trace`` shows under another package."""
+    subjects = find_entry_subjects(history)
+    reporters = {f"sha256:{p.digest.hex()}": p.sender_office for p in history.packages}
+    offices = {delivery.id: delivery.office_id for delivery in history.deliveries}
+    # A delivery that was redirected is only a last resort.
+    ranked = sorted(history.deliveries, key=lambda d: d.state is not DeliveryState.REDIRECTED)
+    targets = {(d.package_id, d.office_id): str(d.id) for d in ranked}
+    placements = {}
+    for entry in history.entries:
+        if (subject := subjects.get(entry.entry_id)) and entry.delivery_id:
+            body = verify_entry_opening(entry.leaf, entry.salt, entry.opening).get("body", "")
+            candidates = (reporters.get(body), offices.get(entry.delivery_id))
+            found = (targets.get((subject, office)) for office in candidates if office)
+            delivery = next(filter(None, found), None)
+            placements[str(entry.entry_id)] = StatusPlacement(str(subject), delivery)
+    return placements
+
+
+def describe_packages(
+    history: DocumentHistory,
+    certificates: Mapping[bytes, Certificate],
+    attachments: Mapping[UUID, tuple[AttachmentDescription, ...]],
+    reasons: Mapping[UUID, str | None],
+) -> list[PackageDescription]:
     """Return the descriptions of the packages of a history."""
-    certificates = load_signing_certificates(engine, history.packages)
     headers = replace(history, entries=(), deliveries=())
     english = build_timelines(headers, lang="en", name_of=str)
     vietnamese = build_timelines(headers, lang="vi", name_of=str)
@@ -74,7 +128,8 @@ def describe_packages(engine: sa.Engine, history: DocumentHistory) -> list[Packa
                 sender=None if package.accepted else package.sender,
                 signer=certificate.subject if certificate else None,
                 size_bytes=package.size_bytes,
-                attachments=_describe_attachments(history, package),
+                attachments=attachments.get(package.id, ()),
+                reason=reasons.get(package.id),
             )
         )
     return descriptions
@@ -124,24 +179,12 @@ def build_labels(entries: Iterable[StoredLedgerEntry]) -> dict[str, dict[str, Te
     return {kind: {str(code): texts[code] for code in texts} for kind, texts in labels.items()}
 
 
-def _describe_attachments(
-    history: DocumentHistory, package: Package
-) -> tuple[AttachmentDescription, ...]:
-    """Describe the inspected attachments, and the detached ones that were never inspected."""
-    described = {
-        part.content_id: AttachmentDescription(
-            name=part.name or part.content_id, sha256=part.digest.hex(), size_bytes=part.size_bytes
-        )
-        for part in history.parts.get(package.id, ())
-    }
-    for report in history.attachments.get(package.id, ()):
-        described[report.content_id] = AttachmentDescription(
-            name=report.label,
-            sha256=report.sha256,
-            size_bytes=report.size_bytes,
-            is_pdf=report.status is not None,
-        )
-    return tuple(described.values())
+def _group_recipients(state: DocumentState) -> tuple[RecipientGroup, ...]:
+    groups: dict[TextPair, list[str]] = {}
+    for recipient in state.recipients:
+        en, vi = (describe_recipient(recipient, state, lang) for lang in _LANGUAGES)
+        groups.setdefault((en, vi), []).append(recipient.addresses[0])
+    return tuple(RecipientGroup(text=text, addresses=tuple(groups[text])) for text in groups)
 
 
 def _find_office_name(directory: Directory, code: str, at: datetime) -> str | None:

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import hashlib
-from collections.abc import Iterable, Iterator
+from collections.abc import Iterable, Iterator, Mapping
 from contextlib import suppress
 
 import msgspec
@@ -25,7 +25,7 @@ from axis.store.attachments import read_report_files
 from axis.store.checkpoints import find_covering_timestamp, find_last_checkpoint
 from axis.store.engine import transaction
 from axis.store.revocation import find_crl, list_crl_versions
-from axis.store.trust import find_certificate_by_prefix
+from axis.store.trust import select_certificate_ders
 from axis.trust.certificates import Certificate, parse_der_certificate
 from axis.trust.path import get_path_validator
 
@@ -70,17 +70,21 @@ def load_signing_certificates(
     engine: sa.Engine, packages: Iterable[Package]
 ) -> dict[bytes, Certificate]:
     """Return the registered certificates that signed the packages, by their SHA-256."""
-    certificates = {}
+    digests = sorted({package.certificate for package in packages if package.certificate})
     with transaction(engine) as connection:
-        for digest in sorted({package.certificate for package in packages if package.certificate}):
-            with suppress(AxisError):  # the package itself contains the certificate
-                der = find_certificate_by_prefix(connection, digest.hex()).der
-                certificates[digest] = parse_der_certificate(der)
+        found = select_certificate_ders(connection, digests)
+    certificates = {}
+    for digest in digests:
+        with suppress(AxisError, KeyError):  # the package itself contains the certificate
+            certificates[digest] = parse_der_certificate(found[digest])
     return certificates
 
 
 def iter_trust_material(
-    engine: sa.Engine, settings: Settings, history: DocumentHistory, keys: Iterable[VerifierKey]
+    engine: sa.Engine,
+    settings: Settings,
+    certificates: Mapping[bytes, Certificate],
+    keys: Iterable[VerifierKey],
 ) -> Iterator[tuple[str, bytes]]:
     """Yield the name and content of each key, certificate and revocation list for verification."""
     yield "trust/axis.vkey", "".join(f"{key}\n" for key in keys).encode()
@@ -93,7 +97,7 @@ def iter_trust_material(
     validator = get_path_validator(
         open_trust_source(engine, settings).get_material(skip_unreadable=True)
     )
-    for digest, certificate in load_signing_certificates(engine, history.packages).items():
+    for digest, certificate in certificates.items():
         for about, response in collect_ocsp_responses(validator, certificate.x509).items():
             yield f"trust/crls/{about[:16]}.ors", response
         pem = certificate.x509.public_bytes(Encoding.PEM)

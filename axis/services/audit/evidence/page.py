@@ -29,6 +29,7 @@ _SCRIPTS: Final = (
     "files.js",
     "texts.js",
     "view.js",
+    "outcome.js",
     "main.js",
 )
 _STATEMENT_TAG: Final = b'<script type="application/json" id="statement">'

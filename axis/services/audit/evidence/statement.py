@@ -1,13 +1,14 @@
 """The statement of an evidence file: the names and texts that the ledger does not record.
 
-Events, times and office codes are never part of it. The page and ``axis evidence verify`` derive
-them from the verified receipts.
+Events and their times are never part of it. The page and ``axis evidence verify`` derive them from
+the verified receipts. Fields that earlier releases did not write have defaults.
 """
 
 from __future__ import annotations
 
 from collections.abc import Mapping
 from datetime import date, datetime
+from enum import StrEnum
 from typing import Final
 
 import msgspec
@@ -34,6 +35,15 @@ OUTCOME_TEXTS: Final[Mapping[str, TextPair]] = {
 }
 
 
+class Omission(StrEnum):
+    """The reason why an attachment is not in the container as a file."""
+
+    QUARANTINED = "quarantined"  #: it is blocked, or it is or may be harmful
+    PURGED = "purged"  #: the ledger records the deletion of its package
+    MISSING = "missing"  #: it is not stored or not readable, and no deletion is recorded
+    TOO_LARGE = "too-large"
+
+
 class AttachmentDescription(msgspec.Struct, frozen=True, kw_only=True):
     """The name of an attachment, which the ledger knows only by its digest."""
 
@@ -41,6 +51,14 @@ class AttachmentDescription(msgspec.Struct, frozen=True, kw_only=True):
     sha256: str
     size_bytes: int | None
     is_pdf: bool = False
+    file: str | None = None  #: its path in the container
+    file_sha256: str | None = None  #: differs from ``sha256`` if a ZIP wrapper was removed
+    omission: Omission | None = None
+
+    @property
+    def is_unwrapped(self) -> bool:
+        """Whether the file in the container was taken out of a ZIP wrapper."""
+        return self.file_sha256 not in (None, self.sha256)
 
 
 class PackageDescription(msgspec.Struct, frozen=True, kw_only=True):
@@ -56,6 +74,33 @@ class PackageDescription(msgspec.Struct, frozen=True, kw_only=True):
     signer: str | None  #: the subject of the certificate that signed the package
     size_bytes: int
     attachments: tuple[AttachmentDescription, ...]
+    reason: str | None = None  #: for a change that is in the container, the sender's reason
+
+
+class RecipientGroup(msgspec.Struct, frozen=True, kw_only=True):
+    """The recipients at which a document is in the same state."""
+
+    text: TextPair
+    addresses: tuple[str, ...]
+
+
+class DocumentDescription(msgspec.Struct, frozen=True, kw_only=True):
+    """The state of a document, in the words of ``axis trace``."""
+
+    number: str | None
+    subject: str | None
+    outcome: str  #: a value of ``DocumentOutcome``
+    text: TextPair
+    version: str  #: the id of the package with the version in force
+    withdrawn_by: tuple[str, ...]  #: the ids of the recalls or replacements
+    recipients: tuple[RecipientGroup, ...]
+
+
+class StatusPlacement(msgspec.Struct, frozen=True, array_like=True):
+    """The package and the delivery that a status is about."""
+
+    package: str
+    delivery: str | None
 
 
 class EvidenceStatement(msgspec.Struct, frozen=True, kw_only=True):
@@ -68,8 +113,11 @@ class EvidenceStatement(msgspec.Struct, frozen=True, kw_only=True):
     seal_subject: str | None  #: None for a one-time seal
     manifest_sha256: str  #: the seal of an ASiC container does not cover its manifest
     unsigned_entries: int  #: entries that are left out because no checkpoint covers them yet
-    #: oldest first; statuses are left out, because they are events of a delivery
+    #: oldest first; statuses other than 13 are left out, because they are events of a delivery
     packages: tuple[PackageDescription, ...]
     offices: dict[str, str]  #: the name of each office when it first took part, by code
     status_notes: dict[str, str]  #: the text of each status, by the digest of its package
     labels: dict[str, dict[str, TextPair]]  #: texts for codes, by the kind of code
+    documents: tuple[DocumentDescription, ...] = ()  #: first the one that was asked for
+    #: by entry id, the statuses that the ledger chains to another package, such as answers
+    placements: dict[str, StatusPlacement] = {}

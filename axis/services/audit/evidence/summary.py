@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections import defaultdict
-from collections.abc import Mapping, Sequence
+from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass, replace
 from datetime import datetime
 from typing import Final
@@ -11,8 +11,14 @@ from typing import Final
 from axis.errors import Lang
 from axis.ledger.events import LedgerEvent
 from axis.ledger.receipt import VerifiedReceipt
-from axis.services.audit.evidence.statement import OUTCOME_TEXTS, PackageDescription
+from axis.services.audit.evidence.statement import (
+    OUTCOME_TEXTS,
+    AttachmentDescription,
+    EvidenceStatement,
+    PackageDescription,
+)
 from axis.services.audit.evidence.verify import EvidenceVerification
+from axis.services.search.trace.summary import MAX_DETAILED_RECEIVERS
 from axis.services.search.trace.timeline import BUSINESS_STATUS_LABELS
 from axis.trust.attachments import describe_signature, translate_status
 
@@ -39,6 +45,8 @@ class PackageSummary:
     at: datetime
     recipients: Sequence[RecipientSummary]
     signatures: Sequence[str]  #: one line for each signature, or for each file without any
+    reason: str | None = None  #: the sender's reason for a change
+    attachments: Sequence[AttachmentDescription] = ()
 
 
 def summarize_evidence(evidence: EvidenceVerification, lang: Lang) -> list[PackageSummary]:
@@ -47,20 +55,24 @@ def summarize_evidence(evidence: EvidenceVerification, lang: Lang) -> list[Packa
     A file without a statement has no names, so its offices are given by their codes.
     """
     by_package: dict[str, list[VerifiedReceipt]] = defaultdict(list)
+    statement = evidence.statement
+    placements = statement.placements if statement else {}
     for receipt in sorted(
         evidence.receipts.values(), key=lambda r: (r.signed.checkpoint.origin, r.index)
     ):
+        if receipt.leaf.status and (place := placements.get(receipt.leaf.id)):
+            moved = {"package": place.package, "delivery": place.delivery or ""}
+            receipt = replace(receipt, values={**receipt.values, **moved})  # noqa: PLW2901
         by_package[receipt.values.get("package", "")].append(receipt)
     statuses = {r.values.get("body") for r in evidence.receipts.values() if r.leaf.status}
-    statement = evidence.statement
     offices = statement.offices if statement else {}
     described = {package.id: package for package in statement.packages} if statement else {}
     summaries = []
     for package_id, receipts in by_package.items():
         verdict = next((r for r in reversed(receipts) if r.leaf.event in _VERDICTS), None)
-        if verdict is None or verdict.values.get("body") in statuses:
-            continue
         package = described.get(package_id)
+        if verdict is None or (package is None and verdict.values.get("body") in statuses):
+            continue
         sender = verdict.values.get("from") or (package and package.sender) or "–"
         summaries.append(
             PackageSummary(
@@ -70,9 +82,21 @@ def summarize_evidence(evidence: EvidenceVerification, lang: Lang) -> list[Packa
                 at=datetime.fromisoformat(verdict.leaf.time),
                 recipients=_summarize_recipients(receipts, offices, lang),
                 signatures=_list_signatures(evidence, receipts, package, lang),
+                reason=package.reason if package else None,
+                attachments=package.attachments if package else (),
             )
         )
     return summaries
+
+
+def summarize_documents(statement: EvidenceStatement, lang: Lang) -> Iterator[str]:
+    """Yield lines that say what became of each document. Large groups of recipients are counted."""
+    for document in statement.documents:
+        yield "  ".join(filter(None, (document.number, document.text[lang == "vi"])))
+        for group in document.recipients:
+            names = [_format_office(code, statement.offices) for code in group.addresses]
+            for name in names if len(names) <= MAX_DETAILED_RECEIVERS else [str(len(names))]:
+                yield f"  {name}: {group.text[lang == 'vi']}"
 
 
 def _summarize_recipients(

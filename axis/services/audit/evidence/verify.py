@@ -4,8 +4,10 @@ from __future__ import annotations
 
 import io
 from collections.abc import Iterable, Mapping, Sequence
+from contextlib import ExitStack
 from dataclasses import dataclass
 from datetime import datetime
+from functools import partial
 from pathlib import Path
 from typing import IO, Final
 
@@ -19,16 +21,25 @@ from axis.ledger.note import VerifierKey
 from axis.ledger.receipt import VerifiedReceipt, verify_receipt
 from axis.ledger.timestamp import verify_timestamp_response
 from axis.services.audit.evidence.container import (
+    ATTACHMENT_INDEX_PATH,
     MANIFEST_PATH,
     PAGE_PATH,
     SIGNATURES_PATH,
     ContainerReader,
+    get_package_path,
+    get_wrapper_path,
     list_sealed_files,
     open_container,
 )
+from axis.services.audit.evidence.contents import (
+    FileContent,
+    PackageContents,
+    open_scratch,
+    unwrap_content,
+)
 from axis.services.audit.evidence.page import parse_statement
 from axis.services.audit.evidence.seal import verify_ledger_signature
-from axis.services.audit.evidence.statement import EvidenceStatement
+from axis.services.audit.evidence.statement import EvidenceStatement, PackageDescription
 from axis.services.audit.evidence.xades import verify_digests
 from axis.structs import prepare_struct_type
 from axis.trust.extensions import strip_malformed_extensions
@@ -77,6 +88,7 @@ def verify_evidence(
     Raises:
         AxisError: ``evidence.container-malformed``: it is not such a container.
         AxisError: ``evidence.signature``: a file was changed, added or removed.
+        AxisError: ``evidence.content-mismatch``: a reason or an attachment is not the sender's.
         AxisError: ``evidence.foreign``: another certificate made the seal.
         AxisError: a receipt or timestamp in it is invalid.
         OSError: the file cannot be opened.
@@ -99,7 +111,20 @@ def verify_evidence(
         # 3. The page with its code, and the seal itself, which the ledger key must have signed.
         statement = _verify_page(container, signatures, keys)
         # 4. The packages, attachments and reports, and the timestamps.
-        _verify_contents(digests, list(receipts.values()))
+        packages = statement.packages if statement else ()
+        unpacked = {item.file for package in packages for item in package.attachments}
+        _verify_contents(
+            {name: digest for name, digest in digests.items() if name not in unpacked},
+            list(receipts.values()),
+        )
+        # 5. The unpacked attachments and the reasons, against the packages that the senders signed.
+        acceptances = {
+            receipt.values.get("package"): receipt.values
+            for receipt in receipts.values()
+            if receipt.leaf.event == LedgerEvent.SUBMISSION_ACCEPTANCE
+        }
+        for package in packages:
+            _verify_unpacked(container, package, acceptances.get(package.id, {}))
         return EvidenceVerification(
             seal_sha256=fingerprint,
             seal_subject=certificate.subject,
@@ -159,7 +184,7 @@ def _verify_contents(digests: Mapping[str, bytes], receipts: Sequence[VerifiedRe
     for name, digest in digests.items():
         folder, _, rest = name.partition("/")
         value = f"sha256:{digest.hex()}"
-        is_attachment = folder == "attachments" and name.endswith(".bin")
+        is_attachment = folder == "attachments" and name != ATTACHMENT_INDEX_PATH
         if (folder == "packages" and value not in bodies) or (is_attachment and value not in parts):
             raise AxisError("evidence.container-malformed", reason=f"no receipt covers {name}")
         is_named_by_digest = is_attachment or (folder == "signatures" and rest != "index.json")
@@ -168,6 +193,45 @@ def _verify_contents(digests: Mapping[str, bytes], receipts: Sequence[VerifiedRe
                 "evidence.container-malformed",
                 reason=f"the digest of {name} does not match its file name",
             )
+
+
+def _verify_unpacked(
+    container: ContainerReader, package: PackageDescription, acceptance: Mapping[str, str]
+) -> None:
+    """Check that a package has the reason and the attachments that the statement gives it."""
+    path, parts = get_package_path(package.id), acceptance.get("parts", "").split(",")
+    included = [item for item in package.attachments if item.file]
+    with ExitStack() as stack:
+        inline: dict[str, FileContent] = {}
+        if package.reason is not None or any(item.is_unwrapped for item in included):
+            if f"sha256:{container.digests.get(path, b'').hex()}" != acceptance.get("body"):
+                raise AxisError("evidence.container-malformed", reason=f"no receipt covers {path}")
+            contents = PackageContents(container.stream(path), open_scratch(stack))
+            if package.reason is not None and contents.read_reason() != package.reason:
+                raise AxisError("evidence.content-mismatch", name=PAGE_PATH, package=package.id)
+            inline = {content.sha256.hex(): content for content in contents.inline}
+        for item in included:
+            expected: str | None = item.sha256
+            if item.is_unwrapped:
+                wrapper = inline.get(item.sha256) or _find_wrapper(container, item.sha256)
+                expected = _hash_unwrapped(wrapper) if wrapper else None
+            actual = container.digests.get(item.file or "", b"").hex()
+            if f"sha256:{item.sha256}" not in parts or not actual == expected == item.file_sha256:
+                raise AxisError("evidence.content-mismatch", name=item.file, package=package.id)
+
+
+def _find_wrapper(container: ContainerReader, sha256: str) -> FileContent | None:
+    path, digest = get_wrapper_path(sha256), bytes.fromhex(sha256)
+    if container.digests.get(path) != digest:
+        return None
+    stream = partial(container.stream, path)
+    return FileContent(sha256=digest, size_bytes=container.get_size(path), stream=stream)
+
+
+def _hash_unwrapped(wrapper: FileContent) -> str | None:
+    with ExitStack() as stack:
+        content = unwrap_content(wrapper, stack)
+    return content.sha256.hex() if content else None
 
 
 def _read_reports(

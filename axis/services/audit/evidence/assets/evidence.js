@@ -58,15 +58,25 @@ async function verifyPage(page, canVerify, pace) {
     await pace(receipts.length / files.size);
   }
   receipts.sort((a, b) => (a.origin === b.origin ? a.index - b.index : a.origin < b.origin ? -1 : 1));
-  // 3. The packages and the signature reports have the digests that the receipts state.
+  // 3. The packages, attachments and signature reports have the digests that the receipts state.
   const digests = new Map(Object.entries(JSON.parse(toText(files.get("digests")))));
   digests.set(PAGE_PATH, hashToHex(page.bytes));
-  const packages = statement.packages.map((described) => {
-    const own = receipts.filter((receipt) => receipt.values.package === described.id);
-    return derivePackage(described, own, files, digests, statement.labels.outcomes);
-  });
+  const own = groupReceipts(receipts, statement);
+  const packages = statement.packages.map((described) =>
+    derivePackage(described, own.get(described.id), files, digests, statement.labels.outcomes));
   ensure(packages.length > 0, "badPage");
   return { statement, key, digests, packages, receiptCount: receipts.length };
+}
+
+/** Returns the receipts by package. An answer belongs to the recall or update that it answers. */
+function groupReceipts(receipts, { packages, placements }) {
+  const groups = new Map(packages.map(({ id }) => [id, []]));
+  for (const receipt of receipts) {
+    const place = receipt.status && placements[receipt.id];
+    if (place && groups.has(place[0])) [receipt.values.package, receipt.values.delivery] = place;
+    groups.get(receipt.values.package)?.push(receipt);
+  }
+  return groups;
 }
 
 function derivePackage(described, receipts, files, digests, outcomes) {
@@ -79,7 +89,11 @@ function derivePackage(described, receipts, files, digests, outcomes) {
   const parts = (verdict.values.parts ?? "").split(",");
   const attachments = described.attachments
     .filter((attachment) => parts.includes(`sha256:${attachment.sha256}`))
-    .map((attachment) => ({ ...attachment, report: findReport(attachment, receipts, files) }));
+    .map((attachment) => ({
+      ...attachment,
+      report: findReport(attachment, receipts, files),
+      copy: findCopy(attachment, files, digests),
+    }));
   return {
     ...described, path, sha256, verdict, receipts, attachments,
     isAccepted: verdict.kind === "SubmissionAcceptance",
@@ -88,6 +102,14 @@ function derivePackage(described, receipts, files, digests, outcomes) {
     isIncluded: digests.has(path),
     recipients: deriveRecipients(receipts, verdict, outcomes),
   };
+}
+
+/** Returns the page's copy of an attachment, if it has one, after checking its digest. */
+function findCopy({ file, file_sha256: sha256 }, files, digests) {
+  if (!file) return null;
+  ensure(file.startsWith("attachments/") && digests.get(file) === sha256, "badFile", file);
+  ensure(!files.has(file) || hashToHex(files.get(file)) === sha256, "badFile", file);
+  return files.get(file);
 }
 
 /** Returns the latest signature report of an attachment, after checking it against its receipt. */

@@ -117,7 +117,8 @@ async function checkSelectedFiles(files, evidence, pace) {
       const hash = () => hashStream(file.stream(), (length) => pace(length / file.size));
       // An attachment can be an ASiC container too.
       const isContainer = mark === CONTAINER_MARK
-        && !(attachments.some((item) => item.size_bytes === file.size) && known.has(await hash()));
+        && !(attachments.some((item) => item.size_bytes === file.size || item.file?.endsWith(`/${file.name}`))
+          && known.has(await hash()));
       if (isContainer) {
         for (const digest of await checkContainer(file, evidence, pace)) result.digests.add(digest);
         result.hasContainer = true;

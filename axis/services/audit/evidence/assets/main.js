@@ -91,9 +91,10 @@ class EvidencePage {
     document.title = [pick(TEXTS.title), statement?.packages[0].number].filter(Boolean).join(" · ");
     this.drawBanner();
     document.body.replaceChildren(this.renderHeader(statement), element("main", {}, this.banner, statement && [
-      this.isSupported && this.renderChecks(),
       statement.unsigned_entries > 0 && element("p", { class: "warning" },
         say("unsigned", { count: formatNumber(statement.unsigned_entries) })),
+      renderOutcomes(this.evidence, selected),
+      this.isSupported && this.renderChecks(),
       this.views.map((view) => view.render(selected)),
       this.renderLimits(statement),
     ]));

@@ -58,6 +58,16 @@ const TEXTS = {
   unsigned: ["The latest events ({count}) are missing because they had not been signed yet. Ask for a new evidence file.",
     "Còn {count} sự kiện mới nhất chưa được ký sổ cái nên chưa có trong gói. Hãy đề nghị lập lại gói chứng cứ."],
 
+  summary: ["Summary stated by the axis.", "Tóm tắt do Trục xác nhận."],
+  summarySource: [
+    "The page verifies that the axis signed it, but does not derive it from the receipts. The verified events follow below.",
+    "Trang chỉ kiểm chứng chữ ký của Trục trên phần này, không tự suy ra từ biên nhận. Các sự kiện đã kiểm chứng ở bên dưới."],
+  summaryAhead: ["It includes events that have no receipt in this file.",
+    "Phần tóm tắt có tính cả những sự kiện chưa có biên nhận trong gói này."],
+  reason: ["Reason given by the sender: “{reason}”", "Lý do của nơi gửi: “{reason}”"],
+  reasonUnavailable: ["A reason cannot be shown, because the content of that request is not in the container.",
+    "Không hiển thị được lý do vì nội dung của yêu cầu này không có trong gói chứng cứ."],
+
   sent: ["{sender} sent this to {recipients}. The axis accepted it at {time}.",
     "{sender} gửi đến {recipients}. Trục tiếp nhận lúc {time}."],
   accepted: ["{sender} sent this. The axis accepted it at {time}.", "{sender} gửi. Trục tiếp nhận lúc {time}."],
@@ -79,6 +89,21 @@ const TEXTS = {
     "Nội dung gói tin không có trong gói chứng cứ do đã bị xóa hoặc quá lớn."],
 
   attachments: ["Attachments and signers", "Tệp đính kèm và người ký"],
+  openCopy: ["Open the verified copy", "Mở bản đã kiểm chứng"],
+  saveCopy: ["Save the verified copy", "Lưu bản đã kiểm chứng"],
+  fileUnchecked: ["This extracted file is not checked until you select it on this page.",
+    "Tệp đã giải nén này chỉ được kiểm tra khi chọn tệp trên trang."],
+  unwrapped: [
+    "This is the digest of the ZIP wrapper that was sent. The axis states that the file in it has the SHA-256 {sha256}; “axis evidence verify” checks that.",
+    "Đây là mã băm của tệp ZIP bọc ngoài khi gửi. Trục xác nhận tệp bên trong có mã băm SHA-256 {sha256}; lệnh “axis evidence verify” kiểm chứng điều này."],
+  "omitted:quarantined": ["Not unpacked: the file was blocked or flagged as possibly harmful.",
+    "Không trích xuất: tệp đã bị chặn hoặc bị đánh dấu là có thể gây hại."],
+  "omitted:purged": ["Not included: the content was deleted at the end of its retention period. You can still select a copy to compare it.",
+    "Không có trong gói: nội dung đã bị xóa do hết thời hạn lưu trữ. Vẫn có thể chọn một bản sao để đối chiếu."],
+  "omitted:missing": ["Not included: the axis cannot find or read the file, and has recorded no deletion of the package.",
+    "Không có trong gói: Trục không tìm thấy hoặc không đọc được tệp này và không ghi nhận việc xóa gói tin."],
+  "omitted:too-large": ["Not included: the container's size limit was reached. Ask for the file, and select it to compare it.",
+    "Không có trong gói: vượt giới hạn dung lượng của gói. Hãy đề nghị cung cấp riêng rồi chọn tệp để đối chiếu."],
   bytes: ["{count} bytes", "{count} byte"],
   report: ["Digital signatures: {status} ({why}). Checked by the axis at {time}.",
     "Chữ ký số: {status} ({why}). Trục kiểm tra lúc {time}."],
@@ -111,8 +136,8 @@ const TEXTS = {
     "Events, times and office codes come from ledger receipts, which the page verifies each time it is opened. The times are those of the clock of the axis. “Received” means that the recipient's system confirmed receipt, not that a person read the document.",
     "Sự kiện, thời điểm và mã định danh được lấy từ biên nhận của sổ cái và được kiểm chứng mỗi lần mở trang. Thời điểm được ghi theo đồng hồ của Trục. “Đã nhận” nghĩa là hệ thống của nơi nhận đã xác nhận, không có nghĩa là đã có người đọc văn bản."],
   limitStatement: [
-    "Office names, subjects, file names and the completeness of the history are stated by the axis, which signed this page with the ledger key. The PDF signatures were checked by the axis; the page verifies the recorded result. It does not verify timestamps or witnesses' signatures.",
-    "Tên cơ quan, trích yếu, tên tệp và tính đầy đủ của diễn biến do Trục xác nhận bằng việc ký trang này với khóa sổ cái. Chữ ký số trong tệp PDF do Trục kiểm tra; trang này kiểm chứng kết quả đã ghi sổ. Trang không kiểm chứng dấu thời gian và chữ ký của bên chứng kiến."],
+    "The summary, office names, subjects, reasons, file names, the request to which an answer belongs, and the completeness of the history are stated by the axis, which signed this page with the ledger key. The PDF signatures were checked by the axis; the page verifies the recorded result. It does not verify timestamps or witnesses' signatures.",
+    "Phần tóm tắt, tên cơ quan, trích yếu, lý do, tên tệp, việc mỗi phản hồi thuộc yêu cầu nào và tính đầy đủ của diễn biến do Trục xác nhận bằng việc ký trang này với khóa sổ cái. Chữ ký số trong tệp PDF do Trục kiểm tra; trang này kiểm chứng kết quả đã ghi sổ. Trang không kiểm chứng dấu thời gian và chữ ký của bên chứng kiến."],
   limitOneTimeSeal: [
     "The container is sealed with a one-time key that the ledger key vouches for. This shows which axis made it. It is not a signature with a certificate from a licensed certificate authority.",
     "Gói chứng cứ được niêm phong bằng khóa dùng một lần, có xác nhận của khóa sổ cái. Niêm phong này cho biết gói do Trục nào lập, không phải là chữ ký số bằng chứng thư số do tổ chức chứng thực cấp."],

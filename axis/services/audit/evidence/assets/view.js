@@ -41,6 +41,24 @@ function renderTable(headings, rows) {
     element("tbody", {}, rows.map((cells) => element("tr", {}, cells.map(renderCell)))));
 }
 
+/** Returns the links that open an attachment, or the reason why it is not in the container. */
+function renderFileLinks(attachment, selected) {
+  const { file, file_sha256: sha256, copy, omission } = attachment;
+  if (!file) return note(say(`omitted:${omission}`));
+  const name = file.split("/").pop(), isPdf = name.toLowerCase().endsWith(".pdf");
+  // The type is never taken from the content, so a browser cannot run the file as a page.
+  const type = isPdf ? "application/pdf" : "application/octet-stream";
+  if (copy) attachment.url ??= URL.createObjectURL(new Blob([copy], { type }));
+  const opening = { target: "_blank", rel: "noopener" };
+  const href = file.split("/").map(encodeURIComponent).join("/");
+  return [
+    copy && [" ", element("a", { class: "copy screen-only", href: attachment.url, ...(isPdf ? opening : { download: name }) },
+      say(isPdf ? "openCopy" : "saveCopy"))],
+    note(element("a", { class: "file", href, ...opening }, isolate(file)), " · ",
+      say(selected.has(sha256) ? "selectedMatch" : "fileUnchecked")),
+  ];
+}
+
 /** The section about one package. It keeps the reader's search while the page is redrawn. */
 class PackageView {
   constructor(item, statement) {
@@ -70,6 +88,7 @@ class PackageView {
       element("h2", {}, isolate(capitalize(pick(item.title))), " ", item.number && isolate(item.number)),
       item.subject && element("p", { class: "subject" }, isolate(item.subject)),
       element("p", { class: "lead" }, this.renderSentence()),
+      item.reason && element("p", {}, say("reason", { reason: isolate(item.reason) })),
       this.renderFields(selected),
       item.attachments.length > 0 && element("h3", {}, say("attachments")),
       item.attachments.map((attachment) => this.renderAttachment(attachment, selected)),
@@ -106,7 +125,8 @@ class PackageView {
       value && element("div", {}, element("dt", {}, say(name)), element("dd", {}, value))));
   }
 
-  renderAttachment({ name, sha256, size_bytes: size, is_pdf: isPdf, report }, selected) {
+  renderAttachment(attachment, selected) {
+    const { name, sha256, file_sha256: unpacked, size_bytes: size, is_pdf: isPdf, report } = attachment;
     const word = (code) => this.label("signatures", code);
     const isUnchecked = report?.signatures.length > 0 && !report.revocation_checked;
     const renderSignature = (signature) => [
@@ -122,8 +142,10 @@ class PackageView {
     return element("div", { class: "attachment" },
       element("p", {}, element("strong", {}, isolate(name)),
         size !== null && [" · ", say("bytes", { count: formatNumber(size) })],
+        renderFileLinks(attachment, selected),
         note("SHA-256 ", element("code", {}, sha256)),
-        selected.has(sha256) && note(say("selectedMatch"))),
+        unpacked && unpacked !== sha256 && note(say("unwrapped", { sha256: element("code", {}, unpacked) })),
+        unpacked !== sha256 && selected.has(sha256) && note(say("selectedMatch"))),
       report && element("p", {}, say("report", {
         status: element("strong", {}, word(report.status)),
         why: [this.label("reasons", report.reason), isUnchecked && `; ${word("unchecked")}`],
