@@ -9,6 +9,7 @@ from __future__ import annotations
 
 import hashlib
 from collections.abc import Callable, Iterable, Sequence
+from functools import partial
 from typing import Final
 
 from axis.errors import AxisError
@@ -78,16 +79,23 @@ def build_inclusion_proof(nodes: NodeHashReader, index: int, size: int) -> list[
     Raises:
         AxisError: ``ledger.not-included``: the tree has no leaf ``index``.
     """
+    return collect_inclusion_path(partial(compute_subtree_hash, nodes), index, size)
+
+
+def collect_inclusion_path(
+    hash_subtree: Callable[[int, int], bytes], index: int, size: int
+) -> list[bytes]:
+    """Return an inclusion proof from subtree hashes, which the proofs of nearby leaves share."""
     if not 0 <= index < size:
         raise AxisError("ledger.not-included", index=index, size=size)
     path, start, stop = [], 0, size
     while stop - start > 1:
         middle = start + _find_split_point(stop - start)
         if index < middle:
-            path.append(compute_subtree_hash(nodes, middle, stop))
+            path.append(hash_subtree(middle, stop))
             stop = middle
         else:
-            path.append(compute_subtree_hash(nodes, start, middle))
+            path.append(hash_subtree(start, middle))
             start = middle
     return path[::-1]
 

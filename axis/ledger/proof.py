@@ -33,7 +33,7 @@ class InclusionProof:
 
     def __str__(self) -> str:
         extra = "" if self.extra is None else f"extra {base64.b64encode(self.extra).decode()}\n"
-        path = "".join(f"{base64.b64encode(value).decode()}\n" for value in self.path)
+        path = b"".join(map(binascii.b2a_base64, self.path)).decode()
         return f"{PROOF_HEADER}\n{extra}index {self.index}\n{path}\n{self.checkpoint}"
 
 

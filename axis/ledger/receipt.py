@@ -16,7 +16,12 @@ import msgspec
 from axis.errors import AxisError
 from axis.ledger.canonical import encode_canonical
 from axis.ledger.checkpoint import VerifiedCheckpoint
-from axis.ledger.commitments import COMMITMENT_NAMES, compute_commitment, derive_field_salt
+from axis.ledger.commitments import (
+    COMMITMENT_NAMES,
+    SALT_SLICES,
+    compute_commitment,
+    derive_field_salts,
+)
 from axis.ledger.entry import LedgerLeaf, StoredLedgerEntry, parse_leaf
 from axis.ledger.merkle import hash_leaf
 from axis.ledger.note import VerifierKey
@@ -57,7 +62,8 @@ def make_receipt(
     if entry.leaf_index is None:
         raise ValueError("the entry has not been assigned a ledger index yet")
     values = verify_entry_opening(entry.leaf, entry.salt, entry.opening)
-    opened = {name: (derive_field_salt(entry.salt, name), value) for name, value in values.items()}
+    salts = derive_field_salts(entry.salt)
+    opened = {name: (salts[SALT_SLICES[name]], value) for name, value in values.items()}
     extra = encode_canonical({"entry": entry.leaf.decode(), "open": opened})
     return InclusionProof(
         index=entry.leaf_index, path=tuple(path), checkpoint=checkpoint, extra=extra

@@ -91,6 +91,10 @@ class OcspResponseIndex:
         other._stored = stored  # noqa: SLF001
         return other
 
+    def has_serial(self, serial: int) -> bool:
+        """Return whether there is any response about a serial number."""
+        return serial in self._by_serial or bool(self._stored.get(serial))
+
     def list_for(self, link: PathCertificate) -> list[OcspStatus]:
         """Return the unverified OCSP statuses for a certificate's serial number."""
         serial = link.certificate.serial_number

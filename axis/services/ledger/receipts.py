@@ -7,7 +7,7 @@ import time
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from dataclasses import dataclass
 from datetime import UTC, datetime
-from functools import lru_cache
+from functools import lru_cache, partial
 from typing import Final, NamedTuple
 from uuid import UUID
 
@@ -19,7 +19,7 @@ from axis.directory.codes import list_code_spellings
 from axis.errors import AxisError
 from axis.ledger.entry import StoredLedgerEntry, parse_leaf
 from axis.ledger.events import LedgerEvent
-from axis.ledger.merkle import build_inclusion_proof
+from axis.ledger.merkle import collect_inclusion_path, compute_subtree_hash
 from axis.ledger.opening import verify_entry_opening
 from axis.ledger.proof import InclusionProof
 from axis.ledger.receipt import make_receipt
@@ -248,6 +248,7 @@ class ReceiptSource:
             AxisError: ``ledger.opening-mismatch``: the stored entry was modified.
         """
         last: _StampedLookup | None = None
+        tree = None
         for entry in entries:
             signed = None
             if (log := entry.log) is not None and (index := entry.leaf_index) is not None:
@@ -257,8 +258,11 @@ class ReceiptSource:
             if entry.leaf_index is None or signed is None:
                 yield LedgerReceipt(entry=entry, proof=None)
                 continue
-            nodes = self._nodes(signed.log).with_size(signed.size)
-            path = build_inclusion_proof(nodes, entry.leaf_index, signed.size)
+            if tree != (signed.log, signed.size):
+                tree = signed.log, signed.size
+                nodes = self._nodes(signed.log).with_size(signed.size)
+                hash_subtree = lru_cache(maxsize=256)(partial(compute_subtree_hash, nodes))
+            path = collect_inclusion_path(hash_subtree, entry.leaf_index, signed.size)
             yield LedgerReceipt(entry=entry, proof=make_receipt(entry, path, signed.note))
 
     def get_checkpoint_marker(self) -> object:

@@ -30,6 +30,8 @@ MAX_BYTES: Final = 8 << 30
 
 #: Larger files are stored as they are. Compressing them takes long and saves only a quarter.
 _MAX_COMPRESSED_BYTES: Final = 32 * 1024 * 1024
+#: Smaller files are stored too. They are mostly hashes, and a circular has tens of thousands.
+_MIN_COMPRESSED_BYTES: Final = 4096
 _ODF_NAMESPACE: Final = "urn:oasis:names:tc:opendocument:xmlns:manifest:1.0"
 _DAMAGED_REASON: Final = "the file is not a ZIP archive, or is damaged or incomplete"
 _TOO_LARGE_REASON: Final = "the uncompressed content is too large"
@@ -106,7 +108,7 @@ class ContainerWriter:
     def add_stream(self, name: str, chunks: Iterable[bytes], size_bytes: int) -> None:
         """Add a file of the given size in chunks."""
         info = zipfile.ZipInfo(name, self._at.timetuple()[:6])
-        is_stored = name == MIMETYPE_PATH or size_bytes > _MAX_COMPRESSED_BYTES
+        is_stored = not _MIN_COMPRESSED_BYTES <= size_bytes <= _MAX_COMPRESSED_BYTES
         info.compress_type = zipfile.ZIP_STORED if is_stored else zipfile.ZIP_DEFLATED
         info.file_size = size_bytes
         info.external_attr = 0o644 << 16

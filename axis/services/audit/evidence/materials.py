@@ -97,9 +97,14 @@ def iter_trust_material(
     validator = get_path_validator(
         open_trust_source(engine, settings).get_material(skip_unreadable=True)
     )
+    issuers = set()
     for digest, certificate in certificates.items():
-        for about, response in collect_ocsp_responses(validator, certificate.x509).items():
-            yield f"trust/crls/{about[:16]}.ors", response
+        # Building a chain verifies signatures, so it is repeated only for a new response.
+        issuer, serial = certificate.x509.issuer, certificate.x509.serial_number
+        if issuer not in issuers or validator.revocation.answers.has_serial(serial):
+            issuers.add(issuer)
+            for about, response in collect_ocsp_responses(validator, certificate.x509).items():
+                yield f"trust/crls/{about[:16]}.ors", response
         pem = certificate.x509.public_bytes(Encoding.PEM)
         yield f"trust/certificates/{digest.hex()[:16]}.pem", pem
     with transaction(engine) as connection:

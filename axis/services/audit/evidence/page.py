@@ -46,7 +46,7 @@ class EmbeddedFiles:
 
     def __init__(self) -> None:
         """Start an empty gzip stream."""
-        self._compressor = zlib.compressobj(wbits=_GZIP_FORMAT)
+        self._compressor = zlib.compressobj(zlib.Z_BEST_SPEED, wbits=_GZIP_FORMAT)
         self._compressed = bytearray()
 
     def add(self, name: str, content: bytes) -> None:

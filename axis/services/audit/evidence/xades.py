@@ -7,7 +7,7 @@ from __future__ import annotations
 
 import hashlib
 from base64 import b64decode, b64encode
-from collections.abc import Callable, Iterable, Mapping
+from collections.abc import Callable, Mapping
 from datetime import UTC, datetime
 from typing import Final
 from urllib.parse import quote, unquote
@@ -51,21 +51,12 @@ def sign_digests(
         at: the claimed time of signing.
         stamp: returns a time stamp token (DER) over bytes, or None if unavailable.
     """
-    properties = _build_signed_properties(digests, signer, at)
+    properties = _build_signed_properties(signer, at)
     qualifying = _XADES.QualifyingProperties(properties, Target="#signature")
     info = _DSIG.SignedInfo(
         _DSIG.CanonicalizationMethod(Algorithm=EXCLUSIVE_C14N),
         _DSIG.SignatureMethod(Algorithm=signer.algorithm),
     )
-    for index, (name, digest) in enumerate(digests.items()):
-        info.append(
-            _DSIG.Reference(
-                _DSIG.DigestMethod(Algorithm=SHA256),
-                _DSIG.DigestValue(b64encode(digest).decode()),
-                Id=f"r{index}",
-                URI=quote(name),
-            )
-        )
     signature = _DSIG.Signature(
         info,
         _DSIG.SignatureValue(Id="value"),
@@ -76,6 +67,7 @@ def sign_digests(
         Id="signature",
     )
     root = _ASIC.XAdESSignatures(signature)
+    _add_file_references(info, properties[-1], digests)
     # Canonicalise only after insertion into the final document, because namespaces depend on it.
     info.append(
         _DSIG.Reference(
@@ -179,11 +171,20 @@ def _get_text(parent: etree._Element, path: str) -> str:
     return element.text or ""
 
 
-def _build_signed_properties(names: Iterable[str], signer: Signer, at: datetime) -> etree._Element:
-    formats = [
-        _XADES.DataObjectFormat(_XADES.MimeType(get_media_type(name)), ObjectReference=f"#r{index}")
-        for index, name in enumerate(names)
-    ]
+def _add_file_references(
+    info: etree._Element, formats: etree._Element, digests: Mapping[str, bytes]
+) -> None:
+    """Add each file's digest and media type in place, because moving elements is slow in lxml."""
+    add, dsig, xades = etree.SubElement, f"{{{XMLDSIG_NAMESPACE}}}", f"{{{XADES_NAMESPACE}}}"
+    for index, (name, digest) in enumerate(digests.items()):
+        reference = add(info, f"{dsig}Reference", Id=f"r{index}", URI=quote(name))
+        add(reference, f"{dsig}DigestMethod", Algorithm=SHA256)
+        add(reference, f"{dsig}DigestValue").text = b64encode(digest).decode()
+        described = add(formats, f"{xades}DataObjectFormat", ObjectReference=f"#r{index}")
+        add(described, f"{xades}MimeType").text = get_media_type(name)
+
+
+def _build_signed_properties(signer: Signer, at: datetime) -> etree._Element:
     properties: etree._Element = _XADES.SignedProperties(
         _XADES.SignedSignatureProperties(
             _XADES.SigningTime(at.astimezone(UTC).strftime("%Y-%m-%dT%H:%M:%SZ")),
@@ -196,7 +197,7 @@ def _build_signed_properties(names: Iterable[str], signer: Signer, at: datetime)
                 )
             ),
         ),
-        _XADES.SignedDataObjectProperties(*formats),
+        _XADES.SignedDataObjectProperties(),
         Id="properties",
     )
     return properties
