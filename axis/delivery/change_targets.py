@@ -13,7 +13,7 @@ from dataclasses import dataclass
 from datetime import datetime
 from typing import Final
 
-from axis.delivery.document import is_real_document_number, is_recall
+from axis.delivery.document import is_real_document_number, is_recall, is_update
 from axis.delivery.document_set import DocumentSet
 from axis.delivery.references import (
     DocumentMatch,
@@ -119,7 +119,9 @@ class _TargetFinder:
         """Return the original of an update, if it arrived later but was validated first."""
         matches = find_documents(self.documents, reference, senders=self.submission.senders)
         numbered = [match for match in matches if is_real_document_number(match.document.sign)]
-        return numbered[:1] if reference.name != self.envelope.document_id else []
+        return (
+            numbered if len(numbered) == 1 and reference.name != self.envelope.document_id else []
+        )
 
     def find_replaced(self) -> ChangeTargets:
         known, unknown = [], []
@@ -177,9 +179,16 @@ class _TargetFinder:
         reference = DocumentReference(name)
         matches = self._find(reference)
         others = find_documents(self.documents, reference, before=self.submission.received_at)
-        if not matches and any(not match.document.is_stub for match in others):
+        if not matches and any(self._has_original(match) for match in others):
             raise self._build_not_sender_error(name)
         return matches
+
+    def _has_original(self, match: DocumentMatch) -> bool:
+        """Return whether a document's original arrived first, whichever is validated first."""
+        return not match.document.is_stub and any(
+            not is_update(p) and p.received_at <= self.submission.received_at
+            for p in self.documents.list_packages(match.document)
+        )
 
     def _build_not_sender_error(self, name: str) -> AxisError:
         sender = self.envelope.sender.organ_id

@@ -142,7 +142,8 @@ def _plan_update(
     listed = envelope.business.receivers
     removed = {r.organ_id for r in listed if r.receiver_type is ReceiverType.REMOVED}
     current = [d for d in deliveries if documents.get_address(d).removed_by is None]
-    removable = [*current, *(_list_added_copies(documents, late) if late else ())]
+    late_copies = documents.list_deliveries([late] if late else [])
+    removable = [*current, *filter(documents.is_added_copy, late_copies)]
     plan.removed = select_deliveries(
         documents, removable, submission.resolve(removed - set(envelope.added))
     )
@@ -168,15 +169,6 @@ def _find_late_original(documents: DocumentSet, document: Document, at: datetime
     """Return a document's original, if it arrived after ``at`` but has been validated already."""
     first = documents.list_packages(document)[:1]
     return next((p for p in first if p.received_at > at and not is_change(p)), None)
-
-
-def _list_added_copies(documents: DocumentSet, original: Package) -> list[Delivery]:
-    """Return the deliveries of an original that exist only because updates have added offices."""
-    return [
-        delivery
-        for delivery in documents.list_deliveries([original])
-        if delivery.routed_at > original.decided_at and documents.get_address(delivery).added_by
-    ]
 
 
 def _plan_additions(
@@ -216,12 +208,15 @@ def _plan_additions(
         is_relayed = route.to_peer or admission.from_peer
         needs_update = has_content or moves_due_date or version is None
         needs_earlier = not (is_purged or (is_former and has_content))
+        earlier = [p for p in (version, *others) if p is not None and needs_earlier]
+        if route.to_peer and has_content:  # the peer would take an earlier update for the latest
+            earlier = [p for p in earlier if not (is_update(p) and p.id in version_ids)]
         plan.additions.append(
             RecipientAddition(
                 route=route,
-                version=version if needs_earlier else None,
+                version=version if version in earlier else None,
                 gets_update=needs_update or is_former or is_relayed,
-                others=others if needs_earlier else (),
+                others=[package for package in earlier if package is not version],
             )
         )
 
@@ -273,9 +268,9 @@ def apply_change(
     targets = [*(match.document for match in plan.targets.known), *stubs]
     owner = link_change(documents, own, targets)
     for delivery in plan.recalled:
-        documents.update_address(delivery, recalled_by=package.id)
+        documents.withdraw_address(delivery, package, "recalled_by")
     for delivery in plan.removed:
-        documents.update_address(delivery, removed_by=package.id)
+        documents.withdraw_address(delivery, package, "removed_by")
     for stub in stubs if is_recall(package) else ():
         _recall_from_stub(documents, stub, package, plan.routes, submission)
     withheld = [d for d in documents.list_deliveries([package]) if d.address in plan.withheld]

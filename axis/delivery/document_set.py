@@ -157,6 +157,30 @@ class DocumentSet:
             address = structs.replace(self.get_address(delivery), **decisions)
             self.put_address(document, delivery.office_id, address)
 
+    def withdraw_address(self, delivery: Delivery, change: Package, decision: str) -> None:
+        """Record a recall or removal, unless an original that arrived later has the address.
+
+        ``decision`` is ``recalled_by`` or ``removed_by``. A resubmission cancels only a recall.
+        """
+        document = self.get_owner(delivery.package_id)
+        packages = self.list_packages(document) if document else []
+        sent = (self.find_delivery_to(package.id, delivery.address) for package in packages)
+        if delivery.redirect_of and next(filter(None, sent), delivery).redirect_of is None:
+            return  # the office is a recipient in its own right too
+        earlier = {p.digest for p in packages if p.received_at <= change.received_at}
+        for package in packages:
+            is_new = decision == "recalled_by" or package.digest not in earlier
+            if package.received_at > change.received_at and is_new and not is_change(package):
+                later = self.find_delivery_to(package.id, delivery.address)
+                if later is not None and not self.is_added_copy(later):
+                    return
+        self.update_address(delivery, **{decision: change.id})
+
+    def is_added_copy(self, delivery: Delivery) -> bool:
+        """Return whether a delivery exists only because an update has added its office."""
+        is_later = delivery.routed_at > self.packages[delivery.package_id].decided_at
+        return is_later and self.get_address(delivery).added_by is not None
+
     def put_address(self, document: Document, office_id: str, address: RecipientAddress) -> None:
         """Add an address to a recipient, or replace the one with the same code."""
         recipient = document.recipients.get(office_id)
@@ -268,14 +292,29 @@ class DocumentSet:
 
     def list_current_withdrawals(self, delivery: Delivery) -> list[ChangeRequestRecord]:
         """Return the withdrawals of a delivery that no resubmission has overridden."""
-        return [
-            request
-            for request in (
-                self.list_withdrawals(delivery) if delivery.id in self._requests else ()
+        requests = self.list_withdrawals(delivery) if delivery.id in self._requests else ()
+        return [request for request in requests if self.is_in_effect(request)]
+
+    def is_in_effect(self, withdrawal: ChangeRequestRecord) -> bool:
+        """Return whether a recall or removal applies to its delivery as that was last sent.
+
+        An operator's release renews ``routed_at`` too, so the time alone does not decide this.
+        """
+        delivery = self.get_delivery(withdrawal.delivery_id)
+        if withdrawal.asked_at >= delivery.routed_at:
+            return True
+        if delivery.fetched_at is None and delivery.status_code is None:
+            return False
+        address = self.get_address(delivery)
+        if withdrawal.package_id in {address.recalled_by, address.removed_by}:
+            return True
+        if withdrawal.answered_at is not None:
+            return withdrawal.answered_at >= max(
+                filter(None, (delivery.routed_at, delivery.fetched_at))
             )
-            if (request.answered_at or request.asked_at) >= delivery.routed_at
-            or (request.outcome is ChangeOutcome.PENDING and delivery.fetched_at is not None)
-        ]
+        # The address does not record the recall of a single update.
+        is_pending = withdrawal.outcome is ChangeOutcome.PENDING
+        return is_pending and is_update(self.packages[delivery.package_id])
 
     def iter_requests(self) -> Iterator[ChangeRequestRecord]:
         """Yield all change requests."""

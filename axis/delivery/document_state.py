@@ -269,12 +269,17 @@ class _RecipientDeriver:
             for request in documents.list_requests_about(delivery):
                 if not is_redirected or request.outcome is not ChangeOutcome.MOOT:
                     self._requests[office_id].append(request)
-                    self._asked[request.package_id, request.office_id][office_id] = request.kind
+                    kinds = self._asked[request.package_id, request.office_id]
+                    # An office that loses one address and keeps another needs the update.
+                    if request.kind is not ChangeKind.REMOVAL or office_id not in kinds:
+                        kinds[office_id] = request.kind
 
     def _assign_change(self, delivery: Delivery) -> None:
         """Assign what an office has reported about its copy of a recall or replacement."""
         office_id = self._office_by_address.get(delivery.address, delivery.office_id)
         change = self._documents.packages[delivery.package_id]
+        if all(package.received_at > change.received_at for package in self._packages):
+            return  # a change affects only what the axis received before it
         self._requests[office_id] += [
             request
             for request in self._documents.list_requests_about(delivery)
@@ -350,7 +355,7 @@ class _RecipientDeriver:
         for delivery in reversed(kept):  # the oldest is the one that the others wait for
             if delivery.state in {DeliveryState.HELD, DeliveryState.PARKED}:
                 return ReceptionState.STUCK, delivery
-        if refusal is not None:
+        if refusal is not None and not kept:
             return ReceptionState.RETURNED, refusal
         if kept and (is_wanted or kept[0].fetched_at is not None):
             return ReceptionState.FAILED, kept[0]
@@ -381,7 +386,6 @@ class _RecipientDeriver:
             concerns_update = is_stopping and all(
                 is_update(target) and target.id != first.package_id for target in targets
             )
-            routed_at = self._documents.get_delivery(main.delivery_id).routed_at
             states.append(
                 RequestState(
                     package_id=main.package_id,
@@ -393,7 +397,7 @@ class _RecipientDeriver:
                     concerns_update=concerns_update,
                     is_overridden=is_stopping
                     and main.outcome is not ChangeOutcome.PENDING
-                    and (main.answered_at or main.asked_at) < routed_at,
+                    and not self._documents.is_in_effect(main),
                 )
             )
         return tuple(sorted(states, key=lambda state: (state.asked_at, state.package_id)))

@@ -73,11 +73,14 @@ def list_blocked_deliveries(documents: DocumentSet, unaccepted: Collection[UUID]
     for delivery in map(documents.get_delivery, unaccepted):
         added_by = documents.get_address(delivery).added_by
         update = documents.find_delivery_to(added_by, delivery.address) if added_by else None
+        package = documents.packages[delivery.package_id]
         awaits_update = (
             update is not None
             and update.id in unaccepted
-            and documents.packages[delivery.package_id].received_at
-            < documents.packages[update.package_id].received_at
+            and (
+                not is_update(package)
+                or package.received_at < documents.packages[update.package_id].received_at
+            )
             and (update.package_id, delivery.id) not in changed
         )
         if awaits_update or delivery.package_id in changes:

@@ -226,12 +226,16 @@ def correct_misdelivery(
 ) -> None:
     """Start a delivery again for the right office, unless the sender has withdrawn it."""
     package = documents.packages[delivery.package_id]
-    if (
-        package.id in documents.purged
-        or is_recall(package)
-        or documents.is_withdrawn(delivery)
-        or not documents.get_address(delivery).is_wanted
-    ):
+    if is_recall(package):  # it belongs to whoever holds the document
+        asked = (r.delivery_id for r in documents.iter_requests() if r.package_id == package.id)
+        is_wanted = all(
+            (held.address, held.office_id) != (delivery.address, delivery.office_id)
+            for held in map(documents.get_delivery, asked)
+            if held.id != delivery.id
+        )
+    else:
+        is_wanted = documents.get_address(delivery).is_wanted
+    if package.id in documents.purged or documents.is_withdrawn(delivery) or not is_wanted:
         return
     target = replace(
         build_route_to_holder(route.delivery),

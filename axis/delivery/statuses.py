@@ -147,7 +147,7 @@ def apply_status(
     take_backs = _list_take_backs(documents, match)
     answering = route_requests(submission, take_backs).answering_offices if take_backs else {}
     for recalled in match.recalled:
-        documents.update_address(recalled, recalled_by=package.id)
+        documents.withdraw_address(recalled, package, "recalled_by")
     for kind, target in take_backs:
         office_id = answering.get(target.office_id)
         request_change(

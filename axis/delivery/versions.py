@@ -94,13 +94,11 @@ class VersionChain:
         if not self._has_content(delivery):
             return False
         later = [other for other in self.list_later(delivery) if self._has_content(other)]
-        files = [
-            other
-            for other in self.recipient.deliveries
-            if other.id != delivery.id
-            and not is_update(self._get_package(other))
-            and not is_update(self._get_package(delivery))
-        ]
+        # The files of the original stand for each other. A replacement is not one of them.
+        originals = [d for d in self.recipient.deliveries if not is_update(self._get_package(d))]
+        files = [other for other in originals if other.id != delivery.id]
+        if len(files) == len(originals):
+            files = []
         coming = (*files, *(later if or_will_be else ()))
         return any(map(self._is_kept, (*later, *files))) or any(map(self._is_coming, coming))
 

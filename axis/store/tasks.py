@@ -54,14 +54,14 @@ class TaskFilter:
 def find_task_documents(
     connection: sa.Connection, wanted: TaskFilter, as_of: datetime
 ) -> list[UUID]:
-    """Return the ids of the documents that may have selected tasks.
+    """Return the id of one package of each document that may have selected tasks.
 
     On PostgreSQL, the rest of the transaction avoids sequential scans.
     """
     prefer_indexes(connection)
     c, link, delivery = PACKAGE.c, DOCUMENT_LINK.c, DELIVERY.c
     query = (
-        sa.select(sa.func.coalesce(link.document_id, c.id))
+        sa.select(sa.func.coalesce(link.document_id, c.id), c.id)
         .select_from(PACKAGE)
         .outerjoin(DOCUMENT_LINK, sa.and_(link.package_id == c.id, link.is_part))
         .where(c.due_on >= wanted.due_from, c.due_on <= wanted.due_until, c.accepted)
@@ -82,8 +82,10 @@ def find_task_documents(
             updates.where(delivered.where(*is_later_part)),
         ]
     found = (connection.execute(select.add_columns(c.decided_at)).all() for select in selects)
-    rows = sorted((at, key) for result in found for key, at in result if at <= as_of)
-    return list(dict.fromkeys(key for _, key in rows))  # rows of the same age share disk pages
+    rows = sorted((at, key, part) for result in found for key, part, at in result if at <= as_of)
+    return list(
+        {key: part for _, key, part in rows}.values()
+    )  # rows of the same age share disk pages
 
 
 def _build_delivery_conditions(wanted: TaskFilter) -> list[sa.ColumnElement[bool]]:
