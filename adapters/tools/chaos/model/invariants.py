@@ -7,6 +7,7 @@ from dataclasses import dataclass
 from typing import Final
 
 from adapters.tools.chaos.model import product
+from adapters.tools.chaos.model.readers import ReaderComparison
 from adapters.tools.chaos.model.views import describe_product, describe_reference, list_differences
 from adapters.tools.chaos.model.world import WEBHOOK_SYSTEM, ModelSimulation
 from axis.delivery.states import DeliveryState
@@ -30,6 +31,13 @@ def compare_with_reference(world: ModelSimulation) -> Iterator[ModelViolation]:
     for name, expected in world.reference.axes.items():
         actual = describe_product(world, name)
         for aspect, difference in list_differences(actual, describe_reference(expected)):
+            yield ModelViolation(promise=aspect, what=f"{name}: {difference}")
+
+
+def compare_readers(world: ModelSimulation) -> Iterator[ModelViolation]:
+    """Yield each difference between what the product's readers show and what they should show."""
+    for name in world.axes:
+        for aspect, difference in ReaderComparison(world, name).list_differences():
             yield ModelViolation(promise=aspect, what=f"{name}: {difference}")
 
 

@@ -19,9 +19,12 @@ from adapters.tools.chaos.model.country import START_TIME, SimulatedAxis
 from axis.broker.consumer import ConsumedMessage
 from axis.broker.notices import DeliveryNotice, IntakeNotice, parse_notice
 from axis.broker.topology import get_intake_queue, get_system_queue
+from axis.delivery.document_state import DocumentState
 from axis.delivery.ids import PACKAGE_ID_NAMESPACE
 from axis.delivery.lanes import PriorityLane
 from axis.delivery.operator_actions import ActionRequest, OperatorAction
+from axis.delivery.tasks import OfficeTask
+from axis.delivery.values import Delivery
 from axis.envelope.limits import PackageLimits
 from axis.errors import AxisError, Refusal
 from axis.services.attachments.cleanup import clean_up_attachments
@@ -30,20 +33,24 @@ from axis.services.attachments.inspection.quarantine import block_file
 from axis.services.attachments.inspection.signatures import SignatureChecker
 from axis.services.attachments.storage import record_stored_attachment
 from axis.services.audit.consistency import check_consistency
-from axis.services.deliveries import mailbox
+from axis.services.deliveries import mailbox, stuck
 from axis.services.deliveries.actions import apply_operator_action
 from axis.services.deliveries.due import DeliveryScheduler
 from axis.services.deliveries.notification import DeliveryNotifier
+from axis.services.offices.queries import load_current_directory
 from axis.services.packages.commit import RecordedBatch, commit_batch
 from axis.services.packages.detached_attachments import load_detached_attachments
 from axis.services.packages.intake import submit_package
 from axis.services.packages.reference_data import ReferenceDataCache
 from axis.services.packages.validation import ReferenceData, validate_package
+from axis.services.reports import tasks
 from axis.services.retention.classes import build_retention_rules
 from axis.services.retention.purge import purge_expired_bodies
+from axis.services.search.trace.history import load_document_history
 from axis.settings import RetentionSettings
 from axis.store import webhooks
 from axis.store.deliveries import SchedulerRun, mark_offered, save_scheduler_run
+from axis.store.delivery_search import DeliveryFilter, UnansweredRequest
 from axis.store.engine import transaction
 from axis.store.peers import select_peers
 from axis.store.systems import list_queued_systems
@@ -394,6 +401,36 @@ def run_link_round(
     with transaction(axis.engine) as connection:
         (peer,) = select_peers(connection)
     run(links.run_once(replace(peer)))
+
+
+# --- the readers ---
+
+_MAX_ROWS: Final = 1000
+
+
+def trace_document(axis: SimulatedAxis, package_id: UUID) -> DocumentState:
+    """Return the state with which ``axis trace`` starts."""
+    return load_document_history(axis.engine, str(package_id)).derive_states()[0]
+
+
+def list_tasks(axis: SimulatedAxis, *, now: datetime) -> list[OfficeTask]:
+    """Return the tasks that ``axis report tasks`` lists."""
+    directory = load_current_directory(axis.engine)
+    return tasks.list_tasks(axis.engine, directory, now=now, first=START_TIME.date())
+
+
+def list_stuck(axis: SimulatedAxis, *, now: datetime) -> list[Delivery]:
+    """Return the deliveries that ``axis stuck`` lists."""
+    chosen = stuck.build_report_filter(DeliveryFilter(), axis.settings, now)
+    return [match.delivery for match in stuck.find_deliveries(axis.engine, chosen, limit=_MAX_ROWS)]
+
+
+def list_unanswered(axis: SimulatedAxis, *, now: datetime) -> list[UnansweredRequest]:
+    """Return the requests that ``axis stuck --requests`` lists."""
+    found, _ = stuck.list_unanswered_requests(
+        axis.engine, DeliveryFilter(), now=now, limit=_MAX_ROWS
+    )
+    return found
 
 
 # --- the ledger ---

@@ -387,6 +387,35 @@ SCENARIOS: Final = {
             ),
         ),
         ModelScenario(
+            name="quarantine",
+            start=("the operator blocks the attachment of the circular", "send the circular"),
+            events=(
+                "send the urgent extension",
+                "the operator releases the quarantined deliveries",
+                "the operator gives up the quarantined deliveries",
+                "the town's system fetches",
+            ),
+        ),
+        ModelScenario(
+            name="office added after a revision",
+            start=("send the circular", "send the revised version"),
+            events=(
+                "the operator blocks the attachment of the revised version",
+                "send the recall of the revised version",
+                "send the bare update that adds the new office",
+            ),
+        ),
+        ModelScenario(
+            name="returned twice",
+            start=("send the circular", "the town's system fetches", "send status 02 of the town"),
+            events=("send the revised version", "send status 02 of the town with another reason"),
+        ),
+        ModelScenario(
+            name="resubmission during a link outage",
+            start=("send the letter", "the link works", "the far office's system refuses"),
+            events=("the link works", "send the letter again"),
+        ),
+        ModelScenario(
             name="dossier",
             start=("send revision 1 of the town",),
             events=(

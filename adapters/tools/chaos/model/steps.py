@@ -13,6 +13,7 @@ from adapters.tools.chaos.model.invariants import (
     TERMINATION_INVARIANT,
     ModelViolation,
     check_webhook_notification,
+    compare_readers,
     compare_with_reference,
 )
 from adapters.tools.chaos.model.world import ModelSimulation
@@ -64,7 +65,10 @@ def execute_event(
     if world.situation.is_fault_free:
         world.reference.set_time(world.now)
         event.expect(world.reference)
-        violations += compare_with_reference(world)
+        if world.reference.is_applicable:
+            violations += list(compare_with_reference(world)) or compare_readers(world)
+        else:
+            world.update_state(is_fault_free=False)
     if event.notifies_webhooks and world.situation.is_clock_right:
         violations += check_webhook_notification(world)
     return violations

@@ -20,7 +20,7 @@ REQUEST_ASPECT: Final = "request outcomes match the reference"
 MAILBOX_ASPECT: Final = "mailboxes match the reference"
 
 #: An office can have a request for each of its copies. The first of these outcomes represents it.
-_OUTCOME_ORDER: Final = ("pending", "refused", "agreed", "stopped", "moot")
+OUTCOME_ORDER: Final = ("pending", "refused", "agreed", "stopped", "moot")
 
 #: (aspect, subject) → value
 VisibleState = Mapping[tuple[str, str], str]
@@ -119,7 +119,7 @@ def _describe(
             values[STATUS_ASPECT, f"the status of {subject}"].append(delivery.status)
     for change, office, outcome in requests:
         outcomes = values[REQUEST_ASPECT, f"the outcome of {change} at {OFFICE_LABELS[office]}"]
-        outcomes[:] = [min([*outcomes, outcome.value], key=_OUTCOME_ORDER.index)]
+        outcomes[:] = [min([*outcomes, outcome.value], key=OUTCOME_ORDER.index)]
     for system, package in mailboxes:
         values[MAILBOX_ASPECT, f"the mailbox of {system}"].append(f"[{package}]")
     return {key: " ".join(sorted(items)) for key, items in values.items()}

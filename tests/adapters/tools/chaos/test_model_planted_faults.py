@@ -2,6 +2,7 @@
 
 from collections.abc import Callable
 from dataclasses import replace
+from types import SimpleNamespace
 
 import pytest
 import sqlalchemy as sa
@@ -9,6 +10,7 @@ import sqlalchemy as sa
 from adapters.peer import forwarding, process, progress
 from adapters.tools.chaos.model.invariants import WEBHOOK_INVARIANT
 from adapters.tools.chaos.model.permutations import ExplorationResult, explore_scenario
+from adapters.tools.chaos.model.readers import TASK_ASPECT, TRACE_ASPECT
 from adapters.tools.chaos.model.scenarios import SCENARIOS
 from adapters.tools.chaos.model.views import (
     MAILBOX_ASPECT,
@@ -17,7 +19,7 @@ from adapters.tools.chaos.model.views import (
     STATUS_ASPECT,
     VERDICT_ASPECT,
 )
-from axis.delivery import changes, references, states, statuses
+from axis.delivery import changes, references, states, statuses, tasks
 from axis.delivery.admission import admit
 from axis.delivery.document_set import DocumentSet
 from axis.delivery.states import DeliveryEvent, DeliveryState
@@ -25,7 +27,8 @@ from axis.delivery.status_rules import ChangeOutcome, StatusEffect
 from axis.services.deliveries import due
 from axis.services.deliveries.mailbox import apply_delivery_step, lock_system_delivery
 from axis.services.packages import urgency, validation
-from axis.store import delivery_changes, webhooks
+from axis.services.reports import task_loading
+from axis.store import delivery_changes, documents, webhooks
 from axis.store.engine import transaction
 
 PLANTED = {}
@@ -199,6 +202,40 @@ def an_endpoint_is_not_told_of_what_was_set_aside(patch):
 
     patch.setattr(webhooks, "save_webhook_pushes", note_pushes)
     patch.setattr(delivery_changes, "delete_webhook_pushes", lambda *_: None)
+
+
+@planted("resubmission during a link outage", STATE_ASPECT)
+def a_resubmission_is_not_forwarded_again(patch):
+    patch.setattr(delivery_changes, "delete_forwarded_deliveries", lambda *_: None)
+
+
+@planted("returned twice", TRACE_ASPECT)
+def the_first_refusal_counts_instead_of_the_last(patch):
+    functions = SimpleNamespace(max=sa.func.min)
+    patch.setattr(documents, "sa", SimpleNamespace(**(vars(sa) | {"func": functions})))
+
+
+@planted("office added after a revision", MAILBOX_ASPECT)
+def an_added_office_gets_the_oldest_version(patch):
+    real = changes.list_current_packages
+
+    def list_current_packages(documents, document, **options):
+        return real(documents, document, **options) and documents.list_versions(document)[:1]
+
+    patch.setattr(changes, "list_current_packages", list_current_packages)
+
+
+@planted("quarantine", TASK_ASPECT)
+def a_quarantined_letter_is_a_task(patch):
+    patch.setattr(tasks, "is_standing", lambda *_: True)
+    patch.setattr(tasks, "has_arrived", lambda _: True)
+    real = tasks.derive_tasks
+
+    def derive_tasks(documents, state, **options):
+        dated = tuple(replace(r, due_on=state.due_on) for r in state.recipients)
+        return real(documents, replace(state, recipients=dated), **options)
+
+    patch.setattr(task_loading, "derive_tasks", derive_tasks)
 
 
 @pytest.mark.slow

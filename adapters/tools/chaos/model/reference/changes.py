@@ -9,6 +9,7 @@ from adapters.tools.chaos.model.reference.documents import (
     find_due_date,
     get_document,
     get_reference,
+    is_recall_of_update,
     is_update,
     list_full_versions,
     list_in_force,
@@ -24,6 +25,7 @@ from adapters.tools.chaos.model.reference.transport import (
 from axis.delivery.states import DeliveryState as State
 from axis.delivery.status_rules import ChangeOutcome as Outcome
 from axis.envelope.values import (
+    BusinessType,
     DocumentEnvelope,
     ReceiverType,
     ResponseFor,
@@ -65,10 +67,14 @@ def find_target(axis: ReferenceAxis, change: str) -> list[str]:
     prefix = "status" if isinstance(message, StatusEnvelope) else "change"
     if found and not own:
         raise ExpectedRefusalError(f"{prefix}.not-sender")
+    is_recall = (
+        isinstance(message, StatusEnvelope) or message.business.doc_type is BusinessType.RECALL
+    )
+    codes = message.addresses if is_recall else [c for copy in axis.copies for c in copy.addresses]
+    outstanding = [name for name in own if _is_outstanding(axis, name, codes)]
+    own = outstanding or own[-1:]
     if isinstance(message, DocumentEnvelope):
         own = [name for name in own if get_document(name).subject == message.subject] or own
-    if len(own) > 1:
-        own = [name for name in own if _is_outstanding(axis, name, message.addresses)] or own[-1:]
     if len(own) > 1:
         raise ExpectedRefusalError(f"{prefix}.ambiguous")
     if own and is_update(own[0]):  # a recall of an update applies to the later ones too
@@ -122,6 +128,8 @@ def withdraw(
     """Stop the unfetched copies, and ask the offices that have fetched theirs to return them."""
     for copy in copies:
         is_partial = copy.office not in codes and not set(codes).isdisjoint(copy.addresses)
+        if not (is_update(change) or is_recall_of_update(change)):
+            copy.recalled |= {code for code in copy.addresses if code in codes or not is_partial}
         if copy.is_waiting or copy.state is State.RECALLED:
             stopped = axis.split(copy, codes) if is_partial else copy
             axis.recall(stopped)
@@ -189,7 +197,7 @@ def apply_update(
         [
             code
             for code in directory.expand(list_receivers(update, kind))
-            if not (is_relayed and directory.is_remote(code))
+            if not (is_relayed and (directory.is_remote(code) or code not in directory.systems))
         ]
         for kind in (ReceiverType.ADDED, ReceiverType.REMOVED)
     )
@@ -200,22 +208,45 @@ def apply_update(
     moves_due_date = find_due_date([*current, update]) != find_due_date(current)
     if lacking and latest in axis.purged and not envelope.manifest:
         raise ExpectedRefusalError("change.content-purged")
+    axis.added[update] = lacking
     if lacking or select_copies(axis, versions, removed):
         axis.recipient_changes.add(update)
     withdraw(axis, update, select_copies(axis, versions, removed), removed)
     leaving = select_copies(axis, versions, removed)  # shared copies may have been split
     addressed = select_copies(axis, versions, [*envelope.addresses, *(() if is_relayed else kept)])
-    staying = [copy for copy in addressed if copy not in leaving and _is_recipient(axis, copy)]
+    staying = [copy for copy in addressed if copy not in leaving and _has_address(axis, copy)]
     ask(axis, update, staying)
+    cancel_recalls(axis, versions, lacking)
     for code in lacking:
-        was_recipient = any(code in copy.addresses for copy in axis.list_copies(*versions))
+        former = axis.list_copies(*list_full_versions(versions))
+        was_recipient = any(code in copy.addresses for copy in former)
         if latest and latest not in axis.purged and not (was_recipient and envelope.manifest):
             for package in current:
-                if package not in axis.purged:
+                is_outdated = (
+                    is_update(package) and get_document(package).manifest and envelope.manifest
+                )
+                if package not in axis.purged and not (is_outdated and directory.is_remote(code)):
                     _deliver_again(axis, package, code)
         is_needed = envelope.manifest or moves_due_date or latest is None
         if is_needed or was_recipient or directory.is_remote(code):
             axis.deliver(update, code)
+
+
+def cancel_recalls(axis: ReferenceAxis, packages: Sequence[str], codes: Iterable[str]) -> None:
+    """Record that the sender wants a document at some addresses again."""
+    for copy in axis.list_copies(*packages):
+        copy.recalled = copy.recalled.difference(codes)
+
+
+def is_recipient(axis: ReferenceAxis, copies: Sequence[OfficeCopy]) -> bool:
+    """Return whether the sender wants a document at any address of one recipient's copies."""
+    first = [copy for copy in copies if copy.package == copies[0].package]
+    return any(
+        not any(code in other.recalled for other in copies if code in other.addresses)
+        and not is_removed(axis, copy.package, [code, *copy.aliases])
+        for copy in first
+        for code in copy.addresses
+    )
 
 
 def list_current(axis: ReferenceAxis, packages: Sequence[str], *, sets_due_date: bool) -> list[str]:
@@ -250,7 +281,7 @@ def _is_supplied(axis: ReferenceAxis, versions: Sequence[str], code: str) -> boo
     )
 
 
-def _is_recipient(axis: ReferenceAxis, copy: OfficeCopy) -> bool:
+def _has_address(axis: ReferenceAxis, copy: OfficeCopy) -> bool:
     """Return whether a copy has an address that no update has removed."""
     return not all(is_removed(axis, copy.package, [code, *copy.aliases]) for code in copy.addresses)
 
@@ -269,8 +300,11 @@ def is_removed(axis: ReferenceAxis, package: str, codes: Iterable[str]) -> bool:
     original, updates = axis.originals.get(package, package), list_updates(axis, package)
     removed, codes = False, set(codes)
     is_addressee = original not in updates and not codes.isdisjoint(MESSAGES[original].addresses)
-    for update in updates:
-        if not is_addressee or axis.received_at[update] > axis.received_at[original]:
+    recalls = [name for name, (undone, _) in axis.undone.items() if undone[0] in updates]
+    for update in sorted([*updates, *recalls], key=axis.received_at.__getitem__):
+        if update in recalls:
+            removed |= not codes.isdisjoint(axis.undone[update][1])
+        elif not is_addressee or axis.received_at[update] > axis.received_at[original]:
             removed |= not codes.isdisjoint(list_receivers(update, ReceiverType.REMOVED))
             removed &= codes.isdisjoint(list_receivers(update, ReceiverType.ADDED))
     return removed

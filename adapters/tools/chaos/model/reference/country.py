@@ -15,10 +15,15 @@ from adapters.tools.chaos.model.country import (
     SYSTEMS_BY_AXIS,
     TOWN_CODE,
 )
-from adapters.tools.chaos.model.packages import LARGE_PACKAGE, get_sender
+from adapters.tools.chaos.model.packages import LARGE_PACKAGE, MESSAGES, get_sender
 from adapters.tools.chaos.model.reference.changes import list_receivers
 from adapters.tools.chaos.model.reference.directory import ReferenceDirectory
-from adapters.tools.chaos.model.reference.documents import is_update, list_parts, list_updates
+from adapters.tools.chaos.model.reference.documents import (
+    is_update,
+    list_orphans,
+    list_parts,
+    list_updates,
+)
 from adapters.tools.chaos.model.reference.operations import run_scheduler
 from adapters.tools.chaos.model.reference.ordering import finish_event
 from adapters.tools.chaos.model.reference.submissions import submit
@@ -30,7 +35,7 @@ from adapters.tools.chaos.model.reference.transport import (
 )
 from axis.delivery.states import DeliveryState as State
 from axis.delivery.status_rules import ChangeOutcome as Outcome
-from axis.envelope.values import ReceiverType
+from axis.envelope.values import DocumentEnvelope, ReceiverType
 
 
 def _build_axes() -> dict[str, ReferenceAxis]:
@@ -52,6 +57,7 @@ class ReferenceCountry:
     intake: list[tuple[str, datetime]] = field(default_factory=list)
     is_proxy_answering: bool = False  #: in place of the provincial axis
     has_size_limit: bool = False  #: the provincial axis refuses the large package
+    is_applicable: bool = True  #: nothing has happened whose result the specification leaves open
 
     @property
     def home(self) -> ReferenceAxis:
@@ -70,7 +76,11 @@ class ReferenceCountry:
     def run_relay(self) -> None:
         """Validate the queued packages in the order of arrival, which batches must not alter."""
         self.home.batch = {package for package, _ in self.intake}
-        for package, at in self.intake:
+        self.is_applicable &= not _has_open_order(self.home, [name for name, _ in self.intake])
+        # Within a batch, the revision of a message may arrive before its predecessor.
+        for package, at in sorted(
+            self.intake, key=lambda e: getattr(MESSAGES[e[0]], "revision", 0)
+        ):
             axis, system = SYSTEM_BY_OFFICE[get_sender(package)]
             submit(self.axes[axis], package, system, at)
         self.intake.clear()
@@ -88,6 +98,8 @@ class ReferenceCountry:
             there = self.axes[here.directory.peer]
             copies = here.list_system_copies(here.directory.peer, IN_MAILBOX)
             queued = [copy for copy in copies if not copy.is_forwarded]
+            # A package that was sent again follows its recall.
+            queued.sort(key=lambda c: any(r.copy is c and not r.is_current for r in here.requests))
             while queued:
                 package = min(queued, key=lambda copy: _must_wait(here, copy, queued)).package
                 self._forward(name, package, [copy for copy in queued if copy.package == package])
@@ -118,6 +130,19 @@ class ReferenceCountry:
             copy.is_forwarded = there.verdicts[package] is None
 
 
+def _has_open_order(axis: ReferenceAxis, batch: Sequence[str]) -> bool:
+    """Return whether a change and a later original both concern updates that have left a mailbox.
+
+    The relay may apply either first, which decides whether these updates are delivered again.
+    """
+    for index, name in enumerate(batch):
+        if index and isinstance(message := MESSAGES[name], DocumentEnvelope):
+            early = list_orphans(axis, message.document_id, message.sender.organ_id)
+            if any(c.is_fetched or c.state in FAILED for c in axis.list_copies(*early)):
+                return True
+    return False
+
+
 def _must_wait(axis: ReferenceAxis, copy: OfficeCopy, unsent: Sequence[OfficeCopy]) -> bool:
     """Return whether the peer must first accept another of the unsent copies."""
     pending = [r for r in axis.requests if r.outcome is Outcome.PENDING and r.copy in unsent]
@@ -134,7 +159,7 @@ def _awaits_addition(axis: ReferenceAxis, copy: OfficeCopy, unsent: Sequence[Off
     """Return whether the update that proves the addition of a copy's office is still unsent."""
     pending = [r for r in axis.requests if r.outcome is Outcome.PENDING]
     return any(
-        axis.received_at[update] > axis.received_at[copy.package]
+        (axis.received_at[update] > axis.received_at[copy.package] or not is_update(copy.package))
         and not any(r.change == update and r.copy is copy for r in pending)
         for update in list_updates(axis, copy.package)
         if copy.addresses[0] in list_receivers(update, ReceiverType.ADDED)

@@ -88,18 +88,31 @@ def group_by_recipient(axis: ReferenceAxis, packages: Sequence[str]) -> dict[str
     """
     recipients: dict[str, list[OfficeCopy]] = defaultdict(list)
     first: dict[str, str] = {}
+    redirected: set[str] = set()
     for package in packages:
         for copy in axis.list_copies(package):
             if copy.state is State.REDIRECTED:
+                redirected.update(copy.addresses)
                 continue
-            asked = [r for r in axis.requests if r.change == package and r.office == copy.office]
+            asked = [
+                request
+                for request in axis.requests
+                if (request.change, request.office) == (package, copy.office)
+                and request.copy.state is not State.REDIRECTED
+            ]
             offices = [
                 office
                 for office, earlier in recipients.items()
                 if any(r.copy in earlier and not r.is_withdrawal for r in asked)
             ]
             if not any(r.copy.package != package for r in asked):
-                offices = [first.setdefault(code, copy.office) for code in copy.addresses]
+                # An update without attachments does not make a former addressee a recipient again.
+                codes = [
+                    c
+                    for c in copy.addresses
+                    if get_document(package).manifest or c not in redirected
+                ]
+                offices = [first.setdefault(code, copy.office) for code in codes]
             for office in dict.fromkeys(offices):
                 recipients[office].append(copy)
     return recipients

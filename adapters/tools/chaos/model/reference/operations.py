@@ -13,6 +13,7 @@ from adapters.tools.chaos.model.reference.ordering import (
     must_wait,
 )
 from adapters.tools.chaos.model.reference.transport import (
+    FAILED,
     IN_MAILBOX,
     UNFINISHED,
     OfficeCopy,
@@ -95,7 +96,8 @@ def run_scheduler(axis: ReferenceAxis) -> None:
     """Follow the changes of the directory, release updates, and end the overdue copies."""
     for copy in list(axis.copies):
         moved = [code for code in copy.addresses if axis.lead(copy, code) != copy.office]
-        if moved and moved != copy.addresses and axis.is_alive(copy):
+        has_failed = copy.state in FAILED - {State.RECALLED} and copy.package not in axis.purged
+        if moved and moved != copy.addresses and (axis.is_alive(copy) or has_failed):
             _undo_merger(axis, copy, set(moved) - copy.withdrawn)
         elif copy.state in {State.HELD, State.ROUTED} and not copy.is_fetched:
             axis.route(copy)

@@ -6,6 +6,7 @@ from collections.abc import Sequence
 from typing import Final
 
 from adapters.tools.chaos.model.packages import MESSAGES
+from adapters.tools.chaos.model.reference.changes import is_recipient
 from adapters.tools.chaos.model.reference.documents import (
     get_document,
     group_by_recipient,
@@ -104,7 +105,8 @@ def finish_event(axis: ReferenceAxis) -> None:
     """Quarantine the copies that an event has opened, and restore the order of versions."""
     _screen(axis)
     for copy in axis.copies:
-        if copy.state is State.ROUTED and must_wait(axis, copy):
+        is_open = copy.state is State.ROUTED and must_wait(axis, copy)
+        if is_open and any(is_recipient(axis, chain) for chain in list_chains(axis, copy)):
             copy.park(EARLIER_VERSION)
     entered, axis.entered = axis.entered, []
     for copy in sorted(
@@ -112,11 +114,13 @@ def finish_event(axis: ReferenceAxis) -> None:
     ):
         if copy.state is State.ROUTED and not copy.is_received:
             for chain in list_chains(axis, copy):
-                _repair_overtaking(axis, chain, copy)
+                if is_recipient(axis, chain):
+                    _repair_overtaking(axis, chain, copy)
     _screen(axis)
     for copy in axis.copies:
         for chain in list_chains(axis, copy) if copy.state is State.ROUTED else ():
-            _sort_mailbox(axis, chain, copy)
+            if is_recipient(axis, chain):
+                _sort_mailbox(axis, chain, copy)
     axis.entered.clear()
 
 

@@ -119,12 +119,17 @@ def apply_answer(axis: ReferenceAxis, status: StatusEnvelope) -> None:
             )
             if is_same and request.outcome is Outcome.PENDING:
                 request.outcome = answer
+                request.is_current |= request.copy.is_fetched  # it concerns what the office has
+    elif unasked := [
+        copy
+        for copy in changes
+        if _is_given_to(axis, copy, reporter)
+        if all(axis.received_at[r.change] < axis.received_at[copy.package] for r in requests)
+    ]:
+        record_request(axis, unasked[-1].package, unasked[-1], answer, is_withdrawal=False)
     elif requests:
         if requests[-1].outcome in {Outcome.AGREED, Outcome.REFUSED} - {answer}:
             raise ExpectedRefusalError("status.answered-before")
-    elif received := [copy for copy in changes if _is_given_to(axis, copy, reporter)]:
-        change = received[-1]
-        record_request(axis, change.package, change, answer, is_withdrawal=False)
     else:
         copies = [*axis.list_copies(*about), *changes]
         is_recipient = any(axis.directory.inherits_from(reporter, copy.office) for copy in copies)

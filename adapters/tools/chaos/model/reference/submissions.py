@@ -14,9 +14,19 @@ from adapters.tools.chaos.model.packages import (
 )
 from adapters.tools.chaos.model.reference import changes, statuses
 from adapters.tools.chaos.model.reference.changes import ExpectedRefusalError
-from adapters.tools.chaos.model.reference.documents import get_document, list_orphans
+from adapters.tools.chaos.model.reference.documents import (
+    get_document,
+    is_recall_of_update,
+    list_orphans,
+    list_parts,
+)
 from adapters.tools.chaos.model.reference.ordering import finish_event, is_covered
-from adapters.tools.chaos.model.reference.transport import FAILED, OfficeCopy, ReferenceAxis
+from adapters.tools.chaos.model.reference.transport import (
+    FAILED,
+    IN_MAILBOX,
+    OfficeCopy,
+    ReferenceAxis,
+)
 from axis.delivery.states import DeliveryState as State
 from axis.envelope.values import BusinessType, DocumentEnvelope, ReceiverType, StatusEnvelope
 
@@ -115,6 +125,12 @@ def _apply_recall(axis: ReferenceAxis, recall: str, forwarded_to: Sequence[str] 
         raise ExpectedRefusalError("status.unknown-document")
     if versions and not copies:
         raise ExpectedRefusalError("status.not-addressed" if is_status else "change.not-addressed")
+    if is_recall_of_update(recall) and versions:
+        added = [code for update in versions for code in axis.added[update]]
+        axis.undone[recall] = versions, added
+        parts = list_parts(axis, versions[0])
+        copies += [copy for copy in changes.select_copies(axis, parts, added) if copy not in copies]
+        codes += added
     changes.withdraw(axis, recall, copies, codes)
 
 
@@ -139,7 +155,11 @@ def _adopt_early_updates(axis: ReferenceAxis, original: str, *, is_relayed: bool
     """Send a document to the offices that were added before it arrived."""
     document = get_document(original)
     updates = list_orphans(axis, document.document_id, document.sender.organ_id)
+    for other in (MESSAGES[name] for name in axis.batch - {original}):
+        if isinstance(other, DocumentEnvelope) and other.document_id == document.document_id:
+            updates = []  # they fit several documents that are validated together
     axis.originals |= dict.fromkeys(updates, original)
+    changes.cancel_recalls(axis, updates, document.addresses)
     for update in updates:
         for code in changes.list_receivers(update, ReceiverType.ADDED):
             is_elsewhere = is_relayed and axis.directory.is_remote(code)
@@ -186,13 +206,18 @@ def _resubmit(
     """Deliver an accepted package to the offices that have missed or returned it."""
     addressed = set(axis.directory.expand(MESSAGES[package].addresses))
     for copy in axis.list_copies(package):
-        is_returned = copy.state in {State.FETCHED, State.CONFIRMED} and axis.is_returned(copy)
+        is_returned = copy.state in IN_MAILBOX | {State.CONFIRMED} and axis.is_returned(copy)
         is_due = (copy.state in FAILED or is_returned) and (
             forwarded_to is None or not set(forwarded_to).isdisjoint(copy.addresses)
         )
         if is_due and _is_wanted(axis, copy) and not is_covered(axis, copy):
             if is_valid:
-                axis.reopen(copy, is_routed=not addressed.isdisjoint(copy.addresses))
+                changes.cancel_recalls(axis, list_parts(axis, package), copy.addresses)
+                # The scheduler routes the addresses that the package itself does not have.
+                added = [code for code in copy.addresses if code not in addressed]
+                if added and added != copy.addresses:
+                    axis.reopen(axis.split(copy, added), is_routed=False)
+                axis.reopen(copy, is_routed=added != copy.addresses)
             elif copy.state in FAILED:
                 copy.cause = "resubmission-refused"
     if is_valid:

@@ -33,6 +33,7 @@ class OfficeCopy:
     is_fetched: bool = False
     aliases: frozenset[str] = frozenset()  #: its group, and addresses that were redirected to it
     withdrawn: frozenset[str] = frozenset()  #: addresses that were recalled after the fetch
+    recalled: frozenset[str] = frozenset()  #: addresses from which its document is recalled
     is_forwarded: bool = False  #: the peer has accepted it
     is_urgent: bool = False  #: it is in the express lane
     cause: str | None = None  #: why it is parked or has failed, if the state does not say that
@@ -91,7 +92,10 @@ class ReferenceAxis:
     originals: dict[str, str] = field(default_factory=dict)  #: update → the package it updates
     copies: list[OfficeCopy] = field(default_factory=list)
     requests: list[ReferenceRequest] = field(default_factory=list)
+    added: dict[str, list[str]] = field(default_factory=dict)  #: update → the codes that it added
     recipient_changes: set[str] = field(default_factory=set)  #: updates that changed the recipients
+    #: recall of an update → the updates that it applies to, and the codes that it has removed
+    undone: dict[str, tuple[list[str], list[str]]] = field(default_factory=dict)
     purged: set[str] = field(default_factory=set)
     batch: set[str] = field(default_factory=set)  #: the packages that are validated together
     blocked: set[str] = field(default_factory=set)  #: the packages with a blocked attachment
@@ -188,11 +192,14 @@ class ReferenceAxis:
         copy.office, copy.system = office, system
         for other in self.list_copies(copy.package):
             if other is not copy and other.office == copy.office and self.is_alive(other):
-                if other.state is State.PARKED or (copy.status is not None and other.is_received):
+                is_reported = copy.status == "02" or (copy.status is not None and other.is_received)
+                is_unrouted = other.state is State.HELD and copy.state is not State.HELD
+                if other.state is State.PARKED or is_reported or is_unrouted:
                     continue
                 other.status = other.status or copy.status
                 other.addresses += copy.addresses
                 other.aliases |= copy.aliases
+                other.recalled |= copy.recalled
                 self.copies.remove(copy)
                 for request in self.requests:
                     request.copy = other if request.copy is copy else request.copy
@@ -271,6 +278,8 @@ class ReferenceAxis:
         for request in self.list_pending(copy):
             request.office = to
         new = next(other for other in self.list_copies(copy.package) if to in other.addresses)
+        if copy.recalled.issuperset(copy.addresses):
+            new.recalled |= {to}
         for request in self.requests:
             if request.copy is copy and request.outcome is Outcome.PENDING:
                 request.copy = new
