@@ -119,9 +119,7 @@ class _TargetFinder:
         """Return the original of an update, if it arrived later but was validated first."""
         matches = find_documents(self.documents, reference, senders=self.submission.senders)
         numbered = [match for match in matches if is_real_document_number(match.document.sign)]
-        return (
-            numbered if len(numbered) == 1 and reference.name != self.envelope.document_id else []
-        )
+        return numbered[:1] if reference.name != self.envelope.document_id else []
 
     def find_replaced(self) -> ChangeTargets:
         known, unknown = [], []

@@ -11,7 +11,7 @@ from typing import Any, Final
 from uuid import UUID
 
 from axis.delivery.causes import DELIVERY_CAUSES
-from axis.delivery.document import is_update
+from axis.delivery.document import is_change, is_update
 from axis.delivery.document_set import DocumentSet
 from axis.delivery.errors import DeliveryEndedError, TransitionRefusedError
 from axis.delivery.operator_actions import (
@@ -78,7 +78,7 @@ def list_blocked_deliveries(documents: DocumentSet, unaccepted: Collection[UUID]
             update is not None
             and update.id in unaccepted
             and (
-                not is_update(package)
+                not is_change(package)
                 or package.received_at < documents.packages[update.package_id].received_at
             )
             and (update.package_id, delivery.id) not in changed

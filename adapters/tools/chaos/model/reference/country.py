@@ -130,17 +130,23 @@ class ReferenceCountry:
             copy.is_forwarded = there.verdicts[package] is None
 
 
-def _has_open_order(axis: ReferenceAxis, batch: Sequence[str]) -> bool:
-    """Return whether a change and a later original both concern updates that have left a mailbox.
+def _is_original(package: str) -> bool:
+    return isinstance(message := MESSAGES[package], DocumentEnvelope) and not message.is_change
 
-    The relay may apply either first, which decides whether these updates are delivered again.
+
+def _has_open_order(axis: ReferenceAxis, batch: Sequence[str]) -> bool:
+    """Return whether it matters if the relay applies a batch's originals or its changes first.
+
+    This decides whether early updates that have left a mailbox are delivered again, and which of
+    two originals with one DocumentId an earlier change applies to.
     """
-    for index, name in enumerate(batch):
-        if index and isinstance(message := MESSAGES[name], DocumentEnvelope):
-            early = list_orphans(axis, message.document_id, message.sender.organ_id)
-            if any(c.is_fetched or c.state in FAILED for c in axis.list_copies(*early)):
-                return True
-    return False
+    late = [get_document(name) for name in batch[1:] if _is_original(name)]
+    early = (list_orphans(axis, d.document_id, d.sender.organ_id) for d in late)
+    return len({document.document_id for document in late}) < len(late) or any(
+        copy.is_fetched or copy.state in FAILED
+        for found in early
+        for copy in axis.list_copies(*found)
+    )
 
 
 def _must_wait(axis: ReferenceAxis, copy: OfficeCopy, unsent: Sequence[OfficeCopy]) -> bool:
@@ -159,7 +165,7 @@ def _awaits_addition(axis: ReferenceAxis, copy: OfficeCopy, unsent: Sequence[Off
     """Return whether the update that proves the addition of a copy's office is still unsent."""
     pending = [r for r in axis.requests if r.outcome is Outcome.PENDING]
     return any(
-        (axis.received_at[update] > axis.received_at[copy.package] or not is_update(copy.package))
+        (axis.received_at[update] > axis.received_at[copy.package] or _is_original(copy.package))
         and not any(r.change == update and r.copy is copy for r in pending)
         for update in list_updates(axis, copy.package)
         if copy.addresses[0] in list_receivers(update, ReceiverType.ADDED)
