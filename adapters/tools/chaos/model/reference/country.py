@@ -19,6 +19,7 @@ from adapters.tools.chaos.model.packages import LARGE_PACKAGE, MESSAGES, get_sen
 from adapters.tools.chaos.model.reference.changes import list_receivers
 from adapters.tools.chaos.model.reference.directory import ReferenceDirectory
 from adapters.tools.chaos.model.reference.documents import (
+    get_document,
     is_update,
     list_orphans,
     list_parts,
