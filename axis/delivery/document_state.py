@@ -267,7 +267,8 @@ class _RecipientDeriver:
                 is_later = package.id not in self._version_ids and delivery.address in addresses
                 addresses[delivery.address] = addresses[delivery.address] if is_later else is_wanted
             for request in documents.list_requests_about(delivery):
-                if not is_redirected or request.outcome is not ChangeOutcome.MOOT:
+                is_moved = request.office_id == final.office_id
+                if not is_redirected or (is_moved and request.outcome is not ChangeOutcome.MOOT):
                     self._requests[office_id].append(request)
                     kinds = self._asked[request.package_id, request.office_id]
                     # An office that loses one address and keeps another needs the update.

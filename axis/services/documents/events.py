@@ -92,6 +92,8 @@ def save_event(
     opened = set(documents.changes.list_opened())
     order_versions(documents, now)
     reopened = [d for d in documents.changes.list_opened() if d not in opened]
+    if any(documents.get_stored_state(key) not in _WAITING_STATES for key in reopened):
+        reconcile(documents, now)  # the office may have the same package under another address
     # A delivery that was only moved within its mailbox has been screened before.
     moved = [key for key in reopened if documents.get_stored_state(key) in _WAITING_STATES]
     quarantined |= _quarantine(connection, documents, now, (), {*opened, *moved})

@@ -49,5 +49,7 @@ def prepare_change(
     )
     assert records.document is not None  # noqa: S101  only a status has none
     documents.load_package(records.package, records.deliveries)
+    if envelope.attachments or admission.parts:
+        documents.with_attachments.add(records.package.id)
     apply_change(documents, plan, submission, records.document, now)
     return replace(records, document=None), documents

@@ -166,6 +166,12 @@ def test_a_circular_arrives_whichever_step_of_the_relay_fails(running, fault):
             "send the update that removes the town",
             "the city's system works off its queue",
         ],
+        [
+            "the operator blocks the attachment of the revised version",
+            "send the circular",
+            "send the revised version",
+            "send the update that adds the town",
+        ],
     ],
     ids=[
         "clock behind",
@@ -187,6 +193,7 @@ def test_a_circular_arrives_whichever_step_of_the_relay_fails(running, fault):
         "revision before a peer's office is added",
         "recall confirmed by a false successor",
         "one of two merged addresses is removed",
+        "clean version after a quarantined one",
     ],
 )
 def test_rare_histories_keep_all_promises(running, history):

@@ -17,7 +17,7 @@ from adapters.tools.chaos.model.reference.documents import (
     list_in_force,
     list_parts,
 )
-from adapters.tools.chaos.model.reference.ordering import is_covered
+from adapters.tools.chaos.model.reference.ordering import is_covered, list_chains
 from adapters.tools.chaos.model.reference.transport import IN_MAILBOX, OfficeCopy, ReferenceAxis
 from axis import VIETNAM_TIMEZONE
 from axis.delivery.states import DeliveryState as State
@@ -178,17 +178,21 @@ def list_stuck(axis: ReferenceAxis) -> Iterator[tuple[OfficeCopy, bool]]:
         elif copy.state in IN_MAILBOX and not _is_registered(copy):
             age = axis.now - copy.since
             if copy.is_urgent or copy.is_forwarded or age + _EVENT_DURATION > timedelta(hours=16):
-                yield copy, age > (timedelta(hours=2) if copy.is_urgent else _LONGEST_DEADLINE)
+                limit = timedelta(hours=2) if copy.is_urgent else _LONGEST_DEADLINE
+                # The time limit restarts if the copy moves behind an earlier version.
+                is_first = all(chain[0] is copy for chain in list_chains(axis, copy))
+                yield copy, age > limit and is_first
         elif copy.state in {State.REFUSED, State.EXPIRED} and copy.ended_at:
             age = axis.now - copy.ended_at
-            withdrawals = axis.list_withdrawals(copy)
+            withdrawals, siblings = axis.list_withdrawals(copy), axis.list_copies(copy.package)
             # A later original can cancel a recall while the office is still asked about it.
             is_settled = withdrawals and copy.recalled
-            # The office has answered the change, or a successor gets the later version.
+            # The office has answered the change, or gets the document under another address.
             is_optional = (
                 withdrawals
                 or any(r.copy is copy and r.change == copy.package for r in axis.requests)
                 or copy.office in axis.directory.successors
+                or any(c.office == copy.office and axis.is_alive(c) for c in siblings)
             )
             is_settled = is_settled or (not is_optional and is_covered(axis, copy, or_will_be=True))
             if age < _FAILURE_PERIOD and not is_settled:

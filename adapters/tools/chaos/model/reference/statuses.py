@@ -41,7 +41,7 @@ def apply_progress(axis: ReferenceAxis, status: StatusEnvelope) -> None:
         raise ExpectedRefusalError("status.not-addressed")
     own = [copy for copy in own if copy.is_fetched] or own
     advancing = [copy for copy in own if _get_effect(copy, code) == _ADVANCE]
-    if code == "02" and len({copy.package for copy in advancing}) > 1:
+    if code == "02" and len({list_parts(axis, c.package)[0] for c in advancing}) > 1:
         raise ExpectedRefusalError("status.ambiguous")
     fitting = advancing or [copy for copy in own if _get_effect(copy, code) == _REPEAT]
     if not fitting:
@@ -112,7 +112,7 @@ def apply_answer(axis: ReferenceAxis, status: StatusEnvelope) -> None:
     ]
     if pending := [request for request in requests if request.outcome is Outcome.PENDING]:
         last = pending[-1]
-        document = list_versions(axis, axis.originals.get(last.copy.package, last.copy.package))
+        document = list_parts(axis, last.copy.package)
         for request in own:
             is_same = request.change == last.change or (
                 request.is_withdrawal and last.is_withdrawal and request.copy.package in document
