@@ -334,7 +334,11 @@ class InboxReceiver:
         Returns False if that document's folder is not here.
         """
         wanted = envelope.response_for.document_id
-        for job in self._spool.list_by_field(SendJob, "document_id", str(wanted)) if wanted else ():
+        jobs = self._spool.list_by_field(SendJob, "document_id", str(wanted)) if wanted else []
+        # A recall can have the DocumentId of its document.
+        if subject := DocumentRegister(self._spool).find_subject(envelope):
+            jobs = list(filter(None, [self._spool.find(SendJob, subject.id), *jobs]))
+        for job in jobs:
             folder = self._places.sent / job.target if job.target else None
             if folder is not None and folder.is_dir():
                 sender = make_safe_file_name(

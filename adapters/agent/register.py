@@ -241,24 +241,28 @@ class DocumentRegister:
             )
             self.refresh_rank(entry_id)
 
-    def add_received_status(self, status_id: str, envelope: StatusEnvelope, at: datetime) -> bool:
-        """Record a recipient's status, and return whether its document is in the register."""
+    def find_subject(self, envelope: StatusEnvelope) -> RegisterEntry | None:
+        """Return the outgoing document or change that a recipient's status is about."""
         about, is_answer = envelope.response_for, envelope.status_code in _ANSWERS_TO_CHANGES
         entries = self.find_documents("out", about.name) or self.find_documents(
             "out", about.code or ""
         )
         if is_answer:  # it may name the change, or the document that was changed
             entries += [change for each in entries for change in self.list_followers(each.id)]
-        entries = [each for each in entries if each.direction == "out" and self._was_sent(each)]
-        if not entries or envelope.status_code is StatusCode.RECALL_REQUESTED:
-            return False
-        entry = max(
-            entries,
+        return max(
+            (each for each in entries if each.direction == "out" and self._was_sent(each)),
             key=lambda each: (
                 each.summary.is_change if is_answer else each.summary.is_document,
                 each.at,
             ),
+            default=None,
         )
+
+    def add_received_status(self, status_id: str, envelope: StatusEnvelope, at: datetime) -> bool:
+        """Record a recipient's status, and return whether its document is in the register."""
+        entry = self.find_subject(envelope)
+        if entry is None or envelope.status_code is StatusCode.RECALL_REQUESTED:
+            return False
         status = ReportedStatus(
             id=status_id,
             code=envelope.status_code,

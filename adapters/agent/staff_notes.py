@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Mapping, Sequence
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 from typing import Any, Final
 
 from adapters.agent.spool import SendJob, StaffNote
@@ -43,6 +43,8 @@ _LABELS: Final[Mapping[Lang, Mapping[str, str]]] = {
         "at": "Thời điểm",
         "sha256": "SHA-256",
         "to": "Nơi nhận",
+        "outcome": "Tình trạng văn bản",
+        "recipient": "Tại nơi nhận",
         "from": "Nơi gửi",
         "sign": "Số, ký hiệu",
         "number": "Số đến",
@@ -88,6 +90,8 @@ _LABELS: Final[Mapping[Lang, Mapping[str, str]]] = {
         "number": "Incoming number",
         "date": "Date",
         "subject": "Subject",
+        "outcome": "State of the document",
+        "recipient": "At the recipient",
         "due": "Due",
         "priority": "Priority",
         "files": "Attachments",
@@ -186,8 +190,21 @@ def render_accepted_note(
         ("sha256", job.sha256),
         ("at", str(format_vietnam_time(str(sent.decided_at), lang)) if sent.decided_at else None),
         ("to", format_recipients(sent.recipients, names, lang)),
+        *(_describe_document(sent.document, names, lang) if sent.document else ()),
     ]
     return _render_note("sent", lines, lang, end="receipt")
+
+
+def _describe_document(
+    document: Mapping[str, Any], names: Mapping[str, str], lang: Lang
+) -> Iterator[tuple[str, str | None]]:
+    """Yield the lines about a document's withdrawal, and about statuses and answers."""
+    from axis.services.search.trace.outcome import describe_serialized_state
+
+    outcome, recipients = describe_serialized_state(document, lang)
+    yield "outcome", outcome
+    for code, text in recipients.items():
+        yield "recipient", f"{_format_office(code, names.get(code))}: {text}"
 
 
 def render_refusal_note(told: StaffNote, lang: Lang, *, head: str = "refused") -> bytes:

@@ -186,9 +186,9 @@ class DeliveryTracker:
             self._save_job(job, due=math.inf)  # the office now uses another system id
             return
         states = sent.recipient_states
-        if states != job.shown_states:
-            job = self._write_notes(job, sent)
         state = tuple(sent.document["recipients"]) if sent.document else ()
+        if (states, state) != (job.shown_states, job.document_state):
+            job = self._write_notes(job, sent)
         due = 0.0
         if FINAL_STATES.issuperset(states):
             age_s = (now - datetime.fromisoformat(job.made_at)).total_seconds()

@@ -15,15 +15,24 @@ from adapters.client import Delivery
 from axis.delivery.states import DeliveryEvent
 from axis.delivery.transitions import apply_event
 from axis.envelope.package import parse_package
-from axis.envelope.values import DocumentEnvelope, StaffInfo, StatusEnvelope
+from axis.envelope.values import BusinessType, DocumentEnvelope, StaffInfo, StatusEnvelope
 from axis.store.deliveries import lock_deliveries, save_deliveries
 from axis.store.engine import transaction
 from cli import axis
 from tests.adapters.agent.commands import UNSERVED
-from tests.adapters.agent.exchanges import list_entries, receive, report, submit, track
+from tests.adapters.agent.exchanges import (
+    build_change,
+    list_entries,
+    receive,
+    report,
+    send_all,
+    sign,
+    submit,
+    track,
+)
 from tests.adapters.agent.outbox_files import WHOLE, text_of
 from tests.support.agent import FORM, Office, is_done, states
-from tests.support.documents import H41
+from tests.support.documents import H41, document
 from tests.support.running_axis import Running
 
 
@@ -158,3 +167,22 @@ def test_the_outgoing_register_follows_a_delivery_that_the_axis_reopens(
     assert read_states(statuses=3) == ["delivered"]
     report(receiver, folder, "03")
     assert read_states(statuses=4) == ["03"]
+
+
+def test_the_folders_of_a_document_and_of_its_recall_each_get_their_own_statuses(
+    sender: Office, receiver: Office, world: Running
+) -> None:
+    sender.drop("letter.edxml", sign(world, document()))
+    send_all(sender)
+    (letter,), sent = receive(receiver, 1), sender.only("sent")
+    track(sender)
+    sender.drop("recall.edxml", sign(world, build_change(BusinessType.RECALL)))
+    send_all(sender)
+    report(receiver, *receive(receiver, 2), "16")
+    report(receiver, letter, "03")
+    sender.take(until=lambda: len(list(sender.home.glob("sent/*/trang-thai-*.txt"))) == 4)
+    (answer,) = sender.home.glob("sent/*/trang-thai-16-*.txt")
+    assert answer.parent != sent
+    assert list(sent.glob("trang-thai-03-*.txt"))
+    track(sender)
+    assert "(16)" in (sent / "ket-qua.txt").read_text("utf-8")

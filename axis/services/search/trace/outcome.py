@@ -142,10 +142,32 @@ def _iter_recipient_phrases(
 
 def describe_request(request: RequestState, lang: Lang) -> str:
     """Return a phrase such as ``recall: declined (16)``."""
-    kind = _UPDATE_RECALL if request.concerns_update else _REQUEST_LABELS[request.kind]
-    outcome = select_translation(REQUEST_OUTCOME_LABELS[request.outcome], lang)
-    suffix = select_translation(_SENT_AGAIN, lang) if request.is_overridden else ""
+    return _describe_serialized_request(_serialize_request(request), lang)
+
+
+def _describe_serialized_request(request: Mapping[str, Any], lang: Lang) -> str:
+    kind = _UPDATE_RECALL if request["concerns_update"] else _REQUEST_LABELS[request["kind"]]
+    outcome = select_translation(REQUEST_OUTCOME_LABELS[request["outcome"]], lang)
+    suffix = select_translation(_SENT_AGAIN, lang) if request["overridden"] else ""
     return f"{select_translation(kind, lang)}: {outcome}{suffix}"
+
+
+def describe_serialized_state(
+    document: Mapping[str, Any], lang: Lang
+) -> tuple[str | None, dict[str, str]]:
+    """Describe the result of :func:`serialize_document_state` for a client of the API.
+
+    Return the document's withdrawal, and a line for each address that has a status or a request.
+    """
+    lines = {}
+    for recipient in document["recipients"]:
+        code, requests = recipient["status_code"], recipient["requests"]
+        phrases = [BUSINESS_STATUS_LABELS[code][lang == "vi"]] if code else []
+        phrases += [_describe_serialized_request(request, lang) for request in requests]
+        if phrases:
+            reception = select_translation(RECEPTION_LABELS[recipient["reception"]], lang)
+            lines[recipient["addresses"][0]] = "; ".join([reception, *phrases])
+    return describe_withdrawal(DocumentOutcome(document["outcome"]), lang), lines
 
 
 def _count_answers(state: DocumentState, lang: Lang) -> str:
@@ -192,14 +214,15 @@ def _serialize_recipient(recipient: RecipientState) -> dict[str, Any]:
         "version": recipient.version and str(recipient.version.id),
         "status_code": recipient.status_code,
         "due_date": recipient.due_on and recipient.due_on.isoformat(),
-        "requests": [
-            {
-                "package_id": str(request.package_id),
-                "kind": request.kind.value,
-                "outcome": request.outcome.value,
-                "concerns_update": request.concerns_update,
-                "overridden": request.is_overridden,
-            }
-            for request in recipient.requests
-        ],
+        "requests": list(map(_serialize_request, recipient.requests)),
+    }
+
+
+def _serialize_request(request: RequestState) -> dict[str, Any]:
+    return {
+        "package_id": str(request.package_id),
+        "kind": request.kind.value,
+        "outcome": request.outcome.value,
+        "concerns_update": request.concerns_update,
+        "overridden": request.is_overridden,
     }
