@@ -37,7 +37,12 @@ from adapters.agent.folders import (
     write_file_atomically,
 )
 from adapters.agent.register import DocumentRegister
-from adapters.agent.reporting import STATUS_FILE_NAMES, create_status_job, extract_status_fields
+from adapters.agent.reporting import (
+    STATUS_FILE_NAMES,
+    create_status_job,
+    extract_status_fields,
+    name_unambiguously,
+)
 from adapters.agent.retry import compute_retry_time
 from adapters.agent.settings import AgentSettings
 from adapters.agent.spool import AgentSpool, SendJob, SpooledDelivery, SpooledDeliveryState
@@ -369,7 +374,7 @@ class InboxReceiver:
             job_id = uuid5(NAMESPACE_URL, f"{delivery.entry_id}/01").hex
             if self._spool.find(SendJob, job_id) is None:
                 report = create_status_job(
-                    delivery,
+                    name_unambiguously(self._spool, delivery),
                     StatusCode.ARRIVED,
                     self._places,
                     self._open_signer(),

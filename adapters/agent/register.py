@@ -247,6 +247,8 @@ class DocumentRegister:
         entries = self.find_documents("out", about.name) or self.find_documents(
             "out", about.code or ""
         )
+        jobs = ((each, self._spool.find(SendJob, each.id)) for each in entries)
+        entries = [each for each, job in jobs if job and job.package_id == about.name] or entries
         if is_answer:  # it may name the change, or the document that was changed
             entries += [change for each in entries for change in self.list_followers(each.id)]
         return max(

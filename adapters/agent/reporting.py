@@ -18,6 +18,8 @@ from pathlib import Path
 from typing import Any, Final
 from uuid import uuid4
 
+import msgspec
+
 from adapters.agent import staff_notes
 from adapters.agent.compose import build_staff_note, save_package
 from adapters.agent.folders import AgentFolders, is_link, write_file_atomically
@@ -75,6 +77,24 @@ def extract_status_fields(envelope: DocumentEnvelope, *, reporter: str) -> dict[
         "date": date.raw if date else None,
         "document_id": str(envelope.document_id),
     }
+
+
+def name_unambiguously(spool: AgentSpool, delivery: SpooledDelivery) -> SpooledDelivery:
+    """Return a delivery whose statuses name its package, if another document has its DocumentId."""
+    register = DocumentRegister(spool)
+    entry = register.find(delivery.entry_id)
+    if entry is None or not entry.summary.is_document or not delivery.about:
+        return delivery
+    own = entry.summary
+    if any(
+        other.is_document
+        and other.sender.code == own.sender.code
+        and other.identity != own.identity
+        for other in (each.summary for each in register.find_documents("in", own.document_id))
+    ):
+        about = delivery.about | {"document_id": delivery.facts["package_id"]}
+        return msgspec.structs.replace(delivery, about=about)
+    return delivery
 
 
 def create_status_job(

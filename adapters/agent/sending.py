@@ -55,7 +55,12 @@ from adapters.agent.outbox import (
 )
 from adapters.agent.register import DocumentRegister
 from adapters.agent.repairs import offer_repair, suggest_office_codes
-from adapters.agent.reporting import StatusFileScanner, create_status_job, queue_status_job
+from adapters.agent.reporting import (
+    StatusFileScanner,
+    create_status_job,
+    name_unambiguously,
+    queue_status_job,
+)
 from adapters.agent.retry import compute_retry_time, is_permanent_error
 from adapters.agent.settings import AgentSettings
 from adapters.agent.spool import OPEN_JOB_STATES, AgentSpool, SendJob, SpooledDelivery
@@ -171,7 +176,7 @@ class OutboxSender:
         for delivery, code, description, source in list(self._statuses.scan(time.time())):
             try:
                 job = create_status_job(
-                    delivery,
+                    name_unambiguously(self._spool, delivery),
                     code,
                     self._places,
                     self._open_signer(),

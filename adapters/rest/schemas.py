@@ -99,6 +99,8 @@ class DocumentRequest(ApiSchema, frozen=True):
     outcome: str  #: ``pending``, ``stopped``, ``agreed``, ``refused`` or ``moot``
     concerns_update: bool  #: it recalls an update, and not the document
     overridden: bool  #: the document was sent again afterwards
+    delivered: bool  #: the change has reached the office's mailbox
+    withdrawn: bool  #: the sender has recalled the update or replacement
 
 
 class DocumentRecipient(ApiSchema, frozen=True):

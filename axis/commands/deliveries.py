@@ -160,6 +160,7 @@ def _print_requests(
             "sign": request.target.sign,
             "from": request.target.sender,
             "target_package_id": request.target.delivery.package_id,
+            "state": request.state and request.state.value,
             "asked_at": request.asked_at,
             "waits": now - request.asked_at,
         }
@@ -167,7 +168,9 @@ def _print_requests(
     ]
     if rows or as_json:
         print_rows(
-            rows, as_json=as_json, columns=("to", "name", "sign", "from", "request", "waits")
+            rows,
+            as_json=as_json,
+            columns=("to", "name", "sign", "from", "request", "state", "waits"),
         )
     if not rows:
         print_message("no request is waiting for an answer")

@@ -70,6 +70,10 @@ class RequestState:
     answered_at: datetime | None
     concerns_update: bool  #: it recalls an update, and leaves the document with the recipient
     is_overridden: bool  #: it is a recall or removal, and the document was sent again afterwards
+    is_delivered: bool = True  #: the change has reached the office's mailbox
+    is_withdrawn: bool = (
+        False  #: the sender has recalled the change, and the office has not declined
+    )
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -216,6 +220,7 @@ class _RecipientDeriver:
         self._office_by_address: dict[str, str] = {}
         #: by change and answering office, the recipients about whose copies that office is asked
         self._asked: dict[tuple[UUID, str], dict[str, ChangeKind]] = defaultdict(dict)
+        self._changes: dict[UUID, dict[str, list[Delivery]]] = {}  #: by change and office
         self._redirected: set[str] = set()
         self._misplaced_statuses: dict[str, list[str]] = defaultdict(list)
 
@@ -279,7 +284,8 @@ class _RecipientDeriver:
         """Assign what an office has reported about its copy of a recall or replacement."""
         office_id = self._office_by_address.get(delivery.address, delivery.office_id)
         change = self._documents.packages[delivery.package_id]
-        if all(package.received_at > change.received_at for package in self._packages):
+        own = map(self._get_package, self._deliveries.get(office_id, {}).values())
+        if all(package.received_at > change.received_at for package in own):
             return  # a change affects only what the axis received before it
         self._requests[office_id] += [
             request
@@ -387,6 +393,7 @@ class _RecipientDeriver:
             concerns_update = is_stopping and all(
                 is_update(target) and target.id != first.package_id for target in targets
             )
+            sent = self._list_change_deliveries(main)
             states.append(
                 RequestState(
                     package_id=main.package_id,
@@ -399,9 +406,22 @@ class _RecipientDeriver:
                     is_overridden=is_stopping
                     and main.outcome is not ChangeOutcome.PENDING
                     and not self._documents.is_in_effect(main),
+                    is_delivered=not sent or any(map(has_arrived, sent)),
+                    is_withdrawn=bool(sent)
+                    and not is_stopping
+                    and all(self._documents.is_withdrawn(d, unless_declined=True) for d in sent),
                 )
             )
         return tuple(sorted(states, key=lambda state: (state.asked_at, state.package_id)))
+
+    def _list_change_deliveries(self, request: ChangeRequestRecord) -> list[Delivery]:
+        """Return the known deliveries that bring a change to the office that it asks."""
+        documents, key = self._documents, request.package_id
+        if key not in self._changes and key in documents.packages:
+            by_office = self._changes[key] = defaultdict(list)
+            for delivery in documents.list_deliveries([documents.packages[key]]):
+                by_office[delivery.office_id].append(documents.get_carrier(delivery))
+        return self._changes.get(key, {}).get(request.office_id, [])
 
     def _get_package(self, delivery: Delivery) -> Package:
         return self._documents.packages[delivery.package_id]
@@ -453,7 +473,8 @@ def _determine_outcome(
         for key in set[UUID]().union(*replacements)
         if key in documents.packages
         and not all(
-            map(documents.is_withdrawn, documents.list_deliveries([documents.packages[key]]))
+            documents.is_withdrawn(delivery) or _is_cancelled(delivery)
+            for delivery in documents.list_deliveries([documents.packages[key]])
         )
     }
     recalls = {

@@ -97,7 +97,7 @@ def derive_tasks(
     for recipient in state.recipients:
         if recipient.due_on is None or not is_standing(state, recipient):
             continue
-        if any(_is_replaced_by(documents, request) for request in recipient.requests):
+        if any(map(_is_replacing, recipient.requests)):
             continue
         first = documents.packages[recipient.deliveries[0].package_id]
         reply = replies.find_first(state, recipient.office_id)
@@ -151,14 +151,10 @@ def count_document_outcomes(tasks: Iterable[OfficeTask]) -> tuple[int, int]:
     return on_time, sum(not late.isdisjoint(states) for states in documents.values())
 
 
-def _is_replaced_by(documents: DocumentSet, request: RequestState) -> bool:
-    """Return whether a request is a replacement that was neither declined nor recalled."""
-    if request.kind is not ChangeKind.REPLACE or request.outcome is ChangeOutcome.REFUSED:
-        return False
-    replacement = documents.packages.get(request.package_id)
-    sent = documents.list_deliveries([replacement] if replacement else [])
-    own = [delivery for delivery in sent if delivery.office_id == request.office_id] or sent
-    return not own or not all(documents.is_withdrawn(d, unless_declined=True) for d in own)
+def _is_replacing(request: RequestState) -> bool:
+    """Return whether a request is a replacement that arrived, and was not declined or recalled."""
+    is_accepted = request.outcome is not ChangeOutcome.REFUSED and not request.is_withdrawn
+    return request.kind is ChangeKind.REPLACE and request.is_delivered and is_accepted
 
 
 def _find_assignment(documents: DocumentSet, recipient: RecipientState) -> Delivery:

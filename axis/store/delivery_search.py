@@ -140,6 +140,7 @@ class UnansweredRequest:
     asked_at: datetime
     office_id: str  #: the office that must answer
     target: DeliveryMatch  #: its copy of the document
+    state: DeliveryState | None = None  #: of the change's own delivery to the office
 
 
 def select_unanswered_requests(
@@ -161,16 +162,34 @@ def select_unanswered_requests(
     rank = sa.func.row_number().over(
         partition_by=(request.package_id, request.office_id), order_by=(c.routed_at, c.id)
     )
+    # A request keeps the id of a redirected delivery, and is then made to the new recipient.
+    first, moved, change = (DELIVERY.alias(name).c for name in ("first", "moved", "change"))
+    replacement = sa.select(moved.id).where(
+        moved.package_id == first.package_id,
+        moved.office_id == request.office_id,
+        moved.redirect_of.is_not(None),
+    )
+    is_redirected = first.state == DeliveryState.REDIRECTED.value
+    current = sa.case((is_redirected, replacement.limit(1).scalar_subquery()))
     asked = (
         sa.select(request.package_id.label("change_id"), request.office_id.label("asked_id"))
-        .add_columns(request.kind.label("asks"), request.asked_at, request.delivery_id)
+        .add_columns(request.kind.label("asks"), request.asked_at, c.id.label("delivery_id"))
         .add_columns(rank.label("rank"))
-        .join(DELIVERY, c.id == request.delivery_id)
+        .join_from(CHANGE_REQUEST, first.id.table, first.id == request.delivery_id)
+        .join(DELIVERY, c.id == sa.func.coalesce(current, first.id))
         .where(request.outcome == ChangeOutcome.PENDING.value, *conditions)
         .subquery()
     )
     query = (
         sa.select(asked, DELIVERY, PACKAGE.c.sign, PACKAGE.c.sender, PACKAGE.c.document_id)
+        .add_columns(
+            sa.select(change.state)
+            .where(change.package_id == asked.c.change_id, change.office_id == asked.c.asked_id)
+            .order_by(change.state == DeliveryState.REDIRECTED.value)
+            .limit(1)
+            .scalar_subquery()
+            .label("change_state")
+        )
         .join_from(asked, DELIVERY, c.id == asked.c.delivery_id)
         .join(PACKAGE, PACKAGE.c.id == c.package_id)
         .where(asked.c.rank == 1)
@@ -182,6 +201,7 @@ def select_unanswered_requests(
             kind=ChangeKind(row.asks),
             asked_at=row.asked_at,
             office_id=row.asked_id,
+            state=DeliveryState(row.change_state) if row.change_state else None,
             target=DeliveryMatch(
                 delivery=row_to_delivery(row),
                 sign=row.sign,

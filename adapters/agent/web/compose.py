@@ -82,7 +82,11 @@ def load_earlier_document(request: MailboxRequest, fields: DraftFields) -> Docum
     accepted = [each.summary for each, job in jobs if job and job.package_id]
     if not accepted:
         raise AxisError("agent.no-page")
-    return accepted[-1]
+    # An update would bring the document back to an office from which it was recalled.
+    state = jobs[0][1].document_state if jobs[0][1] and fields.action == "update" else ()
+    recalled = {code for each in state if not each["wanted"] for code in each["addresses"]}
+    recipients = tuple(each for each in accepted[-1].recipients if each.code not in recalled)
+    return replace(accepted[-1], recipients=recipients)
 
 
 def find_recipients(request: MailboxRequest, fields: DraftFields) -> list[RecipientChoice]:

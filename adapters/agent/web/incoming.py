@@ -13,7 +13,12 @@ from starlette.routing import Route
 from adapters.agent.arrivals import list_incoming_changes, list_sent_statuses
 from adapters.agent.attachment_notes import read_attachment_reports
 from adapters.agent.register import RegisterEntry, ReportedStatus
-from adapters.agent.reporting import MAX_COMMENT_LENGTH, create_status_job, queue_status_job
+from adapters.agent.reporting import (
+    MAX_COMMENT_LENGTH,
+    create_status_job,
+    name_unambiguously,
+    queue_status_job,
+)
 from adapters.agent.spool import AgentSpool, SendJob, SpooledDelivery
 from adapters.agent.web.files import (
     DocumentFile,
@@ -137,7 +142,7 @@ def _queue_status(request: MailboxRequest, entry: RegisterEntry, code: StatusCod
             handler=request.text("handler")[:200],
         )
     job = create_status_job(
-        _load_delivery(request, entry),
+        name_unambiguously(spool, _load_delivery(request, entry)),
         code,
         agent.places,
         None,  # the sending thread signs it, as soon as the key is available

@@ -148,7 +148,8 @@ def _name_reception(recipient: Mapping[str, Any]) -> str:
     if recipient["reception"] != ReceptionState.RECEIVED:
         return _STATE_BY_RECEPTION[recipient["reception"]]
     for request in recipient["requests"]:
-        if (request["kind"], request["outcome"]) == (ChangeKind.REPLACE, ChangeOutcome.AGREED):
+        is_agreed = request["outcome"] == ChangeOutcome.AGREED and not request["withdrawn"]
+        if request["kind"] == ChangeKind.REPLACE and is_agreed:
             return "replaced"
     code = recipient["status_code"]
     return code if code in REGISTERED_STATUSES else "delivered"
@@ -188,13 +189,13 @@ def get_incoming_state(spool: AgentSpool, entry: RegisterEntry) -> str:
     agreed = list_agreed_changes(spool, entry)
     if any(change.is_withdrawal for change in agreed):
         return "recalled"
-    if any(change.summary.action == "replace" for change in agreed):
+    if any(c.summary.action == "replace" and not is_given_back(spool, c) for c in agreed):
         return "replaced"
     if codes := [code for code in list_sent_codes(spool, entry) if code in _SHOWN_CODES]:
         return max(REGISTERED_STATUSES.intersection(codes), default=codes[-1].value)
     if entry.next_arrival:
         return "redelivered"
-    if agreed:
+    if any(change.summary.action == "update" for change in agreed):
         return "updated"
     if entry.is_document:
         return "unregistered"

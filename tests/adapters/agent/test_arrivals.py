@@ -164,3 +164,13 @@ def test_a_successors_copies_are_new_arrivals_and_a_recall_applies_to_all(world,
     submit(world, sign(world, build_change(BusinessType.RECALL, (H14,))))
     report(office, *receive(office, 4), "15")
     assert read_incoming(office)[1:3] == [("new", "recalled", 1), ("new", "recalled", 2)]
+
+
+def test_a_status_reaches_its_own_letter_if_another_has_the_same_document_id(world, receiver):
+    first = submit(world, sign(world, document()))
+    (folder,) = receive(receiver, 1)
+    second = submit(world, sign(world, structs.replace(document(), subject="Cấp kinh phí")))
+    receive(receiver, 2)
+    report(receiver, folder, "03", "06")
+    assert read_axis(world, first) == [("received", "06")]
+    assert read_axis(world, second) == [("received", "01")]

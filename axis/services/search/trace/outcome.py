@@ -56,6 +56,8 @@ _REQUEST_LABELS: Final[Mapping[ChangeKind, BilingualLabel]] = {
 }
 _UPDATE_RECALL: Final = BilingualLabel(en="recall of an update", vi="yêu cầu thu hồi bản cập nhật")
 _SENT_AGAIN: Final = BilingualLabel(en=", then sent again", vi=", sau đó văn bản được gửi lại")
+_WITHDRAWN: Final = BilingualLabel(en=", then recalled", vi=", sau đó bị thu hồi")
+_NOT_DELIVERED: Final = BilingualLabel(en="has not reached the office", vi="chưa đến nơi nhận")
 _OTHER_VERSION: Final = BilingualLabel(
     en="does not have the version in force", vi="chưa có phiên bản đang có hiệu lực"
 )
@@ -148,7 +150,11 @@ def describe_request(request: RequestState, lang: Lang) -> str:
 def _describe_serialized_request(request: Mapping[str, Any], lang: Lang) -> str:
     kind = _UPDATE_RECALL if request["concerns_update"] else _REQUEST_LABELS[request["kind"]]
     outcome = select_translation(REQUEST_OUTCOME_LABELS[request["outcome"]], lang)
+    if request["outcome"] == ChangeOutcome.PENDING and not request.get("delivered", True):
+        outcome = select_translation(_NOT_DELIVERED, lang)
     suffix = select_translation(_SENT_AGAIN, lang) if request["overridden"] else ""
+    if request["kind"] == ChangeKind.REPLACE and request.get("withdrawn"):
+        suffix = select_translation(_WITHDRAWN, lang)
     return f"{select_translation(kind, lang)}: {outcome}{suffix}"
 
 
@@ -225,4 +231,6 @@ def _serialize_request(request: RequestState) -> dict[str, Any]:
         "outcome": request.outcome.value,
         "concerns_update": request.concerns_update,
         "overridden": request.is_overridden,
+        "delivered": request.is_delivered,
+        "withdrawn": request.is_withdrawn,
     }

@@ -133,7 +133,7 @@ def test_a_replacement_is_answered_and_registered(clerks):
     (incoming,) = receiver.wait_for_documents(1)
     sender.wait_for_state(original, "delivered")
     receiver.page(incoming)
-    sender.send(
+    sent = sender.send(
         action="replace", entry=get_id(original), reason="Sai", recipients=H41, sign="18/BC"
     )
     replacement = receiver.wait_for_documents(2)[0]
@@ -141,6 +141,12 @@ def test_a_replacement_is_answered_and_registered(clerks):
     receiver.post(f"{replacement}/status", code="03")
     sender.wait_for_state(original, "replaced")
     assert (receiver.states(incoming), receiver.states(replacement)) == (["replaced"], ["03"])
+
+    about = {"entry": get_id(sent), "reason": "Nhầm", "recipients": H41}
+    sender.send(action="recall", files={}, **about)
+    receiver.post(f"{receiver.wait_for_documents(3)[0]}/status", code="15")
+    sender.wait_for_state(original, "delivered")
+    assert receiver.states(incoming) == ["unregistered"]
 
 
 def test_a_recall_by_status_13_can_be_answered(clerks):
