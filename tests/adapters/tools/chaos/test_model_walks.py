@@ -172,6 +172,17 @@ def test_a_circular_arrives_whichever_step_of_the_relay_fails(running, fault):
             "send the revised version",
             "send the update that adds the town",
         ],
+        [
+            "send the circular",
+            "the town's system fetches",
+            "send the replacement",
+            "the operator gives up what the city's system has not taken",
+        ],
+        [
+            "send the circular",
+            "send the replacement",
+            "the operator redirects to another office what the town's system has not taken",
+        ],
     ],
     ids=[
         "clock behind",
@@ -194,6 +205,8 @@ def test_a_circular_arrives_whichever_step_of_the_relay_fails(running, fault):
         "recall confirmed by a false successor",
         "one of two merged addresses is removed",
         "clean version after a quarantined one",
+        "cancelled replacement",
+        "redirected replacement",
     ],
 )
 def test_rare_histories_keep_all_promises(running, history):

@@ -164,6 +164,7 @@ def record_request(
             office=office,
             outcome=outcome,
             is_withdrawal=is_withdrawal,
+            addresses=frozenset(copy.addresses),
         )
     )
 

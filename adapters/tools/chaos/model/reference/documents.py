@@ -97,7 +97,8 @@ def group_by_recipient(axis: ReferenceAxis, packages: Sequence[str]) -> dict[str
             asked = [
                 request
                 for request in axis.requests
-                if (request.change, request.office) == (package, copy.office)
+                if request.change == package
+                and copy.office in {request.office, axis.directory.resolve(request.office)}
                 and request.copy.state is not State.REDIRECTED
             ]
             offices = [

@@ -18,7 +18,12 @@ from adapters.tools.chaos.model.reference.documents import (
     list_parts,
 )
 from adapters.tools.chaos.model.reference.ordering import is_covered, list_chains
-from adapters.tools.chaos.model.reference.transport import IN_MAILBOX, OfficeCopy, ReferenceAxis
+from adapters.tools.chaos.model.reference.transport import (
+    IN_MAILBOX,
+    OfficeCopy,
+    ReferenceAxis,
+    ReferenceRequest,
+)
 from axis import VIETNAM_TIMEZONE
 from axis.delivery.states import DeliveryState as State
 from axis.delivery.status_rules import ChangeOutcome as Outcome
@@ -69,9 +74,10 @@ def summarize_document(axis: ReferenceAxis, original: str) -> DocumentSummary:
     in_force, groups = list_in_force(axis, parts), group_by_recipient(axis, parts)
     recipients = [_summarize_recipient(axis, office, copies) for office, copies in groups.items()]
     wanted = [recipient for recipient in recipients if recipient.is_wanted]
+    standing = {c.package for c in axis.copies if _is_replacement(c.package) and not c.is_cancelled}
     if not wanted:
         outcome = "recalled"
-    elif all(any(_is_replacement(name) for name, _ in r.requests) for r in wanted):
+    elif all(any(name in standing for name, _ in r.requests) for r in wanted):
         outcome = "replaced"
     elif any(c.recalled for r in recipients if not r.is_wanted for c in groups[r.office]):
         outcome = "partly-recalled"
@@ -144,6 +150,12 @@ def _has_arrived(copy: OfficeCopy) -> bool:
     return copy.is_received or copy.is_fetched or copy.state in IN_MAILBOX | {State.REFUSED}
 
 
+def _is_replacing(axis: ReferenceAxis, request: ReferenceRequest) -> bool:
+    sent = [copy for copy in axis.list_copies(request.change) if copy.office == request.office]
+    is_open = _is_replacement(request.change) and request.outcome is not Outcome.REFUSED
+    return is_open and (not sent or any(map(_has_arrived, sent)))
+
+
 def list_tasks(axis: ReferenceAxis, original: str) -> Iterator[tuple[str, date, str]]:
     """Yield the office, due date and state of each task that a document sets."""
     today = axis.now.astimezone(VIETNAM_TIMEZONE).date()
@@ -157,7 +169,7 @@ def list_tasks(axis: ReferenceAxis, original: str) -> Iterator[tuple[str, date, 
             or summary.reception == "recalled"
             or not any(map(_has_arrived, versions))
             or not (summary.is_wanted or declined[-1:] == [True])
-            or any(_is_replacement(n) and o is not Outcome.REFUSED for n, o in summary.requests)
+            or any(_is_replacing(axis, r) for r in axis.requests if r.copy in copies)
         ):
             continue
         kept = [c for c in versions if c.state is not State.RECALLED and not axis.is_returned(c)]

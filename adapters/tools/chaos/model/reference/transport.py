@@ -79,6 +79,7 @@ class ReferenceRequest:
     outcome: Outcome
     is_withdrawal: bool  #: a recall or removal, as opposed to an update or replacement
     is_current: bool = True  #: the copy has not been sent again since
+    addresses: frozenset[str] = frozenset()  #: those of the copy when the request was made
 
 
 @dataclass(slots=True, kw_only=True)
@@ -210,7 +211,8 @@ class ReferenceAxis:
         copy.end(State.RECALLED, self.now)
         for request in self.requests:
             if request.copy is copy and request.outcome is Outcome.PENDING:
-                request.outcome = Outcome.STOPPED if request.is_withdrawal else Outcome.MOOT
+                is_stopped = request.is_withdrawal and request.is_current
+                request.outcome = Outcome.STOPPED if is_stopped else Outcome.MOOT
         for request in self.list_pending(copy):
             request.outcome = Outcome.MOOT
 
@@ -232,6 +234,9 @@ class ReferenceAxis:
         part = replace(copy, addresses=[code for code in copy.addresses if code in addresses])
         copy.addresses = others
         self.copies.append(part)
+        for request in self.requests:
+            if request.copy is copy and request.addresses.isdisjoint(others):
+                request.copy = part
         return part
 
     def _resolve(self, copy: OfficeCopy, address: str) -> str:
