@@ -92,6 +92,7 @@ class RecipientState:
     delivery: Delivery  #: the delivery that explains ``reception``
     #: its deliveries of the original and the updates, in the document's order
     deliveries: tuple[Delivery, ...]
+    successor: str | None = None  #: in a history, the code of the office that receives in its place
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -477,11 +478,8 @@ def _determine_outcome(
             for delivery in documents.list_deliveries([documents.packages[key]])
         )
     }
-    recalls = {
-        documents.get_address(recipient.deliveries[0]).recalled_by
-        for recipient in recipients
-        if not recipient.is_wanted
-    }
+    addresses = [documents.get_address(r.deliveries[0]) for r in recipients if not r.is_wanted]
+    recalls = {a.recalled_by or (None if wanted else a.removed_by) for a in addresses}
     changes = {key for key in recalls if key is not None}
     if wanted and all(standing.intersection(keys) for keys in replacements):
         outcome, changes = DocumentOutcome.REPLACED, standing

@@ -7,7 +7,7 @@ times as whole microseconds, and rows are turned into facts directly.
 from __future__ import annotations
 
 import gc
-from collections.abc import Collection, Iterable, Iterator, Mapping
+from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
 from contextlib import contextmanager
 from datetime import datetime
 from functools import cache, partial
@@ -346,6 +346,20 @@ def find_office_names(
             )
         )
         found.update({row.code: row.name for row in connection.execute(query)})  # the last one wins
+    return found
+
+
+def find_office_codes(
+    connection: sa.Connection, office_ids: Collection[str]
+) -> Mapping[str, Sequence[str]]:
+    """Return the past and present codes of offices, each list with the latest code last."""
+    c, found, wanted = OFFICE_CODE.c, dict[str, list[str]](), sorted(office_ids)
+    for start in range(0, len(wanted), _CODE_BATCH_SIZE):
+        query = sa.select(c.office_id, c.code).where(
+            c.office_id.in_(wanted[start : start + _CODE_BATCH_SIZE]), c.until_version.is_(None)
+        )
+        for office_id, code in connection.execute(query.order_by(c.valid_to.is_(None), c.valid_to)):
+            found.setdefault(office_id, []).append(code)
     return found
 
 

@@ -12,11 +12,12 @@ import sqlalchemy as sa
 
 from axis.delivery.document import Document
 from axis.delivery.document_set import DocumentSet
-from axis.delivery.document_state import DocumentState, derive_related_states
+from axis.delivery.document_state import DocumentState, RecipientState, derive_related_states
 from axis.delivery.states import DeliveryState
 from axis.delivery.status_rules import ANSWER_STATUSES, ChangeRequestRecord
 from axis.delivery.values import Delivery, Package
 from axis.delivery.visibility import DocumentScope
+from axis.directory.codes import list_code_spellings
 from axis.envelope.types.registry import TypeRegistry
 from axis.errors import AxisError
 from axis.formats.spelling import list_number_spellings
@@ -34,7 +35,7 @@ from axis.services.documents.reading import (
 from axis.store.attachments import select_attachment_reports
 from axis.store.deliveries import list_package_deliveries
 from axis.store.detached_attachments import PackageAttachmentRecord, select_detached_attachments
-from axis.store.directory import find_office_names
+from axis.store.directory import find_office_codes, find_office_names
 from axis.store.engine import transaction
 from axis.store.ledger import list_package_entries
 from axis.store.messages import (
@@ -83,6 +84,7 @@ class DocumentHistory:
     documents: tuple[Document, ...] = ()
     requests: tuple[ChangeRequestRecord, ...] = ()  #: about these deliveries
     with_attachments: frozenset[UUID] = frozenset()  #: the updates that have attachments
+    office_codes: Mapping[str, Sequence[str]] = field(default_factory=dict)  #: by office id
     refused_at: Mapping[UUID, datetime] = field(default_factory=dict)  #: the last 02, by delivery
 
     def derive_states(self) -> list[DocumentState]:
@@ -103,7 +105,18 @@ class DocumentHistory:
         ]
         for document in visible:
             documents.load_document(document)
-        return derive_related_states(documents, visible)
+        return [
+            replace(state, recipients=tuple(map(self._add_successor, state.recipients)))
+            for state in derive_related_states(documents, visible)
+        ]
+
+    def _add_successor(self, recipient: RecipientState) -> RecipientState:
+        codes = self.office_codes.get(recipient.delivery.office_id)
+        if not codes or any(
+            list_code_spellings(a).intersection(codes) for a in recipient.addresses
+        ):
+            return recipient
+        return replace(recipient, successor=codes[-1])
 
 
 def load_document_history(
@@ -135,13 +148,14 @@ def load_document_history(
         documents = load_related_documents(connection, named, with_cases=stories)
         packages = _list_packages(connection, documents, named, per_document)
         ids = [package.id for package in packages]
+        delivered = documents.list_deliveries(p for p in packages if p.status_code is None)
         cases = list_package_cases(connection, ids)
         kinds = {package.kind for package in packages if package.kind}
         kinds |= {kind for package_cases in cases.values() for kind, _ in package_cases}
         return DocumentHistory(
             packages=tuple(packages),
             deliveries=(
-                *documents.list_deliveries(p for p in packages if p.status_code is None),
+                *delivered,
                 *list_package_deliveries(connection, [p.id for p in packages if p.status_code]),
             ),
             entries=tuple(list_package_entries(connection, ids)),
@@ -155,6 +169,7 @@ def load_document_history(
             requests=tuple(documents.iter_requests()),
             with_attachments=frozenset(documents.with_attachments),
             refused_at=documents.refused_at,
+            office_codes=find_office_codes(connection, {d.office_id for d in delivered}),
         )
 
 

@@ -56,6 +56,7 @@ _REQUEST_LABELS: Final[Mapping[ChangeKind, BilingualLabel]] = {
 }
 _UPDATE_RECALL: Final = BilingualLabel(en="recall of an update", vi="yêu cầu thu hồi bản cập nhật")
 _SENT_AGAIN: Final = BilingualLabel(en=", then sent again", vi=", sau đó văn bản được gửi lại")
+_SUCCESSOR: Final = BilingualLabel(en="through its successor {}", vi="qua cơ quan kế thừa {}")
 _WITHDRAWN: Final = BilingualLabel(en=", then recalled", vi=", sau đó bị thu hồi")
 _NOT_DELIVERED: Final = BilingualLabel(en="has not reached the office", vi="chưa đến nơi nhận")
 _OTHER_VERSION: Final = BilingualLabel(
@@ -126,11 +127,14 @@ def _iter_recipient_phrases(
     cause = DELIVERY_CAUSES.get(recipient.delivery.held_reason or "")
     is_explained = recipient.reception in {ReceptionState.STUCK, ReceptionState.FAILED}
     yield f"{reception} ({cause.get_text(lang)})" if cause and is_explained else reception
+    if recipient.successor is not None:
+        yield select_translation(_SUCCESSOR, lang).format(recipient.successor)
     version, expected = recipient.version, recipient.expected_version
+    confirmed = {d.package_id for d in recipient.deliveries if d.confirmed_at or d.status_code}
     if (
         version
         and expected
-        and version is not expected
+        and expected.id not in confirmed
         and any(map(is_update, (version, expected)))
     ):
         yield select_translation(_OTHER_VERSION, lang)
