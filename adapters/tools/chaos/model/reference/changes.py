@@ -229,7 +229,9 @@ def apply_update(
                 if package not in axis.purged and not (is_outdated and directory.is_remote(code)):
                     _deliver_again(axis, package, code)
         is_needed = envelope.manifest or moves_due_date or latest is None
-        if is_needed or was_recipient or directory.is_remote(code):
+        # An office that is asked gets the update where its earlier packages are.
+        is_asked = any(code in copy.addresses and copy.is_waiting for copy in staying)
+        if (is_needed or was_recipient or directory.is_remote(code)) and not is_asked:
             axis.deliver(update, code)
 
 

@@ -7,7 +7,11 @@ from collections.abc import Iterable, Sequence
 from datetime import date
 
 from adapters.tools.chaos.model.packages import MESSAGES
-from adapters.tools.chaos.model.reference.transport import OfficeCopy, ReferenceAxis
+from adapters.tools.chaos.model.reference.transport import (
+    OfficeCopy,
+    ReferenceAxis,
+    ReferenceRequest,
+)
 from axis.delivery.states import DeliveryState as State
 from axis.envelope.values import BusinessType, DocumentEnvelope, ResponseFor, StatusEnvelope
 
@@ -98,7 +102,7 @@ def group_by_recipient(axis: ReferenceAxis, packages: Sequence[str]) -> dict[str
                 request
                 for request in axis.requests
                 if request.change == package
-                and copy.office in {request.office, axis.directory.resolve(request.office)}
+                and _find_answering(axis, request) == copy.office
                 and request.copy.state is not State.REDIRECTED
             ]
             offices = [
@@ -117,6 +121,12 @@ def group_by_recipient(axis: ReferenceAxis, packages: Sequence[str]) -> dict[str
             for office in dict.fromkeys(offices):
                 recipients[office].append(copy)
     return recipients
+
+
+def _find_answering(axis: ReferenceAxis, request: ReferenceRequest) -> str:
+    """Return the office whose copy of a change stands for a request: its own, or a successor's."""
+    has_own = any(copy.office == request.office for copy in axis.list_copies(request.change))
+    return request.office if has_own else axis.directory.resolve(request.office)
 
 
 def list_in_force(axis: ReferenceAxis, packages: Sequence[str]) -> list[str]:
