@@ -142,12 +142,13 @@ def _describe_document(name: str, summary: DocumentSummary) -> dict[tuple[str, s
     }
     for recipient in summary.recipients:
         subject = f"{name} at {OFFICE_LABELS[recipient.office]}"
+        is_gone = recipient.reception == "recalled"
         values |= {
             subject: "wanted" if recipient.is_wanted else "withdrawn",
             f"the reception of {subject}": recipient.reception,
             f"the version of {subject}": recipient.version,
             f"the status of {subject}": recipient.status,
-            f"the due date of {subject}": recipient.due_on,
+            f"the due date of {subject}": None if is_gone else recipient.due_on,
         }
         ranked = sorted(recipient.requests, key=lambda pair: -OUTCOME_ORDER.index(pair[1].value))
         values |= {

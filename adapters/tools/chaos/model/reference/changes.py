@@ -219,6 +219,8 @@ def apply_update(
     ask(axis, update, staying)
     cancel_recalls(axis, versions, lacking)
     for code in lacking:
+        # An office that is asked gets the update where its earlier packages are.
+        is_asked = any(code in copy.addresses and copy.is_waiting for copy in staying)
         former = axis.list_copies(*list_full_versions(versions))
         was_recipient = any(code in copy.addresses for copy in former)
         if latest and latest not in axis.purged and not (was_recipient and envelope.manifest):
@@ -229,8 +231,6 @@ def apply_update(
                 if package not in axis.purged and not (is_outdated and directory.is_remote(code)):
                     _deliver_again(axis, package, code)
         is_needed = envelope.manifest or moves_due_date or latest is None
-        # An office that is asked gets the update where its earlier packages are.
-        is_asked = any(code in copy.addresses and copy.is_waiting for copy in staying)
         if (is_needed or was_recipient or directory.is_remote(code)) and not is_asked:
             axis.deliver(update, code)
 

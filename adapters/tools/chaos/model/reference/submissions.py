@@ -215,7 +215,7 @@ def _resubmit(
                 changes.cancel_recalls(axis, list_parts(axis, package), copy.addresses)
                 # The scheduler routes the addresses that the package itself does not have.
                 added = [code for code in copy.addresses if code not in addressed]
-                if added and added != copy.addresses:
+                if added and added != copy.addresses and copy.state is State.RECALLED:
                     axis.reopen(axis.split(copy, added), is_routed=False)
                 axis.reopen(copy, is_routed=added != copy.addresses)
             elif copy.state in FAILED:
