@@ -71,7 +71,12 @@ def find_target(axis: ReferenceAxis, change: str) -> list[str]:
         isinstance(message, StatusEnvelope) or message.business.doc_type is BusinessType.RECALL
     )
     codes = message.addresses if is_recall else [c for copy in axis.copies for c in copy.addresses]
-    outstanding = [name for name in own if _is_outstanding(axis, name, codes)]
+    asked = [
+        r.copy
+        for r in (axis.requests if isinstance(message, DocumentEnvelope) else ())
+        if r.is_withdrawal and r.is_current and r.outcome is not Outcome.REFUSED
+    ]
+    outstanding = [name for name in own if _is_outstanding(axis, name, codes, asked)]
     own = outstanding or own[-1:]
     if isinstance(message, DocumentEnvelope):
         own = [name for name in own if get_document(name).subject == message.subject] or own
@@ -86,13 +91,10 @@ def find_target(axis: ReferenceAxis, change: str) -> list[str]:
     return [name for name in list_orphans(axis, reference.document_id, sender) if name in earlier]
 
 
-def _is_outstanding(axis: ReferenceAxis, original: str, codes: Collection[str]) -> bool:
+def _is_outstanding(
+    axis: ReferenceAxis, original: str, codes: Collection[str], asked: Sequence[OfficeCopy]
+) -> bool:
     """Return whether one of the offices has a document or will get it, and may keep it."""
-    asked = [
-        r.copy
-        for r in axis.requests
-        if r.is_withdrawal and r.is_current and r.outcome is not Outcome.REFUSED
-    ]
     return any(
         (copy.is_waiting or copy.is_received) and copy not in asked
         for copy in select_copies(axis, list_versions(axis, original), codes)
