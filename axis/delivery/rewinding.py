@@ -131,10 +131,10 @@ def _rewind_delivery(
         reported = [status for status in times.list_named(delivery) if status.at <= as_of]
         if not reported:
             return None
-        at, code = reported[0].at, max(status.code for status in reported)
+        at, furthest = reported[0].at, max(status.code for status in reported)
         first_attempt = replace(delivery, routed_at=at, fetched_at=at, confirmed_at=at)
         return replace(
-            first_attempt, state=DeliveryState.CONFIRMED, status_code=code, ended_at=None
+            first_attempt, state=DeliveryState.CONFIRMED, status_code=furthest, ended_at=None
         )
     if (code := delivery.status_code) and (times.find(delivery, code) or as_of) > as_of:
         earlier = ((c, times.find(delivery, c)) for c in _EARLIER_STATUSES if c < code)

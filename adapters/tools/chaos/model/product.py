@@ -33,6 +33,7 @@ from axis.services.attachments.inspection.quarantine import block_file
 from axis.services.attachments.inspection.signatures import SignatureChecker
 from axis.services.attachments.storage import record_stored_attachment
 from axis.services.audit.consistency import check_consistency
+from axis.services.certificates.trust_source import TrustSource
 from axis.services.deliveries import mailbox, stuck
 from axis.services.deliveries.actions import apply_operator_action
 from axis.services.deliveries.due import DeliveryScheduler
@@ -55,7 +56,6 @@ from axis.store.engine import transaction
 from axis.store.peers import select_peers
 from axis.store.systems import list_queued_systems
 from axis.trust.inspection.inspect import PackageInspection
-from axis.trust.material import TrustFolder
 from axis.workers.notary.term import ActiveNotary
 from axis.workers.relay.contents import PackageContents
 from axis.workers.relay.inspectors import PackageInspectors
@@ -94,7 +94,7 @@ def relay_batch(
     """Validate and record one batch as :mod:`axis.workers.relay.pipeline` does."""
     inspections = [(notice.system_id, examined) for notice, examined in batch]
     uploads = load_detached_attachments(axis.engine, inspections, now=now)
-    guard = _create_guard(axis, axis.trust, now)
+    guard = _create_guard(axis, TrustSource(axis.engine, axis.trust), now)
     policy = guard.choose_policy(reference.blocked, is_upgraded=reference.is_upgraded)
     validated = []
     for notice, examined in batch:
@@ -115,7 +115,7 @@ def relay_batch(
     )
 
 
-def _create_guard(axis: SimulatedAxis, trust: TrustFolder, now: datetime) -> AttachmentGuard:
+def _create_guard(axis: SimulatedAxis, trust: TrustSource, now: datetime) -> AttachmentGuard:
     checker = SignatureChecker(
         engine=axis.engine,
         settings=axis.settings,

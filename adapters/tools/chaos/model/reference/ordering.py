@@ -45,6 +45,7 @@ def list_chains(axis: ReferenceAxis, copy: OfficeCopy) -> list[Chain]:
             for other in axis.list_copies(*changes)
             if not (is_update(other.package) or other in copies)
             and not addresses.isdisjoint(other.addresses)
+            and any(other.office == own.office for own in copies)
         ]
         chains += [copies] if copy in copies else []
     return chains
@@ -82,7 +83,7 @@ def is_covered(axis: ReferenceAxis, copy: OfficeCopy, *, or_will_be: bool = Fals
 
 def must_wait(axis: ReferenceAxis, copy: OfficeCopy) -> bool:
     """Return whether a copy is an update that must wait for a held or parked package."""
-    if not is_update(copy.package) or axis.list_withdrawals(copy):
+    if not is_update(copy.package):
         return False
     for chain in list_chains(axis, copy):
         earlier = chain[: chain.index(copy)]
