@@ -109,6 +109,9 @@ def finish_event(axis: ReferenceAxis) -> None:
         is_open = copy.state is State.ROUTED and must_wait(axis, copy)
         if is_open and any(is_recipient(axis, chain) for chain in list_chains(axis, copy)):
             copy.park(EARLIER_VERSION)
+        is_behind = copy.state is State.PARKED and copy.cause == EARLIER_VERSION
+        if is_behind and copy.package in axis.batch and not must_wait(axis, copy):
+            copy.state, copy.cause = State.ROUTED, None  # its batch brought the earlier one
     entered, axis.entered = axis.entered, []
     for copy in sorted(
         entered, key=lambda copy: (is_update(copy.package), axis.received_at[copy.package])
