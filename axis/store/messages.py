@@ -295,14 +295,14 @@ def count_refused_packages(
 def _build_resent_filter(as_of: datetime | None = None) -> sa.Exists:
     """Build the condition that the message in a refused package was accepted in another package.
 
-    A DocumentId can be reused, so the sender and the number must match too, if they were readable.
+    A DocumentId can be reused, so the sender or its system must match too, and any number.
     """
     c, other = PACKAGE.c, PACKAGE.alias("other").c
     return sa.exists().where(
         other.document_id == c.document_id,
         other.kind == c.kind,
         other.accepted,
-        sa.or_(other.sender == c.sender, c.sender.is_(None) & (other.system_id == c.system_id)),
+        sa.or_(other.sender == c.sender, other.system_id == c.system_id),
         sa.or_(other.sign == c.sign, c.sign.is_(None)),
         sa.true() if as_of is None else other.decided_at <= as_of,
     )

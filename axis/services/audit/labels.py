@@ -80,6 +80,14 @@ _REASON_LABELS: Final[Mapping[str, tuple[str, str]]] = {
     "due-soon": ("a reply is due soon", "sắp đến hạn trả lời"),
     "late-remind": ("overdue", "quá hạn"),
     "late-escalate": ("still overdue after a reminder", "vẫn quá hạn sau khi được nhắc"),
+    "misdelivered": (
+        "a revoked directory change had sent it elsewhere",
+        "bị chuyển nhầm theo một thay đổi danh mục đã hủy",
+    ),
+    "reordered": (
+        "queued again to keep the order of versions",
+        "xếp lại hàng đợi để giữ đúng thứ tự các phiên bản",
+    ),
     "registered": ("the recipient has registered the document", "nơi nhận đã vào sổ văn bản đến"),
 }
 _LABELS_BY_COLUMN: Final[Mapping[str, Mapping[str, tuple[str, str]]]] = {

@@ -80,19 +80,20 @@ def test_the_reports_count_the_same_deliveries(troubles: Troubles) -> None:
     period = get_period_containing(PeriodKind.DAILY, reporting_day)
     for line in get_daily_report(engine, period, now=now, deadlines=limits).lines:
         day.add(line.tally)
-    assert (day.left + day.backlog, day.overdue) == (FIGURES["pending"], FIGURES["overdue"])
+    late = FIGURES["overdue"] - 1  # an office is not late with a delivery that the axis holds
+    assert (day.left + day.backlog, day.overdue) == (FIGURES["pending"], late)
     assert day.why["no-system"] + day.why["divided"] == FIGURES["held"]
     assert day.why["by-operator"] == FIGURES["parked"]
 
     weeks = [get_period_containing(PeriodKind.WEEKLY, today - timedelta(weeks=n)) for n in range(4)]
     reports = [get_period_report(engine, week, **terms) for week in weeks]
     total = PeriodTally.sum(line.tally for report in reports for line in report.lines)
-    assert total.not_taken == FIGURES["overdue"]
+    assert total.not_taken == late
     assert total.not_taken + total.under_way == FIGURES["pending"]
     assert total.refused == 1
 
     offices = list_deadline_compliance(engine, first=weeks[-1].first, last=today, **terms)
-    assert sum(counts.open_late for _, _, counts in offices) == FIGURES["overdue"]
+    assert sum(counts.open_late for _, _, counts in offices) == late
     assert sum(counts.came for _, _, counts in offices) == total.came
 
 

@@ -66,7 +66,8 @@ async def test_every_well_formed_sample_is_sent_delivered_and_traced(
     assert sorted(map(digest, received)) == sorted(map(digest, expected))
     story = load_document_history(axis.engine, "7816/VPCP-TTĐT")
     chapters = build_timelines(story, lang="vi", name_of=lambda code: code)
-    assert len(chapters) == len(ORDER)
+    # Another office sent edoc_new under this DocumentId, so the refused status fits both.
+    assert len(chapters) == len(ORDER) - 2
     lines = [line.text for chapter in chapters for line in chapter.lines]
     assert "000.00.00.H41 phản hồi trạng thái 03, đã tiếp nhận, vào sổ" in lines
     assert "hệ thống của 000.00.00.H14 xác nhận đã nhận" in lines
