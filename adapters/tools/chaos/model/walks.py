@@ -20,6 +20,7 @@ from adapters.tools.chaos.model.events import (
 )
 from adapters.tools.chaos.model.fault_injection import InjectedFault, ModelFaultKind
 from adapters.tools.chaos.model.invariants import ModelViolation, audit_consistency
+from adapters.tools.chaos.model.packages import MESSAGES
 from adapters.tools.chaos.model.reference.country import ReferenceCountry
 from adapters.tools.chaos.model.running import QueuedSimulation
 from adapters.tools.chaos.model.shrinking import shrink_sequence
@@ -29,6 +30,7 @@ from adapters.tools.chaos.model.steps import (
 )
 from adapters.tools.chaos.model.world import ModelSimulation
 from axis.delivery.states import OPEN_STATES
+from axis.envelope.values import DocumentEnvelope
 
 DELIVERY_INVARIANT: Final = "what is accepted arrives when all is well again"
 
@@ -124,6 +126,18 @@ ALL_EVENTS: Final[Mapping[str, ModelEvent]] = {
     **{event.name: event for event in _QUEUE_EVENTS},
 }
 
+
+def _list_submissions(package: str) -> tuple[str, str]:
+    return f"send {package}", f"hand over {package}"
+
+
+_CHANGE_EVENTS: Final = frozenset(
+    event
+    for name, message in MESSAGES.items()
+    if isinstance(message, DocumentEnvelope) and message.is_change
+    for event in _list_submissions(name)
+)
+
 #: Events of the days without faults, after which everything must have arrived.
 _RECOVERY_EVENTS: Final = (
     _RELAY_EVENT,
@@ -146,7 +160,8 @@ def run_random_walk(world: QueuedSimulation, seed: int, *, length: int) -> Rando
     """Run a random sequence of events and faults while checking the invariants.
 
     The sequence is followed by a fault-free recovery period. Only odd seeds inject faults, so the
-    other sequences are compared with the reference to their end.
+    other sequences are compared with the reference to their end. In these, at most one change
+    precedes the circular, because the specification leaves details of several early ones open.
     """
     rng = random.Random(seed)  # noqa: S311  must be repeatable
     names = rng.sample(sorted(ALL_EVENTS), rng.randint(10, 30))
@@ -155,6 +170,8 @@ def run_random_walk(world: QueuedSimulation, seed: int, *, length: int) -> Rando
 
     def choose() -> RandomWalkStep | None:
         possible = [name for name in names if ALL_EVENTS[name].is_possible(world)]
+        if seed % 2 == 0 and _has_early_change(walk.steps):
+            possible = [name for name in possible if name not in _CHANGE_EVENTS]
         if len(walk.steps) == length or not possible:
             return None
         name = rng.choice(possible)
@@ -166,6 +183,12 @@ def run_random_walk(world: QueuedSimulation, seed: int, *, length: int) -> Rando
     walk.broken = _run_steps(world, choose, walk.steps)
     walk.fault_count = world.injector.fault_count - fault_count
     return walk
+
+
+def _has_early_change(steps: Sequence[RandomWalkStep]) -> bool:
+    """Return whether a change has been submitted, and the circular has not."""
+    taken = {step.event for step in steps}
+    return taken.isdisjoint(_list_submissions("the circular")) and bool(taken & _CHANGE_EVENTS)
 
 
 def replay_walk(

@@ -247,7 +247,11 @@ def is_recipient(axis: ReferenceAxis, copies: Sequence[OfficeCopy]) -> bool:
     """Return whether the sender wants a document at any address of one recipient's copies."""
     first = [copy for copy in copies if copy.package == copies[0].package]
     return any(
-        not any(code in other.recalled for other in copies if code in other.addresses)
+        not any(
+            code in other.recalled
+            for other in copies
+            if code in other.addresses and (other.office == copy.office or not copy.is_waiting)
+        )
         and not is_removed(axis, copy.package, [code, *copy.aliases])
         for copy in first
         for code in copy.addresses
