@@ -258,6 +258,9 @@ class _RecipientDeriver:
             seen.add(final.id)
         is_redirected = len(seen) > 1
         asked = self._asked.get((package.id, final.office_id), {})
+        if asked and not is_redirected:
+            first = self._office_by_address.get(delivery.address, final.office_id)
+            asked = self._asked.get((package.id, first), {}) | asked
         if asked:
             offices = [key for key, kind in asked.items() if kind is not ChangeKind.REMOVAL]
         elif delivery.address in self._redirected and package.id not in self._version_ids:
@@ -272,7 +275,10 @@ class _RecipientDeriver:
                 is_wanted = documents.get_address(delivery).is_wanted
                 is_later = package.id not in self._version_ids and delivery.address in addresses
                 addresses[delivery.address] = addresses[delivery.address] if is_later else is_wanted
-            for request in documents.list_requests_about(delivery):
+            requests = documents.list_requests_about(delivery)
+            if asked and not is_redirected and final.id != delivery.id:
+                requests = [*requests, *documents.list_requests_about(final)]
+            for request in requests:
                 is_moved = request.office_id == final.office_id
                 if not is_redirected or (is_moved and request.outcome is not ChangeOutcome.MOOT):
                     self._requests[office_id].append(request)

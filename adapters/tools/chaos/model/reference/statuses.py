@@ -112,6 +112,10 @@ def apply_answer(axis: ReferenceAxis, status: StatusEnvelope) -> None:
     ]
     if pending := [request for request in requests if request.outcome is Outcome.PENDING]:
         last = pending[-1]
+        if len({list_parts(axis, request.copy.package)[0] for request in pending}) > 1 and any(
+            request.change != last.change for request in pending
+        ):
+            raise ExpectedRefusalError("status.ambiguous")
         document = list_parts(axis, last.copy.package)
         for request in own:
             is_same = request.change == last.change or (
