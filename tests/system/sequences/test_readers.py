@@ -13,7 +13,7 @@ from axis.directory.values import ReceiveMethod
 from axis.envelope.values import BusinessType, EnvelopeOrganization
 from axis.errors import AxisError
 from axis.services.accounts.access_log import DocumentAccess, list_document_accesses, record_access
-from axis.services.attachments.inspection.quarantine import block_file
+from axis.services.attachments.inspection.quarantine import block_file, list_file_recipients
 from axis.services.deliveries.actions import apply_operator_action
 from axis.services.deliveries.mailbox import refuse_delivery
 from axis.services.deliveries.stuck import (
@@ -264,3 +264,27 @@ def test_a_subunit_rule_routes_a_letter(world: World, fields, system, is_divided
     for _ in range(2):
         world.scheduler().release_deliveries()
         assert listed(world, system) == [letter]
+
+
+def test_a_repeated_removal_does_not_undo_a_later_addition(world: World) -> None:
+    paper = document(6, to=(PROVINCE, OTHER))
+    letter = world.send(paper)
+    removal = world.sign(change_of(paper, UPDATE, to=[PROVINCE], removed=[OTHER], number=7))
+    world.relay(removal)
+    addition = change_of(paper, UPDATE, to=[PROVINCE], added=[OTHER], number=8)
+    world.send(addition)
+    waiting = listed(world, "khac")
+    world.relay(removal)
+    assert waiting
+    assert listed(world, "khac") == waiting
+    assert world.states(letter)[PROVINCE] in {"routed", "offered"}
+
+
+def test_a_block_names_the_copies_that_have_left_for_a_peer(world: World) -> None:
+    world.connect("truc-tinh", OTHER, by=ReceiveMethod.PEER)
+    (letter,) = world.relay(world.sign(document(9, to=(PROVINCE, OTHER)), b"harmful"))
+    for delivery in world.deliveries(letter).values():
+        world.take(delivery, keep=False)
+    (attachment,) = load_document_history(world.engine, str(letter)).attachments[letter]
+    found = list_file_recipients(world.engine, bytes.fromhex(attachment.sha256), now=world.now)
+    assert {r.delivery.address: r.is_at_peer for r in found} == {PROVINCE: False, OTHER: True}

@@ -167,6 +167,7 @@ def record_request(
             outcome=outcome,
             is_withdrawal=is_withdrawal,
             addresses=frozenset(copy.addresses),
+            asked_at=axis.now,
         )
     )
 
@@ -285,7 +286,8 @@ def _is_supplied(axis: ReferenceAxis, versions: Sequence[str], code: str) -> boo
     if own and is_removed(axis, versions[0], [code]):
         return False
     return any(
-        (copy.is_waiting or copy.is_received) and not axis.is_returned(copy)
+        (copy.is_waiting or copy.is_received)
+        and (copy.state in {State.HELD, State.PARKED} or not axis.is_returned(copy))
         for copy in own or (copy for copy in copies if resolve(copy.office) == resolve(code))
     )
 

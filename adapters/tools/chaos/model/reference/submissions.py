@@ -176,7 +176,11 @@ def _repeat_recall(axis: ReferenceAxis, recall: str) -> None:
     except ExpectedRefusalError:
         return
     codes = MESSAGES[recall].addresses
-    done = [r.copy for r in axis.requests if r.change == recall and r.is_current]
+    done = [
+        r.copy
+        for r in axis.requests
+        if r.change == recall and r.is_current and r.copy.since <= r.asked_at
+    ]
     copies = [copy for copy in changes.select_copies(axis, versions, codes) if copy not in done]
     changes.withdraw(axis, recall, copies, codes)
     for request in axis.requests:

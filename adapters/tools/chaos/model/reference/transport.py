@@ -80,6 +80,7 @@ class ReferenceRequest:
     is_withdrawal: bool  #: a recall or removal, as opposed to an update or replacement
     is_current: bool = True  #: the copy has not been sent again since
     addresses: frozenset[str] = frozenset()  #: those of the copy when the request was made
+    asked_at: datetime
 
 
 @dataclass(slots=True, kw_only=True)
