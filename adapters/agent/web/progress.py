@@ -111,7 +111,7 @@ def load_outgoing_progress(spool: AgentSpool, entry: RegisterEntry) -> OutgoingP
         elif known is not None and known.state == "moving":
             recipients[status.office] = replace(known, state="delivered", at=status.at)
     for change, answers in related if entry.is_document else ():
-        state = _STATE_AFTER_CHANGE.get(change.summary.action)
+        state = _STATE_AFTER_CHANGE.get(change.summary.action, "")
         for status in answers if state and change.at > entry.at else ():
             if status.code is StatusCode.CHANGE_AGREED and not is_reported(status):
                 recipients[status.office] = replace(_describe_status(status), state=str(state))

@@ -103,7 +103,7 @@ def _summarize_recipient(
 ) -> RecipientSummary:
     versions = [copy for copy in copies if get_document(copy.package).manifest] or copies
     wanted = is_recipient(axis, copies)
-    status = max((copy.status for copy in copies if (copy.status or "") > "02"), default=None)
+    status = max((c.status for c in copies if c.status and c.status > "02"), default=None)
     # Status 02 returns every version that was sent before, unless it is about a later update.
     refusals = [
         copy.refused_at or copy.since
@@ -198,7 +198,7 @@ def list_stuck(axis: ReferenceAxis) -> Iterator[tuple[OfficeCopy, bool]]:
             age = axis.now - copy.ended_at
             withdrawals, siblings = axis.list_withdrawals(copy), axis.list_copies(copy.package)
             # A later original can cancel a recall while the office is still asked about it.
-            is_settled = withdrawals and copy.recalled
+            is_settled = bool(withdrawals and copy.recalled)
             # The office has answered the change, or gets the document under another address.
             is_optional = (
                 withdrawals
