@@ -276,7 +276,7 @@ class _RecipientDeriver:
                 is_later = package.id not in self._version_ids and delivery.address in addresses
                 addresses[delivery.address] = addresses[delivery.address] if is_later else is_wanted
             requests = documents.list_requests_about(delivery)
-            if asked and not is_redirected and final.id != delivery.id:
+            if not is_redirected and office_id != final.office_id and final.id != delivery.id:
                 requests = [*requests, *documents.list_requests_about(final)]
             for request in requests:
                 is_moved = request.office_id == final.office_id

@@ -141,8 +141,8 @@ def _check_revision(axis: ReferenceAxis, dossier: DossierRevision) -> None:
         for name in axis.list_accepted()
         if isinstance(other := MESSAGES[name], DossierRevision)
         and (
-            axis.directory.answers_for(dossier.sender, other.sender)
-            or axis.directory.answers_for(other.sender, dossier.sender)
+            axis.directory.inherits_from(dossier.sender, other.sender)
+            or axis.directory.inherits_from(other.sender, dossier.sender)
         )
     ]
     if dossier.revision in accepted:
