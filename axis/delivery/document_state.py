@@ -266,7 +266,8 @@ class _RecipientDeriver:
         elif delivery.address in self._redirected and package.id not in self._version_ids:
             offices = [final.office_id] if is_redirected else []
         else:
-            offices = [self._office_by_address.setdefault(final.address, final.office_id)]
+            own = None if is_redirected else self._office_by_address.get(delivery.address)
+            offices = [own or self._office_by_address.setdefault(final.address, final.office_id)]
         for office_id in offices:
             self._deliveries[office_id][final.id] = final
             if not (is_redirected or asked):
