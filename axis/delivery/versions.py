@@ -226,8 +226,10 @@ def index_version_chains(
             continue
         for recipient in derive_document_state(documents, document).recipients:
             chain = VersionChain(documents, recipient)
-            if len(chain.ids) > 1:
-                chains |= dict.fromkeys(chain.ids, chain)
+            for delivery in chain if len(chain.ids) > 1 else ():
+                # Merged offices share a delivery, which waits if either of them needs that.
+                if delivery.id not in chains or not chains[delivery.id].must_wait(delivery):
+                    chains[delivery.id] = chain
     return chains
 
 
