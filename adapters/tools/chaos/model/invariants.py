@@ -43,11 +43,14 @@ def compare_readers(world: ModelSimulation) -> Iterator[ModelViolation]:
 
 def check_webhook_notification(world: ModelSimulation) -> Iterator[ModelViolation]:
     """Check that a working webhook endpoint has been notified of every pending delivery."""
-    records = world.get_records()
+    records, directory = world.get_records(), world.get_reference_data().directory
     for delivery in records.deliveries.values():
         is_pending = delivery.state in {DeliveryState.ROUTED, DeliveryState.OFFERED}
         _, is_notified = records.pushes.get(delivery.id, (False, False))
-        if delivery.system_id == WEBHOOK_SYSTEM and is_pending and not is_notified:
+        # A system that no longer serves an office must not learn of its documents.
+        serving = directory.get_office_system(delivery.office_id, world.now)
+        is_due = serving is not None and serving.system_id == delivery.system_id == WEBHOOK_SYSTEM
+        if is_due and is_pending and not is_notified:
             yield ModelViolation(
                 promise=WEBHOOK_INVARIANT,
                 what=f"the endpoint of {delivery.address} was not notified of a pending delivery",

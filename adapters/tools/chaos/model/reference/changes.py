@@ -190,6 +190,7 @@ def deliver_to_asked(axis: ReferenceAxis, change: str) -> None:
             copy = axis.copies[-1]
             copy.office, copy.system = office, request.copy.system
             copy.state = State.ROUTED if copy.system else State.HELD
+            axis.entered.append(copy)
 
 
 def apply_update(
@@ -254,9 +255,16 @@ def is_recipient(axis: ReferenceAxis, copies: Sequence[OfficeCopy]) -> bool:
             if code in other.addresses and (other.office == copy.office or not copy.is_waiting)
         )
         and not is_removed(axis, copy.package, [code, *copy.aliases])
+        # An address that is added again does not bring back the office to which it was redirected.
+        and not (copy.state is State.RECALLED and copy.aliases & _list_readded(axis, copy))
         for copy in first
         for code in copy.addresses
     )
+
+
+def _list_readded(axis: ReferenceAxis, copy: OfficeCopy) -> set[str]:
+    removals = [r.change for r in axis.list_withdrawals(copy) if is_update(r.change)]
+    return {code for name in removals for code in list_receivers(name, ReceiverType.REMOVED)}
 
 
 def list_current(axis: ReferenceAxis, packages: Sequence[str], *, sets_due_date: bool) -> list[str]:

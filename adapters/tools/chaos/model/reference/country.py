@@ -70,6 +70,11 @@ class ReferenceCountry:
         for axis in self.axes.values():
             axis.now = now
 
+    def has_early_update(self, name: str) -> bool:
+        """Return whether an axis has accepted an update whose original has not arrived."""
+        axis = self.axes[name]
+        return any(is_update(key) and key not in axis.originals for key in axis.list_accepted())
+
     def enqueue(self, package: str) -> None:
         """Put a package into the intake queue."""
         self.intake.append((package, self.home.now))

@@ -128,7 +128,10 @@ def _summarize_recipient(
         copy.package
         for copy in copies
         if _has_arrived(copy)
-        and all(request.outcome is Outcome.REFUSED for request in axis.list_withdrawals(copy))
+        and all(
+            request.outcome is Outcome.REFUSED or request.addresses.isdisjoint(copy.addresses)
+            for request in axis.list_withdrawals(copy)
+        )
     ]
     return RecipientSummary(
         office=office,

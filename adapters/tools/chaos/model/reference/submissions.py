@@ -43,7 +43,7 @@ def submit(
     ``forwarded_to`` lists the addresses for which the peer has submitted it.
     """
     is_report = isinstance(MESSAGES[package], StatusEnvelope) and not _is_recall(package)
-    error = axis.directory.check_sender(get_sender(package), system, at, is_report=is_report)
+    error = axis.directory.check_sender(get_sender(package), system, axis.now, is_report=is_report)
     if package == DETACHED_PACKAGE and not axis.has_upload:
         error = error or "attachment.missing"
     if package in axis.list_accepted():
@@ -175,6 +175,9 @@ def _repeat_recall(axis: ReferenceAxis, recall: str) -> None:
         versions = changes.find_target(axis, recall)
     except ExpectedRefusalError:
         return
+    targets = [r.copy.package for r in axis.requests if r.change == recall]
+    if targets and set(targets).isdisjoint(versions):  # it keeps the document that it chose first
+        versions = list(dict.fromkeys(targets))
     codes = MESSAGES[recall].addresses
     done = [
         r.copy

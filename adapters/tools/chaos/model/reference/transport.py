@@ -285,9 +285,12 @@ class ReferenceAxis:
             request.office = to
         new = next(other for other in self.list_copies(copy.package) if to in other.addresses)
         first = self.originals.get(copy.package, copy.package)
-        parts = (c for c in self.copies if self.originals.get(c.package, c.package) == first)
+        parts = [c for c in self.copies if self.originals.get(c.package, c.package) == first]
         if {code for part in parts for code in part.recalled}.issuperset(copy.addresses):
             new.recalled |= {to}
+        else:
+            for part in parts:
+                part.recalled -= {to}
         for request in self.requests:
             if request.copy is copy and request.outcome is Outcome.PENDING:
                 request.copy = new
