@@ -95,6 +95,7 @@ def merge_duplicate_code_forms(rows: Sequence[OfficeRow]) -> tuple[list[OfficeRo
     kept: list[OfficeRow] = []
     places: dict[str, int] = {}
     merged_codes: dict[str, str] = {}
+    added: dict[int, list[tuple[CodeScheme, str]]] = {}
     remarks = []
     for row in rows:
         at = places.get(get_equivalent_code(row.code))
@@ -108,13 +109,15 @@ def merge_duplicate_code_forms(rows: Sequence[OfficeRow]) -> tuple[list[OfficeRo
             places[row.code] = len(kept)
             kept.append(row)
             continue
-        codes = dict.fromkeys((*duplicate.other_codes, (row.scheme, row.code), *row.other_codes))
-        codes.pop((duplicate.scheme, duplicate.code), None)
-        kept[at] = replace(duplicate, other_codes=tuple(codes))
+        added.setdefault(at, []).extend(((row.scheme, row.code), *row.other_codes))
         merged_codes[row.code] = duplicate.code
         place = row.line.place("code")
         remark = AxisError("directory.one-office", place=place, code=row.code, same=duplicate.code)
         remarks.append(remark.refusal)
+    for at, more in added.items():
+        codes = dict.fromkeys((*kept[at].other_codes, *more))
+        codes.pop((kept[at].scheme, kept[at].code), None)
+        kept[at] = replace(kept[at], other_codes=tuple(codes))
     for index, row in enumerate(kept):
         if row.parent_code in merged_codes:
             kept[index] = replace(row, parent_code=merged_codes[row.parent_code])

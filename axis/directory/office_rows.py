@@ -38,7 +38,7 @@ from axis.directory.values import (
     to_micros,
 )
 from axis.formats.problems import TableErrorCollector, TableLine
-from axis.formats.reading import ParsedTable, read_table
+from axis.formats.reading import ParsedTable, read_uploaded_table
 
 REQUIRED_OFFICE_COLUMNS: Final = ("code", "name", "level")
 OPTIONAL_OFFICE_COLUMNS: Final = (
@@ -57,6 +57,8 @@ OPTIONAL_OFFICE_COLUMNS: Final = (
 #: A telephone number whose leading zero was removed by a spreadsheet.
 _PHONE_WITHOUT_ZERO: Final = re.compile(r"[2-9]\d{8,9}")
 _MAX_CODE_LENGTH: Final = 64  # width of the database column; QĐ 20/2020 allows 35
+#: The number of offices in one list that may have the same code, one after the other.
+MAX_HOLDERS: Final = 50
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -91,7 +93,7 @@ def read_office_rows(
 
     Errors are added to ``problems``.
     """
-    table = read_table(
+    table = read_uploaded_table(
         data,
         problems,
         required=REQUIRED_OFFICE_COLUMNS,
@@ -193,8 +195,9 @@ def check_duplicate_codes(rows: Sequence[OfficeRow], problems: TableErrorCollect
     seen: dict[str, list[OfficeRow]] = {}
     for row in rows:
         for column, code in (("code", row.code), *(("other_codes", c) for _, c in row.other_codes)):
-            for other in seen.setdefault(code, []):
-                if other.start < row.end and row.start < other.end:
+            others = seen.setdefault(code, [])
+            for other in others:
+                if (other.start < row.end and row.start < other.end) or len(others) >= MAX_HOLDERS:
                     problems.add_cell_error(
                         row.line,
                         column,

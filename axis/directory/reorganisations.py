@@ -32,7 +32,7 @@ from axis.directory.column_names import PLAN_COLUMNS, parse_enum_cell
 from axis.directory.values import OfficeLevel, SuccessionKind, parse_timestamp, to_micros
 from axis.errors import ErrorLocation
 from axis.formats.problems import TableErrorCollector, TableLine
-from axis.formats.reading import ParsedTable, read_table
+from axis.formats.reading import ParsedTable, read_uploaded_table
 
 REQUIRED_PLAN_COLUMNS: Final = ("kind", "from", "effective", "legal_basis")
 OPTIONAL_PLAN_COLUMNS: Final = (
@@ -47,8 +47,8 @@ OPTIONAL_PLAN_COLUMNS: Final = (
     "system",
 )
 #: Separates successors with names: a semicolon, or the space before the next ``CODE=``.
-_SUCCESSOR_SEPARATOR: Final = re.compile(r"\s*;\s*|[\s,]+(?=[^\s,;=]+\s*=)")
-_PAIR_PATTERN: Final = re.compile(r"([^=;]+?)\s*=\s*([^\s,;=]+)(?:[\s,;]+|$)")
+_SUCCESSOR_SEPARATOR: Final = re.compile(r";|(?<![\s,])[\s,]++(?=[^\s,;=]++\s*+=)")
+_PAIR_PATTERN: Final = re.compile(r"([^=;]++)=\s*([^\s,;=]+)(?:[\s,;]+|$)")
 _KINDS_WITH_SUCCESSOR: Final = (SuccessionKind.MERGE, SuccessionKind.SPLIT, SuccessionKind.RECODE)
 #: The column that holds the new name or parent. Some plans put it in ``to`` instead.
 _VALUE_COLUMN_BY_KIND: Final = {SuccessionKind.RENAME: "name", SuccessionKind.MOVE: "parent"}
@@ -92,7 +92,7 @@ def read_reorganisation_plan(
 
     Errors are added to ``problems``.
     """
-    table = read_table(
+    table = read_uploaded_table(
         data,
         problems,
         required=REQUIRED_PLAN_COLUMNS,
@@ -124,13 +124,12 @@ def parse_name_code_pairs(words: str) -> dict[str, str]:
     Raises:
         ValueError: part of the text is not a ``NAME=CODE`` pair.
     """
-    pairs, rest = {}, words.strip(" ,;")
-    while rest:
-        pair = _PAIR_PATTERN.match(rest)
+    pairs, text, at = {}, words.strip(" ,;"), 0
+    while at < len(text):
+        pair = _PAIR_PATTERN.match(text, at)
         if pair is None:
-            raise ValueError(rest)
-        pairs[pair[1]] = pair[2]
-        rest = rest[pair.end() :]
+            raise ValueError(text[at:])
+        pairs[pair[1].rstrip()], at = pair[2], pair.end()
     return pairs
 
 

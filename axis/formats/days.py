@@ -36,6 +36,8 @@ _TIME: Final = r"(\d{1,2})\s?[:hg]\s?(\d\d)?(?::(\d\d))?"
 _DATE_THEN_TIME: Final = re.compile(rf"(.+?)(?:[\s,]+|(?<=\d)T){_TIME}", re.IGNORECASE)
 _TIME_THEN_DATE: Final = re.compile(rf"{_TIME}[\s,]+(.+)", re.IGNORECASE)
 _VIETNAM_TIME_SUFFIX: Final = re.compile(r"\s*(?:UTC\+0?7|giờ Việt Nam)$", re.IGNORECASE)
+#: Longer text is not a date, and the patterns above would take quadratic time to find that out.
+_MAX_DATE_CHARS: Final = 100
 #: Excel counts days from here; 20000 is in 1954, 80000 in 2119.
 _EXCEL_EPOCH: Final = date(1899, 12, 30)
 
@@ -49,6 +51,8 @@ def normalize_date(text: str, *, month_first: bool = False) -> str:
     Raises:
         ValueError: the date does not exist.
     """
+    if len(text.strip()) > _MAX_DATE_CHARS:
+        return text
     plain = _strip_date_words(text)
     if match := _YEAR_FIRST.fullmatch(plain):
         year, month, day = map(int, match.groups())
@@ -78,6 +82,8 @@ def normalize_datetime(text: str) -> str:
     Raises:
         ValueError: the date or time does not exist.
     """
+    if len(text.strip()) > _MAX_DATE_CHARS:
+        return text
     plain = _VIETNAM_TIME_SUFFIX.sub("", unicodedata.normalize("NFC", text.strip()))
     if match := _DATE_THEN_TIME.fullmatch(plain):
         day, *parts = match.groups()

@@ -24,6 +24,7 @@ _BYTE_ORDER_MARKS: Final = (
 )
 #: The number of characters used to detect the encoding.
 _SAMPLE_CHARS: Final = 200_000
+_STACKED_MARKS: Final = re.compile("[\u0300-\u036f]{32}")
 
 
 class UndecodableError(ValueError):
@@ -120,6 +121,8 @@ def _decode_code_page(data: bytes, offset: int) -> DecodedText:
             text = data.decode(encoding)
         except UnicodeDecodeError:
             text = data.decode("latin-1")
+        if _STACKED_MARKS.search(text):  # sorting them takes quadratic time
+            raise UndecodableError(offset)
         candidates[encoding] = unicodedata.normalize("NFC", text)
     western = candidates["cp1252"]
     if western == candidates["cp1258"]:

@@ -71,7 +71,7 @@ def read_table_rows(
     letters, places = source.letters, tuple(header.places.values())
     positions = {column: place + 1 for column, place in header.places.items()}
     names = [header.cells[place] for place in places]
-    width = len(header.cells)
+    width, expected = len(header.cells), [", ".join(header.cells)[:400]]
     min_width = max((header.places[column] + 1 for column in needed.required), default=0)
     one_of = [column for column in needed.one_of if column in positions]
     lines: list[TableLine] = []
@@ -84,9 +84,8 @@ def read_table_rows(
             text = _unescape_cell(text)
         return " ".join(text.split()) if text.isascii() else clean_up_text(text)
 
-    for number, row in source.rows():
-        cells = row
-        if number <= header.number:
+    for number, cells in source.rows():
+        if number <= header.number or not any(cells):
             continue
         if len(cells) != width:
             filled_cells = [cell for cell in cells if cell.strip()]
@@ -98,10 +97,9 @@ def read_table_rows(
             )
             if is_split or any(map(str.strip, cells[width:])):
                 place = ErrorLocation(line=number, column=min(len(cells), width) + 1)
-                problems.add(build_wrong_columns_error(place, header.cells, ", ".join(cells)))
+                problems.add(build_wrong_columns_error(place, expected, ", ".join(cells)))
                 continue
-            cells = [*row, *[""] * (width - len(row))]
-        texts = [clean(cells[place]) for place in places]
+        texts = [clean(cells[place]) if place < len(cells) else "" for place in places]
         # Printed tables repeat the header on each page.
         if not any(texts) or texts == names or (not lines and _is_column_numbering(texts)):
             continue
@@ -114,7 +112,7 @@ def read_table_rows(
         missing = _find_missing_values(line, needed.filled, one_of) if "" in texts else []
         is_sum = texts.count("") == len(texts) - 1 and _TOTALS_ROW.match("".join(texts)) is not None
         if missing or is_sum:
-            first = next(place for place in sorted(places) if cells[place].strip())
+            first = min(place for place, text in zip(places, texts, strict=True) if text)
             has_number = any(cell.strip(" .").isdecimal() for cell in cells[:first])
             incomplete.append(_IncompleteRow(line, missing, has_number, is_sum))
         lines.append(line)

@@ -46,6 +46,10 @@ class TableErrorCollector:
             facts["file"] = line.sheet
         self.add(AxisError(problem, place=line.place(column), column=column, **facts))
 
+    def extend(self, others: TableErrorCollector) -> None:
+        """Add the errors that another collector has found in the same file."""
+        self._errors += others._errors
+
     def add_from_file(self, others: TableErrorCollector, *, file: str) -> None:
         """Add the errors found in another file, labelling each with that file's name."""
         for problem in others.sorted():

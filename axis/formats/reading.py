@@ -9,13 +9,15 @@ from __future__ import annotations
 import re
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass, field
+from functools import partial
 from itertools import islice
 from pathlib import Path
-from typing import Final
+from typing import Any, Final
 
 from axis.errors import AxisError, ErrorLocation, Refusal
 from axis.formats.bounded import read_file
 from axis.formats.days import has_month_first, is_ambiguous_date, normalize_date
+from axis.formats.isolation import run_isolated
 from axis.formats.lines import (
     ColumnRequirements,
     TableHeader,
@@ -25,12 +27,20 @@ from axis.formats.lines import (
 from axis.formats.problems import TableErrorCollector, TableLine
 from axis.formats.sources import RowSource, open_table_file
 from axis.formats.spelling import clean_up_text, fold_diacritics
+from axis.formats.table_limits import check_table_size
+from axis.formats.workbooks import WORKBOOK_MAGIC
 from axis.formats.zipped import MAX_EXTRACTED_BYTES
 
 #: The number of leading rows that are searched for the header.
 _MAX_HEADER_SEARCH_ROWS: Final = 40
 #: The prefixes of the lock files that office programs create for an open file.
 _LOCK_FILE_PREFIXES: Final = ("~$", ".~lock.")
+#: A text file up to this size is parsed faster than a process starts.
+_MAX_INLINE_BYTES: Final = 4096
+#: A remark in a column's name.
+_BRACKETS: Final = re.compile(r"\([^()]*\)")
+#: Longer cells are not the name of any column.
+_MAX_COLUMN_NAME_CHARS: Final = 400
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -59,6 +69,26 @@ def read_table_file(path: Path) -> bytes:
         raise AxisError("table.too-large", limit=f"{MAX_EXTRACTED_BYTES >> 20} MB") from error
     except OSError as error:
         raise AxisError("table.not-opened", file=path.name, reason=error.strerror) from error
+
+
+def read_uploaded_table(data: bytes, problems: TableErrorCollector, **columns: Any) -> ParsedTable:
+    """Call :func:`read_table` in a process with limited memory and time."""
+    if len(data) <= _MAX_INLINE_BYTES and not data.startswith(WORKBOOK_MAGIC):
+        return read_table(data, problems, **columns)
+    try:
+        table, found = run_isolated(partial(_read_with_errors, data, columns))
+    except AxisError as error:
+        problems.add(error)
+        return ParsedTable()
+    problems.extend(found)
+    return table
+
+
+def _read_with_errors(
+    data: bytes, columns: Mapping[str, Any]
+) -> tuple[ParsedTable, TableErrorCollector]:
+    problems = TableErrorCollector()
+    return read_table(data, problems, **columns), problems
 
 
 def read_table(
@@ -105,7 +135,14 @@ def read_table(
     columns: dict[str, str] = {}
     for source, header in chosen:
         sheet = source.sheet if len(chosen) > 1 else ""
-        more, notes = read_table_rows(source, header, problems, needed=needed, sheet=sheet)
+        try:
+            # This quick pass refuses a file over a limit before its rows are examined.
+            cells = sum(len(row) for _, row in source.rows() if any(row))
+            check_table_size(rows=0, chars=0, cells=cells)
+            more, notes = read_table_rows(source, header, problems, needed=needed, sheet=sheet)
+        except AxisError as error:
+            problems.add(error)
+            return ParsedTable()
         lines += more
         remarks += [*source.letters.remarks(), *_report_unused_columns(header), *notes]
         columns = {column: header.cells[at] for column, at in header.places.items()} | columns
@@ -184,7 +221,8 @@ def _select_sources(
                 if any(map(str.strip, row[1]))
             ]
         except AxisError as error:
-            failure = error
+            # With another separator, the whole row is one long cell.
+            failure = failure if failure and error.code == "table.long-cell" else error
             continue
         headers = [_parse_header(source, *row, known, needed) for row in rows]
         complete = next((header for header in headers if header.is_complete), None)
@@ -215,7 +253,7 @@ def _parse_header(
     places: dict[str, int] = {}
     same = ""
     for place, name in enumerate(names):
-        column = known.get(fold_diacritics(re.sub(r"\(.*?\)", "", name)))
+        column = known.get(fold_diacritics(_BRACKETS.sub("", name[:_MAX_COLUMN_NAME_CHARS])))
         if column is None:
             continue
         if column not in places or (name == column != names[places[column]]):

@@ -13,6 +13,7 @@ from typing import Final
 from axis.errors import AxisError, ErrorLocation, Refusal
 from axis.formats.decoding import UndecodableError, decode_text, find_line_number
 from axis.formats.letters import LegacyTextConverter
+from axis.formats.table_limits import check_cell_lengths, check_text_size
 from axis.formats.workbooks import SheetRows, is_workbook, read_workbook
 from axis.formats.zipped import extract_single_file
 
@@ -69,6 +70,7 @@ def open_table_file(data: bytes) -> OpenedTableFile:
     text = decoded.text
     if "\0" in text:
         raise AxisError("table.other-file", kind="binary")
+    check_text_size(text)
     if not text.strip("\ufeff \t\r\n,;|"):
         raise AxisError("table.empty")
     letters = LegacyTextConverter(text)
@@ -96,6 +98,7 @@ def _iter_csv_rows(text: str, separator: str, *, start: int = 0) -> Iterator[tup
 
     Raises:
         AxisError: ``table.open-quote``: a quotation mark is never closed.
+        AxisError: ``table.long-cell``: a cell exceeds the limit.
     """
     file = io.StringIO(text, newline="")
     file.seek(start)
@@ -113,5 +116,6 @@ def _iter_csv_rows(text: str, separator: str, *, start: int = 0) -> Iterator[tup
         after = before + reader.line_num + 1
         if is_odd and after - number > 1 and file.tell() >= len(text):
             raise AxisError("table.open-quote", place=ErrorLocation(line=number))
+        check_cell_lengths(number, cells)
         yield number, cells
         number = after

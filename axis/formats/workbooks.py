@@ -7,20 +7,20 @@ import json
 import re
 import subprocess
 import sys
+import tempfile
 import zipfile
 import zlib
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator
 from dataclasses import dataclass
 from typing import Final
 
 from axis.errors import AxisError
 from axis.formats.file_types import detect_file_type
+from axis.formats.table_limits import MAX_CELLS, check_cell_lengths, check_table_size
 
 #: The maximum uncompressed size of all sheets, and of each other member, which is held in memory.
 MAX_SHEETS_BYTES: Final = 384 * 1024 * 1024
 MAX_MEMBER_BYTES: Final = 48 * 1024 * 1024
-#: The maximum number of cells in a sheet or its used range. 123,000 offices need 1.6 million.
-MAX_CELLS: Final = 2_500_000
 #: One merged range needs as much memory as this many cells.
 _MERGED_RANGE_COST: Final = 10
 _CHUNK_BYTES: Final = 4 * 1024 * 1024
@@ -28,6 +28,7 @@ _CHUNK_BYTES: Final = 4 * 1024 * 1024
 _MAX_TEXT_BYTES: Final = 1024 * 1024
 
 _OLE_MAGIC: Final = b"\xd0\xcf\x11\xe0\xa1\xb1\x1a\xe1"
+WORKBOOK_MAGIC: Final = (b"PK", _OLE_MAGIC)
 #: The archive member that identifies each ZIP-based file type.
 _ZIP_TYPE_BY_MEMBER: Final = {
     "xl/workbook.xml": "xlsx",
@@ -63,7 +64,7 @@ def is_workbook(data: bytes) -> bool:
     """
     if kind := detect_file_type(data):
         raise AxisError("table.other-file", kind=kind)
-    return data.startswith((b"PK", _OLE_MAGIC))
+    return data.startswith(WORKBOOK_MAGIC)
 
 
 def read_workbook(data: bytes) -> WorkbookContent:
@@ -89,29 +90,31 @@ def read_workbook(data: bytes) -> WorkbookContent:
             if kind != "xlsx":
                 raise AxisError("table.other-file", kind=kind)
             hidden = _check_sizes(archive)
-        from python_calamine import CalamineError
-
-        from axis.formats.sheets import read_visible_sheets
-
-        try:
-            sheets = [(name, list(rows)) for name, rows in read_visible_sheets(data)]
-            return WorkbookContent(kind=kind, sheets=sheets, hidden_rows=hidden)
-        except CalamineError as error:
-            raise AxisError("table.other-file", kind="ZIP") from error
+        sheets = _read_in_subprocess(data, "ZIP")
+        return WorkbookContent(kind=kind, sheets=sheets, hidden_rows=hidden)
     except (zipfile.BadZipFile, zlib.error, EOFError, NotImplementedError) as error:
         raise AxisError("table.other-file", kind="ZIP") from error
 
 
 def _read_in_subprocess(data: bytes, fallback_kind: str) -> list[tuple[str, SheetRows]]:
-    """Read a workbook in a subprocess that has resource limits.
-
-    This is used when the uncompressed size of the workbook is unknown.
-    """
+    """Read a workbook in a subprocess with resource limits. Its cells may share one long text."""
     from axis.formats import sheets
 
-    process = subprocess.run(
-        [sys.executable, "-I", sheets.__file__], input=data, capture_output=True, check=False
-    )
+    found: list[tuple[str, SheetRows]] = []
+    with tempfile.TemporaryFile() as file:
+        file.write(data)
+        file.seek(0)
+        with subprocess.Popen(
+            [sys.executable, "-I", sheets.__file__],
+            stdin=file,
+            stdout=subprocess.PIPE,
+            stderr=subprocess.DEVNULL,
+        ) as process:
+            try:
+                found = _collect_sheets(process.stdout or ())
+            except AxisError:
+                process.kill()
+                raise
     if process.returncode in (sheets.EXIT_NOT_A_WORKBOOK, sheets.EXIT_PASSWORD_PROTECTED):
         kind = (
             fallback_kind
@@ -121,12 +124,20 @@ def _read_in_subprocess(data: bytes, fallback_kind: str) -> list[tuple[str, Shee
         raise AxisError("table.other-file", kind=kind)
     if process.returncode:
         raise AxisError("table.too-large", limit=f"{sheets.MAX_MEMORY_BYTES >> 20} MB")
+    return found
+
+
+def _collect_sheets(lines: Iterable[bytes]) -> list[tuple[str, SheetRows]]:
     found: list[tuple[str, SheetRows]] = []
-    for line in process.stdout.splitlines():
-        match json.loads(line):
+    rows = chars = count = 0
+    for line in lines:
+        match json.loads(line) if line.endswith(b"\n") else None:
             case str(name):
                 found.append((name, []))
             case number, cells:
+                check_cell_lengths(number, cells)
+                rows, chars, count = rows + 1, chars + sum(map(len, cells)), count + len(cells)
+                check_table_size(rows=rows, chars=chars, cells=count)
                 found[-1][1].append((number, cells))
     return found
 
