@@ -3,12 +3,16 @@
 from __future__ import annotations
 
 import hashlib
+from collections import defaultdict
 from collections.abc import Iterable
+from typing import Any
 
 from msgspec import Struct, structs
 
 from axis.directory.records import StoredFact
 from axis.directory.values import (
+    MAX_TIMESTAMP,
+    MIN_TIMESTAMP,
     ActingFact,
     CodeFact,
     ContactFact,
@@ -59,6 +63,51 @@ class DirectoryChange(Struct, frozen=True, kw_only=True):
         facts = (*self.added, *self.retired)
         own = (fact for fact in facts if not isinstance(fact, (SystemFact, GroupFact, MemberFact)))
         return list(dict.fromkeys(fact.office_id for fact in own))
+
+
+class FactDifference(Struct, frozen=True, gc=False):
+    """Something that is true only before or only after a change, for the period of its fact."""
+
+    fact: StoredFact
+    is_gained: bool
+
+    @property
+    def period(self) -> tuple[int, int]:
+        """The start and the end of the time that differs."""
+        start = getattr(self.fact, "start", getattr(self.fact, "effective", MIN_TIMESTAMP))
+        return start, getattr(self.fact, "end", MAX_TIMESTAMP)
+
+
+def list_differences(change: DirectoryChange) -> list[FactDifference]:
+    """Compare the directory before and after a change, at every past and future time.
+
+    A fact that is retired and added again with another period differs only outside the overlap.
+    """
+    differences = []
+    for facts, others, is_gained in (
+        (change.added, change.retired, True),
+        (change.retired, change.added, False),
+    ):
+        periods: dict[object, list[Any]] = defaultdict(list)
+        for other in others if facts else ():
+            periods[_without_period(other)].append(other)
+        for fact in facts:
+            parts: list[Any] = [fact]
+            for same in periods.get(_without_period(fact), ()) if periods else ():
+                parts = [rest for part in parts for rest in _subtract(part, same)]
+            differences += [FactDifference(part, is_gained) for part in parts]
+    return differences
+
+
+def _without_period(fact: StoredFact) -> object:
+    return structs.replace(fact, start=0, end=0) if hasattr(fact, "start") else fact
+
+
+def _subtract(fact: Any, other: Any) -> list[Any]:
+    if not hasattr(fact, "start"):
+        return []
+    spans = (fact.start, min(fact.end, other.start)), (max(fact.start, other.end), fact.end)
+    return [structs.replace(fact, start=start, end=end) for start, end in spans if start < end]
 
 
 def compute_change_digest(change: DirectoryChange, now: int) -> str:

@@ -1,28 +1,28 @@
 """Decide whether a planned directory change stays within one province.
 
-The check reads only the facts that are added and retired, so it covers every kind of change,
-including side effects such as subordinate offices that move to a successor.
+The check compares the directory before and after the change, at every past and future time. It
+therefore covers every kind of change, and side effects such as offices that move to a successor.
 """
 
 from __future__ import annotations
 
 import re
 from collections import defaultdict
-from collections.abc import Collection, Iterable
+from collections.abc import Collection, Iterable, Iterator
+from datetime import UTC, datetime
 from typing import Final
 
-from axis.directory.change import DirectoryChange
+from axis.directory.change import DirectoryChange, FactDifference, list_differences
 from axis.directory.codes import list_code_corrections
-from axis.directory.groups import OfficeGroups, parse_group_rule
-from axis.directory.records import OfficeRecord, StoredFact
-from axis.directory.scope import ProvinceScope
+from axis.directory.groups import OfficeGroups, matches_group_rule, parse_group_rule
+from axis.directory.records import OfficeRecord
+from axis.directory.scope import ProvinceScope, build_province_scope
 from axis.directory.snapshot import Directory
 from axis.directory.values import (
     ActingFact,
     CodeFact,
     GroupFact,
     MemberFact,
-    OfficeFact,
     OfficeLevel,
     OfficeState,
     ParentFact,
@@ -30,6 +30,8 @@ from axis.directory.values import (
     StandingFact,
     SuccessionFact,
     SystemFact,
+    from_micros,
+    to_micros,
 )
 from axis.errors import Refusal
 
@@ -40,26 +42,33 @@ _OFFICE_FACTS: Final = ("code", "example", "office", "office_id", "way")
 
 
 def find_scope_violations(
-    scope: ProvinceScope, directory: Directory, groups: OfficeGroups, change: DirectoryChange
+    scope: ProvinceScope,
+    directory: Directory,
+    groups: OfficeGroups,
+    change: DirectoryChange,
+    *,
+    now: datetime | None = None,
 ) -> set[str]:
     """Return the ids of the offices, systems and groups that a province may not change this way.
 
-    A province may change the offices below its top office and add new ones there. Every parent,
-    successor, system, code and group member that the change names must also be its own.
+    Whatever differs must be the province's for as long as it differs, both before and after the
+    change. So must every parent, successor, system, code and group member that it names.
     """
-    checker = _ScopeChecker(scope, directory, groups, change)
-    violations = {key for key in change.list_office_ids() if not checker.may_change_office(key)}
-    for facts in (change.added, change.retired):
-        members = [fact for fact in facts if isinstance(fact, MemberFact)]
-        for fact in facts:
-            if isinstance(fact, SystemFact):
-                violations.add(fact.system_id)
-            elif isinstance(fact, GroupFact):
-                if not is_group_in_scope(scope, directory, fact, members):
-                    violations.add(fact.group_id)
-            elif not checker.may_state(fact):
-                violations.add(fact.office_id)
-    return violations
+    if not change:
+        return set()
+    now = now or scope.at or datetime.fromtimestamp(0, UTC)
+    checker = _ScopeChecker(scope, directory, groups, change, now)
+    return {*checker.iter_refused_subjects(), *checker.iter_joining_offices()}
+
+
+def is_foreign_code(scope: ProvinceScope, directory: Directory, code: str) -> bool:
+    """Return whether a code is another office's, or is of the form that another body issues."""
+    parts = _TOP_LEVEL_PART.findall("".join(code.split()).upper())
+    holders = (directory.get_code_holders(part) for part in parts)
+    # A province that has only a statistics code cannot be told apart by this part.
+    top = directory.get_record(scope.province.office_id)
+    is_coded = top is not None and any(_TOP_LEVEL_PART.search(fact.code) for fact in top.codes)
+    return names_foreign_office(scope, directory, [code, *parts]) or (is_coded and not all(holders))
 
 
 def is_group_in_scope(
@@ -98,7 +107,7 @@ def reveals_foreign_data(scope: ProvinceScope, directory: Directory, refusal: Re
 
 
 class _ScopeChecker:
-    """The rules for the offices and facts of one change."""
+    """The rules for the differences that one change makes."""
 
     def __init__(
         self,
@@ -106,79 +115,143 @@ class _ScopeChecker:
         directory: Directory,
         groups: OfficeGroups,
         change: DirectoryChange,
+        now: datetime,
     ) -> None:
+        self.before, self.after = directory, directory.advance(change, directory.version)
         self.scope = scope
-        self.directory = directory
+        self.new_scope = build_province_scope(self.after, scope.province.office_id, now)
+        self.groups, self.change, self.now = groups, change, to_micros(now)
         self.group_ids = {group.group_id for group in groups.groups}
-        self.added: dict[str, list[StoredFact]] = defaultdict(list)
-        self.retired = set(change.retired)
-        self.new_ids: set[str] = set()
-        self.inherited: set[tuple[str | None, str]] = set()  #: successors and their systems
-        for fact in change.added:
-            if isinstance(fact, OfficeFact) and directory.get_record(fact.office_id) is None:
-                self.new_ids.add(fact.office_id)
-            if not isinstance(fact, (SystemFact, GroupFact)):
-                self.added[fact.office_id].append(fact)
-        for fact in (*change.added, *change.retired):
-            if isinstance(fact, SuccessionFact) and fact.successor_id != fact.office_id:
-                actings = self._get_record(fact.office_id).actings
-                self.inherited |= {(fact.successor_id, acting.system_id) for acting in actings}
+        self.differences = list_differences(change)
+        new_systems = self.after.get_systems().keys() - directory.get_systems().keys()
+        self.systems = scope.list_owned_systems(directory)
+        if new_systems:
+            self.systems |= self.new_scope.list_owned_systems(self.after) & new_systems
+        #: successors, and the systems of their predecessors
+        self.inherited = {
+            (fact.successor_id, acting.system_id)
+            for fact in change.added
+            if isinstance(fact, SuccessionFact) and fact.successor_id != fact.office_id
+            for acting in self._get_record(fact.office_id).actings
+            if acting.start <= fact.effective < acting.end
+        }
 
-    def may_change_office(self, office_id: str) -> bool:
-        """Return whether an office is below the top office, and stays there after the change."""
-        if office_id == self.scope.province.office_id or not self._is_own(office_id):
-            return False
-        record, added = self._get_record(office_id), self.added.get(office_id, [])
-        if OfficeFact(office_id, record.kind) in self.retired:
-            return True
-        parents = [fact for fact in record.parents if fact not in self.retired]
-        parents += [fact for fact in added if isinstance(fact, ParentFact)]
-        return bool(parents) and self._is_own(max(parents, key=lambda f: f.start).parent_id)
+    def iter_refused_subjects(self) -> Iterator[str]:
+        """Yield the id of the office, system or group of each difference that is not allowed."""
+        for difference in self.differences:
+            fact = difference.fact
+            if isinstance(fact, SystemFact):
+                # The tokens of a removed system would work for the next system with its id.
+                if fact.system_id not in self.systems or not self.after.get_system(fact.system_id):
+                    yield fact.system_id
+            elif isinstance(fact, GroupFact):
+                if not self._may_change_group(fact, difference):
+                    yield fact.group_id
+            elif not (self._is_own(fact.office_id, difference) and self._may_state(difference)):
+                yield fact.office_id
+        for office_id in self.scope.periods.keys() | self.new_scope.periods.keys():
+            periods = (each.periods.get(office_id) for each in (self.scope, self.new_scope))
+            is_kept = self.before.get_record(office_id) and self.after.get_record(office_id)
+            if is_kept and next(periods) != next(periods):
+                yield office_id
 
-    def may_state(self, fact: StoredFact) -> bool:
-        """Return whether everything that an added or retired fact refers to is the province's."""
-        match fact:
-            case ParentFact():
-                return self._is_own(fact.parent_id)
-            case SuccessionFact():
-                return fact.successor_id is None or self._is_own(fact.successor_id)
-            case RuleFact():
-                return self._has_only_own_successors(self._get_record(fact.office_id))
-            case StandingFact():
-                known = {old.level for old in self._get_record(fact.office_id).standings}
-                return fact.level != OfficeLevel.CENTRAL and OfficeLevel.CENTRAL not in known
-            case CodeFact():
-                return self._may_use_code(fact)
+    def iter_joining_offices(self) -> Iterator[str]:
+        """Yield the offices through which the province would enter a group that it cannot edit.
+
+        A province may add a commune to the national group of communes if its communes are in it.
+        """
+        changed: dict[int, set[str]] = defaultdict(set)
+        for each in self.differences:
+            if each.is_gained and isinstance(each.fact, (StandingFact, ParentFact, CodeFact)):
+                is_new = self.before.get_record(each.fact.office_id) is None
+                moved = {each.fact.office_id} if is_new else self.new_scope.office_ids
+                changed[max(each.period[0], self.now)] |= moved
+        for group in self.groups.groups if changed else ():
+            if not group.rule or is_group_in_scope(self.scope, self.before, group, ()):
+                continue
+            for start, office_ids in changed.items():
+                t = max(start, group.start)
+                if t >= group.end or not (joined := self._select(self.after, group, office_ids, t)):
+                    continue
+                members = self._select(self.before, group, self.scope.office_ids, t)
+                if members <= {self.scope.province.office_id}:
+                    yield from joined - members
+
+    def _select(
+        self, directory: Directory, group: GroupFact, office_ids: Iterable[str], t: int
+    ) -> set[str]:
+        excluded = {
+            member.office_id
+            for member in self.groups.members
+            if member.group_id == group.group_id and member.start <= t < member.end
+            if not member.included
+        }
+        at = from_micros(t)
+        return {
+            key
+            for key in office_ids
+            if at and key not in excluded and (office := directory.get_office(key, at))
+            if office.state != OfficeState.CLOSED
+            and matches_group_rule(directory, group.rule, key, at)
+        }
+
+    def _is_own(self, office_id: str, difference: FactDifference) -> bool:
+        """Return whether an office is the province's alone for as long as something differs."""
+        return all(
+            office_id in scope
+            and scope.holds(office_id, *difference.period)
+            and scope.office_ids.issuperset(_list_successors(record))
+            for scope, directory in ((self.scope, self.before), (self.new_scope, self.after))
+            if (record := directory.get_record(office_id))
+        )
+
+    def _may_state(self, difference: FactDifference) -> bool:
+        """Return whether everything that a fact about an office refers to is the province's."""
+        match fact := difference.fact:
             case ActingFact():
                 is_inherited = (fact.office_id, fact.system_id) in self.inherited
-                return is_inherited or self.scope.owns_system(self.directory, fact.system_id)
+                return not difference.is_gained or is_inherited or fact.system_id in self.systems
             case MemberFact():
-                return fact.office_id in self.scope
+                return True
+            case _ if getattr(fact, "office_id", "") == self.scope.province.office_id:
+                return False
+            case ParentFact():
+                return self._is_own(fact.parent_id, difference)
+            case SuccessionFact() | RuleFact():
+                return fact.successor_id is None or self._is_own(fact.successor_id, difference)
+            case StandingFact():
+                known = {old.level for old in self._get_record(fact.office_id).standings}
+                return OfficeLevel.CENTRAL not in {fact.level, *known}
+            case CodeFact():
+                is_known = any(c.code == fact.code for c in self._get_record(fact.office_id).codes)
+                return is_known or self._is_free(fact.code)
         return True
 
-    def _is_own(self, office_id: str) -> bool:
-        """Return whether an office is the province's alone, unlike one divided between two."""
-        if office_id not in self.scope:
-            return office_id in self.new_ids
-        record = self._get_record(office_id)
-        is_closed = any(fact.state == OfficeState.CLOSED for fact in record.standings)
-        return not is_closed or self._has_only_own_successors(record)
+    def _may_change_group(self, group: GroupFact, difference: FactDifference) -> bool:
+        facts = self.change.added if difference.is_gained else self.change.retired
+        members = (fact for fact in facts if isinstance(fact, MemberFact))
+        tops = self.before.get_code_holders(parse_group_rule(group.rule).get("below", ""))
+        is_named = group.group_id in self.group_ids or self._is_free(group.group_id)
+        return (
+            is_named
+            and is_group_in_scope(self.scope, self.before, group, members)
+            and all(self._is_own(fact.office_id, difference) for fact in tops)
+        )
 
-    def _has_only_own_successors(self, record: OfficeRecord) -> bool:
-        successors = {fact.successor_id for fact in record.successions if fact.successor_id}
-        return self.scope.office_ids.issuperset(successors)
-
-    def _may_use_code(self, fact: CodeFact) -> bool:
-        if any(old.code == fact.code for old in self._get_record(fact.office_id).codes):
-            return True
-        words = [fact.code, *_TOP_LEVEL_PART.findall(fact.code.upper())]
-        is_foreign = names_foreign_office(self.scope, self.directory, words)
-        return not is_foreign and not _hides_group(fact.code, self.group_ids)
+    def _is_free(self, code: str) -> bool:
+        """Return whether the province may give a new address to an office or a group."""
+        is_foreign = is_foreign_code(self.scope, self.before, code)
+        return not is_foreign and not _hides_group(code, self.group_ids)
 
     def _get_record(self, office_id: str) -> OfficeRecord:
-        return self.directory.get_record(office_id) or OfficeRecord(office_id, "")
+        return self.before.get_record(office_id) or OfficeRecord(office_id, "")
+
+
+def _list_successors(record: OfficeRecord) -> list[str]:
+    is_closed = any(fact.state == OfficeState.CLOSED for fact in record.standings)
+    return [fact.successor_id for fact in record.successions if fact.successor_id and is_closed]
 
 
 def _hides_group(code: str, group_ids: Collection[str]) -> bool:
     """Return whether an office with this code would receive the documents for a group."""
-    return any(code == key or code in list_code_corrections(key) for key in group_ids)
+    return any(code.upper() in (key.upper(), *list_code_corrections(key)) for key in group_ids)

@@ -7,6 +7,8 @@ from functools import lru_cache
 from typing import Final
 
 from axis.directory.values import CodeScheme, OfficeLevel
+from axis.errors import AxisError
+from axis.formats.spelling import clean_up_text
 
 _SCHEME_PATTERNS: Final = {
     CodeScheme.QCVN102: re.compile(r"\d{3}\.\d{2}\.\d{2}\.[A-Z]\d{2}", re.ASCII),
@@ -16,6 +18,7 @@ _SCHEME_PATTERNS: Final = {
 #: Patterns for the separators between codes, and for a single code.
 _SEPARATOR_PATTERN: Final = re.compile(r"\s*[,;+&\n]\s*|\s+(?:và|and)\s+")
 _CODE_PATTERN: Final = re.compile(r"\S*\d\S*")
+_NEW_CODE_PATTERN: Final = re.compile(r"[0-9A-Za-z][0-9A-Za-z._-]{0,63}")
 #: The prefix that QCVN 102 adds to the QĐ 20 code of a ministry or province.
 _TOP_LEVEL_PREFIX: Final = "000.00.00."
 #: Digits of a statistics code.
@@ -35,6 +38,28 @@ def guess_code_scheme(code: str) -> CodeScheme:
         if form.fullmatch(code):
             return scheme
     return CodeScheme.OTHER
+
+
+def normalize_new_code(text: str) -> str:
+    """Return the code for a new office or group, in upper case if it has a standard format.
+
+    Raises:
+        AxisError: ``directory.bad-code``: it is too long, or has other characters.
+    """
+    if not _NEW_CODE_PATTERN.fullmatch(text):
+        raise AxisError("directory.bad-code", got=text[:80])
+    return text if guess_code_scheme(text.upper()) == CodeScheme.OTHER else text.upper()
+
+
+def normalize_new_name(text: str) -> str:
+    """Return the name for an office or group, normalised like the names in an imported list.
+
+    Raises:
+        AxisError: ``directory.blank-name``: it has no visible character.
+    """
+    if not (name := clean_up_text(text)):
+        raise AxisError("directory.blank-name")
+    return name
 
 
 def split_codes(text: str) -> tuple[str, ...]:

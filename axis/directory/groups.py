@@ -17,7 +17,7 @@ from datetime import datetime
 from typing import Final
 
 from axis.directory.change import DirectoryChange
-from axis.directory.codes import list_code_corrections
+from axis.directory.codes import list_code_corrections, normalize_new_code, normalize_new_name
 from axis.directory.column_names import find_enum_value, format_allowed_values
 from axis.directory.errors import GroupUnknownError, OfficeUnknownError
 from axis.directory.records import find_valid_fact, get_office_at
@@ -152,7 +152,7 @@ def list_office_groups(
         manual = [m.included for m in own if m.group_id == group.group_id and m.start <= t < m.end]
         if manual:
             return all(manual)
-        return _matches_rule(directory, group.rule, office_id, from_micros(t) or now)
+        return matches_group_rule(directory, group.rule, office_id, from_micros(t) or now)
 
     current = to_micros(now)
     return sorted(
@@ -184,7 +184,11 @@ def plan_group_change(
         AxisError: ``group.bad-rule``: the rule cannot be read.
         OfficeUnknownError: a member, or an office in the rule, is unknown.
     """
-    conditions = parse_group_rule(rule)
+    if not groups.has_group(group_id):
+        normalize_new_code(group_id)
+        if directory.get_code_holders(group_id):
+            raise AxisError("group.id-taken", group_id=group_id)
+    name, conditions = name and normalize_new_name(name), parse_group_rule(rule)
     if "below" in conditions:
         _resolve_office_id(directory, conditions["below"], at)
     retired, added = _end_group_facts(groups, group_id, start)
@@ -243,7 +247,8 @@ def _has_level_and_kind(office: Office, conditions: Mapping[str, str]) -> bool:
     )
 
 
-def _matches_rule(directory: Directory, rule: str, office_id: str, at: datetime) -> bool:
+def matches_group_rule(directory: Directory, rule: str, office_id: str, at: datetime) -> bool:
+    """Return whether a group's rule selects an office, whatever the office's state."""
     conditions, office = parse_group_rule(rule), directory.get_office(office_id, at)
     if not rule or office is None or not _has_level_and_kind(office, conditions):
         return False

@@ -6,7 +6,7 @@ changes nothing, so importing a file twice is safe.
 
 from __future__ import annotations
 
-from collections.abc import Collection, Mapping, Sequence
+from collections.abc import Callable, Collection, Mapping, Sequence
 from dataclasses import dataclass, field
 from datetime import datetime
 from typing import Final
@@ -17,9 +17,10 @@ from axis.directory.code_matching import (
     normalize_codes,
     resolve_parent_codes,
 )
-from axis.directory.codes import get_equivalent_code
+from axis.directory.codes import get_equivalent_code, normalize_new_code, normalize_new_name
 from axis.directory.errors import DirectoryRefusedError
 from axis.directory.office_rows import (
+    MAX_HOLDERS,
     OfficeRow,
     check_duplicate_codes,
     derive_office_id,
@@ -51,7 +52,7 @@ from axis.directory.values import (
 from axis.errors import AxisError, Refusal
 from axis.formats.problems import TableErrorCollector, TableLine
 from axis.formats.reading import ParsedTable
-from axis.formats.spelling import is_same_name
+from axis.formats.spelling import clean_up_text, is_same_name
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -94,9 +95,16 @@ def plan_office_import(
     Raises:
         DirectoryRefusedError: the file contradicts itself or the directory.
     """
+    return read_office_import(data, now, source=source)(directory)
+
+
+def read_office_import(
+    data: bytes, now: datetime, *, source: str
+) -> Callable[[Directory], OfficeImportPlan]:
+    """Parse an office list, and return a function that plans its import once."""
     problems = TableErrorCollector()
     rows, table = read_office_rows(data, problems)
-    return _plan_rows(directory, rows, table, problems, now, source=source)
+    return lambda directory: _plan_rows(directory, rows, table, problems, now, source=source)
 
 
 def plan_office_addition(
@@ -108,6 +116,8 @@ def plan_office_addition(
         AxisError: ``directory.code-taken``: an office has or had the code.
         DirectoryRefusedError: a value is invalid or contradicts the directory.
     """
+    cells = {name: clean_up_text(value) for name, value in cells.items()}
+    cells |= {"code": normalize_new_code(cells["code"]), "name": normalize_new_name(cells["name"])}
     for fact in directory.get_code_holders(cells["code"]):
         record = directory.get_record(fact.office_id)
         name = get_name_at(record, fact.start) if record else ""
@@ -150,6 +160,8 @@ def _plan_rows(
 
 #: Offices of these levels are expected to have a parent office.
 _SUBORDINATE_LEVELS: Final = (OfficeLevel.DISTRICT, OfficeLevel.COMMUNE)
+#: Many rules follow the parents of an office, so their cost grows with this number.
+_MAX_DEPTH: Final = 32
 
 
 class _ImportPlanner:
@@ -206,7 +218,7 @@ class _ImportPlanner:
     def _resolve_parent_id(self, row: OfficeRow) -> str | None:
         if not row.parent_code:
             return None
-        candidates = self.by_code.get(row.parent_code, [])
+        candidates = self.by_code.get(row.parent_code, [])[:MAX_HOLDERS]
         for candidate in candidates:
             if candidate.start <= row.start < candidate.end or row.start == MIN_TIMESTAMP:
                 known = self._find_existing(candidate)
@@ -313,8 +325,8 @@ class _ImportPlanner:
                 break
 
     def _refuse_cycles(self) -> None:
-        """Reject imported offices whose parent relationships form a cycle."""
-        done: set[str] = set()
+        """Reject imported offices whose parent relationships form a cycle or an endless chain."""
+        done: dict[str, int] = {}  # with the number of listed offices above each
         for row in self.rows:
             path: dict[str, None] = {}
             code = row.code
@@ -327,7 +339,17 @@ class _ImportPlanner:
                 self.problems.add_cell_error(
                     line, "parent_code", "directory.parent-cycle", code=code, way=" → ".join(loop)
                 )
-            done |= set(path)
+            for depth, key in enumerate(reversed(path), done.get(code, -1) + 1):
+                done[key] = depth
+                if depth == _MAX_DEPTH:
+                    line, expected = self.by_code[key][0].line, f"at most {_MAX_DEPTH} levels"
+                    self.problems.add_cell_error(
+                        line,
+                        "parent_code",
+                        "directory.unknown-value",
+                        got=line.cells["parent_code"],
+                        expected=expected,
+                    )
 
 
 def _match_recorded_name(name: str, names: Collection[str]) -> str:

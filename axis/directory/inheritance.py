@@ -44,7 +44,7 @@ def find_inherited_offices(
             if (
                 old not in inherited
                 and old != office_id
-                and receiver in _find_inheriting_offices(record, t, undecided=undecided)
+                and receiver in find_direct_heirs(record, t, undecided=undecided)
             ):
                 inherited.add(old)
                 queue.append(old)
@@ -59,8 +59,8 @@ def find_inheriting_successors(directory: Directory, office_id: str, at: datetim
     t, successors, queue = to_micros(at), set[str](), [office_id]
     while queue:
         record = directory.get_record(queue.pop())
-        for successor in _find_inheriting_offices(record, t, undecided=False) if record else ():
-            if successor is not None and successor != office_id and successor not in successors:
+        for successor in find_direct_heirs(record, t, undecided=False) if record else ():
+            if successor != office_id and successor not in successors:
                 successors.add(successor)
                 queue.append(successor)
     return successors
@@ -80,11 +80,12 @@ def find_receiving_successor(directory: Directory, code: str, at: datetime) -> s
     return resolution.office_id
 
 
-def _find_inheriting_offices(record: OfficeRecord, t: int, *, undecided: bool) -> set[str | None]:
+def find_direct_heirs(record: OfficeRecord, t: int, *, undecided: bool) -> set[str]:
+    """Return the successors that get a closed office's documents. See above for ``undecided``."""
     status = get_status_at(record, t)
     if status is None or status.state != OfficeState.CLOSED:
         return set()
-    successor_ids = {fact.successor_id for fact in list_successions(record, t)}
+    successor_ids = {fact.successor_id or "" for fact in list_successions(record, t)}
     if len(successor_ids) > 1 or record.rules:
         rule = choose_split_rule(record.rules, t, subunit=None, document_type=None)
         if rule is not None and rule.successor_id is not None:

@@ -67,7 +67,9 @@ def plan_split_rules(
         wanted.append((SplitRuleKind.DEFAULT, "", default))
     if hold:
         wanted.append((SplitRuleKind.HOLD, hold, ""))
-    if not wanted:
+    if default and hold:
+        problems.add(AxisError("directory.default-and-hold", code=code))
+    if not wanted or (hold and not successor_ids - {None, record.office_id}):
         problems.add(AxisError("directory.nothing-to-change", kind="rule", code=code))
     added: list[SnapshotFact] = []
     retired: list[SnapshotFact] = []

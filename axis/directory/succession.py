@@ -11,14 +11,16 @@ and a reorganisation is refused if later recorded ones depend on the state befor
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Mapping, Sequence
+from collections import Counter
+from collections.abc import Callable, Iterable, Mapping, Sequence
 from dataclasses import dataclass, replace
-from typing import Any
+from typing import Any, Final
 
 from msgspec import structs
 
+from axis.directory.borders import plan_border_crossings
 from axis.directory.change import DirectoryChange
-from axis.directory.codes import guess_code_scheme
+from axis.directory.codes import guess_code_scheme, normalize_new_code, normalize_new_name
 from axis.directory.errors import DirectoryRefusedError
 from axis.directory.parties import ReorganisationResolver, format_micros
 from axis.directory.records import (
@@ -49,8 +51,12 @@ from axis.directory.values import (
     SuccessionKind,
     from_micros,
 )
+from axis.errors import AxisError
 from axis.formats.problems import TableErrorCollector
 from axis.formats.reading import ParsedTable
+
+#: Each change reads the history of its offices, so a plan may not let one history grow at will.
+_MAX_CHANGES_PER_OFFICE: Final = 50
 
 
 def apply_reorganisations(
@@ -60,29 +66,51 @@ def apply_reorganisations(
 
     Invalid reorganisations are skipped.
     """
-    draft = directory.create_draft()
+    draft, counts = directory.create_draft(), Counter[str]()
     for act in acts:
         before = len(problems)
-        change = _ReorganisationPlanner(draft, _normalize_codes(draft, act), problems).run()
-        if len(problems) == before:
-            draft.apply(change)
+        try:
+            change = _ReorganisationPlanner(draft, _normalize_codes(draft, act), problems).run()
+            if len(problems) == before:
+                counts.update(change.list_office_ids())
+                if any(counts[key] > _MAX_CHANGES_PER_OFFICE for key in change.list_office_ids()):
+                    error = AxisError(
+                        "directory.many-changes", place=act.place, limit=_MAX_CHANGES_PER_OFFICE
+                    )
+                    problems.add(error)
+                    break
+                draft.apply(change)
+                draft.apply(plan_border_crossings(draft, change, act.at, named_system=act.system))
+        except AxisError as error:
+            problems.add(AxisError(error.code, place=act.place, **error.refusal.facts))
     return draft
 
 
 def _normalize_codes(draft: DirectoryDraft, act: OfficeReorganisation) -> OfficeReorganisation:
-    """Return a reorganisation with its office codes spelled as in the directory."""
+    """Return a reorganisation with its office codes spelled as in the directory.
+
+    Raises:
+        AxisError: a new code or name is invalid.
+    """
 
     def settle(code: str) -> str:
         holders = draft.get_code_holders(code) if code else ()
         return holders[0].code if holders else code
 
-    new = act.new
-    if act.kind is not SuccessionKind.RECODE:
-        new = tuple(s if s.name else SuccessorOffice(code=settle(s.code)) for s in act.new)
+    def check(successor: SuccessorOffice) -> SuccessorOffice:
+        if not successor.name and act.kind is not SuccessionKind.RECODE:
+            return SuccessorOffice(code=settle(successor.code))
+        is_known = any(f.code == successor.code for f in draft.get_code_holders(successor.code))
+        code = successor.code if is_known else normalize_new_code(successor.code)
+        return SuccessorOffice(
+            code=code, name=successor.name and normalize_new_name(successor.name)
+        )
+
     return replace(
         act,
+        name=act.name and normalize_new_name(act.name),
         old=tuple(map(settle, act.old)),
-        new=new,
+        new=tuple(map(check, act.new)),
         parent=settle(act.parent),
         default=settle(act.default),
         subunits={name: settle(code) for name, code in act.subunits.items()},
@@ -329,6 +357,8 @@ class _ReorganisationPlanner(ReorganisationResolver):
         ]
         if act.default:
             wanted.append((SplitRuleKind.DEFAULT, "", act.default))
+        if act.default and act.hold:
+            self._add_problem("directory.default-and-hold", code=act.old[0])
         if act.hold:
             self.added.append(
                 RuleFact(old.office_id, SplitRuleKind.HOLD, act.hold, None, t, MAX_TIMESTAMP)
@@ -380,14 +410,25 @@ def plan_reorganisation_file(
     Raises:
         DirectoryRefusedError: the file is not a valid plan, or a reorganisation is impossible.
     """
+    return read_reorganisation_file(data, source=source)(directory)
+
+
+def read_reorganisation_file(
+    data: bytes, *, source: str
+) -> Callable[[Directory], ReorganisationPlan]:
+    """Parse a plan file, and return a function that applies it to a directory once."""
     problems = TableErrorCollector()
     acts, table = read_reorganisation_plan(data, problems)
-    draft = apply_reorganisations(directory, acts, problems)
-    if problems:
-        raise DirectoryRefusedError.from_problems(problems.sorted(), source=source)
-    return ReorganisationPlan(
-        draft=draft, change=draft.get_net_change(), acts=len(acts), table=table
-    )
+
+    def plan(directory: Directory) -> ReorganisationPlan:
+        draft = apply_reorganisations(directory, acts, problems)
+        if problems:
+            raise DirectoryRefusedError.from_problems(problems.sorted(), source=source)
+        return ReorganisationPlan(
+            draft=draft, change=draft.get_net_change(), acts=len(acts), table=table
+        )
+
+    return plan
 
 
 def count_change_effects(change: DirectoryChange) -> dict[str, int]:

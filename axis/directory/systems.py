@@ -8,9 +8,12 @@ from dataclasses import dataclass, replace
 from datetime import datetime
 from typing import Any, Final
 
+from msgspec import structs
+
+from axis.directory.borders import find_province, is_provincial_system, list_crossings
 from axis.directory.change import DirectoryChange
 from axis.directory.errors import OfficeUnknownError
-from axis.directory.records import OfficeRecord, SnapshotFact, get_code_at
+from axis.directory.records import OfficeRecord, SnapshotFact, find_valid_fact, get_code_at
 from axis.directory.snapshot import Directory
 from axis.directory.values import (
     MAX_TIMESTAMP,
@@ -180,34 +183,45 @@ def plan_office_assignment(
     added: list[SnapshotFact] = []
     retired: list[SnapshotFact] = []
     for record in records.values():
-        current = None
-        since = start
-        if since is None:
-            since = to_micros(now) if record.actings else MIN_TIMESTAMP
+        since, end = _choose_period(directory, record, system_id, start, to_micros(now))
         for fact in record.actings:
-            if fact.start > since:
-                later = from_micros(fact.start)
+            if since < fact.start < end:
                 raise AxisError(
                     "directory.overlap",
                     what="system",
                     office=get_code_at(record, fact.start),
-                    start=str(later),
+                    start=str(from_micros(fact.start)),
                 )
-            if fact.start <= since < fact.end:
-                current = fact
-        if current is not None and current.system_id == system_id and current.end == MAX_TIMESTAMP:
+        current = find_valid_fact(record.actings, since)
+        if current is not None and current.system_id == system_id and current.end >= end:
             continue
         if current is not None:
             retired.append(current)
             if current.start < since:
-                ended = ActingFact(record.office_id, current.system_id, current.start, since)
-                added.append(ended)
-        added.append(ActingFact(record.office_id, system_id, since, MAX_TIMESTAMP))
+                added.append(structs.replace(current, end=since))
+            if current.end > end:
+                added.append(structs.replace(current, start=end))
+        added.append(ActingFact(record.office_id, system_id, since, end))
     facts = {"system_id": system_id, "offices": len(records)}
     change = DirectoryChange(added=tuple(added), retired=tuple(retired))
     return SystemChangePlan(
         change=change, facts=facts, childless=tuple(childless), office_ids=tuple(records)
     )
+
+
+def _choose_period(
+    directory: Directory, record: OfficeRecord, system_id: str, start: int | None, now: int
+) -> tuple[int, int]:
+    """Return the period of an assignment. That of a province's system stops at its border."""
+    crossings = list_crossings(directory, record.office_id)
+    if start is None:
+        entered = max((t for t in crossings if t <= now), default=MIN_TIMESTAMP)
+        start = now if record.actings else entered
+    for t in crossings:
+        province_id = find_province(directory, record.office_id, t - 1, as_of=t)
+        if t > max(start, now) and is_provincial_system(directory, system_id, province_id, t):
+            return start, t
+    return start, MAX_TIMESTAMP
 
 
 def _require_system(directory: Directory, system_id: str) -> System:

@@ -16,7 +16,7 @@ from datetime import datetime, timedelta
 import sqlalchemy as sa
 
 from axis.directory.dry_run import ReorganisationPreview, preview_reorganisation
-from axis.directory.importing import OfficeImportPlan, plan_office_addition, plan_office_import
+from axis.directory.importing import OfficeImportPlan, plan_office_addition, read_office_import
 from axis.directory.maintenance import OfficeUpdatePlan, plan_contact_change, plan_state_change
 from axis.directory.reorganisations import OfficeReorganisation, read_reorganisation_plan
 from axis.directory.rules import SplitRulePlan, plan_split_rules
@@ -24,6 +24,7 @@ from axis.directory.succession import (
     ReorganisationPlan,
     plan_reorganisation,
     plan_reorganisation_file,
+    read_reorganisation_file,
 )
 from axis.directory.values import OfficeState, from_micros, to_micros
 from axis.formats.problems import TableErrorCollector
@@ -73,7 +74,7 @@ def import_offices(
     """
     return update_directory(
         engine,
-        lambda directory: plan_office_import(directory, data, now, source=source),
+        read_office_import(data, now, source=source),
         kind="import",
         by=by,
         at=now,
@@ -194,7 +195,7 @@ def apply_reorganisation_plan(
     """Record the reorganisations listed in a plan file, in file order."""
     return update_directory(
         engine,
-        lambda directory: plan_reorganisation_file(directory, data, source=source),
+        read_reorganisation_file(data, source=source),
         kind="plan",
         by=by,
         at=now,

@@ -13,7 +13,7 @@ from axis.directory.groups import OfficeGroups, expand_group
 from axis.directory.values import GroupFact, Office
 from axis.errors import AxisError
 from axis.formats.problems import TableErrorCollector, TableRefusedError
-from axis.formats.reading import ParsedTable, read_table
+from axis.formats.reading import ParsedTable, read_uploaded_table
 from axis.store.directory import load_directory
 from axis.store.directory_groups import load_office_groups, save_office_group
 from axis.store.engine import transaction
@@ -36,7 +36,7 @@ def read_group_members(data: bytes, *, source: str) -> ParsedTable:
     """
     problems = TableErrorCollector()
     names = {"code": OFFICE_COLUMNS["code"]}
-    table = read_table(data, problems, required=("code",), names=names)
+    table = read_uploaded_table(data, problems, required=("code",), names=names)
     if not table.lines and not problems:
         problems.add(AxisError("table.no-lines"))
     if problems:
