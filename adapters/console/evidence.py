@@ -7,11 +7,13 @@ from typing import Final
 
 from adapters.console.request import ConsoleRequest
 from adapters.console.response import DownloadJob, FileDownload
+from adapters.console.visibility import build_document_scope
 from axis.errors import AxisError
 from axis.formats.spelling import fold_diacritics
 from axis.services.accounts.access_log import DocumentAccess
 from axis.services.audit.evidence.access import require_history_in_scope
 from axis.services.audit.evidence.create import load_evidence_history, write_evidence_file
+from axis.services.search.trace.history import filter_history_for_office
 
 MAX_REASON_LENGTH: Final = 200
 _MAX_NAME_LENGTH: Final = 60
@@ -25,8 +27,9 @@ def download_evidence(visit: ConsoleRequest) -> FileDownload:
         raise AxisError("evidence.no-reason")
     engine, settings = visit.installation.engine, visit.installation.settings
     history = load_evidence_history(engine, package_id)
-    if visit.scope is not None:
+    if visit.scope is not None and (scope := build_document_scope(visit)):
         require_history_in_scope(history, visit.scope)
+        history = filter_history_for_office(scope, history, name=package_id)
     assert visit.record is not None  # noqa: S101  the application sets it
     visit.recorded = visit.record(
         DocumentAccess(

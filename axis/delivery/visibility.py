@@ -2,9 +2,12 @@
 
 from __future__ import annotations
 
+from collections.abc import Iterable, Iterator
 from dataclasses import dataclass
+from uuid import UUID
 
-from axis.delivery.values import Package
+from axis.delivery.values import Delivery, Package
+from axis.ledger.entry import StoredLedgerEntry
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -29,3 +32,28 @@ class DocumentScope:
         if package.sender_office in self.office_ids:
             return True
         return not package.accepted and package.system_id in self.system_ids
+
+    def shows_delivery(self, package: Package, delivery: Delivery) -> bool:
+        """Return whether a delivery of a package is within the scope."""
+        return delivery.office_id in self.office_ids or self.has_sent(package)
+
+    def filter_entries(
+        self,
+        entries: Iterable[StoredLedgerEntry],
+        packages: Iterable[Package],
+        deliveries: Iterable[Delivery],
+    ) -> list[StoredLedgerEntry]:
+        """Return the entries that are about the scope's packages and deliveries, and not secret."""
+        by_id = {package.id: package for package in packages}
+        seen: set[tuple[UUID, UUID | None]] = {
+            (key, None) for key, package in by_id.items() if self.has_sent(package)
+        }
+        for delivery in deliveries:
+            if self.shows_delivery(by_id[delivery.package_id], delivery):
+                seen |= {(delivery.package_id, None), (delivery.package_id, delivery.id)}
+        return [e for e in drop_confidential(entries) if (e.package_id, e.delivery_id) in seen]
+
+
+def drop_confidential(entries: Iterable[StoredLedgerEntry]) -> Iterator[StoredLedgerEntry]:
+    """Yield the entries that an office, its system or its province may learn of."""
+    return (entry for entry in entries if not entry.is_confidential)

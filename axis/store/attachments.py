@@ -143,6 +143,26 @@ def filter_quarantined_packages(
     return set(connection.scalars(query)) if package_ids else set()
 
 
+def select_findings(
+    connection: sa.Connection, package_ids: Collection[UUID]
+) -> list[tuple[UUID, str, AttachmentFinding]]:
+    """Return the package, name and finding of each attachment that has one, or that is blocked."""
+    c = _ATTACHMENT_COLUMNS
+    members = sa.select(ARCHIVE_MEMBER.c.digest).where(ARCHIVE_MEMBER.c.archive_digest == c.digest)
+    block = BLOCKED_FILE.c.digest
+    is_blocked = sa.exists().where(
+        sa.or_(block == c.digest, block.in_(members.correlate(PACKAGE_ATTACHMENT)))
+    )
+    code = sa.case((is_blocked, FindingCode.BLOCKED.value), else_=c.finding)
+    query = sa.select(c.package_id, c.name, code, c.finding_detail).where(
+        c.package_id.in_(package_ids), code.is_not(None)
+    )
+    return [
+        (package_id, name or "", AttachmentFinding(FindingCode(finding), detail or ""))
+        for package_id, name, finding, detail in connection.execute(query)
+    ]
+
+
 def filter_quarantined(connection: sa.Connection, delivery_ids: Collection[UUID]) -> list[UUID]:
     """Filter deliveries to those whose package has a quarantined attachment."""
     ids = list(delivery_ids)

@@ -125,7 +125,9 @@ def _write_audit_export(
 ) -> Path:
     """Write the export with its signed manifest, and pack its folder into a ZIP file."""
     folder, directory = path.with_name(order.stem), get_current_directory(visit)
-    branch = build_province_branch(directory, order.scope) if order.scope else None
+    branch = None
+    if order.scope is not None:
+        branch = build_province_branch(directory, order.scope, is_restricted=bool(visit.scope))
     with open_audit_database(visit.installation.settings, visit.installation.engine) as engine:
         export_audit_rows(
             engine,

@@ -52,12 +52,14 @@ def authorize_auditor(
     """
     if not why.strip():
         raise AxisError("audit.no-reason")
-    who = who or get_os_account()
+    is_console, who = who is not None, who or get_os_account()
     if settings.people and who not in settings.people:
         raise AxisError("audit.not-an-auditor", who=who, due="[audit] people")
     if not settings.role:
         if not settings.people:
-            invocation = AdminCommand(who=who, role=AdminRole.READER, command="audit", arguments={})
+            invocation = AdminCommand(
+                who=who, role=AdminRole.READER, command="audit", arguments={}, is_console=is_console
+            )
             require_role(connection, invocation)
         return AuditorIdentity(who=who, why=why, user="")
     privileges: RoleMembership = select_role_membership(connection, settings.role)

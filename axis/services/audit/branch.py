@@ -25,6 +25,7 @@ class DirectoryBranch:
     as_of: str  #: the time as given by the user; empty: the start of the export
     office_ids: frozenset[str]
     directory: Directory = field(compare=False, repr=False)
+    is_restricted: bool = False  #: the reader is limited to the branch, and sees nothing secret
 
     def __str__(self) -> str:
         codes: dict[str, list[tuple[int, int]]] = {}
@@ -74,12 +75,15 @@ def build_directory_branch(
     )
 
 
-def build_province_branch(directory: Directory, scope: ProvinceScope) -> DirectoryBranch:
+def build_province_branch(
+    directory: Directory, scope: ProvinceScope, *, is_restricted: bool = False
+) -> DirectoryBranch:
     """Return the branch of a province, including the closed offices that it succeeded."""
     return DirectoryBranch(
         code=scope.province.code,
         name=scope.province.name,
         as_of="",
         office_ids=scope.office_ids,
+        is_restricted=is_restricted,
         directory=directory,
     )

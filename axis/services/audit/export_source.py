@@ -7,6 +7,7 @@ from typing import Final
 
 import sqlalchemy as sa
 
+from axis.delivery.visibility import drop_confidential
 from axis.services.audit.rows import ExportFilter, ExportRow, build_export_row
 from axis.store.engine import transaction
 from axis.store.exports import EntryRange, find_period_range
@@ -52,15 +53,18 @@ def iter_matching_rows(
     for start, stop, _ in ranges:
         for low in range(start, stop, _BATCH_SIZE):
             high = min(low + _BATCH_SIZE, stop)
-            yield from filter(choice.matches, _load_rows(engine, log, low, high))
+            yield from filter(choice.matches, _load_rows(engine, log, low, high, choice))
             done += high - low
             progress(done, total)
 
 
-def _load_rows(engine: sa.Engine, log: int, start: int, stop: int) -> Iterator[ExportRow]:
+def _load_rows(
+    engine: sa.Engine, log: int, start: int, stop: int, choice: ExportFilter
+) -> Iterator[ExportRow]:
     with transaction(engine) as connection:
         entries = select_entries_in_bulk(connection, log, start, stop)
         contexts = find_entry_contexts(connection, {entry.package_id for entry in entries})
-    for entry in entries:
+    is_restricted = choice.branch is not None and choice.branch.is_restricted
+    for entry in drop_confidential(entries) if is_restricted else entries:
         context = contexts.get(entry.delivery_id) or contexts.get(entry.package_id)
         yield build_export_row(entry, context or LedgerEntryContext())

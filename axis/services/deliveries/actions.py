@@ -7,7 +7,7 @@ action completes the rest, because every step is idempotent.
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Collection, Sequence
 from dataclasses import dataclass, field
 from datetime import datetime
 from typing import Any, Final
@@ -15,7 +15,7 @@ from uuid import UUID
 
 import sqlalchemy as sa
 
-from axis.delivery.causes import EARLIER_VERSION_CAUSE
+from axis.delivery.causes import EARLIER_VERSION_CAUSE, QUARANTINED_CAUSE
 from axis.delivery.operator_actions import (
     ActionContext,
     ActionRequest,
@@ -26,9 +26,11 @@ from axis.delivery.operator_actions import (
 from axis.delivery.transitions import TIMESTAMP_STEP, assign_ordered_times
 from axis.delivery.values import Delivery
 from axis.delivery.versions import VersionChain, index_version_chains
+from axis.envelope.findings import FindingCode
 from axis.errors import AxisError, Refusal
 from axis.ledger.entry import EntrySealer
 from axis.services.documents.events import load_documents, save_event
+from axis.store.attachments import select_findings
 from axis.store.deliveries import (
     find_deliveries_with_bodies,
 )
@@ -41,6 +43,8 @@ from axis.store.routing import load_routing_facts
 BATCH_SIZE: Final = 200
 
 _RELEASING_ACTIONS: Final = frozenset({OperatorAction.RELEASE, OperatorAction.RETRY})
+#: The findings from which a province cannot release a delivery.
+_NATIONAL_FINDINGS: Final = frozenset({FindingCode.BLOCKED, FindingCode.MALWARE})
 
 
 @dataclass(slots=True)
@@ -94,6 +98,8 @@ def apply_operator_action(
             locked = list(filter(None, map(documents.find_delivery, batch)))
             facts, changes = load_routing_facts(connection, locked), documents.changes
             chains = index_version_chains(documents, packages)
+            findings = select_findings(connection, packages) if order.scope else []
+            national = {key for key, _, finding in findings if finding.code in _NATIONAL_FINDINGS}
             for stored, at in assign_ordered_times(locked, now, first=start):
                 delivery, entries = changes.get_current(stored), len(changes.entries)
                 context = ActionContext(
@@ -109,6 +115,8 @@ def apply_operator_action(
                     if order.act is OperatorAction.REDIRECT:
                         if delivery.state is stored.state:  # else it went with another package
                             redirect_chain(documents, delivery, chain, context)
+                    elif order.act in _RELEASING_ACTIONS and _is_withheld(delivery, national):
+                        raise AxisError("dispatch.national-release", address=delivery.address)
                     elif order.act in _RELEASING_ACTIONS and _is_waiting(delivery, chain):
                         raise AxisError("dispatch.earlier-version", address=delivery.address)
                     else:
@@ -120,6 +128,10 @@ def apply_operator_action(
                 (result.moved if is_changed else result.unchanged).append(delivery.id)
             save_event(connection, documents, now + TIMESTAMP_STEP * len(ids), screened=batch)
     return result
+
+
+def _is_withheld(delivery: Delivery, package_ids: Collection[UUID]) -> bool:
+    return delivery.package_id in package_ids and delivery.held_reason == QUARANTINED_CAUSE
 
 
 def _is_waiting(delivery: Delivery, chain: VersionChain | None) -> bool:

@@ -14,7 +14,7 @@ from uuid import UUID
 import sqlalchemy as sa
 
 from axis.delivery.values import Delivery, Package
-from axis.delivery.visibility import DocumentScope
+from axis.delivery.visibility import DocumentScope, drop_confidential
 from axis.directory.codes import list_code_spellings
 from axis.errors import AxisError
 from axis.ledger.entry import StoredLedgerEntry, parse_leaf
@@ -116,9 +116,8 @@ def list_sender_receipts(
     with open_read_connection(source.engine) as connection:
         senders = find_sending_systems(connection, ids)
         entries: dict[UUID, list[StoredLedgerEntry]] = {package_id: [] for package_id in ids}
-        for entry in list_package_entries(connection, ids):
-            if not entry.is_confidential:
-                entries[entry.package_id].append(entry)
+        for entry in drop_confidential(list_package_entries(connection, ids)):
+            entries[entry.package_id].append(entry)
 
     def page(request: ReceiptsRequest) -> ReceiptPage | AxisError:
         if senders.get(request.package_id) != request.system_id:
@@ -148,8 +147,8 @@ def list_recipient_receipts(
         entries = list_package_entries(connection, [delivery.package_id])
     shown = [
         entry
-        for entry in entries
-        if (entry.delivery_id in (None, delivery.id) and not entry.is_confidential)
+        for entry in drop_confidential(entries)
+        if entry.delivery_id in (None, delivery.id)
         or (
             entry.delivery_id in replaced
             and parse_leaf(entry.leaf).event == LedgerEvent.CONSIGNMENT_REDIRECTED.value
@@ -211,12 +210,8 @@ def get_visible_receipt(
 
 def _is_in_scope(connection: sa.Connection, entry: StoredLedgerEntry, scope: DocumentScope) -> bool:
     package = find_package(connection, entry.package_id)
-    if package is None or entry.is_confidential:
-        return False
-    return scope.has_sent(package) or any(
-        delivery.office_id in scope.office_ids and entry.delivery_id in (None, delivery.id)
-        for delivery in list_package_deliveries(connection, [package.id])
-    )
+    deliveries = list_package_deliveries(connection, [entry.package_id])
+    return package is not None and bool(scope.filter_entries([entry], [package], deliveries))
 
 
 class ReceiptSource:

@@ -14,7 +14,7 @@ from axis.delivery.change_set import DeliveryChanges
 from axis.delivery.quarantine import can_quarantine, quarantine_delivery
 from axis.delivery.values import Delivery, Package
 from axis.directory.values import ReceiveMethod
-from axis.errors import AxisError
+from axis.errors import AxisError, Refusal
 from axis.ledger.entry import EntrySealer
 from axis.services.documents.events import load_documents, save_event
 from axis.store import attachments
@@ -170,3 +170,10 @@ def _apply_block(
         documents.changes.record(delivery, transition)
     save_event(connection, documents, now)
     return {delivery.id for delivery in stopped}
+
+
+def list_findings(engine: sa.Engine, package_ids: Collection[UUID]) -> list[Refusal]:
+    """Return why the attachments of some packages may be harmful."""
+    with transaction(engine) as connection:
+        found = attachments.select_findings(connection, package_ids)
+    return [finding.explain(name) for _, name, finding in found]

@@ -16,7 +16,7 @@ from axis.delivery.document_state import DocumentState, RecipientState, derive_r
 from axis.delivery.states import DeliveryState
 from axis.delivery.status_rules import ANSWER_STATUSES, ChangeRequestRecord
 from axis.delivery.values import Delivery, Package
-from axis.delivery.visibility import DocumentScope
+from axis.delivery.visibility import DocumentScope, drop_confidential
 from axis.directory.codes import list_code_spellings
 from axis.envelope.types.registry import TypeRegistry
 from axis.errors import AxisError
@@ -238,7 +238,7 @@ def load_package_history(
     return DocumentHistory(
         packages=(package,),
         deliveries=tuple(deliveries),
-        entries=tuple(entry for entry in entries if not entry.is_confidential),
+        entries=tuple(drop_confidential(entries)),
     )
 
 
@@ -303,13 +303,7 @@ def filter_history_for_office(
         packages=tuple(package for package in history.packages if package.id in packages),
         deliveries=deliveries,
         requests=tuple(request for request in history.requests if request.delivery_id in seen),
-        entries=tuple(
-            entry
-            for entry in history.entries
-            if entry.package_id in packages
-            and (entry.delivery_id is None or entry.delivery_id in seen)
-            and not entry.is_confidential
-        ),
+        entries=tuple(scope.filter_entries(history.entries, history.packages, deliveries)),
     )
 
 
