@@ -29,7 +29,7 @@ from axis.operations.alerts.send import (
     list_alert_targets,
     list_mail_targets,
 )
-from axis.operations.doctor.runner import run_checks
+from axis.operations.doctor.runner import run_watched_checks
 from axis.operations.doctor.values import (
     CheckOutcome,
     CheckStatus,
@@ -77,7 +77,7 @@ class HealthMonitor:
         settings: Settings,
         *,
         clock: Callable[[], datetime],
-        look: Callable[[Settings], Sequence[CheckOutcome]] = run_checks,
+        look: Callable[[Settings], Sequence[CheckOutcome]] = run_watched_checks,
     ) -> None:
         """Initialise the health monitor.
 

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Mapping
 from typing import Final
 
-from axis.operations.doctor import database, machine, rabbitmq, traffic, trust
+from axis.operations.doctor import authority, database, machine, rabbitmq, traffic, trust
 from axis.operations.doctor.values import HealthCheck
 
 _NEEDS_DATABASE: Final = ("database",)
@@ -195,6 +195,20 @@ ALL_CHECKS: Final = (
         why_en="documents for these offices are held until a system connects",
         why_vi="văn bản gửi đến các cơ quan này bị tạm giữ cho đến khi có hệ thống kết nối",
         needs=_NEEDS_DATABASE,
+    ),
+    HealthCheck(
+        name="authority",
+        look=authority.check_authority,
+        en="groups, assignments, certificates and accounts that give a province or one person "
+        "too many rights",
+        vi="các nhóm, phân công hệ thống, chứng thư số và tài khoản trao quyền quá mức cho một "
+        "tỉnh hoặc một người",
+        why_en="earlier releases accepted changes that let a province receive or read the "
+        "documents of others",
+        why_vi="các phiên bản trước đã chấp nhận những thay đổi cho phép một tỉnh nhận hoặc đọc "
+        "văn bản của nơi khác",
+        needs=_NEEDS_DATABASE,
+        is_watched=False,
     ),
     HealthCheck(
         name="certificates",

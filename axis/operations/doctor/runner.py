@@ -33,6 +33,11 @@ log = logging.getLogger(__name__)
 _PREREQUISITE_TIME_SHARE: Final = 0.6
 
 
+def run_watched_checks(settings: Settings) -> list[CheckOutcome]:
+    """Run the health checks that raise alerts."""
+    return run_checks(settings, [check.name for check in ALL_CHECKS if check.is_watched])
+
+
 def run_checks(
     settings: Settings,
     only: Collection[str] = (),
