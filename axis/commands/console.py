@@ -62,7 +62,7 @@ def add(
 
     An operator can act on deliveries, a registrar can use the administration pages, and an auditor
     has read-only access. A viewer can see the documents of one office. If roles are managed with
-    `axis admin`, a new operator or registrar is also granted that role under the same name.
+    `axis admin`, a new operator or registrar also gets that role, for the console only.
 
     \b
     Examples:
@@ -71,7 +71,6 @@ def add(
       axis console account add lan --role viewer --office 000.00.00.H41 --why "văn thư tỉnh"
     """
     from axis.services.accounts.console_accounts import (
-        MAX_NAME_LENGTH,
         ConsoleAccountKind,
         add_account,
     )
@@ -83,13 +82,6 @@ def add(
         )
     if kind == "viewer" and province is not None:
         raise click.UsageError(translate("--province is not allowed with --role viewer"))
-    if not name.isprintable() or not 0 < len(name) <= MAX_NAME_LENGTH or name != name.strip():
-        raise click.UsageError(
-            translate(
-                "the account name must have 1 to 64 printable characters, without leading or "
-                "trailing spaces"
-            )
-        )
     given = add_account(
         session.engine,
         name,

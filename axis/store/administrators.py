@@ -26,6 +26,7 @@ class AdminAction:
     arguments: Mapping[str, Any]  #: JSON values; files and folders are replaced by their digests
     why: str | None
     approved_by: str | None = None
+    is_console: bool | None = None  #: whether ``who`` is a console account; None if unknown
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -47,6 +48,10 @@ class ApprovalRequest:
     answered_by: str | None = None
     approved: bool | None = None
     used_at: datetime | None = None
+    preview: Mapping[str, Any] | None = None  #: by language, what the approver is shown
+    #: for a request from the console, its account and the input that the approval carries out
+    form: Mapping[str, Any] | None = None
+    carried_out_at: datetime | None = None  #: when the approval has carried it out
 
 
 def list_account_roles(connection: sa.Connection) -> Mapping[str, Collection[AdminRole]]:
@@ -79,7 +84,8 @@ def save_account_roles(
 
 def insert_admin_action(connection: sa.Connection, act: AdminAction) -> None:
     """Record a command that an administrator has run."""
-    connection.execute(sa.insert(ADMIN_ACT).values(_to_column_values(act)))
+    values = {name: value for name, value in _to_column_values(act).items() if value is not None}
+    connection.execute(sa.insert(ADMIN_ACT).values(values))
 
 
 def select_admin_actions(
@@ -111,7 +117,7 @@ def insert_approval_request(connection: sa.Connection, request: ApprovalRequest)
 
 
 def list_pending_approvals(
-    connection: sa.Connection, *, since: datetime
+    connection: sa.Connection, *, since: datetime, lock: bool = False
 ) -> Sequence[ApprovalRequest]:
     """Return the pending approval requests made since ``since``, oldest first.
 
@@ -119,6 +125,7 @@ def list_pending_approvals(
     """
     c = ADMIN_REQUEST.c
     query = sa.select(ADMIN_REQUEST).where(c.answered_at.is_(None), c.at >= since).order_by(c.at)
+    query = query.with_for_update() if lock else query
     return [_row_to_request(row) for row in connection.execute(query)]
 
 
@@ -166,6 +173,26 @@ def mark_approval_used(connection: sa.Connection, request_id: UUID, *, now: date
     connection.execute(
         sa.update(ADMIN_REQUEST).where(ADMIN_REQUEST.c.id == request_id).values(used_at=now)
     )
+
+
+def mark_request_carried_out(connection: sa.Connection, request_id: UUID, now: datetime) -> None:
+    """Record that an approval has carried out a request."""
+    changed = sa.update(ADMIN_REQUEST).where(ADMIN_REQUEST.c.id == request_id)
+    connection.execute(changed.values(carried_out_at=now))
+
+
+def close_console_requests(connection: sa.Connection, name: str, now: datetime) -> None:
+    """End the open requests of a console account."""
+    c = ADMIN_REQUEST.c
+    own = sa.update(ADMIN_REQUEST).where(c.who == name, c.form.is_not(None), c.used_at.is_(None))
+    connection.execute(own.values(used_at=now))
+
+
+def delete_request_inputs(connection: sa.Connection, *, before: datetime) -> None:
+    """Delete the uploaded files and other inputs of the requests that have expired."""
+    c = ADMIN_REQUEST.c
+    expired = sa.update(ADMIN_REQUEST).where(c.at < before, c.form.is_not(None))
+    connection.execute(expired.values(form=sa.null()))
 
 
 def _row_to_request(row: sa.Row[Any]) -> ApprovalRequest:

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections.abc import Sequence
 from dataclasses import dataclass
 from datetime import datetime
 
@@ -27,6 +28,8 @@ class AccountRecord:
     removed_by: str | None = None
     openid_issuer: str | None = None  #: with the subject, the identity of the first OpenID sign-in
     openid_subject: str | None = None
+    #: whoever issued its credentials, and whoever issued theirs; None for an earlier release
+    issuers: Sequence[str] | None = None
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

@@ -41,6 +41,7 @@ from axis.store.directory import (
     select_facts,
 )
 from axis.store.engine import transaction
+from axis.store.review import ACTIVE_GUARD, review_change
 from axis.store.tables.base import UtcTimestamp
 from axis.store.tables.directory import DIRECTORY_CHANGE, DIRECTORY_SOURCE, DIRECTORY_VERSION
 
@@ -117,6 +118,7 @@ def insert_directory_change(
         LookupError: a fact to retire is not valid; the plan was made on another version.
     """
     version = lock_directory(connection) + 1
+    review_change(connection, change=change)
     connection.execute(sa.update(DIRECTORY_VERSION).values(version=version))
     connection.execute(
         sa.insert(DIRECTORY_CHANGE).values(
@@ -152,12 +154,12 @@ def open_directory_for_change(
     connection: sa.Connection, guard: ChangeGuard | None, *, dry_run: bool
 ) -> Directory:
     """Return the directory on which to plan a change, locking it as :class:`ChangeGuard` says."""
-    if guard is None:
-        return load_directory(connection, version=lock_directory(connection))
-    if dry_run:
+    if guard is not None and dry_run:
         return guard.snapshot
-    lock_directory(connection)
-    return refresh_directory(connection, guard.snapshot)
+    version, source = lock_directory(connection), guard or ACTIVE_GUARD.get()
+    if source is None or source.snapshot is None:
+        return load_directory(connection, version=version)
+    return refresh_directory(connection, source.snapshot)
 
 
 def update_directory(
@@ -181,6 +183,10 @@ def update_directory(
         DirectoryRefusedError: from ``plan``; nothing was changed.
         DatabaseUnavailableError: the database cannot be reached.
     """
+    if guard is not None and dry_run:  # a transaction would block other requests on SQLite
+        planned = plan(guard.snapshot)
+        guard.check(guard.snapshot, planned.change)
+        return planned, guard.snapshot.version
     with transaction(engine) as connection:
         directory = open_directory_for_change(connection, guard, dry_run=dry_run)
         planned, version = plan(directory), directory.version

@@ -26,6 +26,7 @@ from sqlalchemy.exc import DBAPIError, OperationalError
 from axis.errors import AxisError
 from axis.store.bulk import get_driver_error_class
 from axis.store.errors import DatabaseUnavailableError, SchemaOutdatedError
+from axis.store.review import ACTIVE_GUARD
 from axis.trust.file_modes import restrict_to_owner
 
 #: A connection that has been idle for this long is checked before its next use.
@@ -149,6 +150,8 @@ def transaction(engine: sa.Engine) -> Iterator[sa.Connection]:
     try:
         with engine.begin() as connection:
             yield connection
+            if (guard := ACTIVE_GUARD.get()) is not None and not guard.may_commit:
+                connection.rollback()
     except DBAPIError as error:
         _translate_database_error(engine, error)
         raise

@@ -73,18 +73,21 @@ def select_registered_certificates(
     *,
     office_id: str | None = None,
     expiring_before: datetime | None = None,
+    sha256: bytes | None = None,
 ) -> list[RegisteredCertificate]:
     """Return the registered certificates with their office bindings, sorted by expiry."""
     bindings: dict[bytes, list[CertificateBinding]] = defaultdict(list)
-    for row in connection.execute(
-        sa.select(CERTIFICATE_BINDING).order_by(CERTIFICATE_BINDING.c.valid_from)
-    ):
+    listed = sa.select(CERTIFICATE_BINDING).order_by(CERTIFICATE_BINDING.c.valid_from)
+    query = sa.select(CERTIFICATE).order_by(CERTIFICATE.c.not_after, CERTIFICATE.c.sha256)
+    if sha256 is not None:
+        listed = listed.where(CERTIFICATE_BINDING.c.certificate_sha256 == sha256)
+        query = query.where(CERTIFICATE.c.sha256 == sha256)
+    for row in connection.execute(listed):
         bindings[row.certificate_sha256].append(
             CertificateBinding(
                 office_id=row.office_id, valid_from=row.valid_from, valid_to=row.valid_to
             )
         )
-    query = sa.select(CERTIFICATE).order_by(CERTIFICATE.c.not_after, CERTIFICATE.c.sha256)
     if office_id is not None:
         bound = sa.select(CERTIFICATE_BINDING.c.certificate_sha256).where(
             CERTIFICATE_BINDING.c.office_id == office_id
@@ -101,6 +104,13 @@ def select_registered_certificates(
         )
         for row in connection.execute(query)
     ]
+
+
+def find_registered_certificate(
+    connection: sa.Connection, sha256: bytes
+) -> RegisteredCertificate | None:
+    """Return the certificate with a SHA-256 fingerprint, or None."""
+    return next(iter(select_registered_certificates(connection, sha256=sha256)), None)
 
 
 def find_certificate_by_prefix(connection: sa.Connection, digest: str) -> RegisteredCertificate:
@@ -199,6 +209,18 @@ def insert_certificate_binding(
         )
     )
     return True
+
+
+def end_certificate_bindings(
+    connection: sa.Connection, certificate_sha256: bytes, office_ids: Sequence[str], *, at: datetime
+) -> None:
+    """End a certificate's authorisation to sign for some offices, including future periods."""
+    increment_registry_version(connection)
+    c = CERTIFICATE_BINDING.c
+    own = sa.and_(c.certificate_sha256 == certificate_sha256, c.office_id.in_(office_ids))
+    connection.execute(sa.delete(CERTIFICATE_BINDING).where(own, c.valid_from >= at))
+    current = sa.update(CERTIFICATE_BINDING).where(own, c.valid_to.is_(None) | (c.valid_to > at))
+    connection.execute(current.values(valid_to=at))
 
 
 def mark_certificate_revoked(

@@ -118,15 +118,23 @@ REQUIRED_READ_ROLES: Final[Mapping[str, AdminRole]] = {
 }
 
 
+#: Marks the roles that only a console account has. No operating system account has such a name.
+CONSOLE_PREFIX: Final = "console:"
+_CREDENTIAL_COMMANDS: Final = frozenset({"console account add", "console account reset"})
+#: Commands that also do the work of others.
+_INCLUDED: Final = {"retry": ("release",)}
+
+
 def has_role(roles: Mapping[str, Collection[AdminRole]], account: str, role: AdminRole) -> bool:
     """Return whether an account has the given role.
 
     Args:
         roles: account → its roles; while it is empty, every account has every role.
-        account: the operating system account.
+        account: the operating system account, or a console account with ``CONSOLE_PREFIX``.
         role: the role that the command requires.
     """
-    granted = roles.get(account, ())
+    name = account.removeprefix(CONSOLE_PREFIX)
+    granted = roles.get(account, ()) if name == account else list_console_roles(roles, name)
     return not roles or role in granted or (role is AdminRole.READER and bool(granted))
 
 
@@ -138,3 +146,20 @@ def requires_second_approval(command: str, words: Iterable[str]) -> bool:
         words: the commands, or whole command groups, that require approval.
     """
     return any(command == word or command.startswith(f"{word} ") for word in words)
+
+
+def requires_approval(commands: Iterable[str], words: Collection[str]) -> bool:
+    """Return whether an action with the effects of some commands requires a second person.
+
+    Whoever gets an account's credentials can act as a second person. Issuing them therefore
+    requires approval as soon as anything does.
+    """
+    same = (name for command in commands for name in (command, *_INCLUDED.get(command, ())))
+    return bool(words) and any(
+        name in _CREDENTIAL_COMMANDS or requires_second_approval(name, words) for name in same
+    )
+
+
+def list_console_roles(roles: Mapping[str, Collection[AdminRole]], name: str) -> set[AdminRole]:
+    """Return a console account's own roles, and those granted to its name on the server."""
+    return {*roles.get(name, ()), *roles.get(f"{CONSOLE_PREFIX}{name}", ())}

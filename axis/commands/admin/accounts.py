@@ -221,10 +221,12 @@ def requests(session: CommandSession, as_json: bool) -> None:
             if as_json
             else _abbreviate_arguments(request.arguments),
             "why": request.why,
+            "effect": " ".join((request.preview or {}).get(session.lang, {}).get("effect", ())),
         }
         for request in list_approval_requests(session.engine, datetime.now(UTC))
     ]
-    print_rows(rows, as_json=as_json, columns=("id", "at", "who", "command", "arguments", "why"))
+    columns = ("id", "at", "who", "command", "arguments", "why", "effect")
+    print_rows(rows, as_json=as_json, columns=columns)
 
 
 @click.command

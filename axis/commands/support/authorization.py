@@ -5,6 +5,7 @@ The records name the user, the change or the documents viewed, and the reason.
 
 from __future__ import annotations
 
+from contextlib import AbstractContextManager, nullcontext
 from copy import copy
 from functools import partial, wraps
 from typing import TYPE_CHECKING, Any
@@ -42,9 +43,9 @@ def with_authorization(command: click.Command, words: str, role: AdminRole) -> c
     role is checked, but nothing is recorded.
     """
 
-    def answer(context: click.Context, why: str | None) -> None:
+    def answer(context: click.Context, why: str | None) -> AbstractContextManager[None]:
         order = _build_admin_action(context, words, role, why)
-        _authorize_action(context.obj, order, only_shows=_is_dry_run(context.params))
+        return _authorize_action(context.obj, order, only_shows=_is_dry_run(context.params))
 
     return _wrap_with_why_option(command, answer)
 
@@ -56,13 +57,14 @@ def with_access_logging(command: click.Command, words: str, role: AdminRole) -> 
     instead. Accounts outside the caller's group cannot open the files that the command writes.
     """
 
-    def record(context: click.Context, why: str | None) -> None:
+    def record(context: click.Context, why: str | None) -> AbstractContextManager[None]:
         from axis.workers.process import restrict_file_permissions
 
         restrict_file_permissions(0o027)
         given = context.params
         if not _prints_only_counts(words, given) and not given.get("yes"):
             _write_access_log_entry(context, words, role, why)
+        return nullcontext()
 
     return _wrap_with_why_option(command, record)
 
@@ -75,9 +77,10 @@ def _prints_only_counts(words: str, given: Mapping[str, Any]) -> bool:
 
 
 def _wrap_with_why_option(
-    command: click.Command, hook: Callable[[click.Context, str | None], None]
+    command: click.Command,
+    hook: Callable[[click.Context, str | None], AbstractContextManager[None]],
 ) -> click.Command:
-    """Return a copy of a command that accepts ``--why`` and calls a hook before it runs."""
+    """Return a copy of a command that accepts ``--why`` and runs within a hook."""
     wrapped = copy(command)
     wrapped.params = list(command.params)
     adds_why = all(parameter.name != "why" for parameter in wrapped.params)
@@ -89,8 +92,8 @@ def _wrap_with_why_option(
     @wraps(original_callback)
     def callback(*arguments: Any, **values: Any) -> Any:
         why = values.pop("why") if adds_why else values.get("why")
-        hook(click.get_current_context(), why)
-        return original_callback(*arguments, **values)
+        with hook(click.get_current_context(), why):
+            return original_callback(*arguments, **values)
 
     wrapped.callback = callback
     return wrapped
@@ -146,18 +149,17 @@ def _is_dry_run(values: Mapping[str, Any]) -> bool:
     return values.get("yes") is False or values.get("dry_run") is True
 
 
-def _authorize_action(session: CommandSession, action: AdminCommand, *, only_shows: bool) -> None:
-    from datetime import UTC, datetime
-
-    from axis.services.accounts.admin_actions import authorize_command, begin_admin_action
-    from axis.trust.roles import requires_second_approval
+def _authorize_action(
+    session: CommandSession, action: AdminCommand, *, only_shows: bool
+) -> AbstractContextManager[None]:
+    from axis.services.accounts.admin_actions import authorize_command
+    from axis.services.accounts.guard import guard_command
 
     if only_shows:
         authorize_command(session.engine, action)
-        return
-    two_persons = requires_second_approval(action.command, session.settings.people.two_persons)
-    begin_admin_action(
-        session.engine, session.sealer, action, two_persons=two_persons, now=datetime.now(UTC)
+        return nullcontext()
+    return guard_command(
+        session.engine, session.sealer, action, session.settings.people.two_persons
     )
 
 

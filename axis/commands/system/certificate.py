@@ -29,7 +29,7 @@ from axis.commands.system.credentials import (
 @scope_option
 @click.option(
     "--days",
-    type=click.IntRange(min=1),
+    type=click.IntRange(1, 1_000_000),
     help="Number of days for which the binding is valid; default: until the certificate expires.",
 )
 @recorded_by_option

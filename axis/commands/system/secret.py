@@ -36,7 +36,7 @@ from axis.commands.system.credentials import (
 )
 @click.option(
     "--days",
-    type=click.IntRange(min=1),
+    type=click.IntRange(1, 1_000_000),
     help="Number of days for which the secret is valid; default: no expiry.",
 )
 @rotate_option

@@ -30,7 +30,7 @@ from axis.commands.system.credentials import (
 @scope_option
 @click.option(
     "--days",
-    type=click.IntRange(min=1),
+    type=click.IntRange(1, 1_000_000),
     help="Number of days for which the token is valid; default: [access] token_days.",
 )
 @rotate_option

@@ -1,8 +1,8 @@
 """Authorise admin commands and record them as admin actions.
 
 A command is recorded before it changes anything. A command that failed half-way is therefore on
-record, and a command without a record did not run. A two-person command is requested once, approved
-by another user, and then run again unchanged. An approval is valid for one run within a day.
+record, and a command without a record did not run. A two-person command is requested once and
+approved by another user. An approval is valid for one run with the same effect within a day.
 """
 
 from __future__ import annotations
@@ -21,9 +21,11 @@ from axis.errors import AxisError
 from axis.ledger.canonical import encode_canonical
 from axis.ledger.entry import EntrySealer, LedgerEntry, StoredLedgerEntry, parse_leaf
 from axis.ledger.events import LedgerEvent
+from axis.services.accounts.os_account import has_os_account
 from axis.store.administrators import (
     AdminAction,
     ApprovalRequest,
+    delete_request_inputs,
     insert_admin_action,
     insert_approval_request,
     list_account_roles,
@@ -31,13 +33,17 @@ from axis.store.administrators import (
     list_unused_approvals,
     lock_approval_request,
     mark_approval_used,
+    mark_request_carried_out,
     save_account_roles,
     save_approval_decision,
     select_admin_actions,
 )
+from axis.store.console import find_account
 from axis.store.engine import transaction
 from axis.store.ledger import append_ledger_entries, list_package_entries
-from axis.trust.roles import AdminRole, has_role
+from axis.store.review import get_acting_console_account, review_change
+from axis.trust.effects import RightChange
+from axis.trust.roles import CONSOLE_PREFIX, AdminRole, has_role, list_console_roles
 
 #: An unanswered request or an unused approval expires after this time.
 APPROVAL_LIFETIME: Final = timedelta(days=1)
@@ -65,16 +71,27 @@ class AdminCommand:
     why: str | None = None
     #: keyed digest of the passwords, keys and addresses that ``arguments`` leave out
     secrets: bytes = b""
+    effect: bytes = b""  #: digest of the effect, if the command has a planned one
+    is_console: bool = False  #: ``who`` is a console account
+    preview: Mapping[str, Any] | None = None  #: by language, what an approver is shown
+    form: Mapping[str, Any] | None = None  #: the input with which an approval carries it out
+
+    @property
+    def account(self) -> str:
+        """The account's name, with a prefix if it is a console account."""
+        return f"{CONSOLE_PREFIX}{self.who}" if self.is_console else self.who
 
     @property
     def digest(self) -> bytes:
         """The SHA-256 hash that ties an approval to this exact command.
 
-        It covers the account, the command name, the arguments and any secrets.
+        It covers the account, the command name, the arguments, any secrets and the effect.
         """
         fields = [self.who, self.command, dict(self.arguments)]
         if self.secrets:
             fields.append(self.secrets.hex())
+        if self.effect:
+            fields.append({"effect": self.effect.hex()})
         return hashlib.sha256(encode_canonical(fields)).digest()
 
 
@@ -93,7 +110,7 @@ def authorize_command(engine: sa.Engine, order: AdminCommand) -> None:
 
 def require_role(connection: sa.Connection, order: AdminCommand) -> None:
     """Check an account's role for a command, using the caller's transaction."""
-    if not has_role(list_account_roles(connection), order.who, order.role):
+    if not has_role(list_account_roles(connection), order.account, order.role):
         raise AxisError(
             "admin.not-permitted", account=order.who, command=order.command, role=order.role.value
         )
@@ -111,13 +128,60 @@ def begin_admin_action(
         DatabaseUnavailableError: nothing was recorded, and the command must not run.
     """
     with transaction(engine) as connection:
-        require_role(connection, order)
-        request = _consume_approval(connection, order, now) if two_persons else None
-        if not two_persons or (request and request.approved):
-            return _record_admin_action(connection, sealer, order, request, now)
-        if request is None:
+        if action := record_if_approved(connection, sealer, order, two_persons, now):
+            return action
+        since = now - APPROVAL_LIFETIME
+        request = lock_approval_request(connection, order.digest, since=since)
+        if request is None or request.carried_out_at is not None:
+            delete_request_inputs(connection, before=since)
             request = _request_approval(connection, order, now)
     raise AxisError("admin.approval-needed", command=order.command, request=str(request.id))
+
+
+def record_if_approved(
+    connection: sa.Connection,
+    sealer: EntrySealer,
+    order: AdminCommand,
+    two_persons: bool,
+    now: datetime,
+) -> AdminAction | None:
+    """Record a command and use up its approval, or return None if it lacks one.
+
+    Raises:
+        AxisError: ``admin.not-permitted``: the account does not have the role.
+    """
+    require_role(connection, order)
+    if not two_persons:
+        return _record_admin_action(connection, sealer, order, None, now)
+    request = lock_approval_request(connection, order.digest, since=now - APPROVAL_LIFETIME)
+    if request is None or not request.approved or request.carried_out_at is not None:
+        return None
+    mark_approval_used(connection, request.id, now=now)
+    return _record_admin_action(connection, sealer, order, request, now)
+
+
+def begin_approved_action(
+    engine: sa.Engine, sealer: EntrySealer, order: AdminCommand, *, now: datetime
+) -> None:
+    """Record a command that its approver carries out for the requester.
+
+    Raises:
+        AxisError: ``admin.request-lapsed``: no request with this effect is approved and unused.
+        AxisError: ``admin.not-permitted``: the requester no longer has the role.
+    """
+    with transaction(engine) as connection:
+        require_role(connection, order)
+        request = lock_approval_request(connection, order.digest, since=now - APPROVAL_LIFETIME)
+        if request is None or not request.approved or request.carried_out_at is not None:
+            raise AxisError("admin.request-lapsed")
+        mark_request_carried_out(connection, request.id, now)
+        _record_admin_action(connection, sealer, order, request, now)
+
+
+def close_request(engine: sa.Engine, request_id: UUID, *, now: datetime) -> None:
+    """End a request that has lapsed, or whose requester has seen that it was carried out."""
+    with transaction(engine) as connection:
+        mark_approval_used(connection, request_id, now=now)
 
 
 def decide_approval_request(
@@ -129,17 +193,19 @@ def decide_approval_request(
     who: str,
     why: str | None,
     now: datetime,
+    is_console: bool = False,
 ) -> ApprovalRequest:
     """Approve or reject another administrator's request and return the request.
 
     Raises:
         AxisError: ``admin.request-unknown``: no such request is open.
         AxisError: ``admin.own-request``: the approver made the request.
+        AxisError: ``admin.related-approver``: one person may have the credentials of both.
         AxisError: ``admin.not-permitted``: the approver does not have the command's role.
     """
     with transaction(engine) as connection:
-        pending = list_pending_approvals(connection, since=now - APPROVAL_LIFETIME)
-        request = next((request for request in pending if request.id == request_id), None)
+        pending = list_pending_approvals(connection, since=now - APPROVAL_LIFETIME, lock=True)
+        request = next((r for r in pending if r.id == request_id and r.used_at is None), None)
         if request is None:
             raise AxisError("admin.request-unknown", request=str(request_id))
         if request.who == who:
@@ -149,12 +215,47 @@ def decide_approval_request(
         command = "admin approve" if approved else "admin refuse"
         arguments = {"request": str(request_id), "digest": request.digest.hex()}
         invocation = AdminCommand(
-            who=who, role=request.role, command=command, arguments=arguments, why=why
+            who=who,
+            role=request.role,
+            command=command,
+            arguments=arguments,
+            why=why,
+            is_console=is_console,
         )
         require_role(connection, invocation)
+        if approved and _are_related(connection, request, invocation.account):
+            raise AxisError("admin.related-approver", account=who, requester=request.who)
         save_approval_decision(connection, request_id, approved=approved, by=who, now=now)
         _record_admin_action(connection, sealer, invocation, None, now)
     return request
+
+
+def list_issuers(connection: sa.Connection, account: str) -> list[str]:
+    """Return an account, and everyone who has issued its credentials or those of an issuer."""
+    found = [account]
+    for key in found:  # the list grows while it is iterated over
+        is_console = key.startswith(CONSOLE_PREFIX)
+        record = find_account(connection, key.removeprefix(CONSOLE_PREFIX)) if is_console else None
+        if record is not None and record.issuers is not None:
+            return list(dict.fromkeys([*found, *record.issuers]))
+        if record is not None:  # earlier releases did not say what kind of account the creator was
+            creator = record.created_by
+            prefix = CONSOLE_PREFIX if find_account(connection, creator) else ""
+            found += {creator, f"{prefix}{creator}"}.difference(found)
+    return found
+
+
+def _are_related(connection: sa.Connection, request: ApprovalRequest, approver: str) -> bool:
+    """Return whether one person may hold the credentials of both the requester and the approver.
+
+    A server administrator creates the accounts of many people, and is trusted not to keep them.
+    """
+    is_console = request.form is not None
+    requester = f"{CONSOLE_PREFIX}{request.who}" if is_console else request.who
+    theirs = list_issuers(connection, approver)
+    shared = set(theirs).intersection(list_issuers(connection, requester))
+    is_issuer = any(key.removeprefix(CONSOLE_PREFIX) == request.who for key in theirs)
+    return is_issuer or any(key.startswith(CONSOLE_PREFIX) for key in shared)
 
 
 def list_admin_actions(
@@ -171,7 +272,8 @@ def list_admin_actions(
 def list_approval_requests(engine: sa.Engine, now: datetime) -> Sequence[ApprovalRequest]:
     """Return the pending approval requests, oldest first."""
     with transaction(engine) as connection:
-        return list_pending_approvals(connection, since=now - APPROVAL_LIFETIME)
+        pending = list_pending_approvals(connection, since=now - APPROVAL_LIFETIME)
+    return [request for request in pending if request.used_at is None]
 
 
 def list_recent_approval_requests(engine: sa.Engine, now: datetime) -> Sequence[ApprovalRequest]:
@@ -201,18 +303,73 @@ def set_roles(
     """Set an account's roles and return the resulting roles.
 
     If ``keep`` is true, the roles are added to the existing ones instead of replacing them. An
-    account that is left without roles is removed.
+    account that is left without roles is removed. New roles go to the console account of that name
+    alone if it is limited to a province, was created in the console, or is changed there.
 
     Raises:
         AxisError: ``admin.unknown``: the account to remove has no roles.
         AxisError: ``admin.first``: the first account must be an administrator.
-        AxisError: ``admin.last``: no administrator would be left.
+        AxisError: ``admin.last``: no national administrator would be left.
+        AxisError: ``admin.ambiguous-name``: an operating system account has the name too.
     """
     with transaction(engine) as connection:
-        if keep:
-            roles = {*roles, *list_account_roles(connection).get(account, ())}
-        replace_roles(connection, account, roles, by=by, now=now)
+        before = list_account_roles(connection)
+        name = account.removeprefix(CONSOLE_PREFIX)
+        console_key, old = f"{CONSOLE_PREFIX}{name}", list_console_roles(before, name)
+        roles = {*roles, *(old if keep else ())}
+        check_role_change(before, name, roles)
+        on_server = set(before.get(name, ()))
+        if name != account or _is_console_only(connection, name, has_server_roles=bool(on_server)):
+            on_server &= roles
+            is_on_server = name == account and get_acting_console_account() is None
+            if is_on_server and roles - old and has_os_account(name):
+                raise AxisError("admin.ambiguous-name", account=name)
+        else:
+            on_server = roles - set(before.get(console_key, ()))
+        review_change(connection, *_describe_role_change(name, old, roles))
+        save_account_roles(connection, name, on_server, by=by, now=now)
+        save_account_roles(connection, console_key, roles - on_server, by=by, now=now)
+        if not any(_is_national(connection, key) for key in _list_administrators(connection)):
+            raise AxisError("admin.last" if before else "admin.first", account=name)
     return roles
+
+
+def _list_administrators(connection: sa.Connection) -> list[str]:
+    roles = list_account_roles(connection)
+    return [key for key in roles if AdminRole.ADMINISTRATOR in roles[key]]
+
+
+def _is_national(connection: sa.Connection, account: str) -> bool:
+    """Return whether an account is on the server, or in the console without a province."""
+    if not account.startswith(CONSOLE_PREFIX):
+        return True
+    record = find_account(connection, account.removeprefix(CONSOLE_PREFIX))
+    return record is not None and record.office_id is None and record.removed_at is None
+
+
+def _is_console_only(connection: sa.Connection, name: str, *, has_server_roles: bool) -> bool:
+    record = find_account(connection, name)
+    if record is None or record.removed_at is not None:
+        return False
+    is_from_console = any(key.startswith(CONSOLE_PREFIX) for key in record.issuers or ())
+    is_limited = record.office_id is not None or is_from_console
+    return get_acting_console_account() is not None or (is_limited and not has_server_roles)
+
+
+def _describe_role_change(
+    name: str, old: set[AdminRole], new: set[AdminRole]
+) -> Iterator[RightChange]:
+    for command, roles, vi, en in (
+        ("admin add", new - old, "được cấp quyền", "gets the roles"),
+        ("admin remove", old - new, "bị thu hồi quyền", "loses the roles"),
+    ):
+        if named := ", ".join(sorted(roles)):
+            yield RightChange(
+                commands=(command, "admin role"),
+                text=(f"{name} {vi}: {named}.", f"{name} {en}: {named}."),
+                key=f"{name} {named}",
+                is_national=True,
+            )
 
 
 def replace_roles(
@@ -230,20 +387,11 @@ def check_role_change(
     before: Mapping[str, Collection[AdminRole]], account: str, roles: Collection[AdminRole]
 ) -> None:
     """Check that an account's roles may be replaced. See :func:`set_roles` for the errors."""
-    if not roles and account not in before:
+    if not roles and not list_console_roles(before, account):
         raise AxisError("admin.unknown", account=account)
-    after = {**before, account: roles}
+    after = {**before, f"{CONSOLE_PREFIX}{account}": (), account: roles}
     if not any(AdminRole.ADMINISTRATOR in have for have in after.values()):
         raise AxisError("admin.last" if before else "admin.first", account=account)
-
-
-def _consume_approval(
-    connection: sa.Connection, invocation: AdminCommand, now: datetime
-) -> ApprovalRequest | None:
-    request = lock_approval_request(connection, invocation.digest, since=now - APPROVAL_LIFETIME)
-    if request is not None and request.approved:
-        mark_approval_used(connection, request.id, now=now)
-    return request
 
 
 def _request_approval(
@@ -258,6 +406,8 @@ def _request_approval(
         arguments=invocation.arguments,
         digest=invocation.digest,
         why=invocation.why,
+        preview=invocation.preview,
+        form=(invocation.form or {}) if invocation.is_console else None,
     )
     insert_approval_request(connection, request)
     return request
@@ -289,6 +439,7 @@ def _record_admin_action(
         arguments=invocation.arguments,
         why=invocation.why,
         approved_by=request.answered_by if request else None,
+        is_console=invocation.is_console,
     )
     insert_admin_action(connection, action)
     append_ledger_entries(connection, [sealer.seal(build_admin_action_entry(action))])

@@ -10,7 +10,7 @@ import hashlib
 import secrets
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass
-from datetime import datetime
+from datetime import UTC, datetime
 from enum import StrEnum
 from typing import Final
 
@@ -18,9 +18,10 @@ import sqlalchemy as sa
 
 from axis.directory.scope import require_province
 from axis.errors import AxisError
-from axis.services.accounts.admin_actions import replace_roles
+from axis.services.accounts.admin_actions import list_issuers
 from axis.services.accounts.errors import PasswordWeakError, SigninDeniedError
 from axis.services.accounts.openid import OpenIDIdentity
+from axis.services.accounts.os_account import get_os_account
 from axis.services.accounts.passwords import (
     MIN_PASSWORD_LENGTH,
     find_totp_step,
@@ -30,12 +31,14 @@ from axis.services.accounts.passwords import (
     verify_password,
 )
 from axis.store import console
-from axis.store.administrators import list_account_roles
+from axis.store.administrators import close_console_requests, list_account_roles, save_account_roles
 from axis.store.console import AccountRecord
 from axis.store.directory import load_directory
 from axis.store.engine import transaction
+from axis.store.review import get_acting_console_account, get_acting_scope, review_change
 from axis.trust.access.sealing import decrypt_secret, encrypt_secret
-from axis.trust.roles import AdminRole
+from axis.trust.effects import RightChange
+from axis.trust.roles import CONSOLE_PREFIX, AdminRole, list_console_roles
 
 MAX_NAME_LENGTH: Final = 64
 _SECRET_OWNER: Final = "console"  # noqa: S105
@@ -53,6 +56,14 @@ class ConsoleAccountKind(StrEnum):
 _DEFAULT_ROLES: Final = {
     ConsoleAccountKind.OPERATOR: AdminRole.OPERATOR,
     ConsoleAccountKind.REGISTRAR: AdminRole.REGISTRAR,
+}
+_ACTION_TEXTS: Final = {
+    "add": ("Tài khoản {} ({}) được tạo.", "The account {} ({}) is created."),
+    "reset": (
+        "Tài khoản {} ({}) được cấp mật khẩu mới.",
+        "The account {} ({}) gets a new password.",
+    ),
+    "remove": ("Tài khoản {} ({}) bị xóa.", "The account {} ({}) is removed."),
 }
 
 
@@ -81,26 +92,37 @@ def add_account(
     Without a key to encrypt them, the account has no credentials and can sign in only through the
     OpenID provider. A viewer sees the documents of the office with the code ``office``. Any
     other account can be limited to the province with the code ``province``. If roles are in use, an
-    operator or registrar account also gets the role of that name.
+    operator or registrar account also gets the role of that name, for the console only.
 
     Raises:
         OfficeUnknownError: no office has this code now.
         AxisError: ``signin.not-a-province``: the office is not a province.
         AxisError: ``signin.account-taken``: there is an account of this name.
     """
+    if not name.isprintable() or not 0 < len(name) <= MAX_NAME_LENGTH or name != name.strip():
+        raise AxisError("signin.bad-name", limit=MAX_NAME_LENGTH)
     with transaction(engine) as connection:
         office_id = None
         if office is not None:
             office_id = load_directory(connection).require_office(office, now).office_id
         elif province is not None:
             office_id = require_province(load_directory(connection), province, now).office_id
+        all_roles, role = list_account_roles(connection), _DEFAULT_ROLES.get(kind)
+        known = console.find_account(connection, name)
+        # A province must not take over the name, and with it the roles, of a role holder.
+        has_roles = get_acting_scope() is not None and list_console_roles(all_roles, name) - {role}
+        if has_roles or name.startswith(CONSOLE_PREFIX) or (known and known.removed_at is None):
+            raise AxisError("signin.account-taken", name=name)
+        if get_acting_scope() is not None and name in all_roles:
+            raise AxisError("signin.account-taken", name=name)
+        roles = list_console_roles(all_roles, name) | ({role} if role and all_roles else set())
+        _review(connection, "add", name, kind, office_id, roles)
         account = create_openid_account(connection, name, kind, office_id=office_id, by=by, now=now)
         credentials = _renew_credentials(connection, account, key) if key is not None else None
-        all_roles = list_account_roles(connection)
-        role = _DEFAULT_ROLES.get(kind)
-        if all_roles and role is not None and role not in all_roles.get(name, ()):
-            roles = {*all_roles.get(name, ()), role}
-            replace_roles(connection, name, roles, by=by, now=now)
+        console.update_account(connection, name, issuers=_list_issuers(connection, by))
+        if roles:
+            own = roles.difference(all_roles.get(name, ()))
+            save_account_roles(connection, f"{CONSOLE_PREFIX}{name}", own, by=by, now=now)
     return credentials
 
 
@@ -149,14 +171,25 @@ def list_accounts(engine: sa.Engine) -> Sequence[AccountRecord]:
         return console.select_accounts(connection)
 
 
-def reset_account(engine: sa.Engine, name: str, *, key: bytes) -> AccountCredentials:
+def reset_account(
+    engine: sa.Engine, name: str, *, key: bytes, by: str | None = None
+) -> AccountCredentials:
     """Give an account a new password and authenticator secret, and end its sessions.
 
     Raises:
         AxisError: ``signin.account-unknown``: no account has this name.
     """
     with transaction(engine) as connection:
-        credentials = _renew_credentials(connection, _require_account(connection, name), key)
+        account = _require_account(connection, name)
+        roles = list_console_roles(list_account_roles(connection), name)
+        _review(connection, "reset", name, account.kind, account.office_id, roles)
+        issuers = _list_issuers(connection, by or get_os_account())
+        if get_acting_console_account() == name:  # its former issuers may be the ones who act
+            issuers = issuers[1:]
+        credentials = _renew_credentials(connection, account, key)
+        console.update_account(connection, name, issuers=issuers)
+        if get_acting_console_account() != name:  # its former holder may have made them
+            close_console_requests(connection, name, datetime.now(UTC))
         console.delete_account_sessions(connection, name)
     return credentials
 
@@ -170,6 +203,9 @@ def close_account(engine: sa.Engine, name: str, *, by: str, now: datetime) -> No
         AxisError: ``signin.account-unknown``: no account has this name.
     """
     with transaction(engine) as connection:
+        account = _require_account(connection, name)
+        _review(connection, "remove", name, account.kind, account.office_id, set())
+        close_console_requests(connection, name, now)
         without = {"password": None, "totp": None}
         if not console.update_account(connection, name, removed_at=now, removed_by=by, **without):
             raise AxisError("signin.account-unknown", name=name)
@@ -266,6 +302,38 @@ def change_password(
 def hash_session_secret(secret: str) -> bytes:
     """Return the SHA-256 hash under which a session secret is stored."""
     return hashlib.sha256(secret.encode()).digest()
+
+
+def _list_issuers(connection: sa.Connection, by: str) -> list[str]:
+    acting = get_acting_console_account()
+    return list_issuers(connection, f"{CONSOLE_PREFIX}{acting}" if acting else by)
+
+
+def _review(
+    connection: sa.Connection,
+    action: str,
+    name: str,
+    kind: str,
+    office_id: str | None,
+    roles: set[AdminRole],
+) -> None:
+    """Submit a change of an account to the guard.
+
+    Whoever issues an account's credentials can use its roles. A province's account may therefore do
+    that only for roles that it has itself, or that come with the account's kind.
+    """
+    own = list_console_roles(list_account_roles(connection), get_acting_console_account() or "")
+    usual = {AdminRole.READER, _DEFAULT_ROLES.get(ConsoleAccountKind(kind)), *own}
+    details = ", ".join([str(kind), *sorted(roles - {kind})])
+    vi, en = _ACTION_TEXTS[action]
+    right = RightChange(
+        commands=(f"console account {action}",),
+        text=(vi.format(name, details), en.format(name, details)),
+        key=f"{name} {details}",
+        office_ids=(office_id,) if office_id else (),
+        is_national=office_id is None or not roles <= usual,
+    )
+    review_change(connection, right)
 
 
 def _require_account(

@@ -22,3 +22,17 @@ def get_os_account() -> str:
         return pwd.getpwuid(uid).pw_name
     except KeyError:
         return f"uid {uid}"
+
+
+def has_os_account(name: str) -> bool:
+    """Return whether this machine is known to have an account with a name."""
+    if name == get_os_account():
+        return True
+    if os.name != "posix":
+        return False
+    import pwd
+
+    try:
+        return bool(pwd.getpwnam(name))
+    except (KeyError, ValueError):
+        return False

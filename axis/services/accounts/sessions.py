@@ -17,6 +17,7 @@ from typing import Final
 import sqlalchemy as sa
 
 from axis.errors import AxisError
+from axis.services.accounts.admin_actions import list_issuers
 from axis.services.accounts.console_accounts import ConsoleAccountKind, hash_session_secret
 from axis.services.accounts.errors import SessionExpiredError
 from axis.store.console import (
@@ -28,6 +29,7 @@ from axis.store.console import (
     touch_session,
 )
 from axis.store.engine import open_read_connection, transaction
+from axis.trust.roles import CONSOLE_PREFIX
 
 #: How often the last use of a session is stored.
 SESSION_TOUCH_INTERVAL: Final = timedelta(minutes=1)
@@ -50,6 +52,8 @@ class ConsoleUser:
     office_id: str | None
     must_change: bool
     secret: str  #: the session secret
+    #: for a viewer, the provinces whose accounts have issued its credentials
+    issuing_province_ids: tuple[str, ...] = ()
 
     @property
     def province_id(self) -> str | None:
@@ -88,6 +92,10 @@ def authenticate_session(
     with open_read_connection(engine) as connection:
         session = find_session(connection, hash_session_secret(secret))
         account = find_account(connection, session.account) if session else None
+        is_viewer = account is not None and account.kind == ConsoleAccountKind.VIEWER
+        provinces = (
+            _list_issuing_provinces(connection, account.name) if account and is_viewer else ()
+        )
     if session is None or account is None or account.removed_at is not None:
         raise SessionExpiredError
     if now - session.seen_at > terms.idle or now - session.created_at > terms.whole:
@@ -101,7 +109,15 @@ def authenticate_session(
         office_id=account.office_id,
         must_change=account.must_change,
         secret=secret,
+        issuing_province_ids=provinces,
     )
+
+
+def _list_issuing_provinces(connection: sa.Connection, name: str) -> tuple[str, ...]:
+    issuers = list_issuers(connection, f"{CONSOLE_PREFIX}{name}")[1:]
+    names = (key.removeprefix(CONSOLE_PREFIX) for key in issuers if key.startswith(CONSOLE_PREFIX))
+    accounts = filter(None, (find_account(connection, key) for key in names))
+    return tuple({account.office_id for account in accounts if account.office_id})
 
 
 def sign_out(engine: sa.Engine, secret: str) -> None:

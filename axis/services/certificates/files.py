@@ -20,7 +20,10 @@ from axis.formats.reading import read_table, read_table_file
 from axis.formats.spelling import fold_diacritics
 from axis.services.certificates.registry import register_certificate
 from axis.services.offices.queries import load_current_directory
+from axis.store.engine import transaction
+from axis.store.review import review_change
 from axis.trust.certificates import Certificate, parse_leaf_certificates
+from axis.trust.effects import RightChange
 
 #: Extensions of certificate files. A folder may contain other files, such as keys.
 _CERTIFICATE_SUFFIXES: Final = frozenset(
@@ -94,6 +97,9 @@ def register_certificates(
         DatabaseUnavailableError: the database cannot be reached.
     """
     directory = load_current_directory(engine) if len(certificates) > 1 else None
+    if directory is not None:  # an approval is for all of them
+        with transaction(engine) as connection:
+            review_change(connection, *filter(None, map(_describe_candidate, certificates)))
     for found in certificates:
         try:
             if isinstance(found.certificate, AxisError):
@@ -113,6 +119,18 @@ def register_certificates(
             yield CertificateImportResult(found=found, error=error)
         else:
             yield CertificateImportResult(found=found, is_new=is_new, is_bound=is_bound)
+
+
+def _describe_candidate(found: CertificateCandidate) -> RightChange | None:
+    if isinstance(certificate := found.certificate, AxisError):
+        return None
+    named = f"{certificate.subject} → {found.office or '–'}."
+    return RightChange(
+        commands=("cert register",),
+        text=(f"Đăng ký chứng thư số: {named}", f"A certificate is registered: {named}"),
+        key=f"{certificate.sha256.hex()} {found.office}",
+        is_national=True,
+    )
 
 
 def _iter_certificate_files(

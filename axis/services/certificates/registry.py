@@ -8,20 +8,27 @@ from __future__ import annotations
 
 import hashlib
 from collections.abc import Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from datetime import datetime
-from typing import Literal
+from typing import Any, Literal
 
 import sqlalchemy as sa
 
+from axis import VIETNAM_TIMEZONE
+from axis.directory.scope import ProvinceScope
 from axis.directory.snapshot import Directory
+from axis.directory.values import Office
 from axis.errors import AxisError, FaultCategory
 from axis.services.certificates.trust_source import TrustSource
 from axis.services.installation.cache import CachedValue
 from axis.store import trust
+from axis.store.access import mark_client_certificate_revoked, select_client_certificates
 from axis.store.directory import load_directory
+from axis.store.directory_changes import open_directory_for_change
 from axis.store.engine import transaction
-from axis.trust.certificates import Certificate, parse_der_certificate
+from axis.store.review import get_acting_scope, review_change
+from axis.trust.certificates import Certificate, get_common_name, parse_der_certificate
+from axis.trust.effects import RightChange
 from axis.trust.file_problems import find_file_problems
 from axis.trust.links import parse_path_certificate
 from axis.trust.path import check_key_usage, get_path_validator
@@ -45,19 +52,88 @@ def register_certificate(
 
     Raises:
         AxisError: ``certificate.key-usage``: it is a CA certificate, or not for signing documents.
+        AxisError: ``certificate.period-reversed``, ``certificate.retired``: it cannot be assigned.
         OfficeUnknownError: no office has this code now; nothing was registered.
     """
     check_key_usage(parse_path_certificate(certificate.x509))
+    start = valid_from or now
+    if valid_to is not None and valid_to <= start:
+        since, until = (f"{t.astimezone(VIETNAM_TIMEZONE):%d/%m/%Y}" for t in (start, valid_to))
+        raise AxisError("certificate.period-reversed", since=since, until=until)
     with transaction(engine) as connection:
+        holder = office and (directory or load_directory(connection)).require_office(office, now)
+        if holder:
+            right = plan_signing_right(connection, certificate, holder, (start, valid_to))
+            review_change(connection, right)
+        else:
+            text = ("Chứng thư số {} được đăng ký.", "The certificate {} is registered.")
+            review_change(connection, _build_right("register", certificate, text, is_national=True))
         is_new = trust.insert_certificate(connection, certificate, at=now)
-        is_bound = office is not None and trust.insert_certificate_binding(
-            connection,
-            certificate.sha256,
-            (directory or load_directory(connection)).require_office(office, now).office_id,
-            valid_from=valid_from or now,
-            valid_to=valid_to,
+        if not holder:
+            return is_new, False
+        return is_new, trust.insert_certificate_binding(
+            connection, certificate.sha256, holder.office_id, valid_from=start, valid_to=valid_to
         )
-    return is_new, is_bound
+
+
+def plan_signing_right(
+    connection: sa.Connection,
+    certificate: Certificate,
+    office: Office,
+    period: tuple[datetime, datetime | None],
+) -> RightChange:
+    """Return the effect of letting a certificate sign for an office.
+
+    Raises:
+        AxisError: ``certificate.retired``: it has been revoked on the axis.
+    """
+    known = trust.find_registered_certificate(connection, certificate.sha256)
+    if known is not None:
+        require_unrevoked(known)
+    named, (start, end) = f"{office.name} ({office.code})", period
+    text = (
+        f"{named} được ký bằng chứng thư số {{}}.",
+        f"{named} may sign with the certificate {{}}.",
+    )
+    right = _build_right(
+        "register",
+        certificate,
+        text,
+        office_ids=(office.office_id,),
+        subject=certificate.subject if known and known.bindings else "",
+        period=(start, min(filter(None, (end, max(certificate.not_after, start))))),
+    )
+    return replace(right, key=f"{right.key} {end}")
+
+
+def require_unrevoked(certificate: RegisteredCertificate) -> None:
+    """Refuse a certificate that was revoked on the axis, because a revocation is final."""
+    if certificate.revoked_at is not None:
+        raise AxisError("certificate.retired", subject=get_common_name(certificate.subject))
+
+
+def list_certificate_users(
+    connection: sa.Connection, certificate: RegisteredCertificate, now: datetime
+) -> tuple[tuple[str, ...], tuple[str, ...]]:
+    """Return the offices that sign with a certificate, and the systems that log in with it."""
+    offices = {b.office_id for b in certificate.bindings if b.valid_to is None or b.valid_to > now}
+    systems = {
+        client.system_id
+        for client in select_client_certificates(connection)
+        if client.sha256 == certificate.sha256 and client.term.holds(now)
+    }
+    return tuple(sorted(offices)), tuple(sorted(systems))
+
+
+def _build_right(
+    action: str,
+    certificate: Certificate | RegisteredCertificate,
+    text: tuple[str, str],
+    **scope: Any,
+) -> RightChange:
+    vi, en = (certificate.subject.join(each.rsplit("{}", 1)) for each in text)
+    key, commands = certificate.sha256.hex(), (f"cert {action}",)
+    return RightChange(commands=commands, text=(vi, en), key=key, **scope)
 
 
 def list_certificates(
@@ -112,11 +188,44 @@ def revoke_certificate(
     """Revoke a certificate and return its fingerprint and whether its status changed.
 
     Packages signed with it are refused from now on. Packages that were already accepted stay
-    accepted.
+    accepted. An account that is limited to a province ends only that province's use of it.
     """
     with transaction(engine) as connection:
-        sha256 = trust.find_certificate_by_prefix(connection, digest).sha256
+        certificate = trust.find_certificate_by_prefix(connection, digest)
+        sha256, scope = certificate.sha256, get_acting_scope()
+        if scope is not None:
+            return sha256, _end_use_in_province(connection, certificate, scope, now)
+        offices, systems = list_certificate_users(connection, certificate, now)
+        text = ("Chứng thư số {} bị thu hồi.", "The certificate {} is revoked.")
+        users = {"office_ids": offices, "system_ids": systems}
+        review_change(
+            connection, _build_right("revoke", certificate, text, is_national=True, **users)
+        )
         return sha256, trust.mark_certificate_revoked(connection, sha256, at=now, reason=reason)
+
+
+def _end_use_in_province(
+    connection: sa.Connection,
+    certificate: RegisteredCertificate,
+    scope: ProvinceScope,
+    now: datetime,
+) -> bool:
+    all_offices, all_systems = list_certificate_users(connection, certificate, now)
+    owned = scope.list_owned_systems(open_directory_for_change(connection, None, dry_run=False))
+    offices = tuple(key for key in all_offices if key in scope)
+    systems = tuple(key for key in all_systems if key in owned)
+    if not (offices or systems):
+        raise AxisError("certificate.not-found", digest=certificate.sha256.hex()[:12])
+    text = (
+        f"Các cơ quan và hệ thống của {scope.province.name} thôi dùng chứng thư số {{}}.",
+        f"The offices and systems of {scope.province.name} stop using the certificate {{}}.",
+    )
+    users = {"office_ids": offices, "system_ids": systems, "period": (now, certificate.not_after)}
+    review_change(connection, _build_right("revoke", certificate, text, **users))
+    for system_id in systems:
+        mark_client_certificate_revoked(connection, certificate.sha256, system_id, at=now)
+    trust.end_certificate_bindings(connection, certificate.sha256, offices, at=now)
+    return True
 
 
 @dataclass(frozen=True, slots=True)

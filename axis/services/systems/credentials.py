@@ -7,13 +7,15 @@ after ``[access] overlap_days``. APIs refuse a revoked credential within a secon
 from __future__ import annotations
 
 import secrets
-from collections.abc import Mapping
+from collections.abc import Collection, Mapping
+from dataclasses import replace
 from datetime import datetime, timedelta
 from typing import Final, NamedTuple
 
 import sqlalchemy as sa
 
 from axis.errors import AxisError
+from axis.services.certificates.registry import list_certificate_users, require_unrevoked
 from axis.services.installation.key_files import read_key_file
 from axis.settings import Settings
 from axis.store import access
@@ -21,6 +23,7 @@ from axis.store.directory import select_directory_version
 from axis.store.engine import open_read_connection, transaction
 from axis.store.enrollment import lock_enrollment_by_token
 from axis.store.errors import DatabaseUnavailableError
+from axis.store.review import review_change
 from axis.store.systems import has_system, list_system_states
 from axis.store.trust import find_certificate_by_prefix, select_registry_version
 from axis.trust.access.credentials import CredentialSnapshot
@@ -33,9 +36,18 @@ from axis.trust.access.values import (
     SharedSecret,
     StoredToken,
 )
+from axis.trust.effects import RightChange
 
 #: While the database is unavailable, credentials that were read before are valid for this long.
 MAX_CREDENTIAL_CACHE_AGE_S: Final = 30.0
+_ACTION_TEXTS: Final = {
+    "token new": ("Hệ thống {} được cấp mã truy cập {}", "The system {} gets an access token {}"),
+    "token revoke": ("Hệ thống {} mất mã truy cập {}", "The system {} loses the access token {}"),
+    "secret new": ("Hệ thống {} được cấp khóa bí mật {}", "The system {} gets a shared secret {}"),
+    "secret revoke": ("Hệ thống {} mất khóa bí mật {}", "The system {} loses the shared secret {}"),
+    "certificate bind": ("Hệ thống {} xác thực bằng {}", "The system {} authenticates with {}"),
+    "certificate release": ("Hệ thống {} thôi dùng {}", "The system {} stops using {}"),
+}
 
 
 class SystemCredentials(NamedTuple):
@@ -106,6 +118,7 @@ def issue_token(
     )
     with transaction(engine) as connection:
         _require_system(connection, system_id)
+        review_change(connection, *_describe_issue("token", system_id, scopes, rotate=rotate))
         if rotate:
             overlap = timedelta(days=settings.access.overlap_days)
             access.revoke_system_tokens(connection, system_id, at=now + overlap)
@@ -132,6 +145,10 @@ def revoke_token(engine: sa.Engine, token_id: str, now: datetime) -> bool:
         AxisError: ``access.unknown``: there is no such token.
     """
     with transaction(engine) as connection:
+        if (token := access.find_token(connection, token_id)) is not None:
+            review_change(
+                connection, describe_credential("token revoke", token.system_id, token_id)
+            )
         has_changed = access.mark_token_revoked(connection, token_id, at=now)
         enrollment = lock_enrollment_by_token(connection, token_id) if has_changed else None
         if enrollment is not None and enrollment.token_id:
@@ -172,6 +189,7 @@ def add_shared_secret(
     )
     with transaction(engine) as connection:
         _require_system(connection, system_id)
+        review_change(connection, *_describe_issue("secret", system_id, (), rotate=rotate))
         if rotate:
             overlap = timedelta(days=settings.access.overlap_days)
             access.revoke_system_secrets(connection, system_id, at=now + overlap)
@@ -195,6 +213,10 @@ def revoke_secret(engine: sa.Engine, secret_id: str, now: datetime) -> bool:
         AxisError: ``access.unknown``: there is no such secret.
     """
     with transaction(engine) as connection:
+        for secret in access.select_secrets(connection, system_id=None):
+            if secret.id == secret_id:
+                right = describe_credential("secret revoke", secret.system_id, secret_id)
+                review_change(connection, right)
         return access.mark_secret_revoked(connection, secret_id, at=now)
 
 
@@ -216,10 +238,25 @@ def bind_client_certificate(
     Raises:
         AxisError: ``system.unknown``: there is no such system.
         AxisError: ``certificate.not-found``: the prefix matches no certificate, or several.
+        AxisError: ``certificate.retired``: it has been revoked on the axis.
     """
     with transaction(engine) as connection:
         _require_system(connection, system_id)
         certificate = find_certificate_by_prefix(connection, digest)
+        require_unrevoked(certificate)
+        _, systems = list_certificate_users(connection, certificate, now)
+        right = describe_credential("certificate bind", system_id, certificate.subject, scopes)
+        review_change(
+            connection,
+            replace(
+                right,
+                key=f"{right.key} {certificate.sha256.hex()} {systems}",
+                # Only a national account registers a certificate without an office.
+                is_national=right.is_national or not certificate.bindings,
+                other_system_ids=systems,
+                subject=certificate.subject,
+            ),
+        )
         expires_at = now + timedelta(days=days) if days else certificate.not_after
         bound = ClientCertificate(
             sha256=certificate.sha256,
@@ -251,7 +288,9 @@ def release_client_certificate(
         AxisError: ``certificate.not-found``: the prefix matches no certificate, or several.
     """
     with transaction(engine) as connection:
-        sha256 = find_certificate_by_prefix(connection, digest).sha256
+        certificate = find_certificate_by_prefix(connection, digest)
+        sha256, subject = certificate.sha256, certificate.subject
+        review_change(connection, describe_credential("certificate release", system_id, subject))
         return sha256, access.mark_client_certificate_revoked(connection, sha256, system_id, at=now)
 
 
@@ -262,6 +301,28 @@ def list_credential_uses(engine: sa.Engine, system_id: str) -> Mapping[str, date
     """
     with transaction(engine) as connection:
         return access.select_credential_uses(connection, system_id)
+
+
+def describe_credential(
+    action: str, system_id: str, name: str = "", scopes: Collection[AccessScope] = ()
+) -> RightChange:
+    """Return the effect of an action on a system's credential, such as ``token new``."""
+    details = f"{name} ({', '.join(sorted(scopes))})".strip() if scopes else name
+    vi, en = (text.format(system_id, details).rstrip() + "." for text in _ACTION_TEXTS[action])
+    return RightChange(
+        commands=(f"system {action}",),
+        text=(vi, en),
+        key=f"{system_id} {details}",
+        system_ids=(system_id,),
+        is_national=AccessScope.STATISTICS in scopes,  # it covers all provinces
+    )
+
+
+def _describe_issue(
+    kind: str, system_id: str, scopes: Collection[AccessScope], *, rotate: bool
+) -> list[RightChange]:
+    ended = [describe_credential(f"{kind} revoke", system_id, "(*)")] if rotate else []
+    return [describe_credential(f"{kind} new", system_id, scopes=scopes), *ended]
 
 
 def _require_system(connection: sa.Connection, system_id: str) -> None:

@@ -10,7 +10,7 @@ from axis.store.tables.base import METADATA, DigestType, JsonType, UtcTimestamp,
 ADMINISTRATOR = sa.Table(
     "administrator",
     METADATA,
-    sa.Column("account", sa.String(255), primary_key=True),  # an account of the operating system
+    sa.Column("account", sa.String(255), primary_key=True),  # of the system, or console:NAME
     sa.Column("role", sa.String(16), primary_key=True),
     sa.Column("given_at", UtcTimestamp, primary_key=True),
     sa.Column("given_by", sa.String(255), nullable=False),
@@ -30,6 +30,7 @@ ADMIN_ACT = sa.Table(
     sa.Column("arguments", JsonType, nullable=False),
     sa.Column("why", sa.Text),
     sa.Column("approved_by", sa.String(255)),
+    sa.Column("is_console", sa.Boolean),  # null if an earlier release has recorded it
     sa.Index("ix_admin_act_at", "at"),
 )
 
@@ -49,6 +50,9 @@ ADMIN_REQUEST = sa.Table(
     sa.Column("answered_by", sa.String(255)),
     sa.Column("approved", sa.Boolean),
     sa.Column("used_at", UtcTimestamp),  # an approval can be used once
+    sa.Column("preview", JsonType),  # what the approver is shown, by language
+    sa.Column("form", JsonType),  # the console form that the approval carries out
+    sa.Column("carried_out_at", UtcTimestamp),
     sa.Index("ix_admin_request_digest", "digest"),
 )
 

@@ -5,7 +5,7 @@ from __future__ import annotations
 import sqlalchemy as sa
 from sqlalchemy.dialects import postgresql
 
-from axis.store.tables.base import METADATA, DigestType, UtcTimestamp
+from axis.store.tables.base import METADATA, DigestType, JsonType, UtcTimestamp
 
 #: One row for each account; a removed account stays, without its secrets.
 CONSOLE_ACCOUNT = sa.Table(
@@ -24,6 +24,7 @@ CONSOLE_ACCOUNT = sa.Table(
     sa.Column("removed_by", sa.String(255)),
     sa.Column("openid_issuer", sa.Text),  # with the subject, the identity of the first sign-in
     sa.Column("openid_subject", sa.Text),
+    sa.Column("issuers", JsonType),  # everyone who may know its credentials; null: ``created_by``
 )
 
 #: One row for each browser that is signed in; only a digest of the secret is stored.

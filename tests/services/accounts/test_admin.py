@@ -144,7 +144,8 @@ def test_two_persons_do_it_once_and_neither_alone(with_two_persons: CommandLine)
         "nam",
         "hoa",
     )
-    assert with_two_persons.refusal("nam", *words).code == "admin.approval-needed"
+    with_two_persons.done("nam", *words)  # it changes nothing now, so it needs no approval
+    assert with_two_persons.acts()[0].approved_by is None
 
 
 def test_a_refused_or_unknown_request_cannot_be_approved(with_two_persons: CommandLine) -> None:
@@ -178,6 +179,7 @@ def test_an_approval_covers_the_secrets_that_are_not_recorded(
     with_two_persons.done("hoa", "admin", "role", "nam", "registrar", "keeper")
     with_two_persons.done("hoa", "admin", "approve", asked("add", "h49"))
     with_two_persons.done("nam", "system", "add", "h49")
+    write_key_file(tmp_path / "access.key", b"k" * 32)
     file = tmp_path / "secret"
     file.write_text("mat-khau-2026")
     of_file = ("secret", "new", "h49", "--file", str(file))

@@ -131,8 +131,8 @@ def test_with_administrators_only_they_create_accounts(
     run("console", "account", "add", "nam", "--role", "operator")
     run("console", "account", "add", "lan", "--role", "auditor")
     with transaction(sqlite_engine) as connection:
-        assert set(list_account_roles(connection)["nam"]) == {AdminRole.OPERATOR}
-        assert "lan" not in list_account_roles(connection)
+        assert set(list_account_roles(connection)["console:nam"]) == {AdminRole.OPERATOR}
+        assert list_account_roles(connection).keys() == {"root-hoa", "console:nam"}
     commands = [act["command"] for act in run("admin", "acts")]
     assert commands.count("console account add") == 2
     monkeypatch.setattr("axis.services.accounts.os_account.get_os_account", lambda: "somebody")
@@ -146,7 +146,7 @@ def test_a_viewer_needs_an_office_and_the_others_none(run: Any) -> None:
     for words in (["--role", "viewer"], ["--role", "auditor", "--office", "H14"]):
         with pytest.raises(SystemExit):
             run("console", "account", "add", "minh", *words)
-    with pytest.raises(SystemExit):
+    with pytest.raises(AxisError, match=r"^signin\.bad-name:"):
         run("console", "account", "add", " ", "--role", "auditor")
 
 

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 from collections.abc import Iterable, Sequence
 from dataclasses import asdict, dataclass
 
@@ -10,6 +11,7 @@ import tomli_w
 from cryptography import x509
 from cryptography.hazmat.primitives.serialization import Encoding
 
+from axis.errors import AxisError
 from axis.services.certificates.trust_source import open_trust_folder
 from axis.services.ledger.checkpoints import get_latest_log
 from axis.services.ledger.signing import load_log_signer
@@ -41,7 +43,10 @@ def prepare_enrollment_bundle(
 
     Raises:
         AxisError: the ledger has no log yet, or its key or a trust file cannot be read.
+        AxisError: ``enrollment.bad-url``: ``url`` is not an HTTP or HTTPS address.
     """
+    if not re.fullmatch(r"https?://[^\s/@]+(/\S*)?", url):
+        raise AxisError("enrollment.bad-url", url=url.rpartition("@")[2][:200])
     material = open_trust_folder(settings).current()
     return EnrollmentBundle(
         url=url,

@@ -16,8 +16,17 @@ from typing import NamedTuple
 
 import sqlalchemy as sa
 
-from axis.directory.values import ReceiveMethod
+from axis.directory.snapshot import Directory
+from axis.directory.systems import (
+    NewSystem,
+    SystemChangePlan,
+    plan_new_system,
+    plan_office_assignment,
+)
+from axis.directory.values import Office, ReceiveMethod
 from axis.errors import AxisError
+from axis.services.certificates.registry import plan_signing_right
+from axis.services.systems.credentials import describe_credential
 from axis.services.systems.enrollment.checks import (
     check_enrollment_offer,
     check_enrollment_office,
@@ -28,9 +37,8 @@ from axis.services.systems.enrollment.request import (
     generate_enrollment_code,
     parse_enrollment_code,
 )
-from axis.services.systems.registry import assign_offices
 from axis.store.access import find_token, insert_token, mark_token_revoked
-from axis.store.directory import load_directory
+from axis.store.directory_changes import insert_directory_change, open_directory_for_change
 from axis.store.engine import transaction
 from axis.store.enrollment import (
     EnrollmentRecord,
@@ -39,11 +47,12 @@ from axis.store.enrollment import (
     save_enrollment,
     select_enrollments,
 )
-from axis.store.systems import has_system, insert_connected_system
+from axis.store.review import review_change
 from axis.store.trust import insert_certificate, insert_certificate_binding
 from axis.trust.access.tokens import GeneratedToken, derive_token_id, generate_token
 from axis.trust.access.values import DEFAULT_SCOPES, CredentialValidity, StoredToken
 from axis.trust.certificates import Certificate, parse_der_certificate
+from axis.trust.effects import RightChange
 
 
 class IssuedCredentials(NamedTuple):
@@ -71,7 +80,13 @@ def offer_enrollment(
     """
     code = generate_enrollment_code()
     with transaction(engine) as connection:
-        office = check_enrollment_offer(load_directory(connection), office_code, system_id, now)
+        directory = open_directory_for_change(connection, None, dry_run=False)
+        office = check_enrollment_offer(directory, office_code, system_id, now)
+        text = (
+            f"{office.name} ({office.code}) được đăng ký kết nối qua hệ thống {system_id}.",
+            f"{office.name} ({office.code}) may enroll with the system {system_id}.",
+        )
+        review_change(connection, _describe_step("new", text, office.office_id, system_id))
         insert_enrollment(
             connection,
             EnrollmentRecord(
@@ -223,13 +238,22 @@ def approve_enrollment(
         AxisError: ``enrollment.system``: its system acts for another office.
         OfficeUnknownError: the office no longer exists, or its code has passed to another one.
     """
-    # 1. Approve. From here the agent can collect its certificate and token.
     with transaction(engine) as connection:
         enrollment = lock_enrollment(connection, enrollment_id)
         if enrollment is None:
             raise AxisError("enrollment.unknown")
         certificate = check_enrollment_request(enrollment, fingerprint, certify)
-        office, acts_for = check_enrollment_office(load_directory(connection), enrollment, now)
+        directory = open_directory_for_change(connection, None, dry_run=False)
+        office, acts_for = check_enrollment_office(directory, enrollment, now)
+        plan = None if acts_for else _plan_connection(directory, enrollment, office, now)
+        signing = plan_signing_right(connection, certificate, office, (now, None))
+        review_change(
+            connection,
+            # ``certify`` may issue another certificate for the same key after an approval.
+            replace(signing, key=f"{fingerprint.strip().lower()} {certificate.subject}"),
+            describe_credential("token new", enrollment.system_id),
+            change=plan.change if plan else None,
+        )
         insert_certificate(connection, certificate, at=now)
         insert_certificate_binding(connection, certificate.sha256, office.office_id, valid_from=now)
         enrollment = replace(
@@ -240,29 +264,40 @@ def approve_enrollment(
             decided_by=by,
         )
         save_enrollment(connection, enrollment)
-        is_new = not has_system(connection, enrollment.system_id)
-    # 2. Connect its system. Until then its deliveries are held; after a crash here, an operator
-    # connects it (axis system add, axis system assign).
-    if is_new:
-        insert_connected_system(
-            engine,
-            enrollment.system_id,
-            [enrollment.office_code],
-            name=office.name,
-            receives_by=ReceiveMethod.POLL,
-            by=by,
-            at=now,
-        )
-    elif not acts_for:
-        assign_offices(
-            engine,
-            enrollment.system_id,
-            [enrollment.office_code],
-            start=None,
-            by=by,
-            now=now,
-        )
+        if plan is not None and plan.change:
+            facts = plan.summary()
+            insert_directory_change(
+                connection, plan.change, kind="system", by=by, at=now, facts=facts
+            )
     return enrollment
+
+
+def _plan_connection(
+    directory: Directory, enrollment: EnrollmentRecord, office: Office, now: datetime
+) -> SystemChangePlan:
+    system_id, codes = enrollment.system_id, [enrollment.office_code]
+    if directory.get_system(system_id) is not None:
+        return plan_office_assignment(directory, system_id, codes, start=None, now=now)
+    new = NewSystem(
+        system_id=system_id,
+        name=office.name,
+        receives_by=ReceiveMethod.POLL,
+        connected=True,
+        codes=codes,
+    )
+    return plan_new_system(directory, new, now)
+
+
+def _describe_step(
+    action: str, text: tuple[str, str], office_id: str | None, system_id: str | None
+) -> RightChange:
+    return RightChange(
+        commands=(f"enrollment {action}",),
+        text=text,
+        key=system_id or "",
+        office_ids=(office_id,) if office_id else (),
+        system_ids=(system_id,) if system_id else (),
+    )
 
 
 def reject_enrollment(
@@ -279,6 +314,14 @@ def reject_enrollment(
         found = lock_enrollment(connection, enrollment_id)
         if found is None:
             raise AxisError("enrollment.unknown")
+        text = (
+            f"Đăng ký kết nối của {found.office_code} bị từ chối.",
+            f"The enrollment of {found.office_code} is rejected.",
+        )
+        rights = [_describe_step("reject", text, found.office_id, None)]
+        if found.token_id is not None:
+            rights.append(describe_credential("token revoke", found.system_id, found.token_id))
+        review_change(connection, *rights)
         for token_id in (found.token_id, found.former_token_id):
             if token_id is not None:
                 mark_token_revoked(connection, token_id, at=now)

@@ -1,0 +1,180 @@
+"""Authorize an action by its effect: within the account's province, and approved if necessary.
+
+The services submit each planned change in the transaction that writes it. The guard computes the
+effect on the locked directory, so nothing can change between the check and the write.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterator, Sequence
+from contextlib import contextmanager, suppress
+from dataclasses import dataclass, replace
+from datetime import UTC, datetime
+from typing import Final
+
+import sqlalchemy as sa
+
+from axis.directory.change import DirectoryChange
+from axis.directory.scope import ProvinceScope, build_province_scope
+from axis.directory.snapshot import Directory
+from axis.errors import AxisError
+from axis.ledger.entry import EntrySealer
+from axis.services.accounts.admin_actions import (
+    AdminCommand,
+    authorize_command,
+    begin_admin_action,
+    record_if_approved,
+)
+from axis.store.directory import load_directory, refresh_directory
+from axis.store.directory_changes import lock_directory
+from axis.store.directory_groups import load_office_groups
+from axis.store.review import ACTIVE_GUARD
+from axis.trust.effect_texts import describe_effect
+from axis.trust.effects import ChangeEffect, RightChange
+from axis.trust.roles import requires_approval, requires_second_approval
+
+#: The commands and command groups that submit all of their changes to the guard.
+REVIEWED_COMMANDS: Final = (
+    *("office", "group", "cert", "enrollment", "console account", "admin"),
+    *("system add", "system assign", "system set"),
+    *("system token", "system secret", "system certificate"),
+)
+
+
+class _InterruptedError(Exception):
+    """Ends an action before its first write. No service or command handles it."""
+
+    def __init__(self, effect: ChangeEffect) -> None:
+        super().__init__("the action was interrupted before its first change")
+        self.effect = effect
+
+
+@dataclass(slots=True, kw_only=True)
+class EffectGuard:
+    """Computes the effect of each change, and refuses it if it leaves the account's province."""
+
+    scope: ProvinceScope | None = None
+    snapshot: Directory | None = None
+    console_account: str | None = None
+    now: datetime | None = None
+    may_commit: bool = False
+    #: called with each effect that is within the scope; it raises to refuse the change
+    accept: Callable[[sa.Connection, ChangeEffect], None] = lambda *_: None
+
+    def review(
+        self,
+        connection: sa.Connection,
+        change: DirectoryChange | None,
+        rights: Sequence[RightChange],
+    ) -> None:
+        """Return if a change may be written, and raise otherwise."""
+        version, now = lock_directory(connection), self.now or datetime.now(UTC)
+        directory = self.snapshot = (
+            refresh_directory(connection, self.snapshot)
+            if self.snapshot
+            else load_directory(connection, version=version)
+        )
+        effect = ChangeEffect(
+            directory=directory, now=now, change=change or DirectoryChange(), rights=rights
+        )
+        if self.scope is not None:
+            scope = build_province_scope(directory, self.scope.province.office_id, now)
+            replace(effect, groups=load_office_groups(connection)).require_within(scope)
+        self.accept(connection, effect)
+        self.may_commit = True
+
+    def rehearse(self, action: Callable[[], object]) -> ChangeEffect | None:
+        """Return the effect of an action without changing anything, or None if it has none."""
+
+        def interrupt(_connection: sa.Connection, effect: ChangeEffect) -> None:
+            raise _InterruptedError(effect)
+
+        try:
+            with replace(self, may_commit=False, accept=interrupt).activate():
+                action()
+        except _InterruptedError as interruption:
+            return interruption.effect
+        return None
+
+    @contextmanager
+    def expect(self, digest: bytes) -> Iterator[None]:
+        """Let a block make the change with the given effect. For a province, nothing else commits.
+
+        Raises:
+            AxisError: ``admin.request-lapsed``: the effect is another one by now.
+        """
+        pending = [digest]
+
+        def compare(_connection: sa.Connection, effect: ChangeEffect) -> None:
+            if pending and pending.pop() != effect.digest:
+                raise AxisError("admin.request-lapsed")
+
+        with replace(self, may_commit=self.scope is None, accept=compare).activate():
+            yield
+
+    @contextmanager
+    def activate(self) -> Iterator[None]:
+        """Make this the guard of all changes within a block."""
+        token = ACTIVE_GUARD.set(self)
+        try:
+            yield
+        finally:
+            ACTIVE_GUARD.reset(token)
+
+
+def is_reviewed(command: str) -> bool:
+    """Return whether a command's changes are submitted to the guard."""
+    return requires_second_approval(command, REVIEWED_COMMANDS)
+
+
+@contextmanager
+def guard_command(
+    engine: sa.Engine, sealer: EntrySealer, command: AdminCommand, rules: Sequence[str]
+) -> Iterator[None]:
+    """Authorize and record the command that a block runs. ``rules`` is ``[people] two_persons``.
+
+    If its effect may need approval, the command is recorded together with its first change.
+
+    Raises:
+        AxisError: ``admin.not-permitted`` or ``admin.approval-needed``; nothing was changed.
+    """
+    is_named = requires_approval([command.command], rules)
+    recorded: list[bool] = []  # whether each record has an approval
+    if rules and is_reviewed(command.command):
+        authorize_command(engine, command)
+    else:
+        begin_admin_action(engine, sealer, command, two_persons=is_named, now=datetime.now(UTC))
+        recorded.append(is_named)
+    if not rules:
+        yield
+        return
+
+    def accept(connection: sa.Connection, effect: ChangeEffect) -> None:
+        is_protected = is_named or requires_approval(effect.commands, rules)
+        if not recorded or (is_protected and not any(recorded)):
+            bound = replace(command, effect=effect.digest)
+            if not record_if_approved(connection, sealer, bound, is_protected, effect.now):
+                raise _InterruptedError(effect)
+            recorded.append(is_protected)
+
+    try:
+        with EffectGuard(may_commit=True, accept=accept).activate():
+            yield
+    except _InterruptedError as interruption:
+        effect = interruption.effect
+        preview = {
+            "vi": {"effect": describe_effect(effect, "vi")},
+            "en": {"effect": describe_effect(effect, "en")},
+        }
+        bound = replace(command, effect=effect.digest, preview=preview)
+        begin_admin_action(engine, sealer, bound, two_persons=True, now=effect.now)
+        raise AxisError("admin.request-lapsed") from None  # it was approved in this instant
+    except AxisError:
+        if not recorded:  # a failed attempt is on record too
+            with suppress(AxisError):
+                begin_admin_action(
+                    engine, sealer, command, two_persons=False, now=datetime.now(UTC)
+                )
+        raise
+    if not recorded:
+        begin_admin_action(engine, sealer, command, two_persons=False, now=datetime.now(UTC))
