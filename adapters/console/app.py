@@ -181,6 +181,11 @@ class ConsoleApp:
             request.scope = offices.get_province_scope(user.province_id, request.now)
             if not page.is_scoped:
                 raise AxisError("signin.other-province", province=request.scope.province.name)
+        for province_id in user.issuing_province_ids if request.path != "/signout" else ():
+            # The former province may still have a viewer's credentials.
+            scope = self._installation.offices.get_province_scope(province_id, request.now)
+            if user.office_id not in scope:
+                raise AxisError("signin.office-moved", name=user.name)
         response = page.make(request)
         if request.recorded is not None:
             request.recorded.result()  # no response without an access log entry

@@ -6,7 +6,6 @@ from datetime import datetime, timedelta
 from typing import Final
 
 from adapters.console.admin.system_access import (
-    list_shared_certificates,
     list_visible_certificates,
     normalize_fingerprint,
 )
@@ -61,7 +60,6 @@ def show_certificates(visit: ConsoleRequest) -> ConsoleResponse:
             (days, sum(now <= c.not_after < now + timedelta(days=days) for c in current))
             for days in _EXPIRY_WARNING_DAYS
         ],
-        shared=list_shared_certificates(visit, page.rows),
         holder=get_common_name,
         offices_of=list_offices,
     )

@@ -10,6 +10,7 @@ import io
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, replace
 from datetime import timedelta
+from hashlib import sha256
 from typing import Final
 from uuid import UUID, uuid4
 
@@ -40,6 +41,7 @@ from axis.errors import AxisError, Refusal
 from axis.formats.writing import BYTE_ORDER_MARK, write_csv
 from axis.services.accounts.admin_actions import AdminCommand, authorize_command, begin_admin_action
 from axis.services.accounts.console_accounts import ConsoleAccountKind
+from axis.services.attachments.inspection.quarantine import list_findings
 from axis.services.deliveries.actions import apply_operator_action
 from axis.services.deliveries.contacts import OfficeBacklog, list_office_backlogs
 from axis.services.deliveries.stuck import (
@@ -54,7 +56,7 @@ from axis.services.deliveries.summary import summarize_all_deliveries
 from axis.services.deliveries.totals import DeliveryGrouping
 from axis.services.search.trace.timeline import BUSINESS_STATUS_LABELS
 from axis.services.search.trace.waiting import DeliveryExplanation
-from axis.trust.roles import REQUIRED_ROLES, requires_second_approval
+from axis.trust.roles import REQUIRED_ROLES, requires_approval
 
 #: The default page size, the maximum that can be selected on a page, and the maximum per action.
 DELIVERIES_PER_PAGE: Final = 100
@@ -202,10 +204,12 @@ def show_action_preview(visit: ConsoleRequest) -> ConsoleResponse:
     visit.log_access(delivery_ids=visit.get_uuids("id", most=MAX_SELECTED_DELIVERIES))
     cause = {**DELIVERY_CAUSES, **WAITING_CAUSES}.get(visit.text("cause"))
     name = make_office_lookup_by_code(get_current_directory(visit), visit.now)
+    shown = {match.delivery.package_id for match in selection.deliveries[:_MAX_GROUPS]}
     return render_page(
         visit,
         "preview.html",
         rows=_build_delivery_rows(visit, selection.deliveries[:_MAX_GROUPS], {}),
+        findings=list_findings(visit.installation.engine, shown),
         deaf=_list_polling_system_names(visit, action_request, selection),
         contacts=visit.link("/stuck/contacts", **get_filter_fields(visit)),
         count=len(selection.deliveries),
@@ -265,8 +269,8 @@ def handle_operator_action(visit: ConsoleRequest) -> ConsoleResponse:
         installation.engine,
         installation.sealer,
         admin_command,
-        two_persons=requires_second_approval(
-            admin_command.command, installation.settings.people.two_persons
+        two_persons=requires_approval(
+            [admin_command.command], installation.settings.people.two_persons
         ),
         now=visit.now,
     )
@@ -402,6 +406,9 @@ def _build_authorization_request(
         command=command,
         arguments=arguments,
         why=order.why,
+        # A filter selects other deliveries as time passes.
+        effect=sha256(b"".join(sorted(key.bytes for key in selection.ids))).digest(),
+        is_console=True,
     )
 
 

@@ -21,7 +21,7 @@ from adapters.console.response import ConsoleResponse
 from axis.directory.scope import require_province
 from axis.directory.values import Office
 from axis.errors import AxisError
-from axis.services.accounts.admin_actions import check_role_change, list_roles, set_roles
+from axis.services.accounts.admin_actions import list_roles, set_roles
 from axis.services.accounts.console_accounts import (
     MAX_NAME_LENGTH,
     AccountCredentials,
@@ -32,7 +32,7 @@ from axis.services.accounts.console_accounts import (
     reset_account,
 )
 from axis.services.accounts.passwords import build_totp_uri
-from axis.trust.roles import AdminRole
+from axis.trust.roles import AdminRole, list_console_roles
 
 if TYPE_CHECKING:
     from axis.store.console import AccountRecord
@@ -61,6 +61,7 @@ def show_accounts(request: ConsoleRequest) -> ConsoleResponse:
         "admin/accounts.html",
         accounts=list_visible_accounts(request),
         roles=list_roles(request.installation.engine),
+        roles_of=list_console_roles,
         kinds=ConsoleAccountKind,
         role_labels=ROLE_LABELS,
         office_of=make_office_lookup_by_id(get_current_directory(request), request.now),
@@ -72,10 +73,6 @@ def _prepare_add(request: ConsoleRequest, given: FormInput) -> ActionPlan:
     kind = ConsoleAccountKind(given["kind"])
     is_viewer = kind is ConsoleAccountKind.VIEWER
     office = _find_account_office(request, given["office"], is_viewer=is_viewer)
-    # Roles belong to a name, so a province must not take over the name of a role holder.
-    has_roles = request.scope is not None and name in list_roles(engine)
-    if has_roles or any(account.name == name for account in list_accounts(engine)):
-        raise AxisError("signin.account-taken", name=name)
 
     def apply() -> ActionResult:
         code = office.code if office else None
@@ -121,7 +118,9 @@ def _prepare_reset(request: ConsoleRequest, given: FormInput) -> ActionPlan:
 
     def apply() -> ActionResult:
         key = request.installation.read_access_key()
-        credentials = reset_account(request.installation.engine, name, key=key)
+        credentials = reset_account(
+            request.installation.engine, name, key=key, by=request.person.name
+        )
         message = say(f"Đã cấp lại mật khẩu cho {name}.", f"The account {name} was reset.")
         return _build_result(request, message, credentials)
 
@@ -151,7 +150,6 @@ def _prepare_roles(request: ConsoleRequest, given: FormInput) -> ActionPlan:
     say, engine, name = request.say, request.installation.engine, given["account"]
     roles = [AdminRole(role) for role in given.split("roles")]
     before = list_roles(engine)
-    check_role_change(before, name, roles)
 
     def apply() -> ActionResult:
         set_roles(engine, name, roles, by=request.person.name, now=request.now)
@@ -170,7 +168,7 @@ def _prepare_roles(request: ConsoleRequest, given: FormInput) -> ActionPlan:
         facts=[
             (label, ", ".join(say(*ROLE_LABELS[role]) for role in sorted(shown)) or "–")
             for label, shown in (
-                (say("Quyền hiện tại", "Current roles"), before.get(name, ())),
+                (say("Quyền hiện tại", "Current roles"), list_console_roles(before, name)),
                 (say("Quyền mới", "New roles"), roles),
             )
         ],
@@ -208,7 +206,7 @@ def _build_result(
 
 
 _NAME_LABEL: Final = ("Tên đăng nhập", "Username")
-_NAME_FIELD: Final = FormField("name", _NAME_LABEL, max_length=MAX_NAME_LENGTH)
+_NAME_FIELD: Final = FormField("name", _NAME_LABEL)
 _ACCOUNT_FIELD: Final = FormField("account", _NAME_LABEL, max_length=MAX_NAME_LENGTH)
 _OFFICE_FIELD: Final = FormField(
     "office",
@@ -232,6 +230,7 @@ FORMS: Final = (
     AdminForm(
         path="/admin/account/add",
         command="console account add",
+        has_secrets=True,
         section=SECTION,
         title=("Thêm tài khoản", "Add an account"),
         description=(
@@ -269,6 +268,7 @@ FORMS: Final = (
     AdminForm(
         path="/admin/account/reset",
         command="console account reset",
+        has_secrets=True,
         section=SECTION,
         title=("Cấp lại mật khẩu", "Reset an account"),
         description=(
@@ -301,12 +301,12 @@ FORMS: Final = (
         title=("Phân quyền", "Set roles"),
         description=(
             (
-                "Quyền được áp dụng cho tài khoản trên trang quản trị và cho tài khoản hệ điều "
-                "hành cùng tên trên máy chủ."
+                "Quyền được cấp cho tài khoản trên trang quản trị có tên này. Nếu không có, quyền "
+                "được cấp cho tài khoản hệ điều hành cùng tên trên máy chủ."
             ),
             (
-                "Roles apply to the console account, and to the server's operating system account "
-                "of the same name."
+                "The roles go to the console account of this name. If there is none, they go to "
+                "the server's operating system account."
             ),
         ),
         fields=(

@@ -6,16 +6,19 @@ from collections.abc import Sequence
 from typing import TYPE_CHECKING, Final
 
 from adapters.console.admin.accounts import list_visible_accounts
+from adapters.console.admin.actions import build_command, carry_out_approved, plan_requested_action
 from adapters.console.admin.forms import AdminForm
 from adapters.console.render import render_page
 from adapters.console.request import ConsoleRequest
 from adapters.console.response import ConsoleResponse, redirect
 from axis.errors import AxisError
 from axis.services.accounts.admin_actions import (
+    authorize_command,
     decide_approval_request,
     list_admin_actions,
     list_recent_approval_requests,
 )
+from axis.services.accounts.os_account import has_os_account
 
 if TYPE_CHECKING:
     from axis.store.administrators import AdminAction, ApprovalRequest
@@ -29,7 +32,8 @@ def list_visible_requests(request: ConsoleRequest) -> list[ApprovalRequest]:
     if request.scope is None:
         return list(recent)
     since = {account.name: account.created_at for account in list_visible_accounts(request)}
-    return [item for item in recent if item.who in since and item.at >= since[item.who]]
+    own = (item for item in recent if item.form is not None)  # the others come from the server
+    return [item for item in own if item.who in since and item.at >= since[item.who]]
 
 
 def show_approvals(forms: Sequence[AdminForm], request: ConsoleRequest) -> ConsoleResponse:
@@ -44,13 +48,20 @@ def show_approvals(forms: Sequence[AdminForm], request: ConsoleRequest) -> Conso
 
 
 def handle_approval_decision(request: ConsoleRequest) -> ConsoleResponse:
-    """Approve or refuse another user's request."""
+    """Refuse another user's request, or approve it and carry it out if its input is stored."""
+    from adapters.console.admin.index import ADMIN_FORMS  # that module imports this one
+
     request_id, why = request.get_path_uuid("request_id"), request.text("why", most=500)
-    if all(item.id != request_id for item in list_visible_requests(request)):
+    pending = next((item for item in list_visible_requests(request) if item.id == request_id), None)
+    if pending is None or pending.approved is not None:
         raise AxisError("admin.request-unknown", request=str(request_id))
     is_approved = request.get_choice("decision", ("approve", "refuse")) == "approve"
     if not is_approved and not why:
         raise AxisError("console.field-required", field=request.say("Lý do", "Reason"))
+    path = (pending.form or {}).get("path") if is_approved else None
+    form = next((form for form in ADMIN_FORMS if form.path == path), None)
+    authorize_command(request.installation.engine, build_command(request, pending.command, {}))
+    action = plan_requested_action(request, form, pending) if form else None
     decide_approval_request(
         request.installation.engine,
         request.installation.sealer,
@@ -59,8 +70,12 @@ def handle_approval_decision(request: ConsoleRequest) -> ConsoleResponse:
         who=request.person.name,
         why=why or None,
         now=request.now,
+        is_console=True,
     )
-    return redirect(request.link("/admin/approvals", done="approved" if is_approved else "refused"))
+    if action is not None:
+        carry_out_approved(action)
+    done = "carried-out" if action else "approved" if is_approved else "refused"
+    return redirect(request.link("/admin/approvals", done=done))
 
 
 def show_actions(forms: Sequence[AdminForm], request: ConsoleRequest) -> ConsoleResponse:
@@ -77,6 +92,10 @@ def show_actions(forms: Sequence[AdminForm], request: ConsoleRequest) -> Console
         for action in list_admin_actions(
             engine, who=who, command=None, since=since, limit=_ACTIONS_SHOWN
         )
+        # An account on the server may have the same name.
+        if who is None
+        or action.is_console
+        or (action.is_console is None and not has_os_account(who))
     ]
     actions.sort(key=lambda action: action.at, reverse=True)
     shown = [(action, _find_form(forms, action)) for action in actions[:_ACTIONS_SHOWN]]

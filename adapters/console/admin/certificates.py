@@ -15,18 +15,17 @@ from adapters.console.admin.forms import (
     FormInput,
 )
 from adapters.console.admin.system_access import (
-    list_all_certificates,
-    require_managed_certificate,
-    require_unshared_certificate,
+    require_visible_certificate,
 )
 from adapters.console.admin.system_fields import OFFICE_FIELD, get_day_start, require_own_office
 from adapters.console.naming import get_current_directory, make_office_lookup_by_id
 from adapters.console.render import format_date
 from adapters.console.request import ConsoleRequest, UploadedFile
-from axis.errors import AxisError, Refusal
+from axis.errors import Refusal
 from axis.services.certificates.registry import (
     CertificatePathChecker,
     register_certificate,
+    require_unrevoked,
     revoke_certificate,
 )
 from axis.trust.certificates import (
@@ -36,6 +35,7 @@ from axis.trust.certificates import (
     parse_leaf_certificate,
     refuse_private_keys,
 )
+from axis.trust.effects import list_named_offices
 from axis.trust.links import parse_path_certificate
 from axis.trust.path import check_key_usage
 from axis.trust.registry import RegisteredCertificate
@@ -92,10 +92,6 @@ def preview_registration(
     """
     say, installation = request.say, request.installation
     check_key_usage(parse_path_certificate(certificate.x509))
-    for known in list_all_certificates(request):
-        if known.sha256 == certificate.sha256:
-            require_unshared_certificate(request, known)
-            require_unrevoked_certificate(known)
     status = CertificatePathChecker(installation.trust, now=request.now).check_path(certificate.der)
     warnings: list[Refusal | str] = []
     if status.error is not None:
@@ -117,24 +113,23 @@ def preview_registration(
     return [*describe_certificate(request, certificate), chain], warnings
 
 
-def require_unrevoked_certificate(certificate: RegisteredCertificate) -> None:
-    """Refuse a certificate that was revoked on the axis, because a revocation is final."""
-    if certificate.revoked_at is not None:
-        raise AxisError("console.certificate-revoked", subject=get_common_name(certificate.subject))
-
-
 def _prepare_register(request: ConsoleRequest, given: FormInput) -> ActionPlan:
     say, now = request.say, request.now
     office = require_own_office(request, given["office"])
     certificate = parse_der_certificate(given.files["file"].content)
     start, last_day = get_day_start(given.get_date("since")), get_day_start(given.get_date("until"))
     end = last_day + timedelta(days=1) if last_day else None
-    if end is not None and end <= (start or now):
-        reason = f"≥ {format_date(start or now)}"
-        raise AxisError("console.field-invalid", field=say(*_UNTIL_FIELD.label), reason=reason)
     facts, warnings = preview_registration(request, certificate)
     period = f"{format_date(start or now)} – {format_date(last_day or certificate.not_after)}"
     named = format_office(office)
+    in_subject = list_named_offices(get_current_directory(request), certificate.subject)
+    if in_subject and office.office_id not in in_subject:
+        warnings.append(
+            say(
+                "Chủ thể của chứng thư số ghi mã của một cơ quan khác.",
+                "The certificate's subject contains the code of another office.",
+            )
+        )
 
     def apply() -> ActionResult:
         register_certificate(
@@ -170,10 +165,11 @@ def _prepare_register(request: ConsoleRequest, given: FormInput) -> ActionPlan:
 
 def _prepare_revoke(request: ConsoleRequest, given: FormInput) -> ActionPlan:
     say, now = request.say, request.now
-    certificate = require_managed_certificate(request, given["digest"])
-    require_unrevoked_certificate(certificate)
+    certificate = require_visible_certificate(request, given["digest"])
+    require_unrevoked(certificate)
     office_of = make_office_lookup_by_id(get_current_directory(request), now)
-    offices = sorted({office_of(binding.office_id) for binding in certificate.bindings})
+    bound = {binding.office_id for binding in certificate.bindings}
+    offices = sorted(map(office_of, bound & request.scope.office_ids if request.scope else bound))
 
     def apply() -> ActionResult:
         engine = request.installation.engine
@@ -182,7 +178,11 @@ def _prepare_revoke(request: ConsoleRequest, given: FormInput) -> ActionPlan:
             "/admin/certificate/register", office=offices[0].code if len(offices) == 1 else None
         )
         return ActionResult(
-            message=say("Đã thu hồi chứng thư số.", "The certificate was revoked."),
+            message=say("Đã thu hồi chứng thư số.", "The certificate was revoked.")
+            if request.scope is None
+            else say(
+                "Tỉnh đã thôi dùng chứng thư số.", "The province no longer uses the certificate."
+            ),
             links=[
                 (say("Đăng ký chứng thư số thay thế", "Register a replacement"), register),
                 _build_list_link(request),
@@ -195,12 +195,18 @@ def _prepare_revoke(request: ConsoleRequest, given: FormInput) -> ActionPlan:
         summary=say(
             "Trục sẽ từ chối mọi chữ ký mới và mọi kết nối dùng chứng thư số này.",
             "The axis will refuse all new signatures and connections that use this certificate.",
+        )
+        if request.scope is None
+        else say(
+            "Các cơ quan và hệ thống của tỉnh sẽ không dùng được chứng thư số này nữa.",
+            "The province's offices and systems will no longer be able to use this certificate.",
         ),
         facts=[
             (say("Cơ quan", "Offices"), shown or "–"),
             *describe_certificate(request, certificate),
         ],
-        warnings=[say("Không thể hoàn tác thao tác này.", "This action cannot be undone.")],
+        warnings=[say("Không thể hoàn tác thao tác này.", "This action cannot be undone.")]
+        * (request.scope is None),
     )
 
 

@@ -9,7 +9,6 @@ from typing import Final
 from adapters.console.admin.certificates import (
     DIGEST_FIELD,
     describe_certificate,
-    require_unrevoked_certificate,
 )
 from adapters.console.admin.forms import (
     ActionPlan,
@@ -20,10 +19,10 @@ from adapters.console.admin.forms import (
     FormInput,
 )
 from adapters.console.admin.system_access import (
-    build_scope_error,
+    list_visible_systems,
     normalize_fingerprint,
-    require_managed_certificate,
-    require_managed_system,
+    require_visible_certificate,
+    require_visible_system,
 )
 from adapters.console.admin.system_fields import SYSTEM_FIELD, build_system_link, format_system
 from adapters.console.labels import LabelPair
@@ -52,8 +51,8 @@ _SECRET_LABEL: Final = ("Khóa bí mật dùng chung", "Shared secret")
 
 def _prepare_token(request: ConsoleRequest, given: FormInput) -> ActionPlan:
     say, installation = request.say, request.installation
-    system = require_managed_system(request, given["system_id"])
-    scopes = _read_scopes(request, given)
+    system = require_visible_system(request, given["system_id"])
+    scopes = _read_scopes(given)
     days = given.get_number("days") or installation.settings.access.token_days
 
     def apply() -> ActionResult:
@@ -87,7 +86,7 @@ def _prepare_token(request: ConsoleRequest, given: FormInput) -> ActionPlan:
 
 def _prepare_secret(request: ConsoleRequest, given: FormInput) -> ActionPlan:
     say, installation = request.say, request.installation
-    system, days = require_managed_system(request, given["system_id"]), given.get_number("days")
+    system, days = require_visible_system(request, given["system_id"]), given.get_number("days")
     existing = given["secret"].encode()
     if existing:
         require_strong_secret(existing)
@@ -125,7 +124,7 @@ def _prepare_secret(request: ConsoleRequest, given: FormInput) -> ActionPlan:
 
 def _prepare_revocation(request: ConsoleRequest, given: FormInput) -> ActionPlan:
     say, engine = request.say, request.installation.engine
-    system = require_managed_system(request, given["system_id"])
+    system = require_visible_system(request, given["system_id"])
     kind = "token" if "token_id" in given.values else "secret"
     list_known = credentials.list_tokens if kind == "token" else credentials.list_secrets
     revoke = credentials.revoke_token if kind == "token" else credentials.revoke_secret
@@ -157,10 +156,9 @@ def _prepare_revocation(request: ConsoleRequest, given: FormInput) -> ActionPlan
 
 def _prepare_bind(request: ConsoleRequest, given: FormInput) -> ActionPlan:
     say, engine, now = request.say, request.installation.engine, request.now
-    system = require_managed_system(request, given["system_id"])
-    certificate = require_managed_certificate(request, given["digest"])
-    require_unrevoked_certificate(certificate)
-    scopes, days = _read_scopes(request, given), given.get_number("days")
+    system = require_visible_system(request, given["system_id"])
+    certificate = require_visible_certificate(request, given["digest"])
+    scopes, days = _read_scopes(given), given.get_number("days")
     users = {
         client.system_id
         for client in credentials.list_client_certificates(engine, None)
@@ -192,14 +190,16 @@ def _prepare_bind(request: ConsoleRequest, given: FormInput) -> ActionPlan:
                 f"Hệ thống {other} sẽ không xác thực được bằng chứng thư số này nữa.",
                 f"The system {other} will no longer authenticate with this certificate.",
             )
-            for other in sorted(users - {system.system_id})
+            for other in sorted(
+                users.intersection(list_visible_systems(request)) - {system.system_id}
+            )
         ],
     )
 
 
 def _prepare_release(request: ConsoleRequest, given: FormInput) -> ActionPlan:
     say, engine = request.say, request.installation.engine
-    system = require_managed_system(request, given["system_id"])
+    system = require_visible_system(request, given["system_id"])
     prefix = normalize_fingerprint(given["digest"])
     bound = credentials.list_client_certificates(engine, system.system_id)
     found = {item.sha256.hex() for item in bound if item.sha256.hex().startswith(prefix)}
@@ -219,11 +219,8 @@ def _prepare_release(request: ConsoleRequest, given: FormInput) -> ActionPlan:
     return ActionPlan(apply=apply, summary=summary, facts=[("SHA-256", digest)])
 
 
-def _read_scopes(request: ConsoleRequest, given: FormInput) -> frozenset[AccessScope]:
-    scopes = frozenset(map(AccessScope, given.split("scopes"))) or DEFAULT_SCOPES
-    if request.scope is not None and AccessScope.STATISTICS in scopes:  # it covers all provinces
-        raise build_scope_error(request.scope)
-    return scopes
+def _read_scopes(given: FormInput) -> frozenset[AccessScope]:
+    return frozenset(map(AccessScope, given.split("scopes"))) or DEFAULT_SCOPES
 
 
 def _describe_scopes(request: ConsoleRequest, scopes: frozenset[AccessScope]) -> tuple[str, str]:
@@ -261,7 +258,7 @@ def _list_next_steps(request: ConsoleRequest, system: System) -> list[tuple[str,
 
 def _build_days_field(vi: str, en: str) -> FormField:
     label = ("Thời hạn (ngày)", "Validity in days")
-    return FormField("days", label, FieldKind.NUMBER, required=False, help=(vi, en), maximum=3650)
+    return FormField("days", label, FieldKind.NUMBER, required=False, help=(vi, en))
 
 
 _SCOPES_FIELD: Final = FormField(
@@ -295,6 +292,7 @@ FORMS: Final = (
     AdminForm(
         path="/admin/token/new",
         command="system token new",
+        has_secrets=True,
         section=SECTION,
         title=("Cấp mã truy cập", "Issue an access token"),
         description=(
@@ -327,6 +325,7 @@ FORMS: Final = (
     AdminForm(
         path="/admin/secret/new",
         command="system secret new",
+        has_secrets=True,
         section=SECTION,
         title=("Cấp khóa bí mật dùng chung", "Issue a shared secret"),
         description=(

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import re
 from typing import TYPE_CHECKING, Final
 
 from adapters.console.admin.certificates import (
@@ -22,7 +21,6 @@ from adapters.console.admin.forms import (
 from adapters.console.admin.system_access import (
     list_managed_systems,
     list_visible_enrollments,
-    require_managed_system,
     require_unreserved_id,
 )
 from adapters.console.admin.system_fields import (
@@ -68,7 +66,6 @@ _STATES: Final = {
     "over": ("ended", ("đã hết hạn", "expired")),
 }
 _DEFAULT_DAYS: Final = 7
-_URL_PATTERN: Final = re.compile(r"https?://[^\s/@]+(/\S*)?")
 
 
 def show_enrollments(request: ConsoleRequest) -> ConsoleResponse:
@@ -146,11 +143,8 @@ def _prepare_new(request: ConsoleRequest, given: FormInput) -> ActionPlan:
 def _read_url(request: ConsoleRequest, given: FormInput) -> str:
     """Return the address that is written into the bundle. The axis never contacts it."""
     url = given["url"] or request.installation.settings.gateway.url
-    label = request.say(*_URL_FIELD.label)
     if not url:
-        raise AxisError("console.field-required", field=label)
-    if not _URL_PATTERN.fullmatch(url):
-        raise AxisError("console.field-invalid", field=label, reason="https://…")
+        raise AxisError("console.field-required", field=request.say(*_URL_FIELD.label))
     return url
 
 
@@ -215,8 +209,6 @@ def _prepare_approve(request: ConsoleRequest, given: FormInput) -> ActionPlan:
 def _prepare_reject(request: ConsoleRequest, given: FormInput) -> ActionPlan:
     say, now = request.say, request.now
     enrollment = _require_enrollment(request, given["enrollment_id"])
-    if enrollment.token_id is not None:
-        require_managed_system(request, enrollment.system_id)
     named = make_office_lookup_by_code(get_current_directory(request), now)(enrollment.office_code)
 
     def apply() -> ActionResult:
@@ -313,6 +305,7 @@ FORMS: Final = (
     AdminForm(
         path="/admin/enrollment/new",
         command="enrollment new",
+        has_secrets=True,
         section=SECTION,
         title=("Tạo gói đăng ký kết nối", "Create an enrollment"),
         description=(
@@ -329,7 +322,6 @@ FORMS: Final = (
                     "Để trống để tạo mã hệ thống từ mã định danh của cơ quan.",
                     "Leave this empty to derive the id from the office code.",
                 ),
-                max_length=64,
             ),
             _URL_FIELD,
             FormField(

@@ -14,6 +14,7 @@ from adapters.console.labels import LabelPair
 from adapters.console.request import ConsoleRequest, UploadedFile
 from axis.errors import Refusal
 from axis.services.accounts.console_accounts import ConsoleAccountKind
+from axis.trust.effects import ChangeEffect
 
 REGISTRARS: Final = (ConsoleAccountKind.REGISTRAR,)
 
@@ -128,6 +129,8 @@ class ActionPlan:
     warnings: Sequence[Refusal | str] = ()
     #: identifies the effect; if it differs from the preview's, the user has to confirm again
     fingerprint: str = ""
+    #: the effect, if planning has checked it already; otherwise it is found by rehearsing ``apply``
+    effect: ChangeEffect | None = None
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -135,7 +138,8 @@ class AdminForm:
     """An administrative action that is filled in, previewed and then confirmed.
 
     ``prepare`` runs for the preview and again on confirmation. It validates the input and changes
-    nothing. If ``is_scoped`` is true, it must refuse everything outside ``request.scope``.
+    nothing. If ``is_scoped`` is true, it must show nothing outside ``request.scope``. The guard in
+    the services decides what the account may change.
     """
 
     path: str  #: such as ``/admin/system/add``
@@ -151,8 +155,9 @@ class AdminForm:
     is_scoped: bool = False
     is_listed: bool = True  #: False if the form is only reached from the object's own page
     kinds: tuple[ConsoleAccountKind, ...] = REGISTRARS
-    #: further commands of the same role whose work the form does, and whose approval rules apply
-    included_commands: tuple[str, ...] = ()
+    included_commands: tuple[str, ...] = ()  #: no longer used; approval follows the effect
+    #: its input or result is secret, so only the requester carries it out
+    has_secrets: bool = False
 
     @property
     def has_files(self) -> bool:

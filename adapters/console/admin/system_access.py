@@ -11,10 +11,8 @@ from typing import TYPE_CHECKING
 
 from adapters.console.naming import get_current_directory
 from adapters.console.request import ConsoleRequest
-from axis.directory.scope import ProvinceScope
 from axis.directory.values import System
 from axis.errors import AxisError
-from axis.services.systems.credentials import list_client_certificates
 from axis.services.systems.enrollment.steps import list_enrollments
 from axis.trust.registry import RegisteredCertificate
 
@@ -27,8 +25,7 @@ def list_managed_systems(request: ConsoleRequest) -> Collection[str]:
     directory = get_current_directory(request)
     if request.scope is None:
         return directory.get_systems().keys()
-    owned = request.scope.list_owned_systems(directory)
-    return {system_id for system_id in owned if not directory.is_peer(system_id)}
+    return request.scope.list_owned_systems(directory)
 
 
 def list_visible_systems(request: ConsoleRequest) -> Collection[str]:
@@ -44,14 +41,6 @@ def require_visible_system(request: ConsoleRequest, system_id: str) -> System:
     system = get_current_directory(request).get_system(system_id)
     if system is None or system_id not in list_visible_systems(request):
         raise AxisError("system.unknown", system_id=system_id)
-    return system
-
-
-def require_managed_system(request: ConsoleRequest, system_id: str) -> System:
-    """Return a system that the account may change."""
-    system = require_visible_system(request, system_id)
-    if request.scope is not None and system_id not in list_managed_systems(request):
-        raise build_scope_error(request.scope)
     return system
 
 
@@ -80,44 +69,13 @@ def list_visible_certificates(request: ConsoleRequest) -> Sequence[RegisteredCer
     return [c for c in certificates if any(binding.office_id in scope for binding in c.bindings)]
 
 
-def list_shared_certificates(
-    request: ConsoleRequest, certificates: Sequence[RegisteredCertificate]
-) -> Collection[bytes]:
-    """Return the fingerprints of the certificates that are not the province's alone."""
-    scope = request.scope
-    if scope is None:
-        return ()
-    managed = list_managed_systems(request)
-    foreign_clients = {
-        client.sha256
-        for client in list_client_certificates(request.installation.engine, None)
-        if client.system_id not in managed and client.term.holds(request.now)
-    }
-    return {
-        certificate.sha256
-        for certificate in certificates
-        if certificate.sha256 in foreign_clients
-        or not certificate.bindings
-        or any(binding.office_id not in scope for binding in certificate.bindings)
-    }
-
-
-def require_managed_certificate(request: ConsoleRequest, digest: str) -> RegisteredCertificate:
-    """Return the certificate with a fingerprint prefix, if the account may change it."""
+def require_visible_certificate(request: ConsoleRequest, digest: str) -> RegisteredCertificate:
+    """Return the certificate with a fingerprint prefix, if the account may see it."""
     prefix = normalize_fingerprint(digest)
     found = [c for c in list_visible_certificates(request) if c.sha256.hex().startswith(prefix)]
     if not prefix or len(found) != 1:
         raise AxisError("certificate.not-found", digest=digest)
-    require_unshared_certificate(request, found[0])
     return found[0]
-
-
-def require_unshared_certificate(
-    request: ConsoleRequest, certificate: RegisteredCertificate
-) -> None:
-    """Check that nothing outside the account's province uses a registered certificate."""
-    if request.scope is not None and list_shared_certificates(request, [certificate]):
-        raise build_scope_error(request.scope)
 
 
 def normalize_fingerprint(text: str) -> str:
@@ -138,8 +96,3 @@ def _is_enrollment_visible(request: ConsoleRequest, enrollment: EnrollmentRecord
         return enrollment.office_id in request.scope
     office = get_current_directory(request).find(enrollment.office_code, enrollment.created_at)
     return office is not None and office.office_id in request.scope
-
-
-def build_scope_error(scope: ProvinceScope) -> AxisError:
-    """Return the error for a change that would affect another province."""
-    return AxisError("signin.other-province", province=scope.province.name)

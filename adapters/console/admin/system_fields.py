@@ -25,7 +25,7 @@ def suggest_systems(request: ConsoleRequest) -> list[tuple[str, str]]:
 
 SYSTEM_LABEL: Final = ("Mã hệ thống", "System id")
 OFFICE_LABEL: Final = ("Mã định danh của cơ quan", "Office code")
-SYSTEM_FIELD: Final = FormField("system_id", SYSTEM_LABEL, suggest=suggest_systems, max_length=64)
+SYSTEM_FIELD: Final = FormField("system_id", SYSTEM_LABEL, suggest=suggest_systems)
 OFFICE_FIELD: Final = build_office_field("office", OFFICE_LABEL)
 
 

@@ -16,7 +16,7 @@ from adapters.console.admin.forms import (
     SummaryTable,
 )
 from adapters.console.admin.office_fields import build_office_field
-from adapters.console.admin.system_access import require_managed_system, require_unreserved_id
+from adapters.console.admin.system_access import require_unreserved_id, require_visible_system
 from adapters.console.admin.system_fields import (
     OFFICE_LABEL,
     SYSTEM_FIELD,
@@ -108,7 +108,7 @@ def _prepare_add(request: ConsoleRequest, given: FormInput) -> ActionPlan:
 
 def _prepare_assign(request: ConsoleRequest, given: FormInput) -> ActionPlan:
     say, now = request.say, request.now
-    system = require_managed_system(request, given["system_id"])
+    system = require_visible_system(request, given["system_id"])
     system_id, below = system.system_id, bool(given["below"])
     start = get_day_start(given.get_date("from"))
     codes = _read_office_codes(request, given, is_required=True, start=start)
@@ -166,10 +166,8 @@ def _read_office_codes(
 def _preview_assignment(
     request: ConsoleRequest, system_id: str, planned: SystemChangePlan, start: datetime
 ) -> tuple[SummaryTable, list[str]]:
-    """Check an assignment's scope, and return its offices and its warnings."""
+    """Return an assignment's offices and its warnings."""
     say, directory = request.say, get_current_directory(request)
-    if request.scope is not None:
-        request.scope.require_offices(planned.office_ids)
     office_of = make_office_lookup_by_id(directory, max(start, request.now))
     former = {key: directory.get_office_system(key, start) for key in planned.office_ids}
     table = SummaryTable(
@@ -200,7 +198,7 @@ def _preview_assignment(
 
 def _prepare_change(request: ConsoleRequest, given: FormInput) -> ActionPlan:
     say = request.say
-    system = require_managed_system(request, given["system_id"])
+    system = require_visible_system(request, given["system_id"])
     system_id, name = system.system_id, given["name"] or None
     method = ReceiveMethod(given["receives_by"]) if given["receives_by"] else None
     state = SystemState(given["state"]) if given["state"] else None
@@ -292,7 +290,6 @@ FORMS: Final = (
     AdminForm(
         path="/admin/system/add",
         command="system add",
-        included_commands=("system assign",),
         section=SECTION,
         title=("Thêm hệ thống", "Add a system"),
         description=(
@@ -313,7 +310,6 @@ FORMS: Final = (
                     "Gồm chữ cái không dấu, chữ số, dấu chấm và dấu gạch, ví dụ vpubnd-h49.",
                     "Use unaccented letters, digits, dots and hyphens, for example vpubnd-h49.",
                 ),
-                max_length=64,
             ),
             _NAME_FIELD,
             replace(_OFFICES_FIELD, required=False),

@@ -3,16 +3,21 @@
 from __future__ import annotations
 
 import base64
-from collections.abc import Mapping, Sequence
+from collections.abc import Sequence
 from contextlib import suppress
-from dataclasses import replace
 from functools import partial
-from typing import Any, Final
+from typing import Final
 
 import segno
 
+from adapters.console.admin.actions import (
+    MAX_ROWS_SHOWN,
+    PlannedAction,
+    build_command,
+    collect_carried_out,
+    plan_action,
+)
 from adapters.console.admin.forms import (
-    ActionPlan,
     ActionResult,
     AdminForm,
     FieldKind,
@@ -28,11 +33,8 @@ from adapters.gateway.refusals import get_http_status
 from axis.errors import AxisError, FaultCategory, Refusal
 from axis.formats.problems import TableRefusedError
 from axis.services.accounts.admin_actions import (
-    AdminCommand,
     authorize_command,
-    begin_admin_action,
 )
-from axis.trust.roles import REQUIRED_ROLES, requires_second_approval
 
 REASON_FIELD: Final = FormField(
     "why",
@@ -43,7 +45,6 @@ REASON_FIELD: Final = FormField(
     ),
     max_length=500,
 )
-_MAX_ROWS_SHOWN: Final = 200
 
 
 def handle_admin_form(form: AdminForm, request: ConsoleRequest) -> ConsoleResponse:
@@ -57,16 +58,20 @@ def handle_admin_form(form: AdminForm, request: ConsoleRequest) -> ConsoleRespon
         return _render_form(request, form)
     try:
         given = _read_input(request, form)
-        plan = form.prepare(request, given)
+        if step == "confirm" and (approver := collect_carried_out(request, form, given)):
+            message = request.say(
+                f"{approver} đã phê duyệt và thao tác đã được thực hiện.",
+                f"{approver} has approved the request, and it has been carried out.",
+            )
+            return _render_result(request, form, ActionResult(message=message))
+        action = plan_action(request, form, given)
         if step != "confirm":
-            return _render_preview(request, form, given, plan)
-        if plan.fingerprint != request.text("plan.fingerprint"):
-            return _render_preview(request, form, given, plan, is_outdated=True)
-        if not _begin_action(request, form, given):
-            return _render_preview(request, form, given, plan, is_waiting=True)
-        result = plan.apply()
-        request.installation.offices.expire()  # the next page must show the change
-        return _render_result(request, form, result)
+            return _render_preview(action)
+        if _get_fingerprint(action) != request.text("plan.fingerprint"):
+            return _render_preview(action, is_outdated=True)
+        if not action.begin():
+            return _render_preview(action, is_waiting=True)
+        return _render_result(request, form, action.apply())
     except AxisError as error:
         if error.fault is not FaultCategory.INPUT:
             raise
@@ -74,42 +79,8 @@ def handle_admin_form(form: AdminForm, request: ConsoleRequest) -> ConsoleRespon
         return _render_form(request, form, error.refusal, problems)
 
 
-def build_command(
-    request: ConsoleRequest, command: str, arguments: Mapping[str, Any], why: str | None = None
-) -> AdminCommand:
-    """Describe an action of the signed-in user as the equivalent command."""
-    role = REQUIRED_ROLES[command]
-    return AdminCommand(
-        who=request.person.name, role=role, command=command, arguments=arguments, why=why
-    )
-
-
-def _begin_action(request: ConsoleRequest, form: AdminForm, given: FormInput) -> bool:
-    """Record the action. Return False if a second person has to approve it first."""
-    installation = request.installation
-    command = build_command(request, form.command, given.as_arguments(), given.why)
-    if secrets := given.encode_secrets():
-        command = replace(command, secrets=installation.sealer.digest(secrets))
-    two_persons = _needs_approval(request, form)
-    try:
-        begin_admin_action(
-            installation.engine,
-            installation.sealer,
-            command,
-            two_persons=two_persons,
-            now=request.now,
-        )
-    except AxisError as error:
-        if error.code != "admin.approval-needed":
-            raise
-        return False
-    return True
-
-
-def _needs_approval(request: ConsoleRequest, form: AdminForm) -> bool:
-    rules = request.installation.settings.people.two_persons
-    commands = (form.command, *form.included_commands)
-    return any(requires_second_approval(command, rules) for command in commands)
+def _get_fingerprint(action: PlannedAction) -> str:
+    return action.plan.fingerprint or action.digest.hex()
 
 
 def _read_input(request: ConsoleRequest, form: AdminForm) -> FormInput:
@@ -197,19 +168,14 @@ def _render_form(
         refusal=refusal,
         problems=problems,
         find_step=partial(find_next_step, request),
-        most=_MAX_ROWS_SHOWN,
+        most=MAX_ROWS_SHOWN,
     )
 
 
 def _render_preview(
-    request: ConsoleRequest,
-    form: AdminForm,
-    given: FormInput,
-    plan: ActionPlan,
-    *,
-    is_waiting: bool = False,
-    is_outdated: bool = False,
+    action: PlannedAction, *, is_waiting: bool = False, is_outdated: bool = False
 ) -> ConsoleResponse:
+    request, form, given, plan = action.request, action.form, action.given, action.plan
     carried = {f"{name}.carried": encode_carried_file(file) for name, file in given.files.items()}
     return render_page(
         request,
@@ -222,12 +188,13 @@ def _render_preview(
             **given.values,
             **carried,
             REASON_FIELD.name: given.why,
-            "plan.fingerprint": plan.fingerprint,
+            "plan.fingerprint": _get_fingerprint(action),
         },
-        needs_approval=_needs_approval(request, form),
+        effect=action.describe_effect(),
+        needs_approval=action.needs_approval,
         is_waiting=is_waiting,
         is_outdated=is_outdated,
-        most=_MAX_ROWS_SHOWN,
+        most=MAX_ROWS_SHOWN,
     )
 
 
@@ -247,5 +214,5 @@ def _render_result(
         result=result,
         download_url=download_url,
         qr_code_url=qr_code_url,
-        most=_MAX_ROWS_SHOWN,
+        most=MAX_ROWS_SHOWN,
     )

@@ -9,7 +9,7 @@ from typing import Final, Generic, Protocol, TypeVar
 from adapters.console.admin.forms import ActionPlan, ActionResult, SummaryTable
 from adapters.console.naming import get_current_directory
 from adapters.console.request import ConsoleRequest
-from axis.directory.change import DirectoryChange, compute_change_digest
+from axis.directory.change import DirectoryChange
 from axis.directory.change_scope import (
     find_scope_violations,
     names_foreign_office,
@@ -17,7 +17,7 @@ from axis.directory.change_scope import (
 )
 from axis.directory.codes import split_codes
 from axis.directory.errors import DirectoryRefusedError
-from axis.directory.groups import NO_GROUPS, OfficeGroups
+from axis.directory.groups import NO_GROUPS
 from axis.directory.scope import ProvinceScope, build_province_scope
 from axis.directory.snapshot import Directory
 from axis.directory.values import CodeFact, Office, to_micros
@@ -27,6 +27,7 @@ from axis.formats.reading import ParsedTable
 from axis.services.offices.changes import ChangeGuard
 from axis.services.offices.groups import load_groups
 from axis.services.offices.queries import find_office_record
+from axis.trust.effects import ChangeEffect
 
 #: The columns of office lists and reorganisation plans that name the subject of a row.
 _SUBJECT_COLUMNS: Final = ("code", "from", "to")
@@ -79,7 +80,7 @@ class PreviewedChange(Generic[P]):
             facts=facts,
             tables=tables,
             warnings=warnings,
-            fingerprint=compute_change_digest(self.plan.change, to_micros(request.now)),
+            effect=ChangeEffect(directory=self.before, now=request.now, change=self.plan.change),
         )
 
     def _require_same_directory(self, directory: Directory, _change: DirectoryChange) -> None:
@@ -110,14 +111,18 @@ def preview_change(
     groups = load_groups(request.installation.engine) if scope else NO_GROUPS
 
     def check(_directory: Directory, change: DirectoryChange) -> None:
-        if scope and get_table is None and find_scope_violations(scope, directory, groups, change):
-            raise _build_scope_error(scope)
+        if scope and get_table is None:
+            effect = ChangeEffect(
+                directory=directory, now=request.now, groups=groups, change=change
+            )
+            effect.require_within(scope)
 
     plan, _ = _call_service(
         request, service, ChangeGuard(snapshot=directory, check=check), dry_run=True
     )
     if scope is not None and get_table is not None:
-        _require_rows_in_scope(scope, directory, groups, plan.change, get_table(plan), source)
+        violations = find_scope_violations(scope, directory, groups, plan.change, now=request.now)
+        _require_rows_in_scope(scope, directory, violations, plan.change, get_table(plan), source)
     return PreviewedChange(request=request, service=service, plan=plan, before=directory)
 
 
@@ -180,13 +185,12 @@ def _redact_problems(
 def _require_rows_in_scope(
     scope: ProvinceScope,
     directory: Directory,
-    groups: OfficeGroups,
+    violations: set[str],
     change: DirectoryChange,
     table: ParsedTable | None,
     source: str,
 ) -> None:
     """Refuse the rows that leave the province or name another's office, even without a change."""
-    violations = find_scope_violations(scope, directory, groups, change)
     facts = [fact for fact in change.added if isinstance(fact, CodeFact)]
     facts += [f for r in filter(None, map(directory.get_record, violations)) for f in r.codes]
     refused = {_simplify_code(fact.code) for fact in facts if fact.office_id in violations}

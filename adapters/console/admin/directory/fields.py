@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import re
 from collections.abc import Iterable
 from datetime import datetime
 from enum import StrEnum
@@ -12,10 +11,8 @@ from adapters.console.admin.forms import FieldKind, FormField, FormInput
 from adapters.console.admin.office_fields import build_office_field
 from adapters.console.labels import LabelPair, get_label
 from adapters.console.request import ConsoleRequest
-from axis.directory.codes import guess_code_scheme
-from axis.directory.values import CodeScheme, Office, parse_timestamp
-from axis.errors import AxisError
-from axis.formats.spelling import clean_up_text
+from axis.directory.codes import normalize_new_code, normalize_new_name
+from axis.directory.values import Office, parse_timestamp
 
 SECTION: Final = ("Cơ quan", "Offices")
 REORGANISATION_SECTION: Final = ("Sắp xếp tổ chức", "Reorganisations")
@@ -40,8 +37,6 @@ START_FIELD: Final = FormField(
 )
 OPTIONAL_BASIS_FIELD: Final = FormField("basis", BASIS_LABEL, required=False)
 
-_NEW_CODE_PATTERN: Final = re.compile(r"[0-9A-Za-z][0-9A-Za-z._-]{0,63}")
-
 
 def list_choices(values: Iterable[StrEnum]) -> list[tuple[str, LabelPair]]:
     """Return the choices of a field for the labelled members of an enumeration."""
@@ -54,22 +49,13 @@ def read_start(request: ConsoleRequest, given: FormInput) -> datetime:
 
 
 def read_new_code(request: ConsoleRequest, text: str, label: LabelPair) -> str:
-    """Return a code for a new office or group, in upper case if it has a standard format."""
-    if not _NEW_CODE_PATTERN.fullmatch(text):
-        reason = request.say(
-            "chỉ dùng tối đa 64 chữ cái không dấu, chữ số và các dấu . _ -",
-            "use at most 64 ASCII letters, digits and the characters . _ -",
-        )
-        raise AxisError("console.field-invalid", field=request.say(*label), reason=reason)
-    return text if guess_code_scheme(text.upper()) == CodeScheme.OTHER else text.upper()
+    """Return :func:`normalize_new_code` of a field. The services call that function themselves."""
+    return normalize_new_code(text)
 
 
 def read_name(request: ConsoleRequest, text: str, label: LabelPair) -> str:
-    """Return a required name, normalised like the names in an imported list."""
-    name = clean_up_text(text)
-    if not name:
-        raise AxisError("console.field-required", field=request.say(*label))
-    return name
+    """Return :func:`normalize_new_name` of a field. The services call that function themselves."""
+    return normalize_new_name(text)
 
 
 def format_office(office: Office) -> str:

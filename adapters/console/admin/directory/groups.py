@@ -13,8 +13,6 @@ from adapters.console.admin.directory.fields import (
     DATE_LABEL,
     NAME_LABEL,
     START_FIELD,
-    read_name,
-    read_new_code,
     read_start,
 )
 from adapters.console.admin.forms import (
@@ -35,7 +33,6 @@ from axis.directory.errors import GroupUnknownError, OfficeUnknownError
 from axis.directory.groups import OfficeGroups, expand_group
 from axis.directory.snapshot import Directory
 from axis.directory.values import MAX_TIMESTAMP, GroupFact, MemberFact, Office, from_micros
-from axis.errors import AxisError
 from axis.services.offices.groups import (
     collect_member_codes,
     load_groups,
@@ -52,7 +49,6 @@ _ID_FIELD: Final = FormField(
         "Nơi gửi dùng mã này thay cho mã của cơ quan nhận. Ví dụ: xa-nghe-an",
         "Senders use this ID in place of a recipient's code. For example, xa-nghe-an",
     ),
-    max_length=64,
 )
 _NAME_FIELD: Final = FormField("name", ("Tên nhóm", "Group name"))
 _MEMBERS_FIELD: Final = build_office_field(
@@ -107,12 +103,10 @@ def _prefill(request: ConsoleRequest) -> Mapping[str, str]:
 def _prepare(request: ConsoleRequest, given: FormInput) -> ActionPlan:
     say, engine, start = request.say, request.installation.engine, read_start(request, given)
     groups, file = load_groups(engine), given.files.get("members")
-    group_id = _read_group_id(request, given["group_id"], groups)
+    group_id = given["group_id"]
     table = read_group_members(file.content, source=file.name) if file else None
     members = collect_member_codes(given.split("member"), table)
-    if not members and not given["rule"]:
-        raise AxisError("console.field-required", field=say(*_MEMBERS_FIELD.label))
-    name = read_name(request, given["name"], _NAME_FIELD.label)
+    name = given["name"]
     service = partial(
         save_office_group,
         engine,
@@ -148,16 +142,6 @@ def _prepare(request: ConsoleRequest, given: FormInput) -> ActionPlan:
         warnings=table.remarks if table else (),
         links=[(say("Danh sách nhóm", "List of groups"), request.link(LIST_PATH))],
     )
-
-
-def _read_group_id(request: ConsoleRequest, text: str, groups: OfficeGroups) -> str:
-    if groups.has_group(text):
-        return text
-    read_new_code(request, text, _ID_FIELD.label)
-    if get_current_directory(request).get_code_holders(text):
-        reason = request.say("trùng với mã của một cơ quan", "it is the code of an office")
-        raise AxisError("console.field-invalid", field=request.say(*_ID_FIELD.label), reason=reason)
-    return text
 
 
 def _expand(

@@ -20,8 +20,6 @@ from adapters.console.admin.directory.fields import (
     format_office,
     link_office,
     list_choices,
-    read_name,
-    read_new_code,
     read_start,
 )
 from adapters.console.admin.forms import ActionPlan, AdminForm, FieldKind, FormField, FormInput
@@ -51,9 +49,7 @@ def _prefill_add(request: ConsoleRequest) -> Mapping[str, str]:
 
 def _prepare_add(request: ConsoleRequest, given: FormInput) -> ActionPlan:
     say, parent = request.say, _find_parent(request, given)
-    cells = {name: clean_up_text(value) for name, value in given.values.items()}
-    cells["code"] = read_new_code(request, given["code"], CODE_LABEL)
-    cells["name"] = read_name(request, given["name"], NAME_LABEL)
+    cells = dict(given.values)
     service = partial(
         add_office, request.installation.engine, cells, by=request.person.name, now=request.now
     )
@@ -173,9 +169,7 @@ FORMS: Final = (
             ),
         ),
         fields=(
-            FormField(
-                "code", CODE_LABEL, help=("Ví dụ: H49.12", "For example, H49.12"), max_length=64
-            ),
+            FormField("code", CODE_LABEL, help=("Ví dụ: H49.12", "For example, H49.12")),
             FormField("name", NAME_LABEL),
             build_office_field(
                 "parent_code",

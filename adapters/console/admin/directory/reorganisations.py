@@ -16,8 +16,6 @@ from adapters.console.admin.directory.fields import (
     REORGANISATION_SECTION,
     format_office,
     list_choices,
-    read_name,
-    read_new_code,
     read_start,
 )
 from adapters.console.admin.directory.routing_rules import RULE_FIELDS, read_rules
@@ -43,7 +41,7 @@ _OFFICES_FIELD: Final = build_office_field(
     note=("Các mã cách nhau bằng dấu phẩy.", "Separate the codes with commas."),
 )
 _NEW_NAME_FIELD: Final = FormField("name", ("Tên mới", "New name"))
-_NEW_CODE_FIELD: Final = FormField("new_code", ("Mã định danh mới", "New code"), max_length=64)
+_NEW_CODE_FIELD: Final = FormField("new_code", ("Mã định danh mới", "New code"))
 _SUCCESSOR_FIELD: Final = build_office_field(
     "into",
     ("Cơ quan kế thừa", "Successor"),
@@ -80,7 +78,6 @@ _NEW_OFFICE_FIELDS: Final = (
             "Mặc định là hệ thống của cơ quan cũ. Bắt buộc nếu các cơ quan cũ dùng nhiều hệ thống.",
             "The default is the former office's system. Required if they use different systems.",
         ),
-        max_length=64,
     ),
 )
 _DECISION_FIELDS: Final = (
@@ -144,15 +141,6 @@ def _read_division(request: ConsoleRequest, given: FormInput) -> Mapping[str, An
         _check_new_successor(request, successor, _NEW_SUCCESSORS_FIELD)
         for successor in parse_successors(given["new_offices"])
     ]
-    if len(successors) < 2:
-        raise AxisError(
-            "console.field-invalid",
-            field=request.say(*_NEW_SUCCESSORS_FIELD.label),
-            reason=request.say(
-                "cần có tổng cộng ít nhất hai cơ quan kế thừa",
-                "a division needs at least two successors in total",
-            ),
-        )
     details = _read_new_office_details(request, given)
     return {"new": tuple(successors), **details, **read_rules(request, given)}
 
@@ -163,10 +151,7 @@ def _check_new_successor(
     if not successor.name:
         reason = request.say("cần ghi MÃ=TÊN", "expected CODE=NAME")
         raise AxisError("console.field-invalid", field=request.say(*field.label), reason=reason)
-    return SuccessorOffice(
-        code=read_new_code(request, successor.code, field.label),
-        name=read_name(request, successor.name, field.label),
-    )
+    return successor
 
 
 def _read_new_office_details(request: ConsoleRequest, given: FormInput) -> Mapping[str, str]:
@@ -176,13 +161,12 @@ def _read_new_office_details(request: ConsoleRequest, given: FormInput) -> Mappi
     return {"parent": given["parent"], "system": given["system"]}
 
 
-def _read_renaming(request: ConsoleRequest, given: FormInput) -> Mapping[str, Any]:
-    return {"name": read_name(request, given["name"], _NEW_NAME_FIELD.label)}
+def _read_renaming(_request: ConsoleRequest, given: FormInput) -> Mapping[str, Any]:
+    return {"name": given["name"]}
 
 
-def _read_code_change(request: ConsoleRequest, given: FormInput) -> Mapping[str, Any]:
-    code = read_new_code(request, given["new_code"], _NEW_CODE_FIELD.label)
-    return {"new": (SuccessorOffice(code=code),)}
+def _read_code_change(_request: ConsoleRequest, given: FormInput) -> Mapping[str, Any]:
+    return {"new": (SuccessorOffice(code=given["new_code"]),)}
 
 
 def _read_move(_request: ConsoleRequest, given: FormInput) -> Mapping[str, Any]:

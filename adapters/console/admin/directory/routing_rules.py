@@ -15,7 +15,6 @@ from adapters.console.admin.directory.fields import (
 )
 from adapters.console.admin.forms import ActionPlan, AdminForm, FormField, FormInput
 from adapters.console.admin.office_fields import build_office_field
-from adapters.console.naming import get_current_directory
 from adapters.console.request import ConsoleRequest
 from axis.directory.reorganisations import parse_name_code_pairs
 from axis.errors import AxisError
@@ -62,9 +61,6 @@ RULE_FIELDS: Final = (_DEFAULT_FIELD, _HOLD_FIELD, *_PAIR_FIELDS)
 def read_rules(request: ConsoleRequest, given: FormInput) -> dict[str, Any]:
     """Return the values of ``RULE_FIELDS`` under the names that the services expect."""
     say = request.say
-    if given["default"] and given["hold"]:
-        reason = say("không dùng cùng với nơi nhận mặc định", "it excludes a default successor")
-        raise AxisError("console.field-invalid", field=say(*_HOLD_FIELD.label), reason=reason)
     rules: dict[str, Any] = {"default": given["default"], "hold": given["hold"]}
     for field in _PAIR_FIELDS:
         try:
@@ -79,14 +75,6 @@ def read_rules(request: ConsoleRequest, given: FormInput) -> dict[str, Any]:
 
 def _prepare(request: ConsoleRequest, given: FormInput) -> ActionPlan:
     office, start = find_visible_office(request, given["code"]), read_start(request, given)
-    record = get_current_directory(request).get_record(office.office_id)
-    successors = {fact.successor_id for fact in record.successions} if record else set()
-    if not successors - {None, office.office_id}:
-        raise AxisError(
-            "console.field-invalid",
-            field=request.say(*_DIVIDED_OFFICE_FIELD.label),
-            reason=request.say("cơ quan này không có cơ quan kế thừa", "it has no successors"),
-        )
     service = partial(
         set_successor_rules,
         request.installation.engine,
