@@ -95,7 +95,7 @@ def test_wrong_file_gets_its_cause_and_changes_nothing(console):
         page = registrar.preview(REGISTER, step="confirm", office=COMMUNE, files=files)
         assert page.codes == [code], name
     page = registrar.preview(REGISTER, office=H41, until="2020-01-01", files=as_upload(certificate))
-    assert page.codes == ["console.field-invalid"]
+    assert page.codes == ["certificate.period-reversed"]
     assert console.axis.count("certificate") == before
 
 
@@ -113,7 +113,7 @@ def test_certificate_of_an_unknown_ca_gets_a_warning_and_its_ca_is_not_trusted(c
 
 
 def test_revoked_certificate_leaves_the_list_and_cannot_be_used_again(console):
-    registrar, digest = console.sign_in("tu", province=H41), get_digest(console, H41)
+    registrar, digest = console.sign_in("tu"), get_digest(console, H41)
     listed = registrar.get("/certificates", q="nghe an")
     registrar.carry_out(find_link(listed, "/admin/certificate/revoke"), why="mất USB token")
     assert find_certificate(console.axis.engine, digest)[0].revocation_reason == "mất USB token"
@@ -124,4 +124,4 @@ def test_revoked_certificate_leaves_the_list_and_cannot_be_used_again(console):
         registrar.preview(REGISTER, office=COMMUNE, files=files),
         registrar.preview("/admin/client-certificate/bind", system_id="nghean", digest=digest),
     ):
-        assert page.codes == ["console.certificate-revoked"]
+        assert page.codes == ["certificate.retired"]

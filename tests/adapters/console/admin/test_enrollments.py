@@ -82,7 +82,7 @@ def test_bundle_carries_the_private_ca_of_the_gateway(console, registrar):
 def test_invalid_enrollment_is_not_created(console, registrar):
     for values, code in (
         ({"url": ""}, "console.field-required"),
-        ({"url": "truc.invalid"}, "console.field-invalid"),
+        ({"url": "truc.invalid"}, "enrollment.bad-url"),
         ({"days": "91"}, "console.field-invalid"),
         ({"system_id": "a b"}, "system.bad-id"),
         ({"system_id": "nghean"}, "enrollment.system"),

@@ -157,7 +157,6 @@ def test_pages_and_suggestions_show_a_province_only_itself(console):
         "/offices?q=H14.1",
         "/offices?at=2025-01-01",
         "/offices/H41",
-        "/offices/H41.3",
         "/admin/groups",
         "/admin/group/set?group_id=tat-ca",
         "/admin/office/contact?code=H14.1",
@@ -166,7 +165,7 @@ def test_pages_and_suggestions_show_a_province_only_itself(console):
         assert (page.status, find_foreign_texts(page.text)) == (200, []), path
         assert find_foreign_texts(national.get(path).text), path
     assert "H41.1" in registrar.get("/offices").text
-    for key in ("H14.1", "G22", find(console, "H14.1").office_id):
+    for key in ("H14.1", "H41.3", "G22", find(console, "H14.1").office_id):
         assert registrar.get(f"/offices/{key}").codes == [OUTSIDE]
 
     def suggest(client, text):

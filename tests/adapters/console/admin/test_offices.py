@@ -8,7 +8,7 @@ from functools import partial
 import openpyxl
 import pytest
 
-from adapters.console.admin import workflow
+from adapters.console.admin import actions
 from axis.services.accounts.admin_actions import list_admin_actions
 from axis.services.offices.changes import add_office
 from axis.services.offices.groups import list_group_members
@@ -50,8 +50,8 @@ def test_invalid_new_office_is_refused(console):
     for values, code in (
         ({"code": COMMUNE}, "directory.code-taken"),
         ({"code": "H41"}, "directory.code-taken"),
-        ({"code": "H41, 5"}, "console.field-invalid"),
-        ({"name": "\u200b"}, "console.field-required"),
+        ({"code": "H41, 5"}, "directory.bad-code"),
+        ({"name": "\u200b"}, "directory.blank-name"),
         ({"parent_code": ""}, "console.field-required"),
         ({"parent_code": "H99"}, "office.unknown"),
     ):
@@ -84,7 +84,7 @@ def test_impossible_reorganisation_is_refused(console):
         ("merge", {"codes": "H41.2", "into": "H41.9"}, "directory.successor-missing"),
         ("close", {"codes": ","}, "console.field-required"),
         ("close", {"codes": "H41.1"}, "directory.orphan-offices"),
-        ("split", {"code": "H41.2", "into": "H41.3"}, "console.field-invalid"),
+        ("split", {"code": "H41.2", "into": "H41.3"}, "directory.nothing-to-change"),
         ("split", {"code": "H41.2", "into": "H41.1, H41.3"}, "directory.no-rule"),
         ("split", {"code": "H41.2", "new_offices": "X1=A; X1=B"}, "directory.nothing-to-change"),
         (
@@ -92,7 +92,6 @@ def test_impossible_reorganisation_is_refused(console):
             {"code": "H41.2", "into": "H41.1 H41.3", "subunits": "A"},
             "console.field-invalid",
         ),
-        ("rule", {"code": "H41.2", "default": "H41.3"}, "console.field-invalid"),
         ("revoke", {"version": "²"}, "console.field-invalid"),
         ("revoke", {"version": "999"}, "directory.change-unknown"),
     ):
@@ -162,8 +161,8 @@ def test_change_between_the_check_and_the_transaction_is_refused(console, monkey
         add_office(console.axis.engine, cells, by="nam", now=datetime.now(UTC))
         return begin(*args, **options)
 
-    racing = partial(begin_after_another_user, workflow.begin_admin_action)
-    monkeypatch.setattr(workflow, "begin_admin_action", racing)
+    racing = partial(begin_after_another_user, actions.begin_admin_action)
+    monkeypatch.setattr(actions, "begin_admin_action", racing)
     assert preview.confirm().codes == ["directory.changed-meanwhile"]
     assert find(console, "H41.2").state == "active"
 

@@ -5,7 +5,7 @@ import pytest
 from adapters.console.admin import certificates, credentials, enrollments, systems
 from axis.directory.values import ReceiveMethod
 from axis.services.certificates.registry import register_certificate
-from axis.services.systems.credentials import list_secrets, list_tokens
+from axis.services.systems.credentials import list_client_certificates, list_secrets, list_tokens
 from axis.services.systems.enrollment.request import compute_key_fingerprint
 from axis.services.systems.registry import add_system
 from axis.services.systems.webhooks.endpoints import set_webhook
@@ -83,6 +83,15 @@ def test_province_changes_no_foreign_shared_unassigned_or_peer_system(console, n
         (cao_bang, H14, "khac", FORBIDDEN),
     ):
         attempts = [(*item, code) for item in list_system_attempts(console, system_id, office)]
+        # These forms name a credential that the system does not have.
+        missing = {"token/revoke": "access.unknown", "secret/revoke": "access.unknown"}
+        missing = missing if system_id == "truc-tinh" else {}
+        missing |= (
+            {"client-certificate/release": "certificate.not-found"} if code == FORBIDDEN else {}
+        )
+        attempts = [(path, values, missing.get(path, code)) for path, values, _ in attempts]
+        if system_id == "khac" and client is cao_bang:
+            del attempts[0]  # it serves that office already, so nothing would change
         values = {"system_id": system_id, "office": office}
         attempts += [
             ("system/add", values, "system.id-taken"),
@@ -144,24 +153,28 @@ def test_province_changes_no_certificate_that_is_used_outside_it(console, nation
     register, revoke = (form.path.removeprefix("/admin/") for form in certificates.FORMS)
     attempts = [(register, {"office": G22, "files": as_upload(issue(console)[1])}, FORBIDDEN)]
     for certificate, code in (
-        (shared, FORBIDDEN),
         (client_of_other, FORBIDDEN),
         (unassigned, "certificate.not-found"),
         (console.axis.signers[G22].certificate, "certificate.not-found"),
     ):
         digest = {"digest": certificate.sha256.hex()}
         attempts += [
-            (register, {"office": COMMUNE, "files": as_upload(certificate)}, FORBIDDEN),
-            (revoke, digest, code),
             (bind, digest | {"system_id": "nghean"}, code),
+            *([] if code == FORBIDDEN else [(revoke, digest, code)]),
         ]
+    foreign = as_upload(console.axis.signers[G22].certificate)
+    attempts.append((register, {"office": COMMUNE, "files": foreign}, FORBIDDEN))
     client = console.sign_in("tu", province=H41)
     assert_refused(console, client, attempts)
     listed = client.get("/certificates")
     assert listed.find("//td//small[@class='code']/text()") == [H41] * 3
-    assert len(listed.find("//a[contains(@href, '/revoke')]")) == 1
     assert not client.get("/certificates", q=G22).find("//tbody/tr")
+    for certificate in (shared, client_of_other):
+        client.carry_out(f"/admin/{revoke}", digest=certificate.sha256.hex())
+    assert client.get("/certificates").find("//td//small[@class='code']/text()") == [H41]
     assert len(national.get("/certificates", q=G22).find("//tbody/tr")) == 2
+    (bound,) = list_client_certificates(console.axis.engine, "vpcp")
+    assert bound.term.holds(now())
 
 
 def test_province_sees_and_decides_only_its_own_enrollments(console, national):

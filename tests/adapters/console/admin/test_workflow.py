@@ -110,7 +110,7 @@ def test_second_person_approves_exactly_one_run(console):
     assert waiting.status == waiting.confirm().status == 202
     assert not hoa.get("/admin/approvals").find("//main//form")
     assert nam.get("/admin/approvals").submit(decision="approve").status == 200
-    assert waiting.submit(step="confirm", kind="operator").status == 202
+    assert waiting.submit(step="confirm", kind="operator").confirm().status == 202
     link = hoa.get("/admin/approvals").find("//article//a/@href")[0]
     assert hoa.get(link.removeprefix("/console")).submit().confirm().status == 200
     assert "moi" in list_names(console)
