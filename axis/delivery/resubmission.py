@@ -197,11 +197,8 @@ def repeat_withdrawals(
         if change is None or change.admission is None or change is document:
             continue
         target = documents.get_delivery(request.delivery_id)
-        added_by = documents.packages.get(documents.get_address(target).added_by or target.id)
-        is_added_again = added_by is not None and added_by.received_at > change.package.received_at
         if (
             request.kind not in STOPPING_CHANGE_KINDS
-            or (is_added_again and is_update(change.package))
             or target.state is DeliveryState.RECALLED
             or target.routed_at <= request.asked_at
             or (change.routed_at is not None and change.routed_at <= request.asked_at)

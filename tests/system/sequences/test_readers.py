@@ -266,20 +266,6 @@ def test_a_subunit_rule_routes_a_letter(world: World, fields, system, is_divided
         assert listed(world, system) == [letter]
 
 
-def test_a_repeated_removal_does_not_undo_a_later_addition(world: World) -> None:
-    paper = document(6, to=(PROVINCE, OTHER))
-    letter = world.send(paper)
-    removal = world.sign(change_of(paper, UPDATE, to=[PROVINCE], removed=[OTHER], number=7))
-    world.relay(removal)
-    addition = change_of(paper, UPDATE, to=[PROVINCE], added=[OTHER], number=8)
-    world.send(addition)
-    waiting = listed(world, "khac")
-    world.relay(removal)
-    assert waiting
-    assert listed(world, "khac") == waiting
-    assert world.states(letter)[PROVINCE] in {"routed", "offered"}
-
-
 def test_a_block_names_the_copies_that_have_left_for_a_peer(world: World) -> None:
     world.connect("truc-tinh", OTHER, by=ReceiveMethod.PEER)
     (letter,) = world.relay(world.sign(document(9, to=(PROVINCE, OTHER)), b"harmful"))

@@ -320,7 +320,9 @@ def is_removed(axis: ReferenceAxis, package: str, codes: Iterable[str]) -> bool:
     removed, codes = False, set(codes)
     is_addressee = original not in updates and not codes.isdisjoint(MESSAGES[original].addresses)
     recalls = [name for name, (undone, _) in axis.undone.items() if undone[0] in updates]
-    for update in sorted([*updates, *recalls], key=axis.received_at.__getitem__):
+    for update in sorted(
+        [*updates, *recalls], key=(axis.received_at | axis.repeated_at).__getitem__
+    ):
         if update in recalls:
             removed |= not codes.isdisjoint(axis.undone[update][1])
         elif not is_addressee or axis.received_at[update] > axis.received_at[original]:

@@ -17,6 +17,7 @@ from adapters.tools.chaos.model.reference.changes import ExpectedRefusalError
 from adapters.tools.chaos.model.reference.documents import (
     get_document,
     is_recall_of_update,
+    is_update,
     list_orphans,
     list_parts,
 )
@@ -185,6 +186,25 @@ def _repeat_recall(axis: ReferenceAxis, recall: str) -> None:
         if r.change == recall and r.is_current and r.copy.since <= r.asked_at
     ]
     copies = [copy for copy in changes.select_copies(axis, versions, codes) if copy not in done]
+    _withdraw_again(axis, recall, copies, codes)
+
+
+def _repeat_removal(axis: ReferenceAxis, update: str) -> None:
+    """Remove the offices again that have been sent the document since the update removed them."""
+    copies = [
+        r.copy
+        for r in axis.requests
+        if r.change == update and r.is_withdrawal and r.copy.since > r.asked_at
+        if r.copy.state is not State.RECALLED
+    ]
+    if copies:
+        axis.repeated_at[update] = axis.now
+        _withdraw_again(axis, update, copies, changes.list_receivers(update, ReceiverType.REMOVED))
+
+
+def _withdraw_again(
+    axis: ReferenceAxis, recall: str, copies: Sequence[OfficeCopy], codes: Sequence[str]
+) -> None:
     changes.withdraw(axis, recall, copies, codes)
     for request in axis.requests:
         if request.change == recall and request.copy in copies and request.copy.is_received:
@@ -231,3 +251,5 @@ def _resubmit(
         _deliver_to_addressees(axis, package, forwarded_to)
         if _is_recall(package):
             _repeat_recall(axis, package)
+        elif is_update(package):
+            _repeat_removal(axis, package)

@@ -98,6 +98,7 @@ class ReferenceAxis:
     recipient_changes: set[str] = field(default_factory=set)  #: updates that changed the recipients
     #: recall of an update → the updates that it applies to, and the codes that it has removed
     undone: dict[str, tuple[list[str], list[str]]] = field(default_factory=dict)
+    repeated_at: dict[str, datetime] = field(default_factory=dict)  #: of resubmitted removals
     purged: set[str] = field(default_factory=set)
     batch: set[str] = field(default_factory=set)  #: the packages that are validated together
     blocked: set[str] = field(default_factory=set)  #: the packages with a blocked attachment
