@@ -138,7 +138,7 @@ def test_credentials_overlap_while_they_are_replaced(engine: sa.Engine, now: dat
     # The secret itself is not stored in the database.
     with engine.connect() as connection:
         rows = str(connection.execute(sa.text("select * from access_token")).all())
-    assert new_text.rpartition("_")[2] not in rows
+    assert new_text[-24:] not in rows
 
 
 def test_revoking_again_changes_nothing_and_an_unknown_id_is_refused(
