@@ -8,7 +8,7 @@ from datetime import datetime
 
 import sqlalchemy as sa
 
-from axis.store.tables.console import CONSOLE_ACCOUNT, CONSOLE_SESSION
+from axis.store.tables.administrators import CONSOLE_ACCOUNT, CONSOLE_SESSION
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

@@ -11,9 +11,13 @@ import sqlalchemy as sa
 from axis.envelope.values import DocumentEnvelope, StatusEnvelope
 from axis.formats.spelling import contains_all_words
 from axis.store.tables import METADATA
-from axis.store.tables.administrators import ADMINISTRATOR, READING
+from axis.store.tables.administrators import (
+    ADMINISTRATOR,
+    CONSOLE_ACCOUNT,
+    CONSOLE_SESSION,
+    READING,
+)
 from axis.store.tables.attachments import SIGNATURE_REPORT
-from axis.store.tables.console import CONSOLE_ACCOUNT, CONSOLE_SESSION
 from axis.store.tables.delivery import PACKAGE
 from axis.store.tables.delivery_tracking import REMINDER
 from axis.store.tables.directory import OFFICE_CONTACT

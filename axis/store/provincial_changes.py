@@ -6,7 +6,7 @@ from typing import Any
 
 import sqlalchemy as sa
 
-from axis.store.tables.console import CONSOLE_ACCOUNT
+from axis.store.tables.administrators import CONSOLE_ACCOUNT
 from axis.store.tables.directory import DIRECTORY_CHANGE, OFFICE, SYSTEM_OFFICE
 
 

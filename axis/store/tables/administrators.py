@@ -1,4 +1,4 @@
-"""Tables for administrators, admin actions, approvals and the access log."""
+"""Tables for administrators, console accounts, admin actions, approvals and the access log."""
 
 from __future__ import annotations
 
@@ -72,3 +72,33 @@ READING = sa.Table(
     sa.Index("ix_reading_at", "at"),
 )
 add_index(READING, "ix_reading_package_id", "package_id", where="package_id is not null")
+
+#: One row for each account; a removed account stays, without its secrets.
+CONSOLE_ACCOUNT = sa.Table(
+    "console_account",
+    METADATA,
+    sa.Column("name", sa.String(64), primary_key=True),
+    sa.Column("kind", sa.String(16), nullable=False),  # operator, registrar, auditor, viewer
+    sa.Column("office_id", sa.String(64)),  # a viewer's office, or another account's province
+    sa.Column("password", sa.Text),  # Argon2id; null: external sign-in only, or removed
+    sa.Column("totp", sa.LargeBinary),  # encrypted with the key in ``[access] key``
+    sa.Column("totp_step", sa.BigInteger),  # of the last used code, to prevent replay
+    sa.Column("must_change", sa.Boolean, nullable=False),  # the password was set by somebody else
+    sa.Column("created_at", UtcTimestamp, nullable=False),
+    sa.Column("created_by", sa.String(255), nullable=False),
+    sa.Column("removed_at", UtcTimestamp),
+    sa.Column("removed_by", sa.String(255)),
+    sa.Column("openid_issuer", sa.Text),  # with the subject, the identity of the first sign-in
+    sa.Column("openid_subject", sa.Text),
+    sa.Column("issuers", JsonType),  # everyone who may know its credentials; null: ``created_by``
+)
+
+#: One row for each browser that is signed in; only a digest of the secret is stored.
+CONSOLE_SESSION = sa.Table(
+    "console_session",
+    METADATA,
+    sa.Column("digest", DigestType, primary_key=True),
+    sa.Column("account", sa.String(64), nullable=False, index=True),
+    sa.Column("created_at", UtcTimestamp, nullable=False),
+    sa.Column("seen_at", UtcTimestamp, nullable=False),
+)

@@ -1,41 +1,12 @@
-"""Tables of the console: accounts, sessions, search index, and precomputed hourly counts."""
+"""Tables of the console: the search index and precomputed hourly counts."""
 
 from __future__ import annotations
 
 import sqlalchemy as sa
 from sqlalchemy.dialects import postgresql
 
-from axis.store.tables.base import METADATA, DigestType, JsonType, UtcTimestamp
-
-#: One row for each account; a removed account stays, without its secrets.
-CONSOLE_ACCOUNT = sa.Table(
-    "console_account",
-    METADATA,
-    sa.Column("name", sa.String(64), primary_key=True),
-    sa.Column("kind", sa.String(16), nullable=False),  # operator, registrar, auditor, viewer
-    sa.Column("office_id", sa.String(64)),  # a viewer's office, or another account's province
-    sa.Column("password", sa.Text),  # Argon2id; null: external sign-in only, or removed
-    sa.Column("totp", sa.LargeBinary),  # encrypted with the key in ``[access] key``
-    sa.Column("totp_step", sa.BigInteger),  # of the last used code, to prevent replay
-    sa.Column("must_change", sa.Boolean, nullable=False),  # the password was set by somebody else
-    sa.Column("created_at", UtcTimestamp, nullable=False),
-    sa.Column("created_by", sa.String(255), nullable=False),
-    sa.Column("removed_at", UtcTimestamp),
-    sa.Column("removed_by", sa.String(255)),
-    sa.Column("openid_issuer", sa.Text),  # with the subject, the identity of the first sign-in
-    sa.Column("openid_subject", sa.Text),
-    sa.Column("issuers", JsonType),  # everyone who may know its credentials; null: ``created_by``
-)
-
-#: One row for each browser that is signed in; only a digest of the secret is stored.
-CONSOLE_SESSION = sa.Table(
-    "console_session",
-    METADATA,
-    sa.Column("digest", DigestType, primary_key=True),
-    sa.Column("account", sa.String(64), nullable=False, index=True),
-    sa.Column("created_at", UtcTimestamp, nullable=False),
-    sa.Column("seen_at", UtcTimestamp, nullable=False),
-)
+from axis.store.tables.administrators import CONSOLE_ACCOUNT, CONSOLE_SESSION  # noqa: F401
+from axis.store.tables.base import METADATA, UtcTimestamp
 
 _WORDS_TYPE = sa.Text().with_variant(postgresql.TSVECTOR(), "postgresql")
 _OFFICES_TYPE = sa.Text().with_variant(postgresql.ARRAY(sa.Text), "postgresql")
