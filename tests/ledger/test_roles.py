@@ -27,7 +27,7 @@ MAY = {
         "delete from ledger_inbox",
         "update ledger_head set size = 0",
     },
-    "axis_auditor": {"select * from ledger_entry"},
+    "axis_auditor": {"select * from ledger_entry", "select * from ledger_inbox"},
 }
 ALL = [
     INBOX,

@@ -14,7 +14,6 @@ from typing import Any, Literal
 
 import sqlalchemy as sa
 
-from axis import VIETNAM_TIMEZONE
 from axis.directory.scope import ProvinceScope
 from axis.directory.snapshot import Directory
 from axis.directory.values import Office
@@ -52,14 +51,13 @@ def register_certificate(
 
     Raises:
         AxisError: ``certificate.key-usage``: it is a CA certificate, or not for signing documents.
-        AxisError: ``certificate.period-reversed``, ``certificate.retired``: it cannot be assigned.
+        AxisError: ``certificate.period-reversed`` or ``console.certificate-revoked``.
         OfficeUnknownError: no office has this code now; nothing was registered.
     """
     check_key_usage(parse_path_certificate(certificate.x509))
     start = valid_from or now
     if valid_to is not None and valid_to <= start:
-        since, until = (f"{t.astimezone(VIETNAM_TIMEZONE):%d/%m/%Y}" for t in (start, valid_to))
-        raise AxisError("certificate.period-reversed", since=since, until=until)
+        raise AxisError("certificate.period-reversed")
     with transaction(engine) as connection:
         holder = office and (directory or load_directory(connection)).require_office(office, now)
         if holder:
@@ -85,7 +83,7 @@ def plan_signing_right(
     """Return the effect of letting a certificate sign for an office.
 
     Raises:
-        AxisError: ``certificate.retired``: it has been revoked on the axis.
+        AxisError: ``console.certificate-revoked``: it has been revoked on the axis.
     """
     known = trust.find_registered_certificate(connection, certificate.sha256)
     if known is not None:
@@ -109,7 +107,7 @@ def plan_signing_right(
 def require_unrevoked(certificate: RegisteredCertificate) -> None:
     """Refuse a certificate that was revoked on the axis, because a revocation is final."""
     if certificate.revoked_at is not None:
-        raise AxisError("certificate.retired", subject=get_common_name(certificate.subject))
+        raise AxisError("console.certificate-revoked", subject=get_common_name(certificate.subject))
 
 
 def list_certificate_users(

@@ -238,7 +238,7 @@ def bind_client_certificate(
     Raises:
         AxisError: ``system.unknown``: there is no such system.
         AxisError: ``certificate.not-found``: the prefix matches no certificate, or several.
-        AxisError: ``certificate.retired``: it has been revoked on the axis.
+        AxisError: ``console.certificate-revoked``: it has been revoked on the axis.
     """
     with transaction(engine) as connection:
         _require_system(connection, system_id)

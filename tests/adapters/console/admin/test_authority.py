@@ -8,12 +8,16 @@ import sqlalchemy as sa
 
 from adapters.console.admin.directory import changes
 from adapters.console.admin.index import ADMIN_FORMS
+from axis.delivery.operator_actions import ActionRequest, OperatorAction
 from axis.directory import succession
 from axis.directory.change import DirectoryChange
+from axis.directory.scope import build_province_scope
 from axis.operations.doctor.runner import run_checks
 from axis.services.accounts.console_accounts import reset_account
 from axis.services.accounts.os_account import get_os_account
 from axis.services.attachments.inspection.quarantine import block_file
+from axis.services.deliveries.actions import apply_operator_action
+from axis.services.offices.queries import load_current_directory
 from axis.services.search.trace.history import load_document_history
 from axis.services.systems.enrollment.request import compute_key_fingerprint
 from axis.store.tables.administrators import ADMINISTRATOR
@@ -213,6 +217,13 @@ def test_no_actions_of_a_province_release_a_blocked_file(country):
         assert two.post(operator, "/stuck/preview", **values).find("//*[@id='findings']//li")
         two.post(operator, "/stuck/act", **values)
         assert letter not in [listed.delivery.package_id for listed in world.mailbox("sys-a")]
+    directory = load_current_directory(world.engine)
+    scope = build_province_scope(directory, directory.find(H41, world.now).office_id, world.now)
+    request = ActionRequest(act=OperatorAction.RELEASE, who="Lan", why="-", scope=scope)
+    result = apply_operator_action(
+        world.engine, world.axis.sealer, request, [key], chosen={}, act_id=key, now=world.now
+    )
+    assert [refusal.code for _, refusal in result.refused] == ["dispatch.national-release"]
     two.post(country.sign_in("op-quoc-gia"), "/stuck/act", act="release", id=str(key))
     assert letter in [listed.delivery.package_id for listed in world.mailbox("sys-a")]
 
@@ -250,7 +261,7 @@ INVALID = [
 
 
 def test_the_console_and_the_command_line_refuse_the_same_input_alike(country):
-    nation, differences = country.sign_in("quoc-gia"), []
+    nation, differences, seen = country.sign_in("quoc-gia"), [], set()
     for path, values, arguments in INVALID:
         form = next(form for form in ADMIN_FORMS if form.path == f"/admin/{path}")
         options = [
@@ -264,7 +275,9 @@ def test_the_console_and_the_command_line_refuse_the_same_input_alike(country):
         shown = nation.preview(form.path, **values).codes
         if [code for code in shown if code != "directory.refused"] != codes:
             differences.append((path, values, shown, codes))
+        seen.update(codes)
     assert not differences
+    assert seen >= {"group.id-taken", "directory.default-and-hold"}
 
 
 def test_both_refuse_a_reversed_period_and_a_revoked_certificate(country, tmp_path):
@@ -273,14 +286,14 @@ def test_both_refuse_a_reversed_period_and_a_revoked_certificate(country, tmp_pa
     files, digest = as_upload(certificate), certificate.sha256.hex()
     path.write_bytes(files["file"][1])
     nation.carry_out("/admin/certificate/revoke", digest=digest)
-    for since, code in ((9, "certificate.period-reversed"), (0, "certificate.retired")):
+    for since, code in ((9, "certificate.period-reversed"), (0, "console.certificate-revoked")):
         period = {"since": two.day(since), "until": two.day(5)}
         assert nation.preview(REGISTER, office="H41.2", files=files, **period).codes == [code]
         options = ("--office", "H41.2", "--from", period["since"], "--until", period["until"])
         result = call(axis, "cert", "register", str(path), *options)
         assert code in f"{result.output} {result.exception}"
     error = call(axis, "system", "certificate", "bind", "sys-a", digest).exception
-    assert error.code == "certificate.retired"
+    assert error.code == "console.certificate-revoked"
 
 
 def list_doctor_problems(country):

@@ -124,4 +124,4 @@ def test_revoked_certificate_leaves_the_list_and_cannot_be_used_again(console):
         registrar.preview(REGISTER, office=COMMUNE, files=files),
         registrar.preview("/admin/client-certificate/bind", system_id="nghean", digest=digest),
     ):
-        assert page.codes == ["certificate.retired"]
+        assert page.codes == ["console.certificate-revoked"]
