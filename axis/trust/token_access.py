@@ -25,6 +25,7 @@ from axis.trust.errors import TokenUnavailableError
 _ED25519_SPKI: Final = bytes.fromhex("302a300506032b6570032100")
 _ED25519_OID: Final = bytes.fromhex("06032b6570")
 _ED25519_NAME: Final = b"\x13\x0cedwards25519"
+_SHA256_DIGEST_INFO: Final = bytes.fromhex("3031300d060960864801650304020105000420")
 _KEY_TEST_DATA: Final = b"axis: match this key with its certificate"
 #: A session supports one operation at a time, and a library is initialized for the whole process.
 TOKEN_LOCK: Final = threading.Lock()
@@ -122,21 +123,41 @@ def find_certified_key(session: Any, certificate: Certificate, label: str = "") 
 
     Raises:
         AxisError: ``key.unreadable``: the token has no key for the certificate.
+        TokenUnavailableError: the token has refused to sign with a key that may be the right one.
     """
     from pkcs11 import Attribute, ObjectClass
     from pkcs11.exceptions import PKCS11Error
 
     wanted: dict[Any, Any] = {Attribute.CLASS: ObjectClass.PRIVATE_KEY}
+    failure = None
     for private in list(session.get_objects(wanted | ({Attribute.LABEL: label} if label else {}))):
         key = _build_token_key(private, certificate.key)
         method = algorithms.SIGNATURE_METHODS[key.algorithm]
-        with suppress(PKCS11Error, AttributeError):  # another key type, or a key that cannot sign
+        try:
             value = key.sign(_KEY_TEST_DATA)
-            if algorithms.is_valid_signature(method, key.public, value, _KEY_TEST_DATA):
-                return key
+        except (PKCS11Error, AttributeError) as error:  # the second: the key may not sign
+            if isinstance(error, PKCS11Error) and _may_belong_to(private, key.public):
+                failure = error
+            continue
+        if algorithms.is_valid_signature(method, key.public, value, _KEY_TEST_DATA):
+            return key
+    if failure is not None:
+        raise explain_failure(failure) from failure
     raise AxisError(
         "key.unreadable", path="token", problem="key.of-another", subject=certificate.subject
     )
+
+
+def _may_belong_to(private: Any, public: algorithms.PublicKey) -> bool:
+    from pkcs11 import Attribute, KeyType
+    from pkcs11.exceptions import PKCS11Error
+
+    if not isinstance(public, rsa.RSAPublicKey):
+        is_ec = isinstance(public, ec.EllipticCurvePublicKey)
+        return bool(private.key_type == (KeyType.EC if is_ec else KeyType.EC_EDWARDS))
+    with suppress(PKCS11Error):  # some tokens do not reveal it
+        return int.from_bytes(private[Attribute.MODULUS], "big") == public.public_numbers().n
+    return bool(private.key_type == KeyType.RSA)
 
 
 def explain_failure(error: RuntimeError) -> TokenUnavailableError:
@@ -144,11 +165,14 @@ def explain_failure(error: RuntimeError) -> TokenUnavailableError:
     name = type(error).__name__
     if name in {"NoSuchToken", "TokenNotPresent", "DeviceRemoved"}:
         return TokenUnavailableError(problem="key.token-absent", reason=name)
+    if name == "UserNotLoggedIn":
+        name += " (a key that needs the PIN for each signature cannot be used)"
     return TokenUnavailableError(reason=f"{name} {error}".strip())
 
 
 def _build_token_key(private: Any, public: algorithms.PublicKey) -> TokenKey:
     from pkcs11 import Mechanism
+    from pkcs11.exceptions import FunctionNotSupported, MechanismInvalid
 
     digest = None
     match public:
@@ -163,7 +187,14 @@ def _build_token_key(private: Any, public: algorithms.PublicKey) -> TokenKey:
 
     def sign(data: bytes) -> bytes:
         prepared = algorithms.compute_digest(digest, [data]) if digest else bytes(data)
-        return bytes(private.sign(prepared, mechanism=mechanism))
+        try:
+            return bytes(private.sign(prepared, mechanism=mechanism))
+        except (MechanismInvalid, FunctionNotSupported):
+            if mechanism is not Mechanism.SHA256_RSA_PKCS:
+                raise
+        # Some cards cannot hash, and sign a DigestInfo structure instead.
+        info = _SHA256_DIGEST_INFO + algorithms.compute_digest("sha256", [data])
+        return bytes(private.sign(info, mechanism=Mechanism.RSA_PKCS))
 
     return TokenKey(public=public, algorithm=method, sign=sign)
 

@@ -3,22 +3,28 @@
 from __future__ import annotations
 
 from pathlib import Path
+from types import SimpleNamespace
 
 import pytest
-from cryptography.hazmat.primitives.asymmetric import ec, ed25519, rsa
+from cryptography.hazmat.primitives import hashes
+from cryptography.hazmat.primitives.asymmetric import ec, ed25519, padding, rsa
 from cryptography.hazmat.primitives.serialization import (
     Encoding,
+    NoEncryption,
+    PrivateFormat,
 )
 
 from axis.commands.support.signing_key import create_signer_from_options
 from axis.errors import AxisError
 from axis.trust.certificates import Certificate
+from axis.trust.errors import TokenUnavailableError
 from axis.trust.pki import KeyKind, generate_key
 from axis.trust.sign import sign_package
-from axis.trust.token import create_token_signer, open_token_key
+from axis.trust.token import TokenKey, create_token_signer, open_token_key
+from axis.trust.token_access import find_certified_key
 from axis.trust.verify import verify_package_signature
 from tests.support.signing import package, tree
-from tests.support.softhsm import PIN, Token
+from tests.support.softhsm import PIN, Token, find_slot
 
 
 @pytest.mark.parametrize("kind", [KeyKind.RSA2048, KeyKind.P256, KeyKind.P384, KeyKind.ED25519])
@@ -92,3 +98,34 @@ def test_the_kinds_of_keys_are_those_of_the_profile() -> None:
         assert isinstance(
             key, rsa.RSAPrivateKey | ec.EllipticCurvePrivateKey | ed25519.Ed25519PrivateKey
         )
+
+
+def find_restricted_key(token: Token, attributes: dict) -> TokenKey:
+    """Look up the certificate of an RSA key that the token restricts."""
+    from pkcs11.util.rsa import decode_rsa_private_key
+
+    key = generate_key(KeyKind.RSA2048)
+    der = key.private_bytes(Encoding.DER, PrivateFormat.TraditionalOpenSSL, NoEncryption())
+    session = find_slot(token).open(user_pin=PIN)
+    session.create_object(decode_rsa_private_key(der) | attributes)
+    return find_certified_key(session, SimpleNamespace(key=key.public_key(), subject="CN=A"))
+
+
+def test_a_card_that_cannot_hash_signs_too(token: Token, monkeypatch: pytest.MonkeyPatch) -> None:
+    settings = token.folder / "raw.conf"
+    usual = (token.folder / "softhsm2.conf").read_text()
+    settings.write_text(f"{usual}slots.mechanisms = CKM_RSA_PKCS\n")
+    with monkeypatch.context() as patch:
+        patch.setenv("SOFTHSM2_CONF", str(settings))
+        key = find_restricted_key(token, {})
+        key.public.verify(key.sign(b"text"), b"text", padding.PKCS1v15(), hashes.SHA256())
+    find_slot(token)
+
+
+def test_the_tokens_own_error_is_named(token: Token) -> None:
+    from pkcs11 import Attribute
+
+    with pytest.raises(TokenUnavailableError) as raised:
+        find_restricted_key(token, {Attribute.ALWAYS_AUTHENTICATE: True, Attribute.PRIVATE: True})
+    find_slot(token)
+    assert "PIN for each signature" in str(raised.value.facts["reason"])
