@@ -8,7 +8,7 @@ from typing import Final
 
 FILE_HEAD_BYTES: Final = 1024  #: number of leading bytes needed to recognise a file's format
 
-_EXECUTABLE_EXTENSIONS: Final = frozenset(
+EXECUTABLE_EXTENSIONS: Final = frozenset(
     {
         # programs, libraries and installers
         *("exe", "com", "scr", "pif", "dll", "cpl", "ocx", "xll", "wll", "gadget", "application"),
@@ -17,7 +17,8 @@ _EXECUTABLE_EXTENSIONS: Final = frozenset(
         # scripts, and Windows formats that run code when they are opened
         *("bat", "cmd", "ps1", "psm1", "ps1xml", "vb", "vbs", "vbe", "js", "jse"),
         *("ws", "wsf", "wsh", "wsc", "sct", "hta", "msc", "chm", "reg", "inf", "diagcab"),
-        *("sh", "bash", "command", "py", "pyw", "pyc", "pl", "php"),
+        *("sh", "bash", "command", "py", "pyw", "pyc", "pyz", "pl", "php"),
+        *("ins", "isp", "mde", "msh", "psc1", "theme"),
         # shortcuts
         *("lnk", "url", "website", "scf", "shb", "shs", "desktop", "webloc", "rdp", "iqy"),
         *("appref-ms", "library-ms", "search-ms", "searchconnector-ms", "settingcontent-ms"),
@@ -70,7 +71,7 @@ def describe_executable(name: str | None, head: bytes) -> str | None:
         name: the file's name, if it has one.
         head: its first :data:`FILE_HEAD_BYTES` bytes.
     """
-    if name and (extension := find_extension(name)) in _EXECUTABLE_EXTENSIONS:
+    if name and (extension := find_extension(name)) in EXECUTABLE_EXTENSIONS:
         return f".{extension}"
     if head.startswith(_UTF_16_BOMS):
         head = head.decode("utf-16", "ignore").encode()

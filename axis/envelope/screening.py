@@ -4,34 +4,51 @@ from __future__ import annotations
 
 import hashlib
 import io
-from collections.abc import Callable, Iterator
+import re
+import struct
+from collections.abc import Callable, Iterable, Iterator, Sequence
 from contextlib import AbstractContextManager
+from tempfile import SpooledTemporaryFile
 from typing import IO, Final
 
 from axis.envelope.errors import EnvelopeError
-from axis.envelope.executables import FILE_HEAD_BYTES, describe_executable, find_extension
+from axis.envelope.executables import FILE_HEAD_BYTES, describe_executable
+from axis.envelope.file_formats import has_known_format, is_other_archive, is_pdf, is_zip
 from axis.envelope.findings import AttachmentFinding, FindingCode, ScreenedAttachment
 from axis.envelope.package import ParsedPackage
 from axis.envelope.reader import iter_inline_contents
-from axis.envelope.unzip import BoundedZipArchive, ZipEntry, ZipLimits
+from axis.envelope.unzip import (
+    CORRUPT_DATA,
+    BoundedZipArchive,
+    ZipEntry,
+    ZipLimits,
+    read_table_size,
+)
 from axis.envelope.values import Attachment
 
 #: Limits for all archives inside one package, or for one detached attachment.
-MAX_ENTRIES: Final = 5000
-MAX_UNPACKED_BYTES: Final = 64 * 1024 * 1024
+MAX_ENTRIES: Final = 30_000
 MAX_DEPTH: Final = 4
-#: An archive that unpacks to more than ``MAX_UNPACKED_BYTES`` may not exceed this ratio.
+#: An archive that unpacks to more than ``MAX_UNPACKED_BYTES`` may not exceed ``MAX_RATIO``.
+MAX_UNPACKED_BYTES: Final = 256 * 1024 * 1024
 MAX_RATIO: Final = 100
+#: Nested archives may unpack to this size plus a multiple of the attachments' size. The other files
+#: are hashed up to the same amount, the smallest first.
+MAX_NESTED_BYTES: Final = 64 * 1024 * 1024
+_BYTES_PER_ATTACHED_BYTE: Final = 8
 
-_ZIP_SIGNATURE: Final = b"PK\x03\x04"
-_OTHER_ARCHIVE_SIGNATURES: Final = (
-    *(b"Rar!\x1a\x07", b"7z\xbc\xaf\x27\x1c", b"MSCF\x00\x00"),
-    *(b"\x1f\x8b\x08", b"\xfd7zXZ\x00"),
-)
+_MAX_BYTES_IN_MEMORY: Final = 16 * 1024 * 1024
+_CHUNK_BYTES: Final = 1024 * 1024
+#: The headers of an entry before its data and in the table, each up to the length of its name.
+_HEADER: Final = re.compile(rb"PK\x03\x04.{22}(..)..|PK\x01\x02.{24}(..).{16}", re.DOTALL)
+_END_OF_TABLE: Final = b"PK\x05\x06"
+_MAX_HEADER_BYTES: Final = 4096
 #: Entries that identify Office and OpenDocument files, whose entries are not separate files.
 _DOCUMENT_ENTRIES: Final = frozenset({"[Content_Types].xml", "mimetype"})
 _MIN_TABLE_ENTRY_BYTES: Final = 46
 _MAX_NAME_LENGTH: Final = 200
+_UNSUPPORTED: Final = AttachmentFinding(FindingCode.ARCHIVE_UNSUPPORTED)
+_TOO_LARGE: Final = "too large when unpacked"
 
 
 def screen_package(package: ParsedPackage) -> tuple[ScreenedAttachment, ...]:
@@ -43,7 +60,7 @@ def screen_package(package: ParsedPackage) -> tuple[ScreenedAttachment, ...]:
     if not envelope.attachments:
         return ()
     names = {reference.content_id: reference.attachment_name for reference in envelope.manifest}
-    screener = AttachmentScreener()
+    screener = AttachmentScreener(sum(attachment.size_bytes for attachment in envelope.attachments))
     contents = iter_inline_contents(envelope.attachments, package.tree, package.skeleton)
     return tuple(
         screener.screen(attachment, names.get(attachment.content_id), head, _create_opener(decode))
@@ -51,20 +68,17 @@ def screen_package(package: ParsedPackage) -> tuple[ScreenedAttachment, ...]:
     )
 
 
-def is_pdf(name: str | None, head: bytes) -> bool:
-    """Return whether a file has PDF content or a ``.pdf`` extension."""
-    return b"%PDF-" in head or find_extension(name or "") == "pdf"
-
-
 class AttachmentScreener:
     """A scanner that detects executable content in attachments.
 
-    All archives that it opens count towards the same limits.
+    All archives that it opens count towards the same limits. ``size_bytes`` is the size of all
+    attachments that it will screen.
     """
 
-    def __init__(self) -> None:
+    def __init__(self, size_bytes: int = 0) -> None:
         self._entries_left = MAX_ENTRIES
-        self._bytes_left = MAX_UNPACKED_BYTES
+        allowed = MAX_NESTED_BYTES + _BYTES_PER_ATTACHED_BYTE * size_bytes
+        self._nested_bytes_left = self._hashed_bytes_left = allowed
 
     def screen(
         self,
@@ -87,10 +101,10 @@ class AttachmentScreener:
             finding = _screen_file(attachment.attachment_name, b"")
         members: list[bytes] = []
         pdf = is_pdf(name, head)
-        if _is_zip(name, head):
+        if is_zip(name, head):
             with open_file() as file:
-                inside, pdf = self._screen_archive(file, members, depth=1)
-            finding = finding or inside
+                inside, wraps_pdf = self._screen_archive(file, head, members, depth=1)
+            finding, pdf = _choose_finding([finding, inside]), pdf or wraps_pdf
         return ScreenedAttachment(
             content_id=attachment.content_id,
             name=name,
@@ -102,99 +116,139 @@ class AttachmentScreener:
         )
 
     def _screen_archive(
-        self, file: IO[bytes], members: list[bytes], *, depth: int
+        self, file: IO[bytes], head: bytes, members: list[bytes], *, depth: int
     ) -> tuple[AttachmentFinding | None, bool]:
         """Check the files in an archive for executable content.
 
         Return the most serious finding, and whether the archive wraps a single PDF file.
         """
-        findings: list[AttachmentFinding] = []
-        wraps_pdf = False
+        findings: list[AttachmentFinding | None] = []
+        errors, wraps_pdf = [], False
         try:
             archive = self._open_archive(file, depth)
-            is_document = any(entry.written_name in _DOCUMENT_ENTRIES for entry in archive.entries)
-            for entry in archive.entries:
-                name, head = entry.written_name, archive.read_head(entry, FILE_HEAD_BYTES)
-                found = _screen_file(name, head)
-                if _is_zip(name, head):
-                    content = b"".join(self._unpack(archive, entry))
-                    members.append(hashlib.sha256(content).digest())
-                    inside, _ = self._screen_archive(io.BytesIO(content), members, depth=depth + 1)
-                    found = found or inside
-                elif not is_document and entry.unpacked_bytes <= self._bytes_left:
-                    members.append(_hash_chunks(self._unpack(archive, entry)))
-                if found is not None:
-                    detail = ": ".join(filter(None, (name[-_MAX_NAME_LENGTH:], found.detail)))
-                    findings.append(AttachmentFinding(found.code, detail))
-                wraps_pdf = len(archive.entries) == 1 and is_pdf(name, head)
         except EnvelopeError as error:
-            findings.append(
-                AttachmentFinding(FindingCode.ARCHIVE_UNREADABLE, _describe_zip_error(error))
-            )
-        order = list(FindingCode)
-        return min(findings, key=lambda found: order.index(found.code), default=None), wraps_pdf
+            return _choose_finding(_explain_errors([error], file, head)), False
+        is_document = any(entry.written_name in _DOCUMENT_ENTRIES for entry in archive.entries)
+        # With this order, the result does not depend on that of the entries.
+        for entry in sorted(archive.entries, key=lambda e: (e.unpacked_bytes, e.written_name)):
+            name, start = entry.written_name, b""
+            found = [None if entry.is_supported else _UNSUPPORTED]
+            try:
+                if entry.is_supported:
+                    start = archive.read_head(entry, FILE_HEAD_BYTES)
+                    if is_zip(name, start):
+                        found.append(self._screen_nested(archive, entry, start, members, depth))
+                    elif not is_document and entry.unpacked_bytes <= self._hashed_bytes_left:
+                        self._hashed_bytes_left -= entry.unpacked_bytes
+                        members.append(_hash_chunks(archive.unpack(entry)))
+            except EnvelopeError as error:
+                errors.append(error)
+            findings.append(_add_name(_choose_finding([_screen_file(name, start), *found]), name))
+            wraps_pdf = len(archive.entries) == 1 and bool(start) and is_pdf(name, start)
+        return _choose_finding([*findings, *_explain_errors(errors, file, head)]), wraps_pdf
+
+    def _screen_nested(
+        self,
+        archive: BoundedZipArchive,
+        entry: ZipEntry,
+        head: bytes,
+        members: list[bytes],
+        depth: int,
+    ) -> AttachmentFinding | None:
+        if entry.unpacked_bytes > self._nested_bytes_left:
+            return AttachmentFinding(FindingCode.ARCHIVE_UNREADABLE, _TOO_LARGE)
+        self._nested_bytes_left -= entry.unpacked_bytes
+        hasher = hashlib.sha256()
+        try:
+            with SpooledTemporaryFile(_MAX_BYTES_IN_MEMORY) as file:
+                for piece in archive.unpack(entry):
+                    hasher.update(piece)
+                    file.write(piece)
+                members.append(hasher.digest())
+                return self._screen_archive(file, head, members, depth=depth + 1)[0]
+        except OSError:  # there is no room for a temporary file
+            return AttachmentFinding(FindingCode.ARCHIVE_UNREADABLE, _TOO_LARGE)
 
     def _open_archive(self, file: IO[bytes], depth: int) -> BoundedZipArchive:
         size = file.seek(0, io.SEEK_END)
-        limits = ZipLimits(entries=self._entries_left, ratio=MAX_UNPACKED_BYTES, depth=MAX_DEPTH)
+        most = max(MAX_UNPACKED_BYTES, MAX_RATIO * size)
+        limits = ZipLimits(
+            entries=self._entries_left,
+            entry_bytes=most,
+            total_bytes=most,
+            ratio=most,
+            depth=MAX_DEPTH,
+        )
         try:
-            archive = BoundedZipArchive(file, limits, depth=depth)
+            archive = BoundedZipArchive(file, limits, depth=depth, lists_unsupported=True)
         except EnvelopeError:
             # Reading a table of contents takes time even if the archive is refused afterwards.
-            self._entries_left -= min(self._entries_left, size // _MIN_TABLE_ENTRY_BYTES)
+            self._entries_left -= min(
+                self._entries_left, read_table_size(file) // _MIN_TABLE_ENTRY_BYTES
+            )
             raise
         self._entries_left -= len(archive.entries)
         unpacked = sum(entry.unpacked_bytes for entry in archive.entries)
-        if unpacked > (limit := max(MAX_UNPACKED_BYTES, MAX_RATIO * size)):
+        if unpacked > most:
             raise EnvelopeError(
-                "attachment.zip-refused", rule="zip: ratio", expected=f"≤ {limit}", got=unpacked
+                "attachment.zip-refused", rule="zip: ratio", expected=f"≤ {most}", got=unpacked
             )
         return archive
-
-    def _unpack(self, archive: BoundedZipArchive, entry: ZipEntry) -> Iterator[bytes]:
-        if entry.unpacked_bytes > self._bytes_left:
-            raise EnvelopeError(
-                "attachment.zip-refused",
-                rule="zip: total_bytes",
-                expected=f"≤ {self._bytes_left}",
-                got=entry.unpacked_bytes,
-            )
-        self._bytes_left -= entry.unpacked_bytes
-        return archive.unpack(entry)
 
 
 def _screen_file(name: str | None, head: bytes) -> AttachmentFinding | None:
     if (kind := describe_executable(name, head)) is not None:
         return AttachmentFinding(FindingCode.EXECUTABLE, kind)
-    if head.startswith(_OTHER_ARCHIVE_SIGNATURES):
-        return AttachmentFinding(FindingCode.ARCHIVE_UNSUPPORTED)
-    return None
+    return _UNSUPPORTED if is_other_archive(head) else None
 
 
-def _is_zip(name: str | None, head: bytes) -> bool:
-    """Return whether archive tools would open a file as a ZIP archive.
+def _add_name(finding: AttachmentFinding | None, name: str) -> AttachmentFinding | None:
+    detail = finding and ": ".join(filter(None, (name[-_MAX_NAME_LENGTH:], finding.detail)))
+    return finding and AttachmentFinding(finding.code, detail or "")
 
-    Such tools skip any bytes before the start of the archive.
+
+def _choose_finding(findings: Iterable[AttachmentFinding | None]) -> AttachmentFinding | None:
+    order = list(FindingCode)
+    return min(filter(None, findings), key=lambda f: (order.index(f.code), f.detail), default=None)
+
+
+def _explain_errors(
+    errors: Sequence[EnvelopeError], file: IO[bytes], head: bytes
+) -> Iterator[AttachmentFinding | None]:
+    """Yield the findings for the parts of an archive that could not be read.
+
+    Common tools extract many archives that Python refuses. Their names are checked at least.
     """
-    if head.startswith(_ZIP_SIGNATURE):
-        return True
-    return (
-        bool(head)
-        and find_extension(name or "") == "zip"
-        and not head.startswith(_OTHER_ARCHIVE_SIGNATURES)
-    )
+    causes = {_describe_zip_error(error) for error in errors}
+    yield from (AttachmentFinding(FindingCode.ARCHIVE_UNREADABLE, c) for c in causes if c)
+    if "" not in causes:
+        return
+    is_complete, count, rest = False, 0, b""
+    file.seek(0)
+    while count <= 2 * MAX_ENTRIES and (chunk := file.read(_CHUNK_BYTES)):
+        data = rest + chunk
+        is_complete, rest = is_complete or _END_OF_TABLE in data, data[-_MAX_HEADER_BYTES:]
+        for header in _HEADER.finditer(data):
+            (length,), count = struct.unpack("<H", header[1] or header[2]), count + 1
+            if len(written := data[header.end() : header.end() + min(length, 1024)]) == length:
+                name = written.decode(errors="replace")
+                yield _add_name(_screen_file(name, b""), name)
+    if is_complete and 0 < count <= 2 * MAX_ENTRIES:
+        yield _UNSUPPORTED
+    elif count or not has_known_format(head):  # otherwise only its name is that of an archive
+        yield AttachmentFinding(FindingCode.ARCHIVE_UNREADABLE, "damaged")
 
 
 def _describe_zip_error(error: EnvelopeError) -> str:
+    """Return why an archive cannot be inspected, or "" if only its form is unusual."""
     rule = str(error.facts.get("rule")).removeprefix("zip: ")
     return {
+        "form": "damaged" if error.facts.get("got") == CORRUPT_DATA else "",
         "encryption": "password-protected",
-        "method": "unsupported compression",
         "depth": f"more than {MAX_DEPTH} nested archives",
         "entries": f"more than {MAX_ENTRIES} entries",
-        "ratio": "too large when unpacked",
-        "total_bytes": "too large when unpacked",
-    }.get(rule, "damaged")
+        "overlap": "damaged",
+    }.get(rule, _TOO_LARGE)
 
 
 def _hash_chunks(pieces: Iterator[bytes]) -> bytes:

@@ -18,9 +18,11 @@ from pathlib import PurePosixPath
 from typing import IO, Final, NoReturn
 
 from axis.envelope.errors import EnvelopeError
+from axis.envelope.file_formats import ZIP_SIGNATURE
 from axis.envelope.filenames import make_safe_filename
 
-_ZIP_SIGNATURE: Final = b"PK\x03\x04"
+#: What an error reports if no tool could unpack an entry. Other flaws of form are often harmless.
+CORRUPT_DATA: Final = "an archive with damaged data"
 _CHUNK_BYTES: Final = 64 * 1024
 _ENCRYPTED_FLAG: Final = 0x1
 _SUPPORTED_METHODS: Final = frozenset({zipfile.ZIP_STORED, zipfile.ZIP_DEFLATED})
@@ -83,13 +85,19 @@ class ZipEntry:
     written_name: str  #: the name in the archive, for display only
     packed_bytes: int
     unpacked_bytes: int = 0  #: as declared; unpacking never yields more
+    is_supported: bool = True  #: whether its compression method can be unpacked here
 
 
 class BoundedZipArchive:
     """A ZIP archive reader that enforces limits on size and number of entries."""
 
     def __init__(
-        self, file: IO[bytes], limits: ZipLimits = DEFAULT_ZIP_LIMITS, *, depth: int = 1
+        self,
+        file: IO[bytes],
+        limits: ZipLimits = DEFAULT_ZIP_LIMITS,
+        *,
+        depth: int = 1,
+        lists_unsupported: bool = False,
     ) -> None:
         """Open a ZIP archive and check its table of contents against the limits.
 
@@ -97,6 +105,7 @@ class BoundedZipArchive:
             file: a readable and seekable file.
             limits: the limits of the archive.
             depth: 1 for an attachment, 2 for an archive found in one, and so on.
+            lists_unsupported: list the entries with other compression methods instead of raising.
 
         Raises:
             EnvelopeError: ``attachment.zip-refused``: it is not an archive, or exceeds the limits.
@@ -110,15 +119,16 @@ class BoundedZipArchive:
             self._refuse_long_table()
             self._archive = zipfile.ZipFile(file)
             infos = [info for info in self._archive.infolist() if not info.filename.endswith("/")]
-            self._check(infos)
-        except _ZIP_ERRORS:
-            _raise_zip_error("form", "ZIP", "a damaged archive")
+            self._check(infos, lists_unsupported)
+        except _ZIP_ERRORS as error:
+            _raise_form_error(error)
         self.entries: tuple[ZipEntry, ...] = tuple(
             ZipEntry(
                 name=make_safe_filename(info.filename.rpartition("/")[2], number),
                 written_name=info.filename,
                 packed_bytes=info.compress_size,
                 unpacked_bytes=info.file_size,
+                is_supported=info.compress_type in _SUPPORTED_METHODS,
             )
             for number, info in enumerate(infos, 1)
         )
@@ -129,12 +139,11 @@ class BoundedZipArchive:
 
         The check runs before the table is read.
         """
-        record = zipfile._EndRecData(self._file)  # type: ignore[attr-defined]  # noqa: SLF001
         max_bytes = self._limits.entries * _MAX_TOC_BYTES_PER_ENTRY
-        if record is not None and record[5] > max_bytes:
-            _raise_zip_error("entries", f"≤ {max_bytes} B", f"{record[5]} B")
+        if (size := read_table_size(self._file)) > max_bytes:
+            _raise_zip_error("entries", f"≤ {max_bytes} B", f"{size} B")
 
-    def _check(self, infos: list[zipfile.ZipInfo]) -> None:
+    def _check(self, infos: list[zipfile.ZipInfo], lists_unsupported: bool) -> None:
         limits = self._limits
         if len(self._archive.infolist()) > limits.entries:
             _raise_zip_error("entries", f"≤ {limits.entries}", len(self._archive.infolist()))
@@ -142,7 +151,7 @@ class BoundedZipArchive:
         for info in sorted(infos, key=lambda member: member.header_offset):
             if info.flag_bits & _ENCRYPTED_FLAG:
                 _raise_zip_error("encryption", "none", info.filename[:80])
-            if info.compress_type not in _SUPPORTED_METHODS:
+            if info.compress_type not in _SUPPORTED_METHODS and not lists_unsupported:
                 _raise_zip_error("method", "stored | deflated", info.compress_type)
             if info.header_offset < end:
                 _raise_zip_error("overlap", f"≥ {end}", info.header_offset)
@@ -165,8 +174,8 @@ class BoundedZipArchive:
         try:
             with self._archive.open(self._infos[entry]) as packed:
                 return packed.read(size)
-        except _ZIP_ERRORS:
-            _raise_zip_error("form", "ZIP", "a damaged archive")
+        except _ZIP_ERRORS as error:
+            _raise_form_error(error)
 
     def unpack(self, entry: ZipEntry) -> Iterator[bytes]:
         """Yield the unpacked bytes of an archive entry.
@@ -194,8 +203,17 @@ class BoundedZipArchive:
                     if self._left < 0:
                         _raise_zip_error("total_bytes", f"≤ {limits.total_bytes}", "more")
                     yield piece
-        except _ZIP_ERRORS:
-            _raise_zip_error("form", "ZIP", "a damaged archive")
+        except _ZIP_ERRORS as error:
+            _raise_form_error(error)
+
+
+def read_table_size(file: IO[bytes]) -> int:
+    """Return the declared size of an archive's table of contents, or 0 if it has none."""
+    try:
+        record = zipfile._EndRecData(file)  # type: ignore[attr-defined]  # noqa: SLF001
+    except _ZIP_ERRORS:
+        return 0
+    return int(record[5]) if record else 0
 
 
 def is_zip_wrapped(head: bytes, name: str | None) -> bool:
@@ -208,7 +226,7 @@ def is_zip_wrapped(head: bytes, name: str | None) -> bool:
         head: the first 1,024 bytes of the attachment, or all of it.
         name: the name that the sender gave it.
     """
-    if not head.startswith(_ZIP_SIGNATURE):
+    if not head.startswith(ZIP_SIGNATURE):
         return False
     name = (name or "").strip().lower()
     if not name.endswith(_ZIP_BASED_EXTENSIONS):
@@ -238,6 +256,11 @@ def unwrap_zip(
     if len(archive.entries) != 1:
         _raise_zip_error("entries", "1", len(archive.entries))
     return archive.entries[0], archive.unpack(archive.entries[0])
+
+
+def _raise_form_error(error: Exception) -> NoReturn:
+    is_corrupt = isinstance(error, zlib.error | EOFError) or "CRC" in str(error)
+    _raise_zip_error("form", "ZIP", CORRUPT_DATA if is_corrupt else "a damaged archive")
 
 
 def _raise_zip_error(rule: str, expected: str, got: str | int) -> NoReturn:

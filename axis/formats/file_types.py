@@ -20,6 +20,7 @@ _MARKUP_START: Final = re.compile(
     rb"\s*(?:<\?[^>]*>\s*)*<(?:!doctype html|html|head|meta|table|(?:\w+:)?workbook)\b",
     re.IGNORECASE,
 )
+_WEB_ARCHIVE_START: Final = re.compile(rb"\s*(?:[\w-]+:.*\n)*?MIME-Version:", re.IGNORECASE)
 
 
 def detect_file_type(data: bytes) -> str | None:
@@ -27,4 +28,6 @@ def detect_file_type(data: bytes) -> str | None:
     for magic, kind in _MAGIC_BYTES:
         if data.startswith(magic):
             return kind
+    if _WEB_ARCHIVE_START.match(data[:1024].removeprefix(b"\xef\xbb\xbf")):
+        return "MHTML (web archive)"
     return "HTML / XML" if _MARKUP_START.match(data.removeprefix(b"\xef\xbb\xbf")) else None

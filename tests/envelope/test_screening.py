@@ -3,7 +3,9 @@
 from __future__ import annotations
 
 import hashlib
+import io
 import random
+import re
 import zipfile
 
 import pytest
@@ -136,6 +138,61 @@ def test_the_limits_apply_to_all_archives_of_a_package_together(monkeypatch):
 
 def test_other_archives_are_reported_as_not_inspected():
     assert find("ho-so.rar", b"Rar!\x1a\x07\x00" + bytes(20)) == "attachment.archive-unsupported"
+
+
+def _pack(files, method=zipfile.ZIP_DEFLATED):
+    with zipfile.ZipFile(written := io.BytesIO(), "w", method) as archive:
+        for name, content in files.items():
+            archive.writestr(name, content)
+    return written.getvalue()
+
+
+UNUSUAL = {
+    "bzip2": lambda files: _pack(files, zipfile.ZIP_BZIP2),
+    "deflate64": lambda files: re.sub(rb"(?s)(PK\x01\x02.{6})\x08", b"\\1\x09", _pack(files)),
+    "other slashes": lambda files: _pack(files).replace(b"ho-so/", b"ho-so\\", 1),
+    "name in a code page": lambda files: _pack(files).replace("ô".encode(), b"\xf4\xf4"),
+    "padded": lambda files: _pack(files) + bytes(70_000),
+}
+
+
+@pytest.mark.parametrize("build", UNUSUAL.values(), ids=UNUSUAL)
+def test_an_archive_that_other_tools_extract_is_uninspected_and_not_damaged(build):
+    files = {"ho-so/công-van.pdf": b"%PDF-1.4"}
+    assert find("a.zip", build(files)) == "attachment.archive-unsupported"
+    assert find("a.zip", build(files | {"b.exe": b"x"})) == "attachment.executable"
+
+
+def test_the_metadata_of_a_mac_and_a_misnamed_file_are_no_damaged_archives():
+    files = {
+        "a.zip": WORKBOOK,
+        "__MACOSX/._a.zip": b"\0\5\x16\7" + bytes(170),
+        "b.zip": b"%PDF-1.4",
+    }
+    assert find("ho-so.zip", build_zip(files)) is None
+
+
+def test_the_result_does_not_depend_on_the_order_of_entries(monkeypatch):
+    monkeypatch.setattr("axis.envelope.screening.MAX_NESTED_BYTES", 0)
+    rng = random.Random(1)
+    files = [(f"{n}.bmp", bytes([n]) * 9000) for n in range(9)]
+    files += [("a.docx", WORKBOOK), ("b.rar", b"Rar!\x1a\x07\0"), ("c.7z", b"7z\xbc\xaf\x27\x1c")]
+    results = [screen({"a.zip": _pack(dict(rng.sample(files, len(files))))})[0] for _ in range(9)]
+    assert len({(result.finding, result.members) for result in results}) == 1
+    assert results[0].finding.code == "attachment.archive-unsupported"
+
+
+def test_a_dossier_with_hundreds_of_office_files_is_inspected():
+    word = build_zip({"[Content_Types].xml": b"", **{f"word/{n}.xml": b"x" for n in range(15)}})
+    assert find("ho-so.zip", build_zip({f"{n}.docx": word for n in range(400)})) is None
+
+
+@pytest.mark.parametrize(
+    "head", [b"Rar!\x1a\x07\0", b"a.pdf".ljust(257, b"\0") + b"ustar", b"\xd0\xcf\x11\xe0", b"see "]
+)
+def test_a_container_or_a_mention_is_not_a_pdf_file(head):
+    content = head + b"%PDF-1.4" + (b" files" if head == b"see " else b"\n")
+    assert not screen({"ho-so": content})[0].is_pdf
 
 
 def test_a_wrapped_pdf_is_recognised_with_the_digest_of_the_file_inside():
