@@ -32,7 +32,7 @@ class AttachmentSettings(SettingsSection, frozen=True):
 
     executables: Literal["auto", "quarantine", "warn"] = "auto"  #: ``auto`` warns after an upgrade
     clamd: str = ""  #: socket path or ``HOST:PORT`` of ClamAV's daemon; empty: no virus scan
-    clamd_timeout_s: float = 8.0  #: maximum wait for the daemon's response for one file
+    clamd_timeout_s: float = 8.0  #: maximum wait for a sign of life from the daemon
     check_revocation: bool = True  #: check whether the signers' certificates were revoked
     reject: tuple[Literal["invalid", "unsigned", "indeterminate"], ...] = ()  #: refused statuses
     reject_systems: tuple[str, ...] = ()  #: sending systems that ``reject`` applies to; empty: all

@@ -177,6 +177,15 @@ ALL_CHECKS: Final = (
         needs=_NEEDS_DATABASE,
     ),
     HealthCheck(
+        name="scanner",
+        look=traffic.check_scanner_formats,
+        en="the virus scanner looks into ZIP, 7z and RAR archives, and reports what it cannot scan",
+        vi="phần mềm quét mã độc đọc được tệp nén ZIP, 7z, RAR và báo các tệp không quét được",
+        why_en="with its default settings, ClamAV calls a file clean if it cannot open the file",
+        why_vi="với cấu hình mặc định, ClamAV coi tệp không mở được là tệp sạch",
+        is_watched=False,
+    ),
+    HealthCheck(
         name="systems",
         look=traffic.check_systems,
         en="systems that are disconnected, reject notifications, have no AMQP account or have been "

@@ -18,6 +18,7 @@ from axis.directory.values import ReceiveMethod
 from axis.errors import AxisError
 from axis.operations.doctor.values import CheckContext, CheckFindings
 from axis.services.attachments.inspection.clamd import ClamdScanner
+from axis.services.attachments.inspection.scanner_samples import build_samples
 from axis.services.deliveries.summary import summarize_all_deliveries
 from axis.services.systems.reachability import SilentSystem, list_silent_systems
 from axis.store.attachments import find_oldest_check_due_time, find_upgrade_time
@@ -49,6 +50,7 @@ _MAX_COUNTED_DAYS: Final = 60
 #: A package that waits longer than this for its verdict is reported.
 _MAX_VALIDATION_DELAY: Final = timedelta(minutes=10)
 #: A PDF file that waits longer than this for its signature check is reported.
+_SCANNER_SETTINGS: Final = {"encrypted": "AlertEncryptedArchive", "oversized": "AlertExceedsMax"}
 _MAX_PDF_CHECK_DELAY: Final = timedelta(hours=1)
 
 
@@ -99,11 +101,35 @@ def check_attachments(context: CheckContext, findings: CheckFindings) -> None:
         minutes = int(waited.total_seconds() // 60)
         findings.add(AxisError("doctor.attachments-unchecked", minutes=minutes))
     if settings.clamd:
-        scanner = ClamdScanner(settings.clamd, timeout_s=context.settings.doctor.answer_s / 2)
+        scanner = _create_scanner(context)
         try:
             findings.note(scanner=scanner.read_version())
+            scanner.scan([b"A daemon can answer and still be unable to scan."])
         except AxisError as error:
             findings.add(error)
+
+
+def check_scanner_formats(context: CheckContext, findings: CheckFindings) -> None:
+    """Find out with harmless samples which kinds of files the virus scanner calls clean unseen."""
+    if not context.settings.attachments.clamd:
+        return
+    scanner = _create_scanner(context)
+    results = {kind: scanner.scan([sample]) for kind, sample in build_samples().items()}
+    missed = [kind for kind, finding in results.items() if finding is None]
+    findings.note(scans=", ".join(kind for kind in results if kind not in missed) or "–")
+    if "plain" in missed:
+        findings.add(AxisError("doctor.scanner-blind"))
+        missed = [kind for kind in missed if kind in _SCANNER_SETTINGS]
+    for kind in missed:
+        if kind in _SCANNER_SETTINGS:
+            findings.add(AxisError("doctor.scanner-setting", setting=_SCANNER_SETTINGS[kind]))
+        else:
+            findings.add(AxisError("doctor.scanner-format", format=kind.upper()))
+
+
+def _create_scanner(context: CheckContext) -> ClamdScanner:
+    settings = context.settings
+    return ClamdScanner(settings.attachments.clamd, timeout_s=settings.doctor.answer_s / 4)
 
 
 def check_pending_packages(context: CheckContext, findings: CheckFindings) -> None:

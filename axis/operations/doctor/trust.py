@@ -241,7 +241,7 @@ def check_revocation_data(context: CheckContext, findings: CheckFindings) -> Non
         response.single.serial_number
         for response in material.answers
         if response.single.certificate_status is not OCSPCertStatus.UNKNOWN
-        and (response.single.next_update_utc or now) >= now
+        and response.until >= now
     }
     with transaction(context.engine) as connection:
         known = [

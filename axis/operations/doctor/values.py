@@ -112,7 +112,7 @@ class HealthCheck:
     why_en: str  #: the reason why the check matters
     why_vi: str
     needs: tuple[str, ...] = ()  #: checks that must pass before this one can run
-    is_watched: bool = True  #: False if it is too costly for the scheduler to repeat
+    is_watched: bool = True  #: False if the scheduler does not repeat it, and raises no alert
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

@@ -6,6 +6,7 @@ import socket
 import struct
 import time
 from collections.abc import Iterable
+from contextlib import suppress
 from typing import Final
 
 from axis.envelope.findings import AttachmentFinding, FindingCode
@@ -13,6 +14,8 @@ from axis.errors import AxisError
 
 #: After a failure the daemon is skipped for this long, so that a hung daemon delays few packages.
 _FAILURE_PAUSE_S: Final = 4.0
+#: ClamAV ends a scan after 120 seconds by default.
+_MAX_PATIENCE_S: Final = 130.0
 _MAX_REPLY_BYTES: Final = 4096
 
 
@@ -21,12 +24,13 @@ class ClamdScanner:
 
     Args:
         address: the path of a Unix socket, or ``HOST:PORT``.
-        timeout_s: how long the daemon may take to accept data or to answer.
+        timeout_s: how long the daemon may take to accept data or to show that it is alive.
     """
 
     def __init__(self, address: str, *, timeout_s: float) -> None:
         self._address = address
         self._timeout_s = timeout_s
+        self._patience_s = 2 * timeout_s  #: for one scan; it doubles whenever it is exceeded
         self._failure: tuple[float, str] | None = None
 
     def read_version(self) -> str:
@@ -48,21 +52,21 @@ class ClamdScanner:
     def scan(self, pieces: Iterable[bytes]) -> AttachmentFinding | None:
         """Scan a file for malware and return the finding, or None if the file is clean.
 
-        None is returned only if the daemon has scanned the whole file.
+        Only the daemon's own verdict is a finding. A timeout or an error is never the file's fault.
 
         Raises:
-            AxisError: ``attachment.scanner-unavailable``: the daemon does not answer.
+            AxisError: ``attachment.scanner-unavailable``: the daemon gives no verdict now.
         """
         if self._failure is not None and time.monotonic() < self._failure[0] + _FAILURE_PAUSE_S:
             raise AxisError(
                 "attachment.scanner-unavailable", address=self._address, reason=self._failure[1]
             )
         try:
-            connection = self._connect()
+            with self._connect() as connection:
+                _send_file(connection, pieces)
+                reply = self._wait_for_reply(connection)
         except OSError as error:
             raise self._record_failure(error.strerror or str(error)) from error
-        with connection:
-            reply = _stream_file(connection, pieces)
         if reply == "stream: OK":
             return None
         if reply.endswith(" FOUND"):
@@ -70,8 +74,25 @@ class ClamdScanner:
             is_partial = name.startswith(("Heuristics.Limits.", "Heuristics.Encrypted."))
             code = FindingCode.NOT_SCANNED if is_partial else FindingCode.MALWARE
             return AttachmentFinding(code, name)
-        self.read_version()  # if the daemon still answers, the cause is this file
-        return AttachmentFinding(FindingCode.NOT_SCANNED, reply or "no answer")
+        if "size limit exceeded" in reply:
+            return AttachmentFinding(FindingCode.NOT_SCANNED, reply)
+        # Other files may still pass, so the daemon is not skipped.
+        reason = reply or "the scanner closed the connection without responding"
+        raise AxisError("attachment.scanner-unavailable", address=self._address, reason=reason)
+
+    def _wait_for_reply(self, connection: socket.socket) -> str:
+        """Wait for the result of a scan, for as long as the daemon answers other requests."""
+        deadline = time.monotonic() + self._patience_s
+        while True:
+            try:
+                return _read_reply(connection)
+            except TimeoutError:
+                if time.monotonic() >= deadline:
+                    self._patience_s = max(
+                        self._patience_s, min(2 * self._patience_s, _MAX_PATIENCE_S)
+                    )
+                    raise
+            self.read_version()
 
     def _connect(self) -> socket.socket:
         host, _, port = self._address.rpartition(":")
@@ -91,19 +112,13 @@ class ClamdScanner:
         return AxisError("attachment.scanner-unavailable", address=self._address, reason=reason)
 
 
-def _stream_file(connection: socket.socket, pieces: Iterable[bytes]) -> str:
-    """Send a file to the ClamAV daemon and return its reply, which may be empty."""
-    try:
-        try:
-            connection.sendall(b"zINSTREAM\0")
-            for piece in filter(None, pieces):  # an empty piece would end the file
-                connection.sendall(struct.pack(">I", len(piece)) + piece)
-            connection.sendall(bytes(4))
-        except ConnectionError:
-            pass  # above its size limit, the daemon answers early and closes the connection
-        return _read_reply(connection)
-    except OSError:
-        return ""
+def _send_file(connection: socket.socket, pieces: Iterable[bytes]) -> None:
+    # Above its size limit, the daemon answers early and closes the connection.
+    with suppress(ConnectionError):
+        connection.sendall(b"zINSTREAM\0")
+        for piece in filter(None, pieces):  # an empty piece would end the file
+            connection.sendall(struct.pack(">I", len(piece)) + piece)
+        connection.sendall(bytes(4))
 
 
 def _read_reply(connection: socket.socket) -> str:

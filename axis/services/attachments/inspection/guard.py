@@ -80,7 +80,7 @@ class AttachmentGuard:
         attachment = Attachment(
             content_id=part.content_id, sha256=part.sha256, size_bytes=part.size_bytes
         )
-        return AttachmentScreener().screen(
+        return AttachmentScreener(part.size_bytes).screen(
             attachment, part.name, head, partial(self._open_attachment, part)
         )
 

@@ -1,0 +1,78 @@
+"""A faulty ClamAV daemon delays files, and the doctor finds out what a real one cannot scan."""
+
+import shutil
+import signal
+import socket
+import subprocess
+import time
+from contextlib import contextmanager
+
+import pytest
+
+from axis.errors import AxisError
+from axis.operations.doctor.runner import run_checks
+from axis.sections import AttachmentSettings
+from axis.services.attachments.inspection.clamd import ClamdScanner
+from axis.services.attachments.inspection.scanner_samples import build_samples
+from axis.settings import Settings
+
+PROGRAM = shutil.which("clamd") or shutil.which("clamd", path="/usr/sbin")
+pytestmark = pytest.mark.skipif(PROGRAM is None, reason="needs clamd from clamav-daemon")
+
+
+@contextmanager
+def running_clamd(folder, options=""):
+    """Run the daemon with a signature for the standard test file, and yield it and its address."""
+    address = str(folder / "socket")
+    for name in ("db", "tmp"):
+        (folder / name).mkdir()
+    (folder / "db/test.ndb").write_text(f"Test:0:*:{build_samples()['plain'].hex()}\n")
+    (folder / "clamd.conf").write_text(
+        f"LocalSocket {address}\nDatabaseDirectory {folder}/db\nTemporaryDirectory {folder}/tmp\n"
+        f"Foreground yes\n{options}"
+    )
+    words = [PROGRAM, "--config-file", folder / "clamd.conf"]
+    with subprocess.Popen(words, stdout=subprocess.DEVNULL) as process:
+        try:
+            with socket.socket(socket.AF_UNIX) as probe:
+                while probe.connect_ex(address):
+                    assert process.poll() is None
+                    time.sleep(0.02)
+            yield process, address
+        finally:
+            process.kill()
+
+
+def diagnose(address):
+    settings = Settings(attachments=AttachmentSettings(clamd=address))
+    (outcome,) = run_checks(settings, ["scanner"])
+    subjects = (each.facts.get("format") or each.facts.get("setting") for each in outcome.troubles)
+    return set(outcome.facts["scans"].split(", ")), set(subjects)
+
+
+def test_the_doctor_names_what_the_daemon_would_pass_unscanned(tmp_path_factory):
+    with running_clamd(tmp_path_factory.mktemp("clam")) as (_, address):
+        scanned, problems = diagnose(address)
+    assert scanned - {"rar"} == {"plain", "zip", "7z"}
+    assert problems - {"RAR"} == {"AlertEncryptedArchive", "AlertExceedsMax"}
+    assert ("rar" in scanned) != ("RAR" in problems)  # Debian's build lacks the unpacker
+    options = "AlertEncryptedArchive yes\nAlertExceedsMax yes\n"
+    with running_clamd(tmp_path_factory.mktemp("clam"), options) as (_, address):
+        assert diagnose(address)[1] <= {"RAR"}
+    with running_clamd(tmp_path_factory.mktemp("clam"), "ScanArchive no\n") as (_, address):
+        assert diagnose(address)[0] == {"plain"}
+
+
+def test_a_paused_or_broken_daemon_is_an_outage_and_not_a_finding(tmp_path_factory):
+    def scan(timeout_s):
+        return ClamdScanner(address, timeout_s=timeout_s).scan([b"clean"])
+
+    with running_clamd(folder := tmp_path_factory.mktemp("clam")) as (process, address):
+        process.send_signal(signal.SIGSTOP)
+        with pytest.raises(AxisError, match="scanner-unavailable"):
+            scan(0.1)
+        process.send_signal(signal.SIGCONT)
+        assert scan(60) is None
+        (folder / "tmp").rename(folder / "gone")
+        with pytest.raises(AxisError, match="scanner-unavailable"):
+            scan(60)
