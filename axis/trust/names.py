@@ -7,10 +7,14 @@ from __future__ import annotations
 
 import re
 import unicodedata
+import warnings
 from functools import lru_cache
 from typing import Final, TypeAlias
 
 from cryptography import x509
+
+# Vietnamese names often exceed the 64 bytes that X.520 allows, and cryptography warns of each.
+warnings.filterwarnings("ignore", "Attribute's length must be", UserWarning)
 
 #: The relative names from the root down, each as a set of (type, normalized value).
 NormalizedName: TypeAlias = tuple[frozenset[tuple[str, str | bytes]], ...]

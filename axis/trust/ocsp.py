@@ -2,7 +2,7 @@
 
 Responses are fetched on schedule, like revocation lists, and there are no queries while a package
 waits. A response is valid from ``thisUpdate`` to ``nextUpdate``; one without ``nextUpdate`` is
-never used.
+valid for a short time. A revocation never expires, unless it is a hold.
 """
 
 from __future__ import annotations
@@ -12,14 +12,14 @@ from collections.abc import Iterable, Mapping
 from contextlib import suppress
 from copy import copy
 from dataclasses import dataclass
-from datetime import datetime
+from datetime import datetime, timedelta
 from functools import lru_cache
-from typing import TypeAlias
+from typing import Final, TypeAlias
 
 from cryptography.exceptions import UnsupportedAlgorithm
 from cryptography.hazmat.primitives import hashes
 from cryptography.hazmat.primitives.serialization import Encoding, PublicFormat
-from cryptography.x509 import ocsp
+from cryptography.x509 import ReasonFlags, ocsp
 from cryptography.x509.oid import ExtendedKeyUsageOID
 
 from axis.errors import AxisError
@@ -29,6 +29,7 @@ from axis.trust.links import PathCertificate, is_issued_by, is_signed_by, parse_
 
 #: Unparsed responses by the serial number, and then by the SHA-256, of their certificate.
 StoredOcspResponses: TypeAlias = Mapping[int, Mapping[bytes, bytes]]
+_DEFAULT_LIFETIME: Final = timedelta(hours=4)
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -41,6 +42,17 @@ class OcspStatus:
     response: ocsp.OCSPResponse
     single: ocsp.OCSPSingleResponse
     sha256: str
+
+    @property
+    def until(self) -> datetime:
+        """The end of the time for which the status is given."""
+        return self.single.next_update_utc or self.single.this_update_utc + _DEFAULT_LIFETIME
+
+    @property
+    def is_final(self) -> bool:
+        """Whether it states a revocation that cannot be lifted."""
+        is_revoked = self.single.certificate_status is ocsp.OCSPCertStatus.REVOKED
+        return is_revoked and self.single.revocation_reason is not ReasonFlags.certificate_hold
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -136,13 +148,14 @@ class OcspResponseIndex:
         good: GoodOcspStatus | None = None
         for answer in self.list_for(link):
             single = answer.single
-            since, until = single.this_update_utc, single.next_update_utc
+            since, until = single.this_update_utc, answer.until
             is_later = at < since
-            if until is None or at > until or (is_later and not accept_later):
+            if (at > until and not answer.is_final) or (is_later and not accept_later):
                 continue
             if not _matches_issuer(single, issuer):
                 continue
-            if not _is_authentic(answer.response, issuer, max(at, since), allow_sha1=allow_sha1):
+            signed_at = since if answer.is_final else max(at, since)
+            if not _is_authentic(answer.response, issuer, signed_at, allow_sha1=allow_sha1):
                 continue
             if single.certificate_status is ocsp.OCSPCertStatus.REVOKED:
                 revoked, reason = single.revocation_time_utc, single.revocation_reason

@@ -8,6 +8,7 @@ on directory names.
 
 from __future__ import annotations
 
+import gc
 import threading
 from collections.abc import Iterator, Sequence
 from copy import copy
@@ -262,6 +263,7 @@ class PathValidator:
 
 _VALIDATORS: Final[list[PathValidator]] = []
 _VALIDATORS_LOCK: Final = threading.Lock()
+_LARGE_CRL_ENTRIES: Final = 10_000
 
 
 def get_path_validator(material: TrustMaterial, rules: PathRules = _DEFAULT_RULES) -> PathValidator:
@@ -276,9 +278,24 @@ def get_path_validator(material: TrustMaterial, rules: PathRules = _DEFAULT_RULE
                 _VALIDATORS[_VALIDATORS.index(validator)] = derived
                 return derived
         validator = PathValidator(material, rules)
+        outdated = _drop_outdated(validator)
         _VALIDATORS.insert(0, validator)
-        del _VALIDATORS[4:]
-        return validator
+        del _VALIDATORS[4:], similar
+    if outdated > _LARGE_CRL_ENTRIES:
+        gc.collect()  # a validator and its revocation checker refer to each other
+    return validator
+
+
+def _drop_outdated(new: PathValidator) -> int:
+    """Forget the validators with superseded CRLs, and return the number of entries in these."""
+    outdated = [
+        old
+        for old in _VALIDATORS
+        if old.material.source == new.material.source
+        and old.revocation.crls.keys() != new.revocation.crls.keys()
+    ]
+    _VALIDATORS[:] = [old for old in _VALIDATORS if old not in outdated]
+    return sum(old.revocation.entry_count for old in outdated)
 
 
 def check_validity(certificate: x509.Certificate, at: datetime) -> None:

@@ -10,11 +10,12 @@ from __future__ import annotations
 
 import hashlib
 from collections.abc import Iterator
+from contextlib import suppress
 from copy import copy
 from dataclasses import dataclass, field
-from datetime import datetime
-from functools import lru_cache
+from datetime import UTC, datetime
 from typing import Final, Protocol
+from weakref import WeakValueDictionary
 
 from cryptography import x509
 from cryptography.exceptions import UnsupportedAlgorithm
@@ -45,6 +46,10 @@ _PROCESSED_ENTRY_EXTENSIONS: Final = frozenset(
         CRLEntryExtensionOID.INVALIDITY_DATE,
     }
 )
+_REASONS: Final = tuple(x509.ReasonFlags)
+_TEMPORARY_REASONS: Final = (x509.ReasonFlags.certificate_hold, x509.ReasonFlags.remove_from_crl)
+#: With this extension, a CA states that it keeps expired certificates on its list.
+_EXPIRED_CERTS_ON_CRL: Final = x509.ObjectIdentifier("2.5.29.60")
 _MAX_NESTED_CHECKS: Final = 4  #: maximum nesting of revocation checks of CRL issuers
 
 
@@ -60,7 +65,7 @@ class NotRevokedPeriod:
     sources: tuple[str, ...]
 
 
-@dataclass(frozen=True, slots=True, kw_only=True, eq=False)
+@dataclass(frozen=True, kw_only=True, eq=False)
 class _ParsedCrl:
     """A CRL with its parsed extensions and indexed entries."""
 
@@ -71,9 +76,23 @@ class _ParsedCrl:
     base: int | None  #: for a delta CRL, the number of the complete CRL that it extends
     number: int | None
     authority_key_id: bytes | None
-    entries: dict[tuple[NormalizedName, int], x509.RevokedCertificate]
+    #: by issuer and serial number, the time and the reason in one number, which saves memory
+    entries: dict[NormalizedName, dict[int, int]]
     this_update: datetime
     next_update: datetime
+    keeps_expired: bool
+
+    def find(self, link: PathCertificate) -> tuple[datetime, x509.ReasonFlags] | None:
+        """Return the time and the reason of a certificate's revocation, if it is listed."""
+        packed = self.entries.get(link.issuer, {}).get(link.certificate.serial_number)
+        if packed is None:
+            return None
+        seconds, reason = divmod(packed, len(_REASONS))
+        return datetime.fromtimestamp(seconds, UTC), _REASONS[reason]
+
+
+#: A CRL is parsed once, and stays here for as long as a checker uses it.
+_PARSED_CRLS: Final[WeakValueDictionary[str, _ParsedCrl]] = WeakValueDictionary()
 
 
 @dataclass(slots=True)
@@ -83,6 +102,7 @@ class _CrlCheckState:
     until: datetime | None = None
     sources: list[str] = field(default_factory=list)
     unknown: AxisError | None = None  #: why the last list did not give the status
+    needs_expired: bool = False  #: a list from after the certificate's expiry may have dropped it
 
 
 class PathFinder(Protocol):
@@ -128,6 +148,46 @@ class RevocationChecker:
         other.answers = self.answers.replace_stored(paths.material.stored_answers)
         return other
 
+    @property
+    def entry_count(self) -> int:
+        """The number of entries in all CRLs."""
+        lists = (crl for named in self._lists.values() for crl in named)
+        return sum(len(serials) for crl in lists for serials in crl.entries.values())
+
+    def close(self) -> None:
+        """Let the CRLs be freed at once. The checker cannot be used afterwards."""
+        del self._paths, self._lists, self.crls
+
+    def find_revocation_time(
+        self, link: PathCertificate, issuer: PathCertificate, anchor: PathCertificate, at: datetime
+    ) -> datetime | None:
+        """Return when a certificate was revoked according to any authentic source, of any age.
+
+        A hold counts only if it was in force at the time ``at``.
+        """
+        times, busy = [], frozenset({link.fingerprint})
+        for point in (*link.crl_points, None):
+            for crl in self._iter_candidate_crls(link, point):
+                entry = crl.find(link)
+                if (
+                    entry is not None
+                    and entry[1] not in _TEMPORARY_REASONS
+                    and _get_covered_reasons(crl, link, point) is not None
+                    and self._is_authentic(crl, link, issuer, anchor, crl.this_update, busy)
+                ):
+                    times.append(entry[0])
+        allow_sha1, last = self._authorities.is_legacy(issuer), datetime.max.replace(tzinfo=UTC)
+        for check in (
+            lambda: self.answers.check(link, issuer, last, allow_sha1=allow_sha1),
+            lambda: self.check(link, issuer, anchor, at, frozenset(), accept_later_responses=True),
+        ):
+            with suppress(AxisError):
+                try:
+                    check()
+                except CertificateRevokedError as error:
+                    times.append(datetime.fromisoformat(str(error.facts["at"])))
+        return min(times, default=None)
+
     def check(
         self,
         link: PathCertificate,
@@ -152,7 +212,7 @@ class RevocationChecker:
             allow_sha1=self._authorities.is_legacy(issuer),
             accept_later=accept_later_responses,
         )
-        state = _CrlCheckState()
+        state = _CrlCheckState(needs_expired=accept_later_responses)
         if link.fingerprint not in busy and len(busy) < _MAX_NESTED_CHECKS:
             for point in (*link.crl_points, None):
                 if state.mask == _ALL_REASONS:
@@ -212,6 +272,9 @@ class RevocationChecker:
                 continue
             newest = self._find_delta_crl(crl, link, issuer, anchor, at, busy)
             _refuse_revoked(link, crl, newest, at)
+            is_expired = crl.this_update > link.certificate.not_valid_after_utc
+            if state.needs_expired and is_expired and not crl.keeps_expired:
+                continue
             state.mask |= reasons
             used = [crl] if newest is None else [crl, newest]
             for source in used:
@@ -294,28 +357,14 @@ class RevocationChecker:
 def _refuse_revoked(
     link: PathCertificate, base: _ParsedCrl, delta: _ParsedCrl | None, at: datetime
 ) -> None:
-    key = (link.issuer, link.certificate.serial_number)
-    entry = base.entries.get(key)
-    if delta is not None and key in delta.entries:
-        entry = delta.entries[key]
-        if _get_revocation_reason(entry) is x509.ReasonFlags.remove_from_crl:
-            return
-    if entry is None:
+    entry = (delta and delta.find(link)) or base.find(link)
+    if entry is None or (delta and entry[1] is x509.ReasonFlags.remove_from_crl):
         return
-    later = base.this_update > at and entry.revocation_date_utc > at
-    if not later:
+    revoked_at, reason = entry
+    if not (base.this_update > at and revoked_at > at):
         raise CertificateRevokedError(
-            subject=link.name,
-            at=entry.revocation_date_utc.isoformat(),
-            reason=_get_revocation_reason(entry).value,
+            subject=link.name, at=revoked_at.isoformat(), reason=reason.value
         )
-
-
-def _get_revocation_reason(entry: x509.RevokedCertificate) -> x509.ReasonFlags:
-    try:
-        return entry.extensions.get_extension_for_class(x509.CRLReason).value.reason
-    except x509.ExtensionNotFound:
-        return x509.ReasonFlags.unspecified
 
 
 def _get_covered_reasons(
@@ -403,28 +452,26 @@ def _get_distribution_point_names(
 
 def is_supported_crl(crl: x509.CertificateRevocationList) -> bool:
     """Return whether a CRL has a ``nextUpdate`` and no unsupported critical extension."""
-    return _parse_crl(crl) is not None
+    return crl.next_update_utc is not None and _parse_crl(crl) is not None
 
 
 def _parse_crl(crl: x509.CertificateRevocationList) -> _ParsedCrl | None:
-    return _parse_crl_der(crl.public_bytes(Encoding.DER))
+    digest = hashlib.sha256(crl.public_bytes(Encoding.DER)).hexdigest()
+    parsed = _PARSED_CRLS.get(digest) or _parse_new_crl(crl, digest)
+    if parsed is not None:
+        _PARSED_CRLS[digest] = parsed
+    return parsed
 
 
-@lru_cache(maxsize=512)
-def _parse_crl_der(der: bytes) -> _ParsedCrl | None:
-    """Parse a DER-encoded CRL and its extensions.
+def _parse_new_crl(crl: x509.CertificateRevocationList, digest: str) -> _ParsedCrl | None:
+    """Parse a CRL, or return None if it has an unsupported critical extension.
 
-    The result is None if the CRL has an unsupported critical extension or no ``nextUpdate``. It is
-    cached, because CRLs have many entries and many snapshots use the same CRL.
+    A CRL without ``nextUpdate`` says nothing about the time after its issue.
     """
-    crl = x509.load_der_x509_crl(der)
     try:
         readable = read_extensions(crl, _PROCESSED_EXTENSIONS).readable
         extensions = {extension.oid: extension for extension in readable}
         if any(e.critical and oid not in _PROCESSED_EXTENSIONS for oid, e in extensions.items()):
-            return None
-        next_update = crl.next_update_utc
-        if next_update is None:
             return None
         values = {type(extension.value): extension.value for extension in extensions.values()}
         scope = values.get(x509.IssuingDistributionPoint)
@@ -438,7 +485,7 @@ def _parse_crl_der(der: bytes) -> _ParsedCrl | None:
             return None
         return _ParsedCrl(
             crl=crl,
-            sha256=hashlib.sha256(der).hexdigest(),
+            sha256=digest,
             issuer=issuer,
             scope=scope if isinstance(scope, x509.IssuingDistributionPoint) else None,
             base=base.crl_number if isinstance(base, x509.DeltaCRLIndicator) else None,
@@ -448,7 +495,8 @@ def _parse_crl_der(der: bytes) -> _ParsedCrl | None:
             else None,
             entries=entries,
             this_update=crl.last_update_utc,
-            next_update=next_update,
+            next_update=crl.next_update_utc or crl.last_update_utc,
+            keeps_expired=_EXPIRED_CERTS_ON_CRL in extensions,
         )
     except (ValueError, TypeError, UnsupportedAlgorithm, x509.DuplicateExtension):
         return None
@@ -456,15 +504,18 @@ def _parse_crl_der(der: bytes) -> _ParsedCrl | None:
 
 def _index_crl_entries(
     crl: x509.CertificateRevocationList, issuer: NormalizedName, *, indirect: bool
-) -> dict[tuple[NormalizedName, int], x509.RevokedCertificate] | None:
+) -> dict[NormalizedName, dict[int, int]] | None:
     """Index the entries of a CRL by issuer and serial number.
 
     Return None if an entry has an unsupported critical extension.
     """
-    entries: dict[tuple[NormalizedName, int], x509.RevokedCertificate] = {}
-    current = issuer
+    entries: dict[NormalizedName, dict[int, int]] = {}
+    current = entries[issuer] = {}
     for entry in crl:
+        reason = x509.ReasonFlags.unspecified
         for extension in entry.extensions:
+            if isinstance(extension.value, x509.CRLReason):
+                reason = extension.value.reason
             if extension.critical and extension.oid not in _PROCESSED_ENTRY_EXTENSIONS:
                 return None
             if isinstance(extension.value, x509.CertificateIssuer):
@@ -472,6 +523,7 @@ def _index_crl_entries(
                     return None
                 names = extension.value.get_values_for_type(x509.DirectoryName)
                 if names:
-                    current = normalize_x509_name(names[0])
-        entries[(current, entry.serial_number)] = entry
+                    current = entries.setdefault(normalize_x509_name(names[0]), {})
+        seconds = int(entry.revocation_date_utc.timestamp())
+        current[entry.serial_number] = seconds * len(_REASONS) + _REASONS.index(reason)
     return entries

@@ -33,6 +33,7 @@ REQUIRED_ROLES: Final[Mapping[str, AdminRole]] = {
     "requeue": AdminRole.OPERATOR,
     "attachment block": AdminRole.OPERATOR,
     "attachment unblock": AdminRole.OPERATOR,
+    "attachment recheck": AdminRole.OPERATOR,
     "report correct": AdminRole.OPERATOR,
     "alert ack": AdminRole.OPERATOR,
     "alert silence": AdminRole.OPERATOR,

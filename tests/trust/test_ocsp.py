@@ -124,7 +124,8 @@ def test_an_answer_counts_between_its_two_instants(world: World, now: datetime) 
     ):
         assert world.judge(answer, at=at) == expected
     assert world.judge(world.answer(since=HOUR / 2, until=HOUR)) == UNKNOWN
-    assert world.judge(world.answer(until=None)) == UNKNOWN
+    assert world.judge(world.answer(until=None)) == "valid"
+    assert world.judge(world.answer(until=None), at=now + 4 * HOUR) == UNKNOWN
 
 
 def test_an_answer_about_another_certificate_or_issuer_tells_nothing(

@@ -148,7 +148,7 @@ class OcspClient:
             if good is None:
                 raise DownloadFailedError(_explain_unusable_response(data, answers))
         since = max(answer.single.this_update_utc for answer in answers)
-        until = max(answer.single.next_update_utc or since for answer in answers)
+        until = max(answer.until for answer in answers)
         refresh_at = _find_midpoint(good.since, good.until) if good else now
         response = VerifiedOcspResponse(
             link=link, der=data, this_update=since, next_update=until, refresh_at=refresh_at
@@ -240,8 +240,6 @@ def _explain_unusable_response(data: bytes, answers: Sequence[OcspStatus]) -> st
         return f"the OCSP responder refused the request: {status.name.lower()}"
     if any(answer.single.certificate_status is ocsp.OCSPCertStatus.UNKNOWN for answer in answers):
         return "unknown"
-    if any(answer.single.next_update_utc is None for answer in answers):
-        return "the response has no nextUpdate field"
     return "the response is out of date, is not authentic or refers to a different certificate"
 
 
