@@ -89,6 +89,7 @@ COMMANDS: Final[Mapping[str, CommandTableEntry]] = {
         "check": "axis.commands.attachment:check",
         "block": "axis.commands.attachment:block",
         "unblock": "axis.commands.attachment:unblock",
+        "recheck": "axis.commands.attachment:recheck",
         "blocked": "axis.commands.attachment:blocked",
     },
     "cert": {

@@ -11,7 +11,7 @@ import msgspec
 
 from axis.envelope.findings import AttachmentFinding
 from axis.errors import FaultCategory, Lang, Refusal, format_vietnam_time
-from axis.trust.pdf.values import PdfSignature, SignatureReport
+from axis.trust.pdf.values import PdfSignature, SignatureReason, SignatureReport
 
 PENDING_STATUS: Final = "pending"  #: the status of a PDF file that has not been checked yet
 
@@ -100,10 +100,10 @@ def describe_status(report: AttachmentReport, lang: Lang) -> str | None:
         return None
     text = translate_status(report.status, lang)
     details = [reason.text(lang)] if (reason := report.explain_reason()) else []
-    if report.signatures:
-        intact = sum(signature.intact for signature in report.signatures)
-        template = translate_status("intact", lang)
-        details.append(template.format(intact=intact, count=len(report.signatures)))
+    checked = [s for s in report.signatures if s.reason != SignatureReason.UNSUPPORTED]
+    if checked:
+        intact = sum(signature.intact for signature in checked)
+        details.append(translate_status("intact", lang).format(intact=intact, count=len(checked)))
         if report.status == "valid" and not report.revocation_checked:
             details.append(translate_status("unchecked", lang))
     return f"{text} ({'; '.join(details)})" if details else text

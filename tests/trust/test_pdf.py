@@ -9,41 +9,37 @@ import re
 import shutil
 import subprocess
 import sys
-from datetime import UTC, datetime, timedelta
+from datetime import UTC, datetime
 
 import pytest
-from asn1crypto import keys
 from asn1crypto import x509 as asn1
 from click.testing import CliRunner
 from cryptography import x509
-from cryptography.hazmat.primitives import hashes, serialization
 from pyhanko.pdf_utils import generic
 from pyhanko.pdf_utils.incremental_writer import IncrementalPdfFileWriter
 from pyhanko.pdf_utils.reader import PdfFileReader
 from pyhanko.pdf_utils.writer import copy_into_new_writer
 from pyhanko.sign import fields, signers
-from pyhanko.sign.timestamps import DummyTimeStamper
 from pyhanko.sign.validation.dss import DocumentSecurityStore
 
+from adapters.agent.completeness import find_file_problem
 from adapters.tools.signed_pdfs import create_pdf, resave_pdf, sign_pdf
 from axis.errors import AxisError
 from axis.services.attachments.inspection.pdf_process import PdfReaderProcess
+from axis.trust.attachments import AttachmentReport, describe_status
 from axis.trust.certificates import parse_der_certificate
-from axis.trust.keys import load_key
 from axis.trust.material import load_trust_material
 from axis.trust.pdf.reading import read_pdf_signatures
 from axis.trust.pdf.validation import PdfValidator
 from axis.trust.pdf.values import MAX_PDF_BYTES
 from axis.trust.pki import (
-    KeyKind,
-    generate_key,
-    init_authority,
     issue_certificate,
     revoke_certificate,
     write_crls,
 )
 from cli import axis
 from tests.support.attachments import PROGRAM, build_zip
+from tests.support.pdf_authority import DAY, TSA_KEY, Authority
 
 #: file → status, signatures, intact signatures
 GOVERNMENT = {
@@ -54,7 +50,6 @@ GOVERNMENT = {
     "decision-130-rewritten.pdf": ("invalid", 4, 0),
     "gazette-saved-again.pdf": ("invalid", 1, 0),
 }
-DAY = timedelta(days=1)
 
 
 def check(*words):
@@ -113,54 +108,6 @@ def test_a_page_replaced_after_the_seals_of_a_real_document_is_invalid(shared):
     assert (
         "pdf.modified-after-signing" in read_pdf_signatures(update(signed, replace_content)).reasons
     )
-
-
-class Authority:
-    """A certification authority with a signer and a time-stamping service."""
-
-    def __init__(self, folder):
-        self.folder, self.now = folder, datetime.now(UTC).replace(microsecond=0)
-        init_authority(folder, now=self.now - 400 * DAY)
-        write_crls(folder, now=self.now)
-        self.signer = self.issue()
-
-    def issue(self, name="Nguyễn Văn Mẫu", *, since=30, days=60):
-        now = self.now - since * DAY
-        return issue_certificate(self.folder, name=name, now=now, days=days, kind=KeyKind.P256)
-
-    def timestamper(self, at, purpose=x509.ExtendedKeyUsageOID.TIME_STAMPING):
-        issuer = x509.load_pem_x509_certificate(
-            (self.folder / "intermediates/issuing.pem").read_bytes()
-        )
-        certificate = (
-            x509.CertificateBuilder()
-            .subject_name(x509.Name.from_rfc4514_string("CN=TSA"))
-            .issuer_name(issuer.subject)
-            .public_key(TSA_KEY.public_key())
-            .serial_number(x509.random_serial_number())
-            .not_valid_before(self.now - 300 * DAY)
-            .not_valid_after(self.now + DAY)
-            .add_extension(x509.ExtendedKeyUsage([purpose]), critical=True)
-            .sign(load_key(self.folder / "issuing.key"), hashes.SHA256())
-        )
-        der, plain = serialization.Encoding.DER, serialization.NoEncryption()
-        key = TSA_KEY.private_bytes(der, serialization.PrivateFormat.PKCS8, plain)
-        return DummyTimeStamper(
-            asn1.Certificate.load(certificate.public_bytes(der)),
-            keys.PrivateKeyInfo.load(key),
-            fixed_dt=at,
-        )
-
-    def validate(self, pdf):
-        return PdfValidator(load_trust_material(self.folder)).validate(
-            read_pdf_signatures(pdf), now=self.now + DAY / 24
-        )
-
-    def reason(self, pdf):
-        return self.validate(pdf).report.reason
-
-
-TSA_KEY = generate_key(KeyKind.RSA2048)
 
 
 @pytest.fixture
@@ -224,7 +171,7 @@ def hide_signature(writer, page):
 
 CHANGES = [
     *(replace_content, add_content, add_annotation),
-    *(add_empty_signature_field, crop_page, hide_signature),
+    *(crop_page, hide_signature),
 ]
 
 
@@ -286,6 +233,50 @@ def test_bytes_after_the_end_of_a_signed_file_are_reported(authority, signed, ta
 
 def test_an_unsigned_update_is_not_valid_even_if_it_shows_nothing_new(authority, signed):
     assert authority.reason(update(signed, lambda *_: None)) == "pdf.unsigned-data"
+    assert authority.reason(update(signed, add_empty_signature_field)) == "pdf.unsigned-data"
+
+
+@pytest.mark.parametrize(
+    ("name", "reason"),
+    [
+        ("no-copying.pdf", "pdf.valid"),
+        ("prev-zero.pdf", "pdf.valid"),
+        ("stamped-with-sha1.pdf", "pdf.valid-with-validation-data"),
+        ("page-size-rounded.pdf", "pdf.unsigned-data"),
+        ("older-form.pdf", "pdf.weak-algorithm"),
+    ],
+)
+def test_what_pdf_readers_open_gets_a_true_report(shared, name, reason):
+    folder = shared / "cases/public/files"
+    _, (result,) = check(folder / name, "--trust", folder / "trust", "--skip-revocation")
+    assert (result["reason"], [s["intact"] for s in result["signatures"]]) == (reason, [True])
+
+
+@pytest.mark.parametrize(
+    ("before", "after", "reason"),
+    [
+        (b"", bytes(80_000), "pdf.valid"),
+        (b"\xef\xbb\xbf\r\n", b"\x1a", "pdf.valid"),
+        (b"Content-Type: application/pdf\r\n\r\n", b"", "pdf.unsigned-data"),
+        (b"", b"<html>%%EOF</html>" * 900, "pdf.unsigned-data"),
+    ],
+    ids=["zeros", "mark", "header", "page"],
+)
+def test_bytes_around_the_pdf_data_do_not_hide_its_signatures(
+    authority, signed, before, after, reason, tmp_path
+):
+    assert authority.reason(before + signed + after) == reason
+    (path := tmp_path / "a.pdf").write_bytes(before + signed + after)
+    assert find_file_problem(path) is None
+    path.write_bytes(before + signed[:-300] + bytes(len(after)))
+    assert find_file_problem(path).code == "agent.incomplete"
+
+
+def test_an_object_that_only_a_repairing_reader_finds_is_not_validation_data(authority, signed):
+    hidden = b"\n%d 0 obj <</Length 0>> stream\nendstream endobj\n" % content_number(signed)
+    stream = io.BytesIO(append_xref(signed, 900, b"0000000000 00001 f", hidden))
+    DocumentSecurityStore.add_dss(stream, None, certs=[], strict=False)
+    assert authority.reason(stream.getvalue()) == "pdf.unsigned-data"
 
 
 def test_padding_and_added_validation_data_keep_a_file_valid(authority, signed):
@@ -334,6 +325,9 @@ def test_sha1_is_not_accepted_for_the_document(authority, unsigned):
 def test_an_unknown_format_of_signature_is_indeterminate(authority, signed):
     changed = signed.replace(b"adbe.pkcs7.detached", b"adbe.pkcs7.unknown1")
     assert authority.reason(changed) == "pdf.signature-unsupported"
+    listed = AttachmentReport(content_id="1", name="a.pdf", sha256="", size_bytes=1)
+    report = listed.with_results(authority.validate(changed).report, None)
+    assert "intact" not in describe_status(report, "en")
 
 
 def test_a_signer_of_another_authority_is_indeterminate(authority, unsigned, tmp_path):
@@ -350,6 +344,7 @@ def test_a_certificate_for_another_purpose_is_indeterminate(authority, unsigned)
 def test_a_certificate_is_validated_at_the_time_of_a_trusted_time_stamp(authority, unsigned):
     expired, then = authority.issue(since=90, days=30), authority.now - 80 * DAY
     stamped = sign_pdf(unsigned, *expired, timestamper=authority.timestamper(then))
+    write_crls(authority.folder, now=then + DAY, days=365)  # later ones could have dropped it
     assert authority.reason(stamped) == "pdf.valid"
     assert authority.reason(sign_pdf(unsigned, *expired)) == "pdf.certificate-expired"
     no_authority = authority.timestamper(then, x509.ExtendedKeyUsageOID.CLIENT_AUTH)

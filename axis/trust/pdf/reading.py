@@ -6,26 +6,30 @@ The file is untrusted: any exception may be raised, and time and memory are not 
 from __future__ import annotations
 
 import hashlib
-import io
 import re
 from collections.abc import Iterator
 from contextlib import suppress
 from dataclasses import dataclass, field
 from datetime import UTC, datetime
-from itertools import islice
+from itertools import accumulate, islice
 from typing import Any, Final
 
 from asn1crypto import cms, ocsp
 from cryptography.exceptions import UnsupportedAlgorithm
+from msgspec import structs
 from pyhanko.pdf_utils import generic
 from pyhanko.pdf_utils.misc import PdfError
 from pyhanko.pdf_utils.reader import PdfFileReader
+from pyhanko.sign.diff_analysis import DEFAULT_DIFF_POLICY, DiffResult, ModificationLevel
 from pyhanko.sign.fields import MDPPerm, enumerate_sig_fields
 from pyhanko.sign.general import extract_signer_info
 from pyhanko.sign.validation import generic_cms
 from pyhanko.sign.validation.pdf_embedded import EmbeddedPdfSignature
 from pyhanko.sign.validation.status import SignatureCoverageLevel
 
+from axis.trust.pdf.comparison import RevisionComparison
+from axis.trust.pdf.opening import PADDING, OpenedPdf, open_pdf
+from axis.trust.pdf.pages import PageChange, find_page_change
 from axis.trust.pdf.revisions import VisibleContentTracker
 from axis.trust.pdf.values import (
     MAX_SIGNATURES,
@@ -36,12 +40,12 @@ from axis.trust.pdf.values import (
 )
 
 _BYTE_RANGE: Final = re.compile(rb"/ByteRange\s*\[\s*0\s+(\d{1,12})\s+(\d{1,12})\s+(\d{1,12})\s*\]")
-_EOF: Final = b"%%EOF"
-_PADDING: Final = b"\x00\t\n\r "
-_DETACHED_SUBFILTERS: Final = frozenset({"/adbe.pkcs7.detached", "/ETSI.CAdES.detached"})
+_SHA1_SUBFILTER: Final = "/adbe.pkcs7.sha1"  #: it signs the SHA-1 digest of the file
+_SUBFILTERS: Final = frozenset({"/adbe.pkcs7.detached", "/ETSI.CAdES.detached", _SHA1_SUBFILTER})
 _DOCUMENT_TIMESTAMP: Final = "/ETSI.RFC3161"
 _STRONG_DIGESTS: Final = frozenset({"sha256", "sha384", "sha512"})
 _MAX_EMBEDDED: Final = 50  #: maximum number each of embedded certificates, CRLs and OCSP responses
+_MAX_EMBEDDED_BYTES: Final = 32 * 1024 * 1024  #: their maximum total size, for each kind
 #: The exceptions that pyHanko and asn1crypto raise for a malformed or unsupported signature.
 _PARSE_ERRORS: Final = (
     *(PdfError, ValueError, TypeError, LookupError, AttributeError),
@@ -72,14 +76,10 @@ class _SignatureDictionary:
 
 def read_pdf_signatures(data: bytes) -> PdfFacts:
     """Read the signatures in a PDF file and detect changes made after signing."""
-    # Word writes hybrid cross-reference tables, which pyHanko refuses in strict mode.
-    end = data.rfind(_EOF) + len(_EOF)
-    has_junk = bool(data[end:].strip(_PADDING))
-    stream = io.BytesIO(data)
-    reader = PdfFileReader(io.BytesIO(data[:end]) if has_junk else stream, strict=False)
-    reader.stream = stream  # a signature may cover the line break after the last marker
+    opened = open_pdf(data)
+    reader, data = opened.reader, opened.data
     written = _scan_byte_ranges(data)
-    if reader.encrypted:  # the byte ranges of signatures are never encrypted
+    if opened.needs_password:  # the byte ranges of signatures are never encrypted
         return PdfFacts(
             reasons=(SignatureReason.ENCRYPTED if written else SignatureReason.UNSIGNED,)
         )
@@ -95,14 +95,15 @@ def read_pdf_signatures(data: bytes) -> PdfFacts:
     if not signed:
         return PdfFacts(reasons=tuple(reasons or [SignatureReason.UNSIGNED]))
     tail = b""
-    if all(signature.problem is None for signature in signed):
-        tail = data[signed[-1].end :].strip(_PADDING)
-        reasons += _compare_revisions(reader, data, found, has_tail=bool(tail), has_junk=has_junk)
+    if all(signature.problem in (None, SignatureReason.WEAK_ALGORITHM) for signature in signed):
+        tail = data[signed[-1].end :].strip(PADDING)
+        reasons += _compare_revisions(opened, found, has_tail=bool(tail))
+        reasons += [SignatureReason.UNSIGNED_DATA] if opened.leading_bytes else []
     certificates, crls, responses = _collect_validation_data(reader, found)
     return PdfFacts(
         signatures=tuple(_build_signature_facts(signature, found) for signature in signed),
         reasons=tuple(reasons),
-        unsigned_bytes=len(tail),
+        unsigned_bytes=len(tail) + opened.leading_bytes,
         certificates=certificates,
         crls=crls,
         ocsp_responses=responses,
@@ -195,7 +196,7 @@ def _verify_signature(signature: _SignatureDictionary, data: bytes) -> None:
     embedded = signature.embedded
     if not _is_valid_byte_range(signature.byte_range, data):
         signature.problem = SignatureReason.DESTROYED
-    elif signature.subfilter not in (*_DETACHED_SUBFILTERS, _DOCUMENT_TIMESTAMP):
+    elif signature.subfilter not in (*_SUBFILTERS, _DOCUMENT_TIMESTAMP):
         signature.problem = SignatureReason.UNSUPPORTED
     elif embedded is None:
         signature.problem = SignatureReason.BROKEN
@@ -223,13 +224,15 @@ def _verify_cms(
 ) -> SignatureReason | None:
     _, gap, rest, _ = signature.byte_range
     covered = memoryview(data)[:gap], memoryview(data)[rest : signature.end]
+    is_sha1 = signature.subfilter == _SHA1_SUBFILTER
     if signature.is_timestamp:
         stamp = _verify_timestamp(embedded.signed_data, *covered)
         signature.intact = stamp is not None
         signature.timestamps = [stamp] if stamp else []
     else:
-        digest = _compute_hash(embedded.md_algorithm, *covered)
-        signature.intact = all(
+        inner = embedded.signed_data["encap_content_info"]["content"].native if is_sha1 else None
+        digest = _compute_hash(embedded.md_algorithm, *([inner] if inner else covered))
+        signature.intact = (not inner or inner == _compute_hash("sha1", *covered)) and all(
             generic_cms.validate_sig_integrity(
                 embedded.signer_info, embedded.signer_cert, "data", digest
             )
@@ -241,7 +244,8 @@ def _verify_cms(
         return SignatureReason.BROKEN
     if embedded.evaluate_signature_coverage() < SignatureCoverageLevel.ENTIRE_REVISION:
         return SignatureReason.UNSIGNED_DATA
-    return None if embedded.md_algorithm in _STRONG_DIGESTS else SignatureReason.WEAK_ALGORITHM
+    is_weak = is_sha1 or embedded.md_algorithm not in _STRONG_DIGESTS
+    return SignatureReason.WEAK_ALGORITHM if is_weak else None
 
 
 def _list_timestamp_tokens(embedded: EmbeddedPdfSignature) -> list[cms.SignedData]:
@@ -280,45 +284,53 @@ def _compute_hash(algorithm: str, *pieces: bytes | memoryview) -> bytes:
 
 
 def _compare_revisions(
-    reader: PdfFileReader,
-    data: bytes,
-    found: list[_SignatureDictionary],
-    *,
-    has_tail: bool,
-    has_junk: bool,
+    opened: OpenedPdf, found: list[_SignatureDictionary], *, has_tail: bool
 ) -> list[SignatureReason]:
     """Report the changes made to a PDF file between signatures or after the last one."""
-    first, *later = [(s.number, s.embedded) for s in found if s.embedded and not s.is_timestamp]
-    if not later and not has_tail:
+    signed = [(s.number, s.embedded) for s in found if s.embedded and not s.is_timestamp]
+    if len(signed) == 1 and not has_tail:
         return []
-    previous = first[1]
-    content = VisibleContentTracker(reader, data, previous.signed_revision)
-    # A time stamp identifies nobody, so only an invisible one may be added.
-    stamps = {s.number for s in found if s.is_timestamp and s.intact and _is_invisible(s)}
-    reasons = []
-    for number, embedded in later:
-        same = content.advance(embedded.signed_revision, {number, *stamps})
-        if not same or previous.docmdp_level is MDPPerm.NO_CHANGES:
+    reader, previous = opened.reader, signed[0][1]
+    content = VisibleContentTracker(reader, opened.data, previous.signed_revision)
+    stamps = {signature.number for signature in found if signature.is_timestamp}
+    reasons, level = [], previous.docmdp_level
+    for number, embedded in signed[1:]:
+        is_same = content.advance(embedded.signed_revision, {number}, stamps)
+        if not is_same or level is MDPPerm.NO_CHANGES:
             reasons.append(SignatureReason.MODIFIED_BETWEEN)
         previous = embedded
-    last = reader.xrefs.total_revisions - 1
-    if has_tail:
-        adds_validation_data = found[-1].number in stamps or _has_new_security_store(
-            reader, previous
-        )
-        if not content.advance(last, stamps):
-            reasons.append(SignatureReason.MODIFIED)
-        elif adds_validation_data and not has_junk:
-            reasons.append(SignatureReason.VALIDATION_DATA)
-        else:
-            reasons.append(SignatureReason.UNSIGNED_DATA)
-    return reasons
+        level = min(filter(None, (level, embedded.docmdp_level)), default=None)
+    if not has_tail:
+        return reasons
+    if not content.advance(reader.xrefs.total_revisions - 1, (), stamps):
+        return [*reasons, _classify_update(reader, previous, level, stamps)]
+    is_added = found[-1].is_timestamp or _has_new_security_store(reader, previous)
+    is_plain = is_added and not opened.has_junk
+    return [
+        *reasons,
+        SignatureReason.VALIDATION_DATA if is_plain else SignatureReason.UNSIGNED_DATA,
+    ]
 
 
-def _is_invisible(signature: _SignatureDictionary) -> bool:
-    widget = signature.embedded.sig_field if signature.embedded else {}
-    left, bottom, right, top = _read_array(widget, "/Rect") or (0, 0, 0, 0)
-    return "/Kids" not in widget and (left == right or bottom == top)
+def _classify_update(
+    reader: PdfFileReader, last: EmbeddedPdfSignature, level: MDPPerm | None, stamps: set[int]
+) -> SignatureReason:
+    """Return the verdict on updates after the last signature that may have changed the pages."""
+    revisions = last.signed_revision, reader.xrefs.total_revisions - 1
+    old, new = map(reader.get_historical_resolver, revisions)
+    change = find_page_change(RevisionComparison(old, new, (), stamps, is_deep=True))
+    if change is PageChange.NONE:
+        return SignatureReason.UNSIGNED_DATA
+    is_permitted = level is not None and change <= level.value
+    if level is not None and level is not MDPPerm.NO_CHANGES:
+        # pyHanko knows which fields are locked, but it never accepts annotations.
+        with suppress(*_PARSE_ERRORS):
+            result = DEFAULT_DIFF_POLICY.review_file(reader, revisions[0], last.fieldmdp, level)
+            if isinstance(result, DiffResult):
+                is_permitted = result.modification_level <= ModificationLevel.FORM_FILLING
+            elif "locked" in str(result):
+                is_permitted = False
+    return SignatureReason.PERMITTED_CHANGES if is_permitted else SignatureReason.MODIFIED
 
 
 def _has_new_security_store(reader: PdfFileReader, last: EmbeddedPdfSignature) -> bool:
@@ -337,13 +349,18 @@ def _build_signature_facts(
         with suppress(*_PARSE_ERRORS):
             certificate = signature.embedded.signer_cert.dump()
         claimed_at = _read_claimed_time(signature.embedded)
-    covering = (s for s in found if s.is_timestamp and s.problem is None and s.end > signature.end)
+    covering = [
+        structs.replace(stamp, covers="document" if other.is_timestamp else "later")
+        for other in found
+        if other.problem is None and other.end > signature.end
+        for stamp in other.timestamps[:1]
+    ]
     return SignatureFacts(
         certificate=certificate,
         intact=signature.intact,
         problem=signature.problem,
         claimed_at=claimed_at,
-        timestamps=(*signature.timestamps, *(s.timestamps[0] for s in islice(covering, 3))),
+        timestamps=(*signature.timestamps, *covering[:3]),
     )
 
 
@@ -384,4 +401,12 @@ def _collect_validation_data(
     with suppress(*_PARSE_ERRORS):
         for key, values in kinds.items():
             values.extend(item.data for item in _read_array(reader.root["/DSS"], key))
-    return tuple(tuple(islice(dict.fromkeys(values), _MAX_EMBEDDED)) for values in kinds.values())
+    return tuple(map(_limit_embedded, kinds.values()))
+
+
+def _limit_embedded(values: list[bytes]) -> tuple[bytes, ...]:
+    kept = sorted(dict.fromkeys(values), key=len)[:_MAX_EMBEDDED]
+    sizes = accumulate(map(len, kept))
+    return tuple(
+        value for value, size in zip(kept, sizes, strict=True) if size <= _MAX_EMBEDDED_BYTES
+    )

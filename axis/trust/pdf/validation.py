@@ -7,7 +7,7 @@ import unicodedata
 from collections.abc import Callable, Iterable
 from contextlib import suppress
 from dataclasses import dataclass, replace
-from datetime import datetime
+from datetime import UTC, datetime
 from functools import partial
 from itertools import pairwise
 from typing import Final, TypeVar
@@ -19,7 +19,6 @@ from cryptography.x509.oid import ExtendedKeyUsageOID, NameOID
 
 from axis.errors import AxisError
 from axis.trust.certificates import parse_der_certificate
-from axis.trust.errors import CertificateRevokedError
 from axis.trust.links import PathCertificate, parse_path_certificate
 from axis.trust.material import TrustMaterial, read_crl
 from axis.trust.names import hide_identity_numbers
@@ -33,12 +32,15 @@ from axis.trust.pdf.values import (
     SignatureReport,
 )
 from axis.trust.policies import PathRules
+from axis.trust.revocation import RevocationChecker
 
 T = TypeVar("T")
 
 _SIGNER_RULES: Final = PathRules(check_revocation=False)
 _TSA_RULES: Final = PathRules(check_revocation=False, for_documents=False)
 _REASONS_BY_SEVERITY: Final = list(SignatureReason)
+_UNPROVEN_REASONS: Final = (SignatureReason.TIME_UNKNOWN, SignatureReason.REVOCATION_UNKNOWN)
+_END_OF_TIME: Final = datetime.max.replace(tzinfo=UTC)
 _REASON_BY_ERROR_CODE: Final = {
     "certificate.expired": SignatureReason.EXPIRED,
     "certificate.not-yet-valid": SignatureReason.EXPIRED,
@@ -75,17 +77,23 @@ class PdfValidator:
         self.material = material
         self._check_revocation = check_revocation
 
-    def validate(self, facts: PdfFacts, *, now: datetime) -> ValidatedPdf:
+    def validate(
+        self, facts: PdfFacts, *, now: datetime, received_at: datetime | None = None
+    ) -> ValidatedPdf:
         """Validate the signatures in a PDF file and return a report.
 
-        The most serious finding determines the status of the report.
+        The most serious finding determines the status of the report. ``received_at`` is an earlier
+        time at which the ledger proves that the file existed.
         """
         embedded = self._load_embedded(facts)
         evidence: dict[str, tuple[str, bytes]] = {}
-        signatures = tuple(
-            self._validate_signature(signature, embedded, evidence, now)
-            for signature in facts.signatures
-        )
+        try:
+            signatures = tuple(
+                self._validate_signature(signature, embedded, evidence, now, received_at)
+                for signature in facts.signatures
+            )
+        finally:
+            embedded.revocation.close()
         reasons = (*facts.reasons, *(SignatureReason(signature.reason) for signature in signatures))
         reason = min(reasons, key=_REASONS_BY_SEVERITY.index)
         report = SignatureReport(
@@ -121,6 +129,7 @@ class PdfValidator:
         embedded: PathValidator,
         evidence: dict[str, tuple[str, bytes]],
         now: datetime,
+        received_at: datetime | None,
     ) -> PdfSignature:
         links = _parse_each([facts.certificate or b""], _read_path_certificate)
         if not links:
@@ -128,41 +137,73 @@ class PdfValidator:
             return PdfSignature(
                 status=reason.status.value, reason=reason.value, intact=facts.intact
             )
-        stamped_at = self._find_stamped_time(facts, embedded, evidence, now)
+        find_stamp = partial(self._find_stamped_time, facts, embedded, evidence)
+        judge = partial(self._judge_signer, links[0], embedded, evidence)
+        stamped_at, problem, weak = find_stamp("signature"), facts.problem, False
+        if problem is None and stamped_at is not None:
+            problem, weak = judge(min(stamped_at, now), stated_at=stamped_at)
+        elif problem is None:
+            # The key must have been good at some time at which the signature is known to exist.
+            stamped_at = find_stamp("document")
+            problem, weak = judge(min(stamped_at or now, now), stated_at=facts.claimed_at)
+            if problem in _UNPROVEN_REASONS:
+                for at in filter(None, (find_stamp("later"), received_at, stamped_at and now)):
+                    if (other := judge(min(at, now), stated_at=None))[0] is None:
+                        problem, weak = other
         at = stamped_at or facts.claimed_at
-        problem, weak = facts.problem, False
-        if problem is None:
-            try:
-                path = embedded.find(links[0], min(at or now, now), _SIGNER_RULES)
-            except AxisError as error:
-                problem = _explain_path_error(error, has_time=at is not None)
-            else:
-                weak = path.weak
-                problem = self._check_path(path, embedded, evidence, stamped_at, at or now, now)
-        reason = problem or SignatureReason.VALID
         return msgspec.structs.replace(
-            _describe_signer(links[0], reason, intact=facts.intact),
+            _describe_signer(links[0], problem or SignatureReason.VALID, intact=facts.intact),
             time=at,
             time_source="timestamp" if stamped_at else "signer" if at else None,
             weak=weak,
         )
+
+    def _judge_signer(
+        self,
+        link: PathCertificate,
+        embedded: PathValidator,
+        evidence: dict[str, tuple[str, bytes]],
+        proven_at: datetime,
+        *,
+        stated_at: datetime | None,
+    ) -> tuple[SignatureReason | None, bool]:
+        """Return why a key was not good at a proven time, and whether its path is weak.
+
+        The time that the signature states never counts in its favour. It only decides whether a
+        problem makes the signature invalid, or leaves it unproven.
+        """
+        problem = None
+        try:
+            path = embedded.find(link, proven_at, _SIGNER_RULES)
+        except AxisError as error:
+            problem = _explain_path_error(error, has_time=stated_at is not None)
+            if problem is not SignatureReason.EXPIRED or stated_at is None:
+                return problem, False
+            try:
+                path = embedded.find(link, stated_at, _SIGNER_RULES)
+            except AxisError:
+                return problem, False
+            problem = SignatureReason.TIME_UNKNOWN
+        found = self._check_path(path, embedded, evidence, proven_at, stated_at)
+        problems = filter(None, (problem, found))
+        return min(problems, key=_REASONS_BY_SEVERITY.index, default=None), path.weak
 
     def _find_stamped_time(
         self,
         facts: SignatureFacts,
         embedded: PathValidator,
         evidence: dict[str, tuple[str, bytes]],
-        now: datetime,
+        covers: str,
     ) -> datetime | None:
         """Return the time from the first timestamp issued by a trusted, unrevoked authority."""
-        for stamp in facts.timestamps:
+        for stamp in (stamp for stamp in facts.timestamps if stamp.covers == covers):
             with suppress(AxisError):
                 link = _read_path_certificate(stamp.certificate)
                 if ExtendedKeyUsageOID.TIME_STAMPING.dotted_string in (link.extended_usage or ()):
                     path = embedded.find(link, stamp.at, _TSA_RULES)
-                    # Even without revocation data, a timestamp is better than the claimed time.
-                    problem = self._check_path(path, embedded, evidence, None, stamp.at, now)
-                    if problem in (None, SignatureReason.REVOCATION_UNKNOWN):
+                    # Whoever has the key of a revoked authority can state any time.
+                    found = self._check_path(path, embedded, evidence, stamp.at, _END_OF_TIME)
+                    if found in (None, SignatureReason.REVOCATION_UNKNOWN):
                         return stamp.at
         return None
 
@@ -171,69 +212,38 @@ class PdfValidator:
         path: ValidCertificatePath,
         embedded: PathValidator,
         evidence: dict[str, tuple[str, bytes]],
-        stamped_at: datetime | None,
-        signed_at: datetime,
-        now: datetime,
+        proven_at: datetime,
+        stated_at: datetime | None,
     ) -> SignatureReason | None:
         """Check each certificate in a path for revocation, and collect the evidence."""
         problems = []
+        checkers = get_path_validator(self.material).revocation, embedded.revocation
         for issuer, link in pairwise(path.links):
             der = issuer.certificate.public_bytes(Encoding.DER)
             evidence[issuer.fingerprint.hex()] = "cer", der
             if not self._check_revocation:
                 continue
-            try:
-                sources = self._check_not_revoked(
-                    link, issuer, path.links[0], embedded, signed_at, now
+            chain, sources = (link, issuer, path.links[0]), None
+            dates = (checker.find_revocation_time(*chain, proven_at) for checker in checkers)
+            if revoked_at := min(filter(None, dates), default=None):
+                is_admitted = stated_at is not None and revoked_at <= stated_at
+                if revoked_at <= proven_at or stated_at is _END_OF_TIME:
+                    problems.append(
+                        SignatureReason.REVOKED if is_admitted else SignatureReason.TIME_UNKNOWN
+                    )
+            elif (sources := _prove_unrevoked(checkers, chain, proven_at)) is None:
+                # The file's own data may cover the time that it states, which proves nothing.
+                is_backed = _prove_unrevoked(
+                    checkers[1:], chain, min(stated_at or proven_at, proven_at)
                 )
-            except CertificateRevokedError as error:
-                sources = None
-                if not _is_after(error.facts["at"], signed_at):
-                    problems.append(SignatureReason.REVOKED)
-                elif stamped_at is None:  # anyone with the key could have backdated the signature
-                    problems.append(SignatureReason.TIME_UNKNOWN)
-            except AxisError:
-                problems.append(SignatureReason.REVOCATION_UNKNOWN)
+                problems.append(
+                    SignatureReason.TIME_UNKNOWN
+                    if is_backed
+                    else SignatureReason.REVOCATION_UNKNOWN
+                )
                 continue
             evidence |= self._select_revocation_data(link, sources)
         return min(problems, key=_REASONS_BY_SEVERITY.index, default=None)
-
-    def _check_not_revoked(
-        self,
-        link: PathCertificate,
-        issuer: PathCertificate,
-        anchor: PathCertificate,
-        embedded: PathValidator,
-        signed_at: datetime,
-        now: datetime,
-    ) -> tuple[str, ...]:
-        """Check that a certificate is not revoked, and return the evidence sources.
-
-        Current revocation data is preferred to data from the time of signing.
-
-        Raises:
-            CertificateRevokedError: the certificate was revoked, possibly after the signing.
-            AxisError: no revocation data is available.
-        """
-        installed = get_path_validator(self.material).revocation
-        *earlier, last = (
-            partial(
-                revocation.check, link, issuer, anchor, at, frozenset(), accept_later_responses=True
-            )
-            for revocation, at in (
-                (installed, now),
-                (installed, signed_at),
-                (embedded.revocation, signed_at),
-            )
-        )
-        for check in earlier:
-            try:
-                return check().sources
-            except CertificateRevokedError:
-                raise
-            except AxisError:
-                continue
-        return last().sources
 
     def _select_revocation_data(
         self, link: PathCertificate, sources: tuple[str, ...] | None
@@ -292,11 +302,16 @@ def _explain_path_error(error: AxisError, *, has_time: bool) -> SignatureReason:
     return SignatureReason.TIME_UNKNOWN if is_unproven else reason
 
 
-def _is_after(written: object, at: datetime) -> bool:
-    try:
-        return datetime.fromisoformat(str(written)) > at
-    except ValueError:
-        return False
+def _prove_unrevoked(
+    checkers: Iterable[RevocationChecker],
+    chain: tuple[PathCertificate, PathCertificate, PathCertificate],
+    at: datetime,
+) -> tuple[str, ...] | None:
+    """Return the sources that show that a certificate was not revoked at a time, or None."""
+    for checker in checkers:
+        with suppress(AxisError):
+            return checker.check(*chain, at, frozenset(), accept_later_responses=True).sources
+    return None
 
 
 def _describe_signer(

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Mapping
 from datetime import datetime
 from enum import StrEnum
-from typing import Final
+from typing import Final, Literal
 
 import msgspec
 
@@ -42,6 +42,7 @@ class SignatureReason(StrEnum):
     UNAVAILABLE = "pdf.content-unavailable"
     UNSIGNED_DATA = "pdf.unsigned-data"
     MODIFIED_BETWEEN = "pdf.modified-between-signatures"
+    PERMITTED_CHANGES = "pdf.permitted-changes"
     UNSUPPORTED = "pdf.signature-unsupported"
     WEAK_ALGORITHM = "pdf.weak-algorithm"
     UNSUITABLE = "pdf.certificate-unsuitable"
@@ -81,6 +82,8 @@ class TimestampFacts(msgspec.Struct, frozen=True, kw_only=True):
 
     at: datetime
     certificate: bytes  #: of the time-stamping authority, in DER
+    #: what it was issued for: this signature, the whole file, or a later signature of the file
+    covers: Literal["signature", "document", "later"] = "signature"
 
 
 class SignatureFacts(msgspec.Struct, frozen=True, kw_only=True):
@@ -101,7 +104,7 @@ class PdfFacts(msgspec.Struct, frozen=True, kw_only=True):
 
     signatures: tuple[SignatureFacts, ...] = ()
     reasons: tuple[SignatureReason, ...] = ()  #: findings about the file as a whole
-    unsigned_bytes: int = 0  #: bytes after the last signature
+    unsigned_bytes: int = 0  #: bytes after the last signature, or before the PDF data
     certificates: tuple[bytes, ...] = ()  #: further embedded certificates, in DER
     crls: tuple[bytes, ...] = ()
     ocsp_responses: tuple[bytes, ...] = ()
@@ -130,7 +133,7 @@ class SignatureReport(msgspec.Struct, frozen=True, kw_only=True):
     status: SignatureStatus
     reason: SignatureReason
     signatures: tuple[PdfSignature, ...] = ()
-    unsigned_bytes: int = 0  #: bytes after the last signature
+    unsigned_bytes: int = 0  #: bytes after the last signature, or before the PDF data
     revocation_checked: bool
     checked_at: datetime
     #: SHA-256 of the authorities' certificates, CRLs and OCSP responses that the check used

@@ -21,6 +21,8 @@ from typing import IO, Final, Self
 import msgspec
 
 from axis.envelope.errors import EnvelopeError
+from axis.envelope.executables import FILE_HEAD_BYTES
+from axis.envelope.file_formats import is_pdf
 from axis.envelope.unzip import ZipLimits, unwrap_zip
 from axis.errors import AxisError
 from axis.structs import prepare_struct_type
@@ -57,6 +59,8 @@ class PdfReaderProcess:
         Raises:
             AxisError: ``attachment.checker-unavailable``: the child cannot be started.
         """
+        if not data.startswith(b"PK") and not is_pdf(".pdf", data[:FILE_HEAD_BYTES]):
+            return PdfFacts(reasons=(SignatureReason.NOT_PDF,))
         if not data.startswith(b"PK") and b"%%EOF" not in data:
             return PdfFacts(reasons=(SignatureReason.UNREADABLE,))
         with self._lock:

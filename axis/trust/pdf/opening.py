@@ -1,0 +1,88 @@
+"""Open a PDF file as PDF readers do, whatever surrounds its data."""
+
+from __future__ import annotations
+
+import io
+import re
+from collections.abc import Iterator
+from dataclasses import dataclass
+from itertools import islice
+from typing import Final
+
+from pyhanko.pdf_utils.crypt import AuthStatus
+from pyhanko.pdf_utils.misc import PdfError
+from pyhanko.pdf_utils.reader import PdfFileReader
+
+#: Bytes that programs and transfers add, and that mean nothing.
+PADDING: Final = b"\x00\t\n\x0c\r\x1a "
+_BYTE_ORDER_MARK: Final = b"\xef\xbb\xbf"
+_HEADER, _PLAIN_HEADER = b"%PDF-", b"%PDF-1.7\n"
+_MAX_HEADER_OFFSET: Final = 1024
+_END: Final = re.compile(rb"startxref\s*(\d{1,12})\s*(?:%[^%\r\n]*\s+)?%%EOF")
+_NO_PREVIOUS: Final = re.compile(rb"/Prev\s+0+(?![\d.])")
+_FIRST_GAP: Final = re.compile(rb"/ByteRange\s*\[\s*0\s+(\d{1,12})")
+_MAX_ATTEMPTS: Final = 3
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class OpenedPdf:
+    """The PDF data in a file."""
+
+    reader: PdfFileReader
+    data: bytes  #: from the place where the offsets of its signatures start
+    leading_bytes: int  #: the bytes before that place, unless they are padding
+    has_junk: bool  #: whether anything other than padding follows its last revision
+    needs_password: bool
+
+
+def open_pdf(file: bytes) -> OpenedPdf:
+    """Open a file, with the empty password if it is encrypted. Any exception may be raised."""
+    start = max(0, file.find(_HEADER, 0, _MAX_HEADER_OFFSET + len(_HEADER)))
+    gap = _FIRST_GAP.search(file) if start else None
+    is_signed_whole = gap is not None and file.startswith(b"<", int(gap[1]))
+    failure: Exception = PdfError("the file has no cross-reference table")
+    for offset in dict.fromkeys((0, start) if is_signed_whole else (start, 0)):
+        data = file[offset:]
+        for end in islice(_iter_ends(data), _MAX_ATTEMPTS):
+            try:
+                reader = _read_tables(data, end)
+            except (PdfError, ValueError, LookupError, AssertionError) as error:
+                failure = error
+                continue
+            return OpenedPdf(
+                reader=reader,
+                data=data,
+                leading_bytes=len(file[:offset].removeprefix(_BYTE_ORDER_MARK).strip(PADDING)),
+                has_junk=bool(data[end.end() :].strip(PADDING)),
+                needs_password=reader.encrypted and not _decrypt(reader),
+            )
+    raise failure
+
+
+def _iter_ends(data: bytes) -> Iterator[re.Match[bytes]]:
+    at = len(data)
+    while (at := data.rfind(b"startxref", 0, at)) >= 0:
+        if end := _END.match(data, at):
+            yield end
+
+
+def _read_tables(data: bytes, end: re.Match[bytes]) -> PdfFileReader:
+    """Read the cross-reference tables from a copy without the flaws that readers tolerate."""
+    copy = io.BytesIO(data[: end.start()])
+    copy.write(_PLAIN_HEADER)
+    for flaw in _NO_PREVIOUS.finditer(data, 0, end.start()):
+        copy.seek(flaw.start())
+        copy.write(b" " * len(flaw[0]))
+    copy.seek(end.start())
+    copy.write(b"\nstartxref\n%s\n%%%%EOF\n" % end[1])
+    # Word writes hybrid cross-reference tables, which pyHanko refuses in strict mode.
+    reader = PdfFileReader(copy, strict=False)
+    reader.stream = io.BytesIO(data)
+    return reader
+
+
+def _decrypt(reader: PdfFileReader) -> bool:
+    try:
+        return reader.decrypt("").status is not AuthStatus.FAILED
+    except (PdfError, NotImplementedError):  # it is encrypted for certificates, or by a plug-in
+        return False
