@@ -10,6 +10,7 @@ from typing import Final
 
 from adapters.agent.file_names import normalize_file_name
 from adapters.agent.folders import is_link
+from axis.envelope.file_formats import is_pdf
 from axis.errors import AxisError
 
 #: Extensions of the temporary files that programs write while they copy or download.
@@ -18,10 +19,14 @@ PARTIAL_FILE_SUFFIXES: Final = (
 )  # fmt: skip
 #: Extensions of shortcut files, which only link to a document.
 _SHORTCUT_SUFFIXES: Final = frozenset({".lnk", ".url", ".webloc", ".gdoc", ".gsheet", ".gslides"})
-_HEAD_BYTES: Final = 512
-_TAIL_BYTES: Final = 64 * 1024
-#: Maximum distance of the ``%%EOF`` marker from the end of a PDF, as PDF readers accept it.
-_PDF_TRAILER_BYTES: Final = 1024
+_HEAD_BYTES: Final = 1024 + 16  #: PDF readers accept a header within the first KiB
+_OLE_HEADER_BYTES: Final = 512
+_CHUNK_BYTES: Final = 64 * 1024
+_PDF_END: Final = b"%%EOF"
+#: After an end marker, this shows that another part of the PDF data has begun.
+_MORE_PDF_DATA: Final = re.compile(
+    rb"(?:\s|%[^\r\n]*+)*+(?:\d+\s+\d+\s+obj|xref|endstream|\d[\d\sob]*+\0*+\Z)"
+)
 #: The first line of a PDF. A file that merely starts with ``%PDF`` is not checked as a PDF.
 _PDF_HEADER: Final = re.compile(rb"%PDF-\d\.\d *[\r\n]")
 _OLE_SIGNATURE: Final = b"\xd0\xcf\x11\xe0\xa1\xb1\x1a\xe1"  #: .doc, .xls and .ppt
@@ -44,10 +49,8 @@ def find_file_problem(path: Path) -> AxisError | None:
             return AxisError("agent.empty-file", name=name)
         with path.open("rb") as file:
             head = file.read(_HEAD_BYTES)
-            file.seek(max(0, size - _TAIL_BYTES))
-            tail = file.read().rstrip(b"\0\t\r\n\x1a ")
         is_whole = not path.name.lower().endswith(PARTIAL_FILE_SUFFIXES) and _is_complete_file(
-            path, size, head, tail
+            path, size, head
         )
     except OSError as error:  # also while another program keeps it locked
         return AxisError("agent.unreadable", name=name, reason=error.strerror or "–")
@@ -62,16 +65,27 @@ def _is_valid_unicode(name: str) -> bool:
     return not any("\ud800" <= letter <= "\udfff" for letter in name)
 
 
-def _is_complete_file(path: Path, size: int, head: bytes, tail: bytes) -> bool:
+def _is_complete_file(path: Path, size: int, head: bytes) -> bool:
     if not head.strip(b"\0"):
         return False
-    if _PDF_HEADER.match(head):
-        return b"%%EOF" in tail[-_PDF_TRAILER_BYTES:]
+    if _PDF_HEADER.search(head) and is_pdf(path.name, head):
+        return _has_pdf_end(path, size)
     if head.startswith(b"PK\x03\x04"):  # .docx, .xlsx, .odt, .zip
         return zipfile.is_zipfile(path)
-    if head.startswith(_OLE_SIGNATURE) and len(head) == _HEAD_BYTES and head[30] in (9, 12):
+    if head.startswith(_OLE_SIGNATURE) and len(head) >= _OLE_HEADER_BYTES and head[30] in (9, 12):
         return _has_all_sectors(path, size, head)
     return True
+
+
+def _has_pdf_end(path: Path, size: int) -> bool:
+    """Return whether the last revision of a PDF file is complete, whatever follows it."""
+    with path.open("rb") as file:
+        for start in reversed(range(0, size, _CHUNK_BYTES)):
+            file.seek(start)
+            chunk = file.read(_CHUNK_BYTES + 256)
+            if (at := chunk.rfind(_PDF_END, 0, _CHUNK_BYTES + len(_PDF_END))) >= 0:
+                return _MORE_PDF_DATA.match(chunk, at + len(_PDF_END)) is None
+    return False
 
 
 def _has_all_sectors(path: Path, size: int, head: bytes) -> bool:

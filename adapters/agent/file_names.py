@@ -15,6 +15,7 @@ from typing import Final
 from pathvalidate import sanitize_filename
 
 from axis import VIETNAM_TIMEZONE
+from axis.envelope.executables import EXECUTABLE_EXTENSIONS, find_extension
 
 MAX_NAME_LENGTH: Final = 100
 MAX_NAME_BYTES: Final = 180  #: file systems allow 255; leaves room for additions
@@ -25,14 +26,6 @@ _SPACES: Final = re.compile(r"\s+")
 _WINDOWS_DEVICE_NAMES: Final = frozenset(
     {"con", "prn", "aux", "nul", "conin$", "conout$"}
     | {port + digit for port in ("com", "lpt") for digit in "0123456789¹²³"}
-)
-#: Extensions of files that run when opened. An appended character makes them harmless.
-_EXECUTABLE_EXTENSIONS: Final = frozenset(
-    {"appinstaller", "application", "appref-ms", "bat", "chm", "cmd", "com", "cpl", "desktop"}
-    | {"diagcab", "exe", "gadget", "hta", "inf", "ins", "iso", "img", "isp", "jar", "jnlp", "js"}
-    | {"jse", "lnk", "mde", "msc", "msh", "msi", "msix", "msp", "mst", "pif", "ps1", "psc1", "py"}
-    | {"pyw", "pyz", "reg", "scf", "scr", "sct", "search-ms", "settingcontent-ms", "shb", "sh"}
-    | {"theme", "url", "vb", "vbe", "vbs", "vhd", "vhdx", "ws", "wsc", "wsf", "wsh", "xll"}
 )
 
 
@@ -103,10 +96,7 @@ def _escape_dangerous_name(name: str) -> str:
     first, dot, rest = name.partition(".")
     if first.strip().lower() in _WINDOWS_DEVICE_NAMES:
         name = f"{first.strip()}_{dot}{rest}"
-    is_executable = (
-        name.rpartition(".")[2].strip().lower() in _EXECUTABLE_EXTENSIONS and "." in name
-    )
-    return f"{name}_" if is_executable else name
+    return f"{name}_" if find_extension(name) in EXECUTABLE_EXTENSIONS else name
 
 
 def _is_visible(letter: str) -> bool:

@@ -7,7 +7,8 @@ import os
 import shutil
 import sqlite3
 import stat
-from collections.abc import Callable, Mapping
+import sys
+from collections.abc import Callable, Container, Mapping
 from contextlib import suppress
 from dataclasses import dataclass
 from pathlib import Path
@@ -144,7 +145,7 @@ def write_file_atomically(path: Path, data: bytes) -> None:
 
 
 def create_folder_atomically(
-    folder: Path, files: Mapping[str, FileContent], *, making: Path
+    folder: Path, files: Mapping[str, FileContent], *, making: Path, received: Container[str] = ()
 ) -> None:
     """Create a folder with its files atomically, unless the folder already exists.
 
@@ -152,6 +153,7 @@ def create_folder_atomically(
         folder: the folder to create.
         files: content by name; for a path, the file is copied.
         making: the staging folder, which must be on the same file system.
+        received: the names of the files that come from another office.
     """
     if folder.exists():
         return
@@ -164,12 +166,21 @@ def create_folder_atomically(
                 _write_content(content, file)
                 file.flush()
                 os.fsync(file.fileno())
+            if name in received:
+                _mark_as_downloaded(staged / name)
     except BaseException:
         shutil.rmtree(staged, ignore_errors=True)  # free the space if the disk is full
         raise
     sync_folder(staged)
     staged.rename(folder)
     sync_folder(folder.parent)
+
+
+def _mark_as_downloaded(path: Path) -> None:
+    """Give a file the Mark of the Web, with which Microsoft Office blocks its macros."""
+    if sys.platform == "win32":
+        with suppress(OSError):  # FAT and some network shares cannot store it
+            Path(f"{path}:Zone.Identifier").write_bytes(b"[ZoneTransfer]\r\nZoneId=3\r\n")
 
 
 def _write_content(content: FileContent, file: IO[bytes]) -> None:

@@ -315,7 +315,10 @@ class InboxReceiver:
             self._spool.put(delivery)
         assert delivery.target is not None  # noqa: S101  set above
         create_folder_atomically(
-            self._places.inbox / delivery.target, generated | files, making=self._places.staging
+            self._places.inbox / delivery.target,
+            generated | files,
+            making=self._places.staging,
+            received=files,
         )
         if not is_listed:
             instead = received.instead

@@ -3,12 +3,15 @@
 from __future__ import annotations
 
 import unicodedata
+from types import SimpleNamespace
 
 import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
+from adapters.agent import folders
 from adapters.agent.file_names import MAX_NAME_BYTES, make_safe_file_name
+from axis.envelope.executables import EXECUTABLE_EXTENSIONS
 from tests.adapters.agent.windows import is_reserved
 
 NAMES = {
@@ -74,3 +77,18 @@ def test_whatever_a_sender_writes_is_one_name_in_the_folder(name: str, taken: li
     assert make_safe_file_name(found, otherwise="tep") == found
     assert not is_reserved(found)
     assert found == found.rstrip(" .")
+
+
+def test_the_agent_disarms_every_file_that_the_relay_calls_executable() -> None:
+    for extension in EXECUTABLE_EXTENSIONS:
+        assert make_safe_file_name(f"a.{extension}", otherwise="b") == f"a.{extension}_"
+
+
+def test_received_files_get_the_mark_of_the_web_on_windows(tmp_path, monkeypatch) -> None:
+    files = {"a.docm": b"macro", "thong-tin.txt": b"note"}
+    monkeypatch.setattr(folders, "sys", SimpleNamespace(platform="win32"))
+    folders.create_folder_atomically(
+        tmp_path / "in", files, making=tmp_path / "x", received=["a.docm"]
+    )
+    (mark,) = (tmp_path / "in").glob("*:Zone.Identifier")  # an alternate data stream on NTFS
+    assert (mark.name[:6], mark.read_bytes()) == ("a.docm", b"[ZoneTransfer]\r\nZoneId=3\r\n")
