@@ -87,6 +87,54 @@ def check(
         context.exit(3)
 
 
+@click.command
+@click.option("--since", metavar="DAY", help="Check only the files that were sent since this day.")
+@click.option("--dry-run", is_flag=True, help="List the corrections without recording them.")
+@add_output_format_options
+@click.pass_obj
+def recheck(session: CommandSession, since: str | None, dry_run: bool, as_json: bool) -> None:
+    """Check earlier PDF attachments again, and record the verdicts that have changed.
+
+    The earlier reports and their ledger entries are kept. You can interrupt and repeat the command.
+
+    \b
+    Examples:
+      axis attachment recheck --dry-run
+      axis attachment recheck --since 2026-01-01 --why "upgrade"
+    """
+    from contextlib import closing
+
+    from axis.commands.office.directory import parse_time_option
+    from axis.services.attachments.inspection.recheck import recheck_attachments
+    from axis.services.attachments.inspection.signatures import SignatureChecker
+    from axis.services.certificates.trust_source import open_trust_source
+    from axis.services.installation.resources import open_body_store
+
+    checker = SignatureChecker(
+        engine=session.engine,
+        settings=session.settings,
+        bodies=open_body_store(session.settings),
+        trust=open_trust_source(session.engine, session.settings),
+        clock=lambda: datetime.now(UTC),
+    )
+    start, rows, counts = parse_time_option(since) if since else None, [], Counter[bool]()
+    with closing(checker):
+        for file in recheck_attachments(checker, session.sealer, since=start, dry_run=dry_run):
+            counts[file.new is not None] += 1
+            if file.is_changed:
+                verdicts = {"old": file.old, "new": file.new}
+                rows.append({"sha256": file.sha256.hex(), "sent": file.attachments, **verdicts})
+    print_rows(rows, as_json=as_json, columns=("sha256", "sent", "old", "new"))
+    if not as_json:
+        print_message(
+            "files checked: {checked}, with another verdict: {changed}, no longer stored or "
+            "readable: {missing}",
+            checked=counts[True],
+            changed=len(rows),
+            missing=counts[False],
+        )
+
+
 def _print_attachment_report(report: AttachmentReport, lang: Lang, *, as_json: bool) -> None:
     from msgspec.structs import asdict
 

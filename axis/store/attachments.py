@@ -195,30 +195,47 @@ def find_due_signature_check(
     connection: sa.Connection, *, now: datetime
 ) -> DueSignatureCheck | None:
     """Return the attachment whose signature check is most overdue."""
-    query = (
-        sa.select(
-            *(
-                _ATTACHMENT_COLUMNS.package_id,
-                _ATTACHMENT_COLUMNS.position,
-                _ATTACHMENT_COLUMNS.content_id,
-            ),
-            *(
-                _ATTACHMENT_COLUMNS.digest.label("sha256"),
-                _ATTACHMENT_COLUMNS.size_bytes,
-                _ATTACHMENT_COLUMNS.report_id,
-            ),
-            PACKAGE.c.digest.label("package_sha256"),
-            PACKAGE.c.decided_at.label("accepted_at"),
-        )
-        .join(PACKAGE, PACKAGE.c.id == _ATTACHMENT_COLUMNS.package_id)
-        .where(
-            _ATTACHMENT_COLUMNS.check_due_at.is_not(None), _ATTACHMENT_COLUMNS.check_due_at <= now
-        )
-        .order_by(_ATTACHMENT_COLUMNS.check_due_at)
-        .limit(1)
-    )
+    due_at = _ATTACHMENT_COLUMNS.check_due_at
+    query = _select_checks().where(due_at.is_not(None), due_at <= now).order_by(due_at).limit(1)
     row = connection.execute(query).first()
     return None if row is None else DueSignatureCheck(**row._asdict())
+
+
+def list_next_checked_copies(
+    connection: sa.Connection, *, after: bytes, since: datetime | None
+) -> list[DueSignatureCheck]:
+    """Return all attachments with a report of the next file by digest, oldest first.
+
+    With ``since``, files that have not been sent since then are skipped.
+    """
+    c = _ATTACHMENT_COLUMNS
+    checked = _select_checks().where(c.report_id.is_not(None))
+    following = checked.with_only_columns(c.digest).order_by(c.digest).limit(1)
+    following = following.where(c.digest > after) if after else following
+    digest = connection.scalar(
+        following.where(PACKAGE.c.decided_at >= since) if since else following
+    )
+    rows = connection.execute(checked.where(c.digest == digest).order_by(PACKAGE.c.decided_at))
+    return [DueSignatureCheck(**row._asdict()) for row in rows]
+
+
+def _select_checks() -> sa.Select[Any]:
+    c = _ATTACHMENT_COLUMNS
+    return sa.select(
+        *(c.package_id, c.position, c.content_id, c.size_bytes, c.report_id),
+        c.digest.label("sha256"),
+        PACKAGE.c.digest.label("package_sha256"),
+        PACKAGE.c.decided_at.label("accepted_at"),
+    ).join(PACKAGE, PACKAGE.c.id == c.package_id)
+
+
+def find_signature_reports(
+    connection: sa.Connection, ids: Collection[bytes]
+) -> dict[bytes, SignatureReport]:
+    """Return signature reports by their ids."""
+    c = SIGNATURE_REPORT.c
+    rows = connection.execute(sa.select(c.id, c.report).where(c.id.in_(ids)))
+    return {key: report for key, encoded in rows if (report := _decode_report(encoded))}
 
 
 def schedule_signature_check(

@@ -62,7 +62,7 @@ def check_local_file(
         file.seek(0)
         digest = hashlib.file_digest(file, "sha256").digest()
         attachment = Attachment(content_id="", sha256=digest, size_bytes=file.tell())
-        screened = AttachmentScreener().screen(
+        screened = AttachmentScreener(attachment.size_bytes).screen(
             attachment, path.name, head, lambda: nullcontext(file)
         )
         finding = screened.finding

@@ -29,7 +29,10 @@ from axis.trust.pdf.values import MAX_PDF_BYTES, PdfFacts, SignatureReason, Sign
 
 #: Results that may change when an authority is installed or revocation data arrives.
 _TEMPORARY_REASONS: Final = frozenset(
-    {SignatureReason.UNTRUSTED, SignatureReason.REVOCATION_UNKNOWN, SignatureReason.UNAVAILABLE}
+    {
+        *(SignatureReason.UNTRUSTED, SignatureReason.UNAVAILABLE),
+        *(SignatureReason.REVOCATION_UNKNOWN, SignatureReason.TIME_UNKNOWN),
+    }
 )
 #: A temporary result is checked again at growing intervals, during the day after its arrival.
 _FIRST_RETRY_DELAY: Final = timedelta(minutes=10)
@@ -71,14 +74,21 @@ class SignatureChecker:
             attachments.schedule_signature_check(
                 connection, row, row.report_id, self.clock() + _CHECK_LEASE
             )
-            parts = select_detached_attachments(connection, [row.package_id]).get(
-                row.package_id, ()
-            )
-        read_package = partial(self.bodies.read, row.package_sha256)
-        contents = AttachmentContents(self.bodies, read_package, {p.content_id for p in parts})
-        read = partial(contents.stream, row.content_id, row.sha256)
-        self._record_report(row, self.obtain_report(row.sha256, row.size_bytes, read), sealer)
+        read = self._open_attachment(row)
+        self.record_report(row, self.obtain_report(row.sha256, row.size_bytes, read), sealer)
         return True
+
+    def read_stored_facts(self, row: attachments.DueSignatureCheck) -> PdfFacts:
+        """Read the signatures of an accepted package's attachment."""
+        return self._read_facts(row.size_bytes, self._open_attachment(row))
+
+    def _open_attachment(self, row: attachments.DueSignatureCheck) -> Callable[[], Iterator[bytes]]:
+        with open_read_connection(self.engine) as connection:
+            found = select_detached_attachments(connection, [row.package_id])
+        detached = {part.content_id for part in found.get(row.package_id, ())}
+        read_package = partial(self.bodies.read, row.package_sha256)
+        contents = AttachmentContents(self.bodies, read_package, detached)
+        return partial(contents.stream, row.content_id, row.sha256)
 
     def obtain_report(
         self, sha256: bytes, size_bytes: int, read: Callable[[], Iterator[bytes]]
@@ -92,9 +102,15 @@ class SignatureChecker:
             known = attachments.find_latest_signature_report(connection, sha256)
         if known is not None and known.report.reason not in _TEMPORARY_REASONS:
             return known
-        validated = self._validate(self._read_facts(size_bytes, read))
+        validated = self.validate(self._read_facts(size_bytes, read))
         if known is not None and known.report.reason is validated.report.reason:
             return known
+        return self.save_report(sha256, validated)
+
+    def save_report(
+        self, sha256: bytes, validated: ValidatedPdf
+    ) -> attachments.StoredSignatureReport:
+        """Store a file's report. It replaces earlier reports for the packages that arrive later."""
         with transaction(self.engine) as connection:
             report = _add_signer_offices(connection, validated.report)
             return attachments.save_signature_report(connection, sha256, report, validated.evidence)
@@ -107,7 +123,8 @@ class SignatureChecker:
         except (BodyMissingError, BodyCorruptError):
             return PdfFacts(reasons=(SignatureReason.UNAVAILABLE,))
 
-    def _validate(self, facts: PdfFacts) -> ValidatedPdf:
+    def validate(self, facts: PdfFacts, received_at: datetime | None = None) -> ValidatedPdf:
+        """Validate a file's signers with the current trust material."""
         check_revocation = self.settings.attachments.check_revocation
         if check_revocation and facts.signatures:
             signers, carried = list_certificates(facts)
@@ -115,14 +132,15 @@ class SignatureChecker:
                 self.trust, self.settings, signers, carried=carried, clock=self.clock
             )
         validator = PdfValidator(self.trust.get_material(), check_revocation=check_revocation)
-        return validator.validate(facts, now=self.clock())
+        return validator.validate(facts, now=self.clock(), received_at=received_at)
 
-    def _record_report(
+    def record_report(
         self,
         row: attachments.DueSignatureCheck,
         stored: attachments.StoredSignatureReport,
         sealer: EntrySealer,
     ) -> None:
+        """Give an attachment its report, and record that in the ledger."""
         now, report = self.clock(), stored.report
         retry_at = now + max(_FIRST_RETRY_DELAY, 3 * (now - row.accepted_at))
         retries = report.reason in _TEMPORARY_REASONS and retry_at < row.accepted_at + _RETRY_PERIOD
