@@ -10,11 +10,12 @@ from axis.envelope.executables import find_extension
 ZIP_SIGNATURE: Final = b"PK\x03\x04"
 #: The first volume of an archive that was prepared for splitting starts with one of these.
 _ZIP_STARTS: Final = (ZIP_SIGNATURE, b"PK00" + ZIP_SIGNATURE, b"PK\x07\x08" + ZIP_SIGNATURE)
-#: RAR, 7z, CAB, gzip, compress, xz, Zstandard, LZ4, lzip, bzip2, WIM, ar, cpio, LHA, ACE and tar.
+#: RAR, 7z, CAB, gzip, Z, xz, Zstandard, LZ4, lzip, bzip2, WIM, ar, cpio, LHA, ACE, LZMA and tar.
 _OTHER_ARCHIVE: Final = re.compile(
     rb"Rar!\x1a\x07|7z\xbc\xaf\x27\x1c|MSCF\0\0|\x1f\x8b\x08|\x1f\x9d|\xfd7zXZ\0|\x28\xb5\x2f\xfd"
     rb"|\x04\x22\x4d\x18|LZIP\x01|BZh[1-9]1AY|MSWIM\0|!<arch>\n|07070[127][0-9A-Fa-f]{20}"
-    rb"|..-lh[0-7]-|.{7}\*\*ACE\*\*|.{257}ustar",
+    rb"|..-lh[0-7]-|.{7}\*\*ACE\*\*|\x5d\0\0.\0|.{257}ustar"
+    rb"|[^\0].{98}\0(?:[ 0-7]{7}\0){3}[ 0-7]{11}[ \0]",
     re.DOTALL,
 )
 _MAC_METADATA: Final = b"\x00\x05\x16\x07"  #: AppleDouble, which has the name of the real file
@@ -47,7 +48,7 @@ def is_zip(name: str | None, head: bytes) -> bool:
 
     Such tools skip any bytes before the start of the archive.
     """
-    is_named = bool(head) and find_extension(name or "") == "zip"
+    is_named = bool(head) and find_extension(name or "") in ("zip", "zipx")
     return head.startswith(_ZIP_STARTS) or (is_named and not is_other_archive(head))
 
 

@@ -45,6 +45,7 @@ _END_OF_TABLE: Final = b"PK\x05\x06"
 _MAX_HEADER_BYTES: Final = 4096
 #: Entries that identify Office and OpenDocument files, whose entries are not separate files.
 _DOCUMENT_ENTRIES: Final = frozenset({"[Content_Types].xml", "mimetype"})
+_DOCUMENT_PART: Final = re.compile(r"\.(?:xml|rels|rdf|bin)$|^mimetype$|/media/|^Pictures/|^Thumbn")
 _MIN_TABLE_ENTRY_BYTES: Final = 46
 _MAX_NAME_LENGTH: Final = 200
 _UNSUPPORTED: Final = AttachmentFinding(FindingCode.ARCHIVE_UNSUPPORTED)
@@ -133,19 +134,22 @@ class AttachmentScreener:
         for entry in sorted(archive.entries, key=lambda e: (e.unpacked_bytes, e.written_name)):
             name, start = entry.written_name, b""
             found = [None if entry.is_supported else _UNSUPPORTED]
+            found.append(_screen_file(entry.unicode_name, b"") if entry.unicode_name else None)
+            is_part = is_document and _DOCUMENT_PART.search(name) is not None
             try:
                 if entry.is_supported:
                     start = archive.read_head(entry, FILE_HEAD_BYTES)
                     if is_zip(name, start):
                         found.append(self._screen_nested(archive, entry, start, members, depth))
-                    elif not is_document and entry.unpacked_bytes <= self._hashed_bytes_left:
+                    elif not is_part and entry.unpacked_bytes <= self._hashed_bytes_left:
                         self._hashed_bytes_left -= entry.unpacked_bytes
                         members.append(_hash_chunks(archive.unpack(entry)))
             except EnvelopeError as error:
                 errors.append(error)
             findings.append(_add_name(_choose_finding([_screen_file(name, start), *found]), name))
             wraps_pdf = len(archive.entries) == 1 and bool(start) and is_pdf(name, start)
-        return _choose_finding([*findings, *_explain_errors(errors, file, head)]), wraps_pdf
+        findings += _explain_errors(errors, file, head, is_unusual=archive.has_hidden_content())
+        return _choose_finding(findings), wraps_pdf
 
     def _screen_nested(
         self,
@@ -213,7 +217,7 @@ def _choose_finding(findings: Iterable[AttachmentFinding | None]) -> AttachmentF
 
 
 def _explain_errors(
-    errors: Sequence[EnvelopeError], file: IO[bytes], head: bytes
+    errors: Sequence[EnvelopeError], file: IO[bytes], head: bytes, *, is_unusual: bool = False
 ) -> Iterator[AttachmentFinding | None]:
     """Yield the findings for the parts of an archive that could not be read.
 
@@ -221,7 +225,7 @@ def _explain_errors(
     """
     causes = {_describe_zip_error(error) for error in errors}
     yield from (AttachmentFinding(FindingCode.ARCHIVE_UNREADABLE, c) for c in causes if c)
-    if "" not in causes:
+    if "" not in causes and not is_unusual:
         return
     is_complete, count, rest = False, 0, b""
     file.seek(0)

@@ -25,6 +25,8 @@ from axis.envelope.filenames import make_safe_filename
 CORRUPT_DATA: Final = "an archive with damaged data"
 _CHUNK_BYTES: Final = 64 * 1024
 _ENCRYPTED_FLAG: Final = 0x1
+_LATE_FLAG: Final = 0x8  #: the checksum and the sizes follow the data
+_UNICODE_PATH_FIELD: Final = 0x7075
 _SUPPORTED_METHODS: Final = frozenset({zipfile.ZIP_STORED, zipfile.ZIP_DEFLATED})
 #: Extensions of formats that are ZIP files themselves.
 _ZIP_BASED_EXTENSIONS: Final = (
@@ -86,6 +88,7 @@ class ZipEntry:
     packed_bytes: int
     unpacked_bytes: int = 0  #: as declared; unpacking never yields more
     is_supported: bool = True  #: whether its compression method can be unpacked here
+    unicode_name: str = ""  #: a second name, which most tools prefer
 
 
 class BoundedZipArchive:
@@ -129,6 +132,7 @@ class BoundedZipArchive:
                 packed_bytes=info.compress_size,
                 unpacked_bytes=info.file_size,
                 is_supported=info.compress_type in _SUPPORTED_METHODS,
+                unicode_name=_find_unicode_name(info.extra),
             )
             for number, info in enumerate(infos, 1)
         )
@@ -164,6 +168,25 @@ class BoundedZipArchive:
                 + header[-1]
                 + info.compress_size
             )
+
+    def has_hidden_content(self) -> bool:
+        """Return whether tools that read from the start would find other files or other bytes."""
+        end, file = 0, self._file
+        try:
+            for info in sorted(self._archive.infolist(), key=lambda member: member.header_offset):
+                if _contains_header(file, end, info.header_offset):
+                    return True
+                file.seek(info.header_offset)
+                _, _, flags, method, *_, crc, _, _, name, extra = _LOCAL_HEADER.unpack(
+                    file.read(_LOCAL_HEADER.size)
+                )
+                end = info.header_offset + _LOCAL_HEADER.size + name + extra + info.compress_size
+                is_same = method == info.compress_type and (flags & _LATE_FLAG or crc == info.CRC)
+                if not is_same or info.compress_size > 2 * info.file_size + 128:
+                    return True
+            return _contains_header(file, end, self._archive.start_dir)
+        except _ZIP_ERRORS:
+            return True
 
     def read_head(self, entry: ZipEntry, size: int) -> bytes:
         """Return the first bytes of an archive entry.
@@ -205,6 +228,24 @@ class BoundedZipArchive:
                     yield piece
         except _ZIP_ERRORS as error:
             _raise_form_error(error)
+
+
+def _contains_header(file: IO[bytes], start: int, end: int) -> bool:
+    for at in range(start, end - _LOCAL_HEADER.size, _CHUNK_BYTES):
+        file.seek(at)
+        if ZIP_SIGNATURE in file.read(min(_CHUNK_BYTES + len(ZIP_SIGNATURE), end - at)):
+            return True
+    return False
+
+
+def _find_unicode_name(extra: bytes) -> str:
+    at = 0
+    while at + 4 <= len(extra):
+        kind, length = struct.unpack_from("<HH", extra, at)
+        if kind == _UNICODE_PATH_FIELD:  # after a version and a checksum
+            return extra[at + 9 : at + 4 + length].decode(errors="replace")
+        at += 4 + length
+    return ""
 
 
 def read_table_size(file: IO[bytes]) -> int:

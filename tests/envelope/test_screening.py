@@ -204,3 +204,31 @@ def test_a_wrapped_pdf_is_recognised_with_the_digest_of_the_file_inside():
 def test_lint_warns_of_an_executable():
     remarks = lint_package(build_package(document(), {"Chi thi.pdf.exe": PROGRAM}))
     assert "lint.attachment-executable" in [remark.code for remark in remarks]
+
+
+def build_misleading_zip(kind):
+    """Return an archive from which some tool extracts a program that its table does not show."""
+    with zipfile.ZipFile(written := io.BytesIO(), "w", zipfile.ZIP_DEFLATED) as archive:
+        archive.writestr("a.pdf", b"%PDF-1.4")
+        if kind == "unicode":
+            info = zipfile.ZipInfo("readme.txt")
+            info.extra = b"\x75\x70\x0c\0\x01\0\0\0\0run.bat"
+            archive.writestr(info, "dir")
+        elif kind == "unlisted":
+            archive.writestr("run.exe", PROGRAM)
+            archive.filelist.pop()
+        elif kind == "empty":
+            archive.writestr("inner.zip", build_zip({"run.exe": PROGRAM}))
+            archive.filelist[1].file_size = archive.filelist[1].CRC = 0
+    return (build_zip({"run.exe": PROGRAM}) if kind == "appended" else b"") + written.getvalue()
+
+
+@pytest.mark.parametrize("kind", ["unicode", "unlisted", "appended", "empty"])
+def test_a_file_that_the_table_of_an_archive_hides_is_not_called_clean(kind):
+    expected = "archive-unsupported" if kind == "empty" else "executable"
+    assert find("a.zip", build_misleading_zip(kind)) == f"attachment.{expected}"
+
+
+def test_a_block_finds_a_file_in_an_archive_that_poses_as_a_document():
+    (screened,) = screen({"a.zip": build_zip({"mimetype": b"x", "Chi thi.doc": b"blocked"})})
+    assert hashlib.sha256(b"blocked").digest() in screened.members
