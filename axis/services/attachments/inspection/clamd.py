@@ -69,7 +69,7 @@ class ClamdScanner:
             raise self._record_failure(error.strerror or str(error)) from error
         if reply == "stream: OK":
             return None
-        if reply.endswith(" FOUND"):
+        if reply.endswith(" FOUND") and "Limits.Exceeded.MaxScanTime" not in reply:
             name = reply.removeprefix("stream: ").removesuffix(" FOUND")
             is_partial = name.startswith(("Heuristics.Limits.", "Heuristics.Encrypted."))
             code = FindingCode.NOT_SCANNED if is_partial else FindingCode.MALWARE

@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator
 from dataclasses import dataclass
 from datetime import datetime
+from pathlib import Path
 from typing import Final
 
 from msgspec import structs
@@ -13,6 +14,7 @@ from axis.ledger.entry import EntrySealer
 from axis.services.attachments.inspection.signatures import SignatureChecker
 from axis.store import attachments
 from axis.store.engine import open_read_connection
+from axis.trust.pdf.validation import ValidatedPdf
 from axis.trust.pdf.values import PdfFacts, SignatureReason, SignatureReport
 
 #: These results say nothing about the file.
@@ -58,7 +60,7 @@ def recheck_attachments(
             verdict = _list_reasons(validated.report)
             outdated = [r for r in rows if _list_reasons(reports[r.report_id or b""]) != verdict]
             if outdated and not dry_run:
-                stored = checker.save_report(digest, validated)
+                stored = checker.save_report(digest, _keep_evidence(validated, files))
                 for row in outdated:
                     checker.record_report(row, stored, sealer)
         yield RecheckedFile(
@@ -78,3 +80,14 @@ def _add_evidence(facts: PdfFacts, files: dict[str, bytes]) -> PdfFacts:
     return structs.replace(
         facts, crls=(*facts.crls, *crls), ocsp_responses=(*facts.ocsp_responses, *responses)
     )
+
+
+def _keep_evidence(validated: ValidatedPdf, files: dict[str, bytes]) -> ValidatedPdf:
+    """Keep the revocation data of the earlier checks with a new report, which may rely on it."""
+    evidence = validated.evidence | {
+        Path(name).stem: (Path(name).suffix[1:], der)
+        for name, der in files.items()
+        if name.endswith((".crl", ".ors"))
+    }
+    report = structs.replace(validated.report, evidence=tuple(evidence))
+    return ValidatedPdf(report=report, evidence=evidence)
