@@ -47,7 +47,6 @@ _PROCESSED_ENTRY_EXTENSIONS: Final = frozenset(
     }
 )
 _REASONS: Final = tuple(x509.ReasonFlags)
-_TEMPORARY_REASONS: Final = (x509.ReasonFlags.certificate_hold, x509.ReasonFlags.remove_from_crl)
 #: With this extension, a CA states that it keeps expired certificates on its list.
 _EXPIRED_CERTS_ON_CRL: Final = x509.ObjectIdentifier("2.5.29.60")
 _MAX_NESTED_CHECKS: Final = 4  #: maximum nesting of revocation checks of CRL issuers
@@ -167,11 +166,17 @@ class RevocationChecker:
         """
         times, busy = [], frozenset({link.fingerprint})
         for point in (*link.crl_points, None):
-            for crl in self._iter_candidate_crls(link, point):
+            lists = list(self._iter_candidate_crls(link, point))
+            in_force = max((c.this_update for c in lists if c.this_update <= at), default=at)
+            for crl in lists:
                 entry = crl.find(link)
                 if (
                     entry is not None
-                    and entry[1] not in _TEMPORARY_REASONS
+                    and entry[1] is not x509.ReasonFlags.remove_from_crl
+                    and (
+                        entry[1] is not x509.ReasonFlags.certificate_hold
+                        or (entry[0] <= at <= crl.next_update and crl.this_update >= in_force)
+                    )
                     and _get_covered_reasons(crl, link, point) is not None
                     and self._is_authentic(crl, link, issuer, anchor, crl.this_update, busy)
                 ):
@@ -512,8 +517,10 @@ def _index_crl_entries(
     entries: dict[NormalizedName, dict[int, int]] = {}
     current = entries[issuer] = {}
     for entry in crl:
-        reason = x509.ReasonFlags.unspecified
+        reason, since = x509.ReasonFlags.unspecified, entry.revocation_date_utc
         for extension in entry.extensions:
+            if isinstance(extension.value, x509.InvalidityDate):  # when the key was compromised
+                since = min(since, extension.value.invalidity_date_utc)
             if isinstance(extension.value, x509.CRLReason):
                 reason = extension.value.reason
             if extension.critical and extension.oid not in _PROCESSED_ENTRY_EXTENSIONS:
@@ -524,6 +531,6 @@ def _index_crl_entries(
                 names = extension.value.get_values_for_type(x509.DirectoryName)
                 if names:
                     current = entries.setdefault(normalize_x509_name(names[0]), {})
-        seconds = int(entry.revocation_date_utc.timestamp())
+        seconds = int(since.timestamp())
         current[entry.serial_number] = seconds * len(_REASONS) + _REASONS.index(reason)
     return entries

@@ -38,7 +38,7 @@ class Authority:
         now = self.now - since * DAY
         return issue_certificate(self.folder, name=name, now=now, days=days, kind=KeyKind.P256)
 
-    def timestamper(self, at, purpose=x509.ExtendedKeyUsageOID.TIME_STAMPING):
+    def timestamper(self, at, purpose=x509.ExtendedKeyUsageOID.TIME_STAMPING, *, until=None):
         issuer = x509.load_pem_x509_certificate(
             (self.folder / "intermediates/issuing.pem").read_bytes()
         )
@@ -49,7 +49,7 @@ class Authority:
             .public_key(TSA_KEY.public_key())
             .serial_number(x509.random_serial_number())
             .not_valid_before(self.now - 300 * DAY)
-            .not_valid_after(self.now + DAY)
+            .not_valid_after(until or self.now + DAY)
             .add_extension(x509.ExtendedKeyUsage([purpose]), critical=True)
             .sign(load_key(self.folder / "issuing.key"), hashes.SHA256())
         )

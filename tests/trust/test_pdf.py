@@ -217,6 +217,56 @@ def test_freeing_the_content_of_a_page_is_invalid(authority, signed, generation)
     assert authority.reason(changed) == "pdf.modified-after-signing"
 
 
+def rewrite(pdf, number, change):
+    """Append a revision in which the text of one object is changed."""
+    text = re.findall(rb"(?<!\d)%d 0 obj\s(.*?)\sendobj" % number, pdf, re.DOTALL)[-1]
+    body = b"%d 0 obj\n%s\nendobj\n" % (number, change(text.strip()))
+    return append_xref(pdf, number, b"%010d 00000 n" % (len(pdf) + 1), body)
+
+
+@pytest.mark.parametrize("entry", [b"/Contents 99 0 R", b"/Cont#65nts 99 0 R", b"/Rotate 90.0"])
+def test_an_entry_that_readers_parse_differently_is_a_change(authority, unsigned, entry):
+    turned = update(unsigned, lambda _, page: page.__setitem__("/Rotate", generic.NumberObject(90)))
+    signed = sign_pdf(turned, *authority.signer)
+    page = PdfFileReader(io.BytesIO(signed)).root["/Pages"]["/Kids"].raw_get(0).idnum
+
+    def change(text):
+        return (
+            (text.replace(b"/Rotate 90", b"") if b"Rotate" in entry else text)[:-2] + entry + b">>"
+        )
+
+    for edit, is_valid in ((bytes, True), (change, False)):
+        changed = io.BytesIO(rewrite(signed, page, edit))
+        DocumentSecurityStore.add_dss(changed, None, force_write=True, strict=False)
+        assert (authority.validate(changed.getvalue()).report.status == "valid") == is_valid
+
+
+@pytest.mark.parametrize(
+    ("added", "reason"),
+    [
+        (b"q BT 3 Tr /F1 9 Tf (recognised text) Tj ET Q", "pdf.unsigned-data"),
+        (b"q 1 0 0 1 0 0 cm 0 g Q", "pdf.unsigned-data"),
+        (b"q 3 Tr Q BT /F1 9 Tf (text) Tj ET", "pdf.modified-after-signing"),
+    ],
+)
+def test_only_content_that_draws_something_is_a_proven_change(authority, signed, added, reason):
+    def append(writer, page):
+        stream = writer.add_object(generic.StreamObject(stream_data=added))
+        page["/Contents"] = generic.ArrayObject([page.raw_get("/Contents"), stream])
+
+    assert authority.reason(update(signed, append)) == reason
+
+
+def test_a_byte_range_outside_a_signature_is_not_a_destroyed_signature(authority, unsigned):
+    writer = copy_into_new_writer(PdfFileReader(io.BytesIO(unsigned)))
+    writer.encrypt("owner", "")  # its authentication code has a byte range
+    writer.write(encrypted := io.BytesIO())
+    assert b"/ByteRange" in encrypted.getvalue()
+    text = generic.StreamObject(stream_data=b"(/Contents /ByteRange [0 10 20 30]) Tj")
+    for pdf in (encrypted.getvalue(), update(unsigned, lambda writer, _: writer.add_object(text))):
+        assert authority.reason(pdf) == "pdf.unsigned"
+
+
 def test_a_later_signer_may_free_objects_that_are_not_displayed(authority, signed):
     writer = IncrementalPdfFileWriter(io.BytesIO(signed), strict=False)
     unused = writer.add_object(generic.NumberObject(1)).idnum

@@ -36,16 +36,17 @@ class Case(Authority):
         self.material, self.key = load_trust_material(folder), load_key(folder / "issuing.key")
         self.expired, self.unsigned = self.issue(since=200, days=100), create_pdf("Quyết định")
 
-    def crl(self, issued, *, revoked=None, signer=None, serials=(), keeps_expired=False):
+    def crl(self, issued, *, revoked=None, signer=None, serials=(), keeps_expired=False, more=()):
         at = self.now - issued * DAY
         entries = [
             x509.RevokedCertificateBuilder(n, at.replace(tzinfo=None)).build() for n in serials
         ]
         if revoked is not None:
             serial, when = signer[1].x509.serial_number, self.now - revoked * DAY
-            entries.append(
-                x509.RevokedCertificateBuilder(serial, when.replace(tzinfo=None)).build()
-            )
+            entry = x509.RevokedCertificateBuilder(serial, when.replace(tzinfo=None))
+            for extension in more:
+                entry = entry.add_extension(extension, critical=False)
+            entries.append(entry.build())
         builder = x509.CertificateRevocationListBuilder(revoked_certificates=entries)
         if keeps_expired:
             oid, since = x509.ObjectIdentifier("2.5.29.60"), b"\x18\x0f20000101000000Z"
@@ -130,6 +131,25 @@ def test_any_authentic_revocation_wins(case):
     assert case.judge(signed, current, embedded=[listed]) == REVOKED
     assert case.judge(signed, current, case.drop_next_update(listed)) == REVOKED
     assert case.judge(signed, current, answers=(case.answer(15, revoked=16),)) == REVOKED
+
+
+def test_a_hold_and_an_invalidity_date_count_at_the_proven_time(case):
+    stamped, own = case.sign(case.signer, 10, stamped=True), {"signer": case.signer}
+    hold = case.crl(11, revoked=12, more=[x509.CRLReason(x509.ReasonFlags.certificate_hold)], **own)
+    assert case.judge(stamped, hold, case.crl(0)) == REVOKED
+    assert case.judge(stamped, hold, case.crl(10.5), case.crl(0)) == VALID
+    stolen = x509.InvalidityDate((case.now - 20 * DAY).replace(tzinfo=None))
+    assert case.judge(stamped, case.crl(0, revoked=1, more=[stolen], **own)) == REVOKED
+
+
+def test_an_expired_authority_proves_a_time_only_with_data_from_before_its_expiry(case):
+    stamper = case.timestamper(case.now - 20 * DAY, until=case.now - 15 * DAY)
+    stamped = sign_pdf(
+        case.unsigned, *case.signer, signed_at=case.now - 20 * DAY, timestamper=stamper
+    )
+    listed = case.crl(0, revoked=10, signer=case.signer)
+    assert case.judge(stamped, listed) == UNPROVEN
+    assert case.judge(stamped, listed, case.crl(18)) == VALID
 
 
 def test_a_good_response_without_next_update_counts_for_a_short_time(case):

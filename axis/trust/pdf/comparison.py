@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Collection
 from decimal import Decimal
+from itertools import repeat
 from typing import Any, Final
 
 from pyhanko.pdf_utils import generic
@@ -32,7 +33,14 @@ _SIGNATURE_FIELD_KEYS: Final = frozenset(
         *("/P", "/Lock", "/SV", "/T", "/TU", "/M", "/NM", "/Type", "/FT"),
     }
 )
-_HIDDEN_FLAG: Final = 2
+_HIDDEN_FLAG, _ALL_FLAGS = 2, 0xFFFF
+#: Readers ignore a real number where they expect an integer. These entries may have both.
+_REAL_KEYS: Final = frozenset(
+    {
+        *("/Widths", "/Matrix", "/FontMatrix", "/Border", "/QuadPoints", "/C", "/IC", "/BC", "/BG"),
+        *("/CA", "/ca", "/LW", "/ItalicAngle", "/Ascent", "/Descent", "/CapHeight", "/StemV"),
+    }
+)
 #: Programs round numbers when they write an object again, at most to two decimal places.
 _MAX_ROUNDING: Final = 0.0051
 _MAX_RELATIVE_ROUNDING: Final = 1e-4
@@ -81,9 +89,11 @@ class RevisionComparison:
             if len(before) == len(after) == 4 and all(map(is_number, (*before, *after))):
                 size = float(max(map(abs, before)))  # of a rectangle
                 return all(is_rounded(*pair, size) for pair in zip(before, after, strict=True))
-            return len(before) == len(after) and all(map(self.is_same, before, after))
+            keys = repeat(key if key in _REAL_KEYS else "")
+            return len(before) == len(after) and all(map(self.is_same, before, after, keys))
         if is_number(old) and is_number(new):
-            return is_rounded(old, new, abs(float(old)))
+            is_alike = key in _REAL_KEYS or isinstance(old, int) == isinstance(new, int)
+            return is_alike and is_rounded(old, new, abs(float(old)))
         is_name = isinstance(old, generic.NameObject)
         return bool(old == new) and is_name == isinstance(new, generic.NameObject)
 
@@ -153,7 +163,8 @@ def is_invisible(resolver: HistoricalResolver, annotation: dict[str, Any]) -> bo
     flags, box = get(resolver, annotation, "/F"), read_numbers(resolver, annotation, "/Rect")
     is_empty = len(box) == 4 and (box[0] == box[2] or box[1] == box[3])
     has_no_box = "/Rect" not in annotation and dict.get(annotation, "/Subtype") in (None, "/Widget")
-    return is_empty or has_no_box or (isinstance(flags, int) and bool(flags & _HIDDEN_FLAG))
+    is_hidden = isinstance(flags, int) and 0 <= flags <= _ALL_FLAGS and bool(flags & _HIDDEN_FLAG)
+    return is_empty or has_no_box or is_hidden
 
 
 def find_field(resolver: HistoricalResolver, widget: dict[str, Any]) -> dict[str, Any]:

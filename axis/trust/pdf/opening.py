@@ -3,12 +3,15 @@
 from __future__ import annotations
 
 import io
+import logging
 import re
 from collections.abc import Iterator
+from contextvars import ContextVar
 from dataclasses import dataclass
 from itertools import islice
 from typing import Final
 
+from pyhanko.pdf_utils import generic
 from pyhanko.pdf_utils.crypt import AuthStatus
 from pyhanko.pdf_utils.misc import PdfError
 from pyhanko.pdf_utils.reader import PdfFileReader
@@ -24,6 +27,20 @@ _FIRST_GAP: Final = re.compile(rb"/ByteRange\s*\[\s*0\s+(\d{1,12})")
 _MAX_ATTEMPTS: Final = 3
 
 
+_DUPLICATE_KEYS: Final[ContextVar[set[str]]] = ContextVar("duplicate_keys")
+
+
+class _DuplicateKeyRecorder(logging.LoggerAdapter[logging.Logger]):
+    """The parser's logger. A warning is the only sign that a dictionary has a key twice."""
+
+    def warning(self, msg: object, *_args: object, **_kwargs: object) -> None:
+        if str(msg).startswith("Multiple definitions"):
+            _DUPLICATE_KEYS.get(set()).add(str(msg).partition(" for key ")[2])
+
+
+generic.logger = _DuplicateKeyRecorder(generic.logger)  # type: ignore[assignment]
+
+
 @dataclass(frozen=True, slots=True, kw_only=True)
 class OpenedPdf:
     """The PDF data in a file."""
@@ -33,10 +50,13 @@ class OpenedPdf:
     leading_bytes: int  #: the bytes before that place, unless they are padding
     has_junk: bool  #: whether anything other than padding follows its last revision
     needs_password: bool
+    #: Keys that a dictionary parsed so far has twice. pyHanko uses the first, readers the last.
+    duplicate_keys: set[str]
 
 
 def open_pdf(file: bytes) -> OpenedPdf:
     """Open a file, with the empty password if it is encrypted. Any exception may be raised."""
+    _DUPLICATE_KEYS.set(duplicate_keys := set[str]())
     start = max(0, file.find(_HEADER, 0, _MAX_HEADER_OFFSET + len(_HEADER)))
     gap = _FIRST_GAP.search(file) if start else None
     is_signed_whole = gap is not None and file.startswith(b"<", int(gap[1]))
@@ -55,6 +75,7 @@ def open_pdf(file: bytes) -> OpenedPdf:
                 leading_bytes=len(file[:offset].removeprefix(_BYTE_ORDER_MARK).strip(PADDING)),
                 has_junk=bool(data[end.end() :].strip(PADDING)),
                 needs_password=reader.encrypted and not _decrypt(reader),
+                duplicate_keys=duplicate_keys,
             )
     raise failure
 

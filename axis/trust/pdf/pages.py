@@ -6,6 +6,7 @@ change for which neither finds a proof, such as an unused font or a new layer, s
 
 from __future__ import annotations
 
+import io
 import re
 from collections.abc import Iterator
 from enum import IntEnum
@@ -30,12 +31,16 @@ _INHERITED_KEYS: Final = ("/Resources", "/MediaBox", "/CropBox", "/Rotate")
 #: A shift of up to this many points may be rounding.
 _MAX_SHIFT: Final = 1.0
 _TOKEN: Final = re.compile(
-    rb"%[^\r\n]*|\((?:\\.|[^\\()])*+\)|/?[^\s\0/%()<>\[\]]++|[^\s\0]", re.DOTALL
+    rb"%[^\r\n]*|\((?:\\.|[^\\()])*+\)|<[0-9A-Fa-f\s]*+>|/?[^\s\0/%()<>\[\]]++|[^\s\0]", re.DOTALL
 )
 _NUMBER: Final = re.compile(rb"[+-]?(?:\d+\.?\d*|\.\d+)")
 _OPERATOR: Final = re.compile(rb"[A-Za-z'\"][A-Za-z01*]{0,2}")
-#: Operators that draw nothing, with which programs wrap the existing content.
-_WRAPPERS: Final = frozenset({b"q", b"Q", b"BMC", b"BDC", b"EMC", b"MP", b"DP", b"BT", b"ET"})
+#: Operators without any effect on the page, with which programs wrap the existing content.
+_WRAPPERS: Final = frozenset({b"BMC", b"BDC", b"EMC", b"MP", b"DP", b"BT", b"ET"})
+_TEXT_OPERATORS: Final = frozenset({b"Tj", b"TJ", b"'", b'"'})
+_PAINTING_OPERATORS: Final = _TEXT_OPERATORS | set(b"S s f F f* B B* b b* sh Do BI ID EI".split())
+_IDENTITY: Final = (b"1", b"0", b"0", b"1", b"0", b"0", b"cm")
+_NO_VIEW_FLAG: Final = 32
 #: The entries of a resource that decide what is drawn, by the kind of resource.
 _DRAWN_KEYS: Final = {
     "/XObject": ("/Width", "/Height", "/Decode", "/SMask", "/Mask", "/ColorSpace"),
@@ -116,6 +121,8 @@ class _PageComparison:
             return False
         self._seen.add((id(old), id(new)))
         before, after = _read_content(self._old, old, key), _read_content(self._new, new, key)
+        if before is None or after is None:
+            return False
         if before != after and not all(
             _is_same_token(*pair) for pair in zip_longest(*map(_iter_drawing, (before, after)))
         ):
@@ -178,27 +185,58 @@ def _is_shifted(old: list[float], new: list[float]) -> bool:
     return any(abs(a - b) > _MAX_SHIFT for a, b in zip_longest(old, new, fillvalue=0.0))
 
 
-def _read_content(resolver: HistoricalResolver, owner: Any, key: str) -> bytes:
+def _read_content(resolver: HistoricalResolver, owner: Any, key: str) -> bytes | None:
+    """Return the content of a page or form, or None if it cannot be decoded."""
     value = get(resolver, owner, key) if key else owner
     parts = [resolve(resolver, item) for item in list_items(value)] or [value]
-    return b"\n".join(read_stream(p) or b"" for p in parts if isinstance(p, generic.StreamObject))
+    decoded = [read_stream(part) for part in parts if isinstance(part, generic.StreamObject)]
+    return None if None in decoded else b"\n".join(filter(None, decoded))
 
 
 def _iter_drawing(content: bytes) -> Iterator[bytes]:
-    """Yield the operands and operators of a content stream that may draw something."""
+    """Yield the operands and operators that draw something, or that prepare for it."""
     operands: list[bytes] = []
+    prepared: list[bytes] = []
+    saved: list[tuple[int, int, bool]] = []  #: for each q: things drawn, prepared, text hidden
+    drawn, is_text_hidden = 0, False
     for match in _TOKEN.finditer(content):
-        if not (token := match[0]).startswith(b"%"):
-            operands.append(token)
-            if _OPERATOR.fullmatch(token):
-                yield from () if token in _WRAPPERS else operands
-                operands = []
+        if (token := match[0]).startswith(b"%"):
+            continue
+        operands.append(token)
+        if not _OPERATOR.fullmatch(token):
+            continue
+        if token == b"q":
+            saved.append((drawn, len(prepared), is_text_hidden))
+        elif token == b"Q" and saved:
+            drawn_before, length, is_text_hidden = saved.pop()
+            del prepared[length if drawn == drawn_before else 0 :]
+        elif token in _PAINTING_OPERATORS and not (is_text_hidden and token in _TEXT_OPERATORS):
+            yield from (*prepared, *operands)
+            drawn, prepared = drawn + 1, []
+        elif token not in _WRAPPERS and tuple(operands) != _IDENTITY:
+            prepared += operands
+            is_text_hidden = operands[0] == b"3" if token == b"Tr" else is_text_hidden
+        operands = []
 
 
 def _is_same_token(old: bytes | None, new: bytes | None) -> bool:
-    if old and new and _NUMBER.fullmatch(old) and _NUMBER.fullmatch(new):
+    if not (old and new) or old == new:
+        return old == new
+    if _NUMBER.fullmatch(old) and _NUMBER.fullmatch(new):
         return abs(float(old) - float(new)) <= 0.0051
-    return old == new
+    return _decode_string(old) == _decode_string(new)
+
+
+def _decode_string(token: bytes) -> bytes:
+    """Return a token, with a string in the same form however it was written."""
+    if len(token) == 1 or not token.startswith((b"(", b"<")):
+        return token
+    read = (
+        generic.read_string_from_stream
+        if token[:1] == b"("
+        else generic.read_hex_string_from_stream
+    )
+    return b"(" + read(io.BytesIO(token)).original_bytes
 
 
 def _find_appearance(resolver: HistoricalResolver, annotation: dict[str, Any]) -> Any:
@@ -210,8 +248,10 @@ def _find_appearance(resolver: HistoricalResolver, annotation: dict[str, Any]) -
 
 def _is_drawn(resolver: HistoricalResolver, annotation: dict[str, Any]) -> bool:
     """Return whether an annotation has an appearance, or readers create one for it."""
+    if get(resolver, annotation, "/F") == _NO_VIEW_FLAG:  # it is not printed either
+        return False
     if (appearance := _find_appearance(resolver, annotation)) is not None:
-        return any(_iter_drawing(_read_content(resolver, appearance, "")))
+        return any(_iter_drawing(_read_content(resolver, appearance, "") or b""))
     kind, field = dict.get(annotation, "/Subtype"), find_field(resolver, annotation)
     if kind == "/Widget":
         return dict.get(field, "/FT") in ("/Tx", "/Ch") and bool(get(resolver, field, "/V"))

@@ -40,10 +40,15 @@ from axis.trust.pdf.values import (
 )
 
 _BYTE_RANGE: Final = re.compile(rb"/ByteRange\s*\[\s*0\s+(\d{1,12})\s+(\d{1,12})\s+(\d{1,12})\s*\]")
+_STREAM_START: Final = re.compile(rb">>\s*stream[\r\n]")
 _SHA1_SUBFILTER: Final = "/adbe.pkcs7.sha1"  #: it signs the SHA-1 digest of the file
 _SUBFILTERS: Final = frozenset({"/adbe.pkcs7.detached", "/ETSI.CAdES.detached", _SHA1_SUBFILTER})
 _DOCUMENT_TIMESTAMP: Final = "/ETSI.RFC3161"
 _STRONG_DIGESTS: Final = frozenset({"sha256", "sha384", "sha512"})
+#: Entries that only describe a file or a signature, and that some programs write twice.
+_INFORMATION_KEYS: Final = frozenset(
+    {"/Producer", "/Creator", "/CreationDate", "/ModDate", "/Info", "/Lang", "/Reason", "/M"}
+)
 _MAX_EMBEDDED: Final = 50  #: maximum number each of embedded certificates, CRLs and OCSP responses
 _MAX_EMBEDDED_BYTES: Final = 32 * 1024 * 1024  #: their maximum total size, for each kind
 #: The exceptions that pyHanko and asn1crypto raise for a malformed or unsupported signature.
@@ -89,7 +94,12 @@ def read_pdf_signatures(data: bytes) -> PdfFacts:
     for signature in found:
         _verify_signature(signature, data)
     reasons = []
-    if written - _list_known_ranges(reader, found):
+    # A signature that still fits the file was removed on purpose, if a later one covers it.
+    signed_bytes = max((signature.end for signature in found), default=0)
+    if any(
+        not (_is_valid_byte_range(lost, data) and sum(lost[-2:]) < signed_bytes)
+        for lost in written - _list_known_ranges(reader, found)
+    ):
         reasons.append(SignatureReason.DESTROYED)
     signed = [signature for signature in found if not signature.is_timestamp]
     if not signed:
@@ -122,9 +132,17 @@ def _scan_byte_ranges(data: bytes) -> set[tuple[int, ...]]:
         # A signed file that is embedded without compression has offsets from its own header.
         header = data.rfind(b"%PDF-", 0, match.start())
         is_embedded = header > first and data[header + gap : header + gap + 1] == b"<"
-        if 0 < gap < rest and not is_embedded:
+        if 0 < gap < rest and not is_embedded and _is_in_signature(data, match.start()):
             ranges.add((0, gap, rest, length))
     return ranges
+
+
+def _is_in_signature(data: bytes, at: int) -> bool:
+    """Return whether a place is in a signature dictionary, and not in a trailer or a text."""
+    start, end = data.rfind(b"obj", 0, at), data.find(b"endobj", at)
+    has_contents = any(data.find(key, start, end) >= 0 for key in (b"/Contents", b"/SubFilter"))
+    is_in_stream = _STREAM_START.search(data, start, at) is not None
+    return has_contents and not is_in_stream and not data.endswith(b"end", 0, start)
 
 
 def _find_signatures(
@@ -294,15 +312,20 @@ def _compare_revisions(
     content = VisibleContentTracker(reader, opened.data, previous.signed_revision)
     stamps = {signature.number for signature in found if signature.is_timestamp}
     reasons, level = [], previous.docmdp_level
+
+    def advance(revision: int, signatures: set[int]) -> bool:
+        is_same = content.advance(revision, signatures, stamps)
+        return is_same and opened.duplicate_keys <= _INFORMATION_KEYS
+
     for number, embedded in signed[1:]:
-        is_same = content.advance(embedded.signed_revision, {number}, stamps)
+        is_same = advance(embedded.signed_revision, {number})
         if not is_same or level is MDPPerm.NO_CHANGES:
             reasons.append(SignatureReason.MODIFIED_BETWEEN)
         previous = embedded
         level = min(filter(None, (level, embedded.docmdp_level)), default=None)
     if not has_tail:
         return reasons
-    if not content.advance(reader.xrefs.total_revisions - 1, (), stamps):
+    if not advance(reader.xrefs.total_revisions - 1, set()):
         return [*reasons, _classify_update(reader, previous, level, stamps)]
     is_added = found[-1].is_timestamp or _has_new_security_store(reader, previous)
     is_plain = is_added and not opened.has_junk

@@ -137,7 +137,7 @@ class PdfValidator:
             return PdfSignature(
                 status=reason.status.value, reason=reason.value, intact=facts.intact
             )
-        find_stamp = partial(self._find_stamped_time, facts, embedded, evidence)
+        find_stamp = partial(self._find_stamped_time, facts, embedded, evidence, now)
         judge = partial(self._judge_signer, links[0], embedded, evidence)
         stamped_at, problem, weak = find_stamp("signature"), facts.problem, False
         if problem is None and stamped_at is not None:
@@ -193,6 +193,7 @@ class PdfValidator:
         facts: SignatureFacts,
         embedded: PathValidator,
         evidence: dict[str, tuple[str, bytes]],
+        now: datetime,
         covers: str,
     ) -> datetime | None:
         """Return the time from the first timestamp issued by a trusted, unrevoked authority."""
@@ -203,7 +204,9 @@ class PdfValidator:
                     path = embedded.find(link, stamp.at, _TSA_RULES)
                     # Whoever has the key of a revoked authority can state any time.
                     found = self._check_path(path, embedded, evidence, stamp.at, _END_OF_TIME)
-                    if found in (None, SignatureReason.REVOCATION_UNKNOWN):
+                    is_unknown = found is SignatureReason.REVOCATION_UNKNOWN
+                    is_current = now <= link.certificate.not_valid_after_utc
+                    if found is None or (is_unknown and is_current):
                         return stamp.at
         return None
 
