@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import io
-import logging
 import re
 from collections.abc import Iterator
 from contextvars import ContextVar
@@ -30,12 +29,18 @@ _MAX_ATTEMPTS: Final = 3
 _DUPLICATE_KEYS: Final[ContextVar[set[str]]] = ContextVar("duplicate_keys")
 
 
-class _DuplicateKeyRecorder(logging.LoggerAdapter[logging.Logger]):
+class _DuplicateKeyRecorder:
     """The parser's logger. A warning is the only sign that a dictionary has a key twice."""
 
-    def warning(self, msg: object, *_args: object, **_kwargs: object) -> None:
-        if str(msg).startswith("Multiple definitions"):
-            _DUPLICATE_KEYS.get(set()).add(str(msg).partition(" for key ")[2])
+    def __init__(self, logger: object) -> None:
+        self._logger = logger
+
+    def __getattr__(self, name: str) -> object:
+        return getattr(self._logger, name)
+
+    def warning(self, message: object, *_args: object, **_kwargs: object) -> None:
+        if str(message).startswith("Multiple definitions"):
+            _DUPLICATE_KEYS.get(set()).add(str(message).partition(" for key ")[2])
 
 
 generic.logger = _DuplicateKeyRecorder(generic.logger)  # type: ignore[assignment]

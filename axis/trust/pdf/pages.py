@@ -165,7 +165,7 @@ def _iter_pages(resolver: HistoricalResolver) -> Iterator[dict[str, Any]]:
         own = inherited | dict(dict.items(node))
         if "/Kids" not in node:
             yield own
-        passed = {key: own[key] for key in _INHERITED_KEYS if key in own}
+        passed: dict[str, Any] = {key: own[key] for key in _INHERITED_KEYS if key in own}
         pending += ((kid, passed) for kid in reversed(list_items(get(resolver, node, "/Kids"))))
 
 
@@ -236,7 +236,7 @@ def _decode_string(token: bytes) -> bytes:
         if token[:1] == b"("
         else generic.read_hex_string_from_stream
     )
-    return b"(" + read(io.BytesIO(token)).original_bytes
+    return b"(" + bytes(read(io.BytesIO(token)).original_bytes)
 
 
 def _find_appearance(resolver: HistoricalResolver, annotation: dict[str, Any]) -> Any:

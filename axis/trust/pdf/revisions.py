@@ -133,7 +133,7 @@ class VisibleContentTracker:
         roots = (dict.get(old.trailer_view, "/Root"), dict.get(old.root, "/AcroForm"))
         references = (root.reference for root in roots if isinstance(root, generic.IndirectObject))
         xrefs = self._reader.xrefs
-        streams = (xrefs.object_streams_used_in(number) for number in range(old.revision + 1))
+        streams = (xrefs.object_streams_used_in(number) for number in range(old.revision + 1))  # type: ignore[no-untyped-call]
         if any(stream.idnum in touched for used in streams for stream in used):
             for reference in (*references, *self._visible.values()):
                 place = xrefs.get_historical_ref(reference, old.revision)

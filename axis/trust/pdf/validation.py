@@ -147,8 +147,8 @@ class PdfValidator:
             stamped_at = find_stamp("document")
             problem, weak = judge(min(stamped_at or now, now), stated_at=facts.claimed_at)
             if problem in _UNPROVEN_REASONS:
-                for at in filter(None, (find_stamp("later"), received_at, stamped_at and now)):
-                    if (other := judge(min(at, now), stated_at=None))[0] is None:
+                for known in filter(None, (find_stamp("later"), received_at, stamped_at and now)):
+                    if (other := judge(min(known, now), stated_at=None))[0] is None:
                         problem, weak = other
         at = stamped_at or facts.claimed_at
         return msgspec.structs.replace(
