@@ -137,7 +137,8 @@ class PdfValidator:
             return PdfSignature(
                 status=reason.status.value, reason=reason.value, intact=facts.intact
             )
-        find_stamp = partial(self._find_stamped_time, facts, embedded, evidence, now)
+        unproven: list[datetime] = []
+        find_stamp = partial(self._find_stamped_time, facts, embedded, evidence, unproven, now)
         judge = partial(self._judge_signer, links[0], embedded, evidence)
         stamped_at, problem, weak = find_stamp("signature"), facts.problem, False
         if problem is None and stamped_at is not None:
@@ -150,6 +151,8 @@ class PdfValidator:
                 for known in filter(None, (find_stamp("later"), received_at, stamped_at and now)):
                     if (other := judge(min(known, now), stated_at=None))[0] is None:
                         problem, weak = other
+        if problem is SignatureReason.TIME_UNKNOWN and unproven:
+            problem = SignatureReason.REVOCATION_UNKNOWN  # the authority's CRL would prove the time
         at = stamped_at or facts.claimed_at
         return msgspec.structs.replace(
             _describe_signer(links[0], problem or SignatureReason.VALID, intact=facts.intact),
@@ -193,10 +196,14 @@ class PdfValidator:
         facts: SignatureFacts,
         embedded: PathValidator,
         evidence: dict[str, tuple[str, bytes]],
+        unproven: list[datetime],
         now: datetime,
         covers: str,
     ) -> datetime | None:
-        """Return the time from the first timestamp issued by a trusted, unrevoked authority."""
+        """Return the time from the first timestamp issued by a trusted, unrevoked authority.
+
+        ``unproven`` collects the times that do not count only for lack of revocation data.
+        """
         for stamp in (stamp for stamp in facts.timestamps if stamp.covers == covers):
             with suppress(AxisError):
                 link = _read_path_certificate(stamp.certificate)
@@ -208,6 +215,7 @@ class PdfValidator:
                     is_current = now <= link.certificate.not_valid_after_utc
                     if found is None or (is_unknown and is_current):
                         return stamp.at
+                    unproven += [stamp.at] if is_unknown else []
         return None
 
     def _check_path(
