@@ -66,7 +66,7 @@ def test_added_office_gets_the_document_although_its_axis_never_had_it(pair, to)
     send(nation, adds)
     nation.link()
     nation.link()
-    assert take(province) == [adds, original]
+    assert take(province) == [original, adds]
     assert open_at_province(nation) == 0
     assert delivery(nation, first).state is DeliveryState.CONFIRMED
     assert refusals(nation) == []

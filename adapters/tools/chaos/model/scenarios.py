@@ -412,8 +412,12 @@ SCENARIOS: Final = {
         ),
         ModelScenario(
             name="resubmission during a link outage",
-            start=("send the letter", "the link works", "the far office's system refuses"),
-            events=("the link works", "send the letter again"),
+            start=(
+                *("send the letter", "the link works", "the far office's system refuses"),
+                *("the link works", "a proxy answers for the other axis, or stops to"),
+                *("send the letter again", "the link works"),
+            ),
+            events=("a proxy answers for the other axis, or stops to", "the link works"),
         ),
         ModelScenario(
             name="dossier",
