@@ -12,6 +12,7 @@ from contextlib import contextmanager
 from datetime import datetime
 from functools import cache, partial
 from typing import TYPE_CHECKING, Any, Final
+from weakref import WeakKeyDictionary
 
 import msgspec
 import sqlalchemy as sa
@@ -38,6 +39,7 @@ from axis.directory.values import (
 from axis.store.tables.base import UtcTimestamp
 from axis.store.tables.delivery import DELIVERY
 from axis.store.tables.directory import (
+    DIRECTORY_CHANGE,
     DIRECTORY_VERSION,
     OFFICE,
     OFFICE_CODE,
@@ -93,6 +95,8 @@ GROUP_TABLES: Final[dict[type[Any], tuple[sa.Table, tuple[str, ...]]]] = {
 }
 
 _ALL_FACT_TABLES: Final = FACT_TABLES | GROUP_TABLES
+
+_SNAPSHOTS: Final[WeakKeyDictionary[sa.Engine, tuple[Directory, object]]] = WeakKeyDictionary()
 
 _ROW_BATCH_SIZE: Final = 10_000  #: rows read per batch; more would only cost memory
 
@@ -159,6 +163,29 @@ def load_directory(connection: sa.Connection, *, version: int | None = None) -> 
                 instants=shared.list_timestamps(),
             ),
         )
+
+
+def load_latest_directory(connection: sa.Connection) -> Directory:
+    """Return the current directory. After the first call, a process reads only what has changed."""
+    known, recorded = _SNAPSHOTS.get(connection.engine, (None, None))
+    # A version number is used again after a rollback or a restore, but not by the same change.
+    if known is None or _select_change_row(connection, known.version) != recorded:
+        directory = load_directory(connection)
+    else:
+        directory = refresh_directory(connection, known)
+    if directory is not known:
+        remember_directory(connection, directory)
+    return directory
+
+
+def remember_directory(connection: sa.Connection, directory: Directory) -> None:
+    """Keep a snapshot for :func:`load_latest_directory`, even if it is not committed yet."""
+    _SNAPSHOTS[connection.engine] = directory, _select_change_row(connection, directory.version)
+
+
+def _select_change_row(connection: sa.Connection, version: int) -> object:
+    query = sa.select(DIRECTORY_CHANGE).where(DIRECTORY_CHANGE.c.version == version)
+    return [tuple(row) for row in connection.execute(query)]
 
 
 @contextmanager

@@ -35,8 +35,9 @@ from axis.store.bulk import insert_rows
 from axis.store.directory import (
     FACT_TABLES,
     GROUP_TABLES,
-    load_directory,
+    load_latest_directory,
     refresh_directory,
+    remember_directory,
     select_directory_changes,
     select_facts,
 )
@@ -156,9 +157,10 @@ def open_directory_for_change(
     """Return the directory on which to plan a change, locking it as :class:`ChangeGuard` says."""
     if guard is not None and dry_run:
         return guard.snapshot
-    version, source = lock_directory(connection), guard or ACTIVE_GUARD.get()
+    lock_directory(connection)
+    source = guard or ACTIVE_GUARD.get()
     if source is None or source.snapshot is None:
-        return load_directory(connection, version=version)
+        return load_latest_directory(connection)
     return refresh_directory(connection, source.snapshot)
 
 
@@ -203,6 +205,9 @@ def update_directory(
                 facts=planned.summary(),
                 progress=progress,
             )
+            is_small = len(planned.change.added) <= _ANALYZE_THRESHOLD
+            if is_small and guard is None and ACTIVE_GUARD.get() is None:
+                remember_directory(connection, directory.advance(planned.change, version))
         return planned, version
 
 

@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+from datetime import timedelta
+
 import pytest
 import sqlalchemy as sa
 
@@ -14,9 +16,15 @@ from axis.directory.systems import (
     plan_system_update,
 )
 from axis.directory.values import ReceiveMethod
-from axis.store.directory import load_directory, refresh_directory, select_directory_version
+from axis.store import directory_changes
+from axis.store.directory import (
+    load_directory,
+    load_latest_directory,
+    refresh_directory,
+    select_directory_version,
+)
 from axis.store.directory_changes import insert_directory_change, update_directory
-from axis.store.engine import transaction
+from axis.store.engine import open_engine, transaction
 from axis.store.tables.directory import SYSTEM
 from tests.support.directory import COUNTRY
 
@@ -225,3 +233,28 @@ def test_a_long_import_tells_how_far_it_is(engine, now):
     total = len(plan.change.added)
     assert told[-1] == (total, total)
     assert [done for done, _ in told] == sorted(done for done, _ in told)
+
+
+def test_the_latest_directory_is_read_whole_only_once_and_after_a_rollback(
+    filled, now, monkeypatch
+):
+    def load_latest():
+        with transaction(filled) as connection:
+            return load_latest_directory(connection)
+
+    load_latest()
+    with monkeypatch.context() as patch:
+        patch.delattr("axis.store.directory.load_directory")
+        for name in ("first", "second"):
+            add_system(filled, now, name)
+        assert load_latest().version == load(filled).version
+    with monkeypatch.context() as patch:
+        remember = directory_changes.remember_directory
+        patch.setattr(directory_changes, "remember_directory", lambda *a: remember(*a) or 1 / 0)
+        with pytest.raises(ZeroDivisionError):
+            add_system(filled, now, "rolled-back")
+    other = open_engine(filled.url.render_as_string(hide_password=False))
+    add_system(other, now + timedelta(seconds=1), "third")
+    other.dispose()
+    known = [name for name in ("second", "rolled-back", "third") if load_latest().get_system(name)]
+    assert known == ["second", "third"]

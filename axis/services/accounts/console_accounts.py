@@ -33,7 +33,7 @@ from axis.services.accounts.passwords import (
 from axis.store import console
 from axis.store.administrators import close_console_requests, list_account_roles, save_account_roles
 from axis.store.console import AccountRecord
-from axis.store.directory import load_directory
+from axis.store.directory import load_latest_directory
 from axis.store.engine import transaction
 from axis.store.review import get_acting_console_account, get_acting_scope, review_change
 from axis.trust.access.sealing import decrypt_secret, encrypt_secret
@@ -104,9 +104,9 @@ def add_account(
     with transaction(engine) as connection:
         office_id = None
         if office is not None:
-            office_id = load_directory(connection).require_office(office, now).office_id
+            office_id = load_latest_directory(connection).require_office(office, now).office_id
         elif province is not None:
-            office_id = require_province(load_directory(connection), province, now).office_id
+            office_id = require_province(load_latest_directory(connection), province, now).office_id
         all_roles, role = list_account_roles(connection), _DEFAULT_ROLES.get(kind)
         known = console.find_account(connection, name)
         # A province must not take over the name, and with it the roles, of a role holder.

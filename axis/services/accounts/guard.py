@@ -25,7 +25,7 @@ from axis.services.accounts.admin_actions import (
     begin_admin_action,
     record_if_approved,
 )
-from axis.store.directory import load_directory, refresh_directory
+from axis.store.directory import load_latest_directory, refresh_directory
 from axis.store.directory_changes import lock_directory
 from axis.store.directory_groups import load_office_groups
 from axis.store.review import ACTIVE_GUARD
@@ -68,11 +68,12 @@ class EffectGuard:
         rights: Sequence[RightChange],
     ) -> None:
         """Return if a change may be written, and raise otherwise."""
-        version, now = lock_directory(connection), self.now or datetime.now(UTC)
+        lock_directory(connection)
+        now = self.now or datetime.now(UTC)
         directory = self.snapshot = (
             refresh_directory(connection, self.snapshot)
             if self.snapshot
-            else load_directory(connection, version=version)
+            else load_latest_directory(connection)
         )
         effect = ChangeEffect(
             directory=directory, now=now, change=change or DirectoryChange(), rights=rights

@@ -22,7 +22,7 @@ from axis.services.certificates.trust_source import TrustSource
 from axis.services.installation.cache import CachedValue
 from axis.store import trust
 from axis.store.access import mark_client_certificate_revoked, select_client_certificates
-from axis.store.directory import load_directory
+from axis.store.directory import load_latest_directory
 from axis.store.directory_changes import open_directory_for_change
 from axis.store.engine import transaction
 from axis.store.review import get_acting_scope, review_change
@@ -59,7 +59,9 @@ def register_certificate(
     if valid_to is not None and valid_to <= start:
         raise AxisError("certificate.period-reversed")
     with transaction(engine) as connection:
-        holder = office and (directory or load_directory(connection)).require_office(office, now)
+        holder = office and (directory or load_latest_directory(connection)).require_office(
+            office, now
+        )
         if holder:
             right = plan_signing_right(connection, certificate, holder, (start, valid_to))
             review_change(connection, right)
@@ -152,7 +154,7 @@ def list_certificates(
     """
     with transaction(engine) as connection:
         if directory is None:
-            directory = load_directory(connection)
+            directory = load_latest_directory(connection)
         office_id = directory.require_office(office, now).office_id if office else None
         return trust.select_registered_certificates(
             connection, office_id=office_id, expiring_before=expiring_before
@@ -177,7 +179,9 @@ def create_certificate_cache(engine: sa.Engine) -> CachedValue[Sequence[Register
 def find_certificate(engine: sa.Engine, digest: str) -> tuple[RegisteredCertificate, Directory]:
     """Look up a certificate by fingerprint prefix and return it with the office directory."""
     with transaction(engine) as connection:
-        return trust.find_certificate_by_prefix(connection, digest), load_directory(connection)
+        return trust.find_certificate_by_prefix(connection, digest), load_latest_directory(
+            connection
+        )
 
 
 def revoke_certificate(

@@ -35,7 +35,7 @@ from axis.store.deliveries import (
     find_deliveries_with_bodies,
 )
 from axis.store.delivery_search import insert_operator_action
-from axis.store.directory import load_directory
+from axis.store.directory import load_latest_directory
 from axis.store.engine import transaction
 from axis.store.routing import load_routing_facts
 
@@ -76,7 +76,7 @@ def apply_operator_action(
     """
     result = ActionResult()
     with transaction(engine) as connection:
-        directory = load_directory(connection)
+        directory = load_latest_directory(connection)
         insert_operator_action(
             connection,
             act_id=act_id,

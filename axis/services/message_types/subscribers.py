@@ -13,7 +13,7 @@ from axis.envelope.types.registry import OFFICE_SCOPE, SYSTEM_SCOPE
 from axis.errors import AxisError
 from axis.ledger.entry import EntrySealer
 from axis.services.accounts.admin_actions import AdminCommand, record_system_action
-from axis.store.directory import load_directory
+from axis.store.directory import load_latest_directory
 from axis.store.engine import transaction
 from axis.store.types import (
     delete_type_subscription,
@@ -42,7 +42,7 @@ def set_subscription_as_operator(
     """
     with transaction(engine) as connection:
         rules = load_type_registry(connection).find(type_id)
-        directory = load_directory(connection)
+        directory = load_latest_directory(connection)
         key = code
         if kind == OFFICE_SCOPE:
             key = directory.require_office(code, now).office_id

@@ -17,7 +17,7 @@ from axis.delivery.admission.policy import (
 from axis.directory.snapshot import Directory
 from axis.errors import AxisError
 from axis.store import trust
-from axis.store.directory import load_directory
+from axis.store.directory import load_latest_directory
 from axis.store.engine import transaction
 from axis.store.systems import has_system
 from axis.trust.registry import SignaturePolicy, SystemSignaturePolicy
@@ -49,7 +49,7 @@ def check_sending_policy(
         DatabaseUnavailableError: the database cannot be reached.
     """
     with transaction(engine) as connection:
-        directory = load_directory(connection)
+        directory = load_latest_directory(connection)
     policy = parse_policy(rules)
     office = directory.require_office(sender, at)
     # If messages for the recipient are held, this is the addressed office.

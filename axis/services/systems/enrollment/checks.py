@@ -96,6 +96,8 @@ def _require_no_other_office(
             without acting for this office now. This office's agent would receive the other office's
             documents.
     """
+    if directory.get_system(system_id) is None:
+        return []
     acts_for = [
         found
         for found in directory.list_system_offices(system_id, now)

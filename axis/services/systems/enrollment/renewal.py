@@ -20,7 +20,7 @@ from axis.errors import AxisError
 from axis.services.systems.enrollment.request import VerifiedEnrollmentRequest
 from axis.services.systems.enrollment.steps import add_agent_token
 from axis.store.access import find_token, mark_token_revoked
-from axis.store.directory import load_directory
+from axis.store.directory import load_latest_directory
 from axis.store.engine import transaction
 from axis.store.enrollment import EnrollmentRecord, lock_enrollment_by_token, save_enrollment
 from axis.store.systems import list_system_states
@@ -167,7 +167,7 @@ def _renew_certificate(
 
 
 def _find_office_id(connection: sa.Connection, code: str, now: datetime) -> str:
-    office = load_directory(connection).find(code, now)
+    office = load_latest_directory(connection).find(code, now)
     return office.office_id if office is not None else ""
 
 
