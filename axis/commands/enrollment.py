@@ -36,6 +36,11 @@ _EXISTING_FILE_TYPE = click.Path(exists=True, dir_okay=False, path_type=Path)
     "system_id",
     help="ID of the office's system. Default: derived from the office code.",
 )
+@click.option(
+    "--communes",
+    is_flag=True,
+    help="Write a ZIP archive with a bundle for each commune below OFFICE that has no agent yet.",
+)
 @click.option("--url", required=True, help="URL that the office uses to connect to the axis.")
 @click.option(
     "--ca",
@@ -65,6 +70,7 @@ def new(
     session: CommandSession,
     office: str,
     system_id: str | None,
+    communes: bool,
     url: str,
     ca: Path | None,
     days: int,
@@ -81,13 +87,16 @@ def new(
     Examples:
       axis enrollment new H41.12 --url https://truc.example.vn --output H41.12.toml
       axis enrollment new H41.12 --url https://10.0.0.5:8443 --ca axis-ca.pem --json
+      axis enrollment new H41 --communes --url https://truc.example.vn
     """
     from axis.services.installation.key_files import replace_private_file
+    from axis.services.offices.queries import load_current_directory
     from axis.services.systems.enrollment.bundle import (
         derive_agent_system_id,
+        plan_commune_systems,
         prepare_enrollment_bundle,
     )
-    from axis.services.systems.enrollment.steps import offer_enrollment
+    from axis.services.systems.enrollment.steps import offer_enrollment, offer_enrollments
     from axis.trust.certificates import parse_certificates
 
     system = system_id or derive_agent_system_id(office)
@@ -95,6 +104,20 @@ def new(
     bundle = prepare_enrollment_bundle(
         session.engine, session.settings, office=office, url=url, ca=authorities
     )
+    if communes:
+        if system_id:
+            raise AxisError("enrollment.one-system")
+        now, path = get_utc_now(), out or Path(f"{office}.zip")
+        systems = plan_commune_systems(load_current_directory(session.engine), office, now)
+        codes = offer_enrollments(session.engine, systems, by=recorded_by, now=now, days=days)
+        replace_private_file(path, bundle.encode_archive({k: v.text for k, v in codes.items()}))
+        if as_json:
+            print_json_object({"office": office, "systems": systems, "file": str(path)})
+        else:
+            print_message(
+                "wrote enrollment bundles to {path}: {count}", path=path, count=len(codes)
+            )
+        return
     code = offer_enrollment(
         session.engine,
         office_code=office,

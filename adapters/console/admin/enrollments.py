@@ -41,6 +41,7 @@ from axis.services.systems.enrollment import checks, steps
 from axis.services.systems.enrollment.bundle import (
     derive_agent_system_id,
     encode_as_pem,
+    plan_commune_systems,
     prepare_enrollment_bundle,
 )
 from axis.services.systems.enrollment.request import compute_key_fingerprint
@@ -101,18 +102,28 @@ def _prepare_new(request: ConsoleRequest, given: FormInput) -> ActionPlan:
     engine, settings = request.installation.engine, request.installation.settings
     system_id = given["system_id"] or derive_agent_system_id(code)
     office, days = require_own_office(request, code), given.get_number("days") or _DEFAULT_DAYS
-    _require_usable_system(request, system_id)
-    checks.check_enrollment_offer(get_current_directory(request), code, system_id, now)
+    directory, systems, is_many = (
+        get_current_directory(request),
+        {code: system_id},
+        given["communes"],
+    )
+    if is_many:
+        if given["system_id"]:
+            raise AxisError("enrollment.one-system")
+        systems = plan_commune_systems(directory, code, now)
+    for each, each_system in systems.items():
+        require_own_office(request, each)
+        _require_usable_system(request, each_system)
+        checks.check_enrollment_offer(directory, each, each_system, now)
     url, ca = _read_url(request, given), given.files.get("ca")
     authorities = parse_certificates(ca.content, source=ca.name) if ca else []
     bundle = prepare_enrollment_bundle(engine, settings, office=code, url=url, ca=authorities)
 
     def apply() -> ActionResult:
         by = request.person.name
-        offered = steps.offer_enrollment(
-            engine, office_code=code, system_id=system_id, by=by, now=now, days=days
-        )
-        name = f"{office.code}.toml"
+        offered = steps.offer_enrollments(engine, systems, by=by, now=now, days=days)
+        codes = {each: token.text for each, token in offered.items()}
+        name = say("TỆP", "FILE") if is_many else f"{office.code}.toml"
         return ActionResult(
             message=say(
                 f"Đã tạo gói đăng ký kết nối. Cơ quan cần chạy lệnh “axis agent enroll {name}”, "
@@ -120,11 +131,15 @@ def _prepare_new(request: ConsoleRequest, given: FormInput) -> ActionPlan:
                 f"The enrollment bundle was created. The office must run “axis agent enroll "
                 f"{name}”, and you then approve its request.",
             ),
-            download=UploadedFile(name, bundle.encode(offered.text)),
+            download=UploadedFile(f"{office.code}.zip", bundle.encode_archive(codes))
+            if is_many
+            else UploadedFile(name, bundle.encode(codes[code])),
             links=[_build_list_link(request)],
         )
 
     named = format_office(office)
+    if is_many:
+        named = say(f"từng xã thuộc {named}", f"each commune of {named}")
     return ActionPlan(
         apply=apply,
         summary=say(
@@ -132,11 +147,13 @@ def _prepare_new(request: ConsoleRequest, given: FormInput) -> ActionPlan:
             f"An enrollment bundle will be created for {named}.",
         ),
         facts=[
-            (say(*SYSTEM_LABEL), system_id),
+            (say("Số xã", "Communes"), len(systems))
+            if is_many
+            else (say(*SYSTEM_LABEL), system_id),
             (say(*_URL_FIELD.label), url),
             (say(*_DAYS_LABEL), days),
         ],
-        warnings=_list_replacement_warnings(request, office, system_id),
+        warnings=[] if is_many else _list_replacement_warnings(request, office, system_id),
     )
 
 
@@ -321,6 +338,16 @@ FORMS: Final = (
                 help=(
                     "Để trống để tạo mã hệ thống từ mã định danh của cơ quan.",
                     "Leave this empty to derive the id from the office code.",
+                ),
+            ),
+            FormField(
+                "communes",
+                ("Tạo gói cho tất cả các xã trực thuộc", "Create bundles for all its communes"),
+                FieldKind.CHECKBOX,
+                required=False,
+                help=(
+                    "Các xã đã có phần mềm kết nối được bỏ qua. Các gói nằm trong một tệp ZIP.",
+                    "Communes that have an agent are skipped. The bundles come in one ZIP archive.",
                 ),
             ),
             _URL_FIELD,

@@ -2,15 +2,20 @@
 
 from __future__ import annotations
 
+import io
 import re
-from collections.abc import Iterable, Sequence
-from dataclasses import asdict, dataclass
+import zipfile
+from collections.abc import Iterable, Mapping, Sequence
+from dataclasses import asdict, dataclass, replace
+from datetime import datetime
 
 import sqlalchemy as sa
 import tomli_w
 from cryptography import x509
 from cryptography.hazmat.primitives.serialization import Encoding
 
+from axis.directory.snapshot import Directory
+from axis.directory.values import OfficeLevel, OfficeState
 from axis.errors import AxisError
 from axis.services.certificates.trust_source import open_trust_folder
 from axis.services.ledger.checkpoints import get_latest_log
@@ -34,6 +39,13 @@ class EnrollmentBundle:
         """Return the bundle's file, including the secret one-time code."""
         fields = {"url": self.url, "office": self.office, "code": code} | asdict(self)
         return tomli_w.dumps(fields).encode()
+
+    def encode_archive(self, codes: Mapping[str, str]) -> bytes:
+        """Return a ZIP archive with a bundle for each office, given their one-time codes."""
+        with zipfile.ZipFile(written := io.BytesIO(), "w", zipfile.ZIP_DEFLATED) as archive:
+            for office, code in codes.items():
+                archive.writestr(f"{office}.toml", replace(self, office=office).encode(code))
+        return written.getvalue()
 
 
 def prepare_enrollment_bundle(
@@ -62,6 +74,31 @@ def prepare_enrollment_bundle(
 def derive_agent_system_id(office_code: str) -> str:
     """Return the default id of the system of an office's agent."""
     return "agent-" + "".join(letter if letter.isalnum() else "-" for letter in office_code.lower())
+
+
+def plan_commune_systems(directory: Directory, code: str, now: datetime) -> dict[str, str]:
+    """Map the code of each commune below an office to a system id, unless it has that system.
+
+    Raises:
+        OfficeUnknownError: there is no such office now.
+        AxisError: ``enrollment.no-communes``: there is no such commune.
+    """
+    systems, pending = {}, [directory.require_office(code, now).office_id]
+    while pending:
+        for child_id in directory.iter_children(pending.pop(), now):
+            child, own = (
+                directory.get_office(child_id, now),
+                directory.get_office_system(child_id, now),
+            )
+            if child is None or child.state is not OfficeState.ACTIVE or not child.code:
+                continue
+            if child.level is not OfficeLevel.COMMUNE:
+                pending.append(child_id)
+            elif own is None or own.system_id != derive_agent_system_id(child.code):
+                systems[child.code] = derive_agent_system_id(child.code)
+    if not systems:
+        raise AxisError("enrollment.no-communes", code=code)
+    return dict(sorted(systems.items()))
 
 
 def encode_as_pem(certificates: Iterable[x509.Certificate]) -> list[str]:

@@ -9,7 +9,7 @@ token each time they collect it.
 from __future__ import annotations
 
 import hmac
-from collections.abc import Callable
+from collections.abc import Callable, Mapping
 from dataclasses import replace
 from datetime import datetime, timedelta
 from typing import NamedTuple
@@ -78,30 +78,43 @@ def offer_enrollment(
         AxisError: ``system.bad-id``: the id cannot be part of a queue's name.
         AxisError: ``enrollment.system``: the system acts for another office.
     """
-    code = generate_enrollment_code()
+    return offer_enrollments(engine, {office_code: system_id}, by=by, now=now, days=days)[
+        office_code
+    ]
+
+
+def offer_enrollments(
+    engine: sa.Engine, systems: Mapping[str, str], *, by: str, now: datetime, days: int
+) -> dict[str, GeneratedToken]:
+    """Do the same for several offices or for none. ``systems`` maps their codes to system ids."""
+    codes = {office_code: generate_enrollment_code() for office_code in systems}
     with transaction(engine) as connection:
         directory = open_directory_for_change(connection, None, dry_run=False)
-        office = check_enrollment_offer(directory, office_code, system_id, now)
-        text = (
-            f"{office.name} ({office.code}) được đăng ký kết nối qua hệ thống {system_id}.",
-            f"{office.name} ({office.code}) may enroll with the system {system_id}.",
-        )
-        review_change(connection, _describe_step("new", text, office.office_id, system_id))
-        insert_enrollment(
-            connection,
-            EnrollmentRecord(
-                id=code.id,
-                digest=code.digest,
-                office_code=office_code,
-                office_id=office.office_id,
-                system_id=system_id,
-                state="offered",
-                created_at=now,
-                created_by=by,
-                expires_at=now + timedelta(days=days),
-            ),
-        )
-    return code
+        records, rights = [], []
+        for office_code, system_id in systems.items():
+            office = check_enrollment_offer(directory, office_code, system_id, now)
+            text = (
+                f"{office.name} ({office.code}) được đăng ký kết nối qua hệ thống {system_id}.",
+                f"{office.name} ({office.code}) may enroll with the system {system_id}.",
+            )
+            rights.append(_describe_step("new", text, office.office_id, system_id))
+            records.append(
+                EnrollmentRecord(
+                    id=codes[office_code].id,
+                    digest=codes[office_code].digest,
+                    office_code=office_code,
+                    office_id=office.office_id,
+                    system_id=system_id,
+                    state="offered",
+                    created_at=now,
+                    created_by=by,
+                    expires_at=now + timedelta(days=days),
+                )
+            )
+        review_change(connection, *rights)
+        for record in records:
+            insert_enrollment(connection, record)
+    return codes
 
 
 def list_enrollments(engine: sa.Engine) -> list[EnrollmentRecord]:

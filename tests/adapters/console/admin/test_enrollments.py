@@ -1,11 +1,15 @@
 """Registrars create, approve and reject the enrollments of office agents."""
 
+import tomllib
+import zipfile
+
 import pytest
 from cryptography import x509
 
 from axis.services.systems.enrollment.request import compute_key_fingerprint
 from axis.trust.pki import certify_public_key
 from axis.trust.sign import create_signer
+from tests.support.commands import call
 from tests.support.documents import H41
 from tests.support.system_admin import (
     COMMUNE,
@@ -90,3 +94,23 @@ def test_invalid_enrollment_is_not_created(console, registrar):
         given = {"office": COMMUNE, "url": "https://truc.invalid", "step": "confirm"} | values
         assert registrar.preview("/admin/enrollment/new", **given).codes == [code]
     assert not registrar.get(LIST).find("//tbody/tr")
+
+
+def test_a_province_creates_the_bundles_of_all_its_communes_at_once(console, registrar, tmp_path):
+    form, values = "/admin/enrollment/new", {"url": "https://truc.example.vn", "communes": "on"}
+    for more, code in (
+        ({"office": H41, "system_id": "one"}, "enrollment.one-system"),
+        ({"office": COMMUNE}, "enrollment.no-communes"),
+    ):
+        assert registrar.preview(form, **values, **more).codes == [code]
+    registrar.carry_out(form, office=H41, **values)
+    assert console.axis.count("enrollment", f"office_code = '{COMMUNE}'") == 1
+
+    output = tmp_path / "bundles.zip"
+    words = ("enrollment", "new", H41, "--communes", "--url", values["url"], "--output", output)
+    result = call(console.axis, *map(str, words))
+    assert result.exit_code == 0, result.output
+    with zipfile.ZipFile(output) as archive:
+        bundles = [tomllib.loads(archive.read(name).decode()) for name in archive.namelist()]
+    assert COMMUNE in {bundle["office"] for bundle in bundles}
+    assert 2 * len({bundle["code"] for bundle in bundles}) == console.axis.count("enrollment")
