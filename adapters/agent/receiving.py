@@ -417,7 +417,7 @@ class InboxReceiver:
         reason = build_staff_note(error, self._settings.lang)
         self._spool.put(
             replace(current, tries=tries, told=reason),
-            due=compute_retry_time(self._settings, tries),
+            due=compute_retry_time(self._settings, tries, error),
         )
         log.warning(
             "could not receive a delivery; will retry", extra={"code": error.code, "tries": tries}

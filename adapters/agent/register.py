@@ -15,7 +15,7 @@ from typing import Final, Literal
 import msgspec
 from msgspec.structs import replace
 
-from adapters.agent.spool import AgentSpool, SendJob
+from adapters.agent.spool import AgentSpool, SendJob, decode_record
 from adapters.agent.summary import DocumentSummary
 from axis import VIETNAM_TIMEZONE
 from axis.envelope.values import StatusCode, StatusEnvelope
@@ -239,7 +239,9 @@ class DocumentRegister:
                 "insert or ignore into register_status (id, entry_id, value) values (?, ?, ?)",
                 (status.id, entry_id, msgspec.json.encode(status)),
             )
-            self.refresh_rank(entry_id)
+            entry = self.find(entry_id)
+            if entry is not None and (entry.direction == "in" or status.code in _REFUSALS):
+                self._save(entry)  # its rank may have changed
 
     def find_subject(self, envelope: StatusEnvelope) -> RegisterEntry | None:
         """Return the outgoing document or change that a recipient's status is about."""
@@ -281,7 +283,7 @@ class DocumentRegister:
         """Make the tracker ask the axis about an outgoing entry in its next round."""
         with self._spool.transaction():
             job = self._spool.find(SendJob, entry_id)
-            if job is not None and job.state == "done" and job.package_id is not None:
+            if job and job.state == "done" and job.package_id is not None and not job.is_stale:
                 self._spool.put(replace(job, is_stale=True))
 
     def list_related(self, entry_id: str) -> list[RegisterEntry]:
@@ -365,9 +367,7 @@ class DocumentRegister:
     def _select(self, where: str, *values: object) -> Iterator[RegisterEntry]:
         query = f"select value from register {where}"  # noqa: S608  the clauses are constants
         rows = self._execute(query, values)
-        return (
-            msgspec.json.decode(row[0], type=prepare_struct_type(RegisterEntry)) for row in rows
-        )
+        return (decode_record(row[0], RegisterEntry) for row in rows)
 
 
 def _get_year(entry: RegisterEntry) -> int:

@@ -27,11 +27,12 @@ def is_permanent_error(error: AxisError) -> bool:
     return error.fault is FaultCategory.INPUT and not is_about_agent
 
 
-def compute_retry_time(settings: AgentSettings, tries: int) -> float:
+def compute_retry_time(settings: AgentSettings, tries: int, error: object = None) -> float:
     """Return the time of the next retry after ``tries`` failures, in epoch seconds."""
     policy = RetryPolicy(
         first=timedelta(seconds=settings.retry_first_s),
         most=timedelta(seconds=settings.retry_most_s),
     )
     wait = compute_backoff(tries, policy, chance=random.random())  # noqa: S311  not for security: spreads retries
-    return time.time() + wait.total_seconds()
+    asked_s = error.retry_after_s if isinstance(error, ProblemError) else 0.0
+    return time.time() + asked_s + wait.total_seconds()

@@ -18,6 +18,7 @@ from adapters.agent.offices import CACHE_FILE_NAME, OfficeDirectoryCache
 from adapters.agent.receiving import InboxReceiver
 from adapters.agent.register_backfill import backfill_registers
 from adapters.agent.renewal import renew_credentials
+from adapters.agent.retry import compute_retry_time
 from adapters.agent.sending import OutboxSender
 from adapters.agent.tracking import DeliveryTracker
 from adapters.agent.trust_refresh import refresh_own_trust
@@ -163,9 +164,9 @@ class OfficeAgent(AgentContext):
                 with _log_errors("refreshing the trust folder"):
                     refresh_own_trust(self.settings, self.places)
                 lists_at = time.monotonic()
-            with _log_errors("receiving"), self.connection.watch(AxisError):
+            with _log_errors("receiving") as errors, self.connection.watch(AxisError):
                 self._receive_until(lists_at + self.settings.crl_every_s, stop)
-            stop.wait(self.settings.retry_first_s)
+            stop.wait(compute_retry_time(self.settings, 1, *errors) - time.time())
 
     def _receive_until(self, until: float, stop: threading.Event) -> None:
         with self.open_receiver() as receiver:
@@ -232,14 +233,16 @@ def wait_for_enrollment(home: Path, stop: threading.Event) -> bool:
 
 
 @contextmanager
-def _log_errors(activity: str) -> Iterator[None]:
+def _log_errors(activity: str) -> Iterator[list[AxisError]]:
     """Log and suppress any error raised in the enclosed block.
 
     A failure in one worker thread therefore does not stop the others.
     """
+    errors: list[AxisError] = []
     try:
-        yield
+        yield errors
     except AxisError as error:
+        errors.append(error)
         log.warning("error while %s; will retry", activity, extra={"code": error.code})
     except Exception:
         log.exception("unexpected error while %s; will retry", activity)

@@ -387,7 +387,7 @@ class OutboxSender:
         reason = build_staff_note(error, self._settings.lang)
         self._spool.put(
             replace(job, tries=tries, told=reason if job.state != "refused" else job.told),
-            due=compute_retry_time(self._settings, tries),
+            due=compute_retry_time(self._settings, tries, error),
         )
         log.warning("a send job failed; will retry", extra={"code": error.code, "tries": tries})
 

@@ -9,9 +9,10 @@ from __future__ import annotations
 import sqlite3
 from collections.abc import Iterator, Mapping, Sequence
 from contextlib import contextmanager
+from functools import lru_cache
 from pathlib import Path
 from types import TracebackType
-from typing import Any, Final, Literal, Self, TypeVar
+from typing import Any, Final, Literal, Self, TypeVar, cast
 
 import msgspec
 
@@ -148,6 +149,10 @@ T = TypeVar("T", SendJob, SpooledDelivery)
 _TABLE_BY_TYPE: Final[dict[type, str]] = {SendJob: "job", SpooledDelivery: "delivery"}
 
 
+R = TypeVar("R")
+_LARGE_RECORD_BYTES: Final = 16 * 1024
+
+
 class AgentSpool:
     """A connection to the agent's SQLite spool database.
 
@@ -202,7 +207,7 @@ class AgentSpool:
             f"select value from {_TABLE_BY_TYPE[kind]} where id = ?",  # noqa: S608  a word of ours
             (id_,),
         ).fetchone()
-        return msgspec.json.decode(row[0], type=prepare_struct_type(kind)) if row else None
+        return decode_record(row[0], kind) if row else None
 
     def list_due(
         self, kind: type[T], states: Sequence[str], now: float, *, limit: int = -1
@@ -257,7 +262,7 @@ class AgentSpool:
             f"where json_extract(cast(value as text), '$.{field}') = ? order by rowid desc",
             (value,),
         )
-        return [msgspec.json.decode(row[0], type=prepare_struct_type(kind)) for row in rows]
+        return [decode_record(row[0], kind) for row in rows]
 
     def is_file_needed(self, sha256: str, *, besides: str | None = None) -> bool:
         """Return whether an unfinished job or delivery still needs the file with this digest.
@@ -358,3 +363,14 @@ class SpoolStateStore:
     def keep_upload(self, sha256: str, path: str | None) -> None:
         """Save the path of an upload, or delete it if ``path`` is None."""
         self._spool.set_value(f"upload {sha256}", path)
+
+
+def decode_record(value: bytes, kind: type[R]) -> R:
+    """Decode a stored record. A circular's is cached, because each of its statuses needs it."""
+    decode = _decode_large if len(value) > _LARGE_RECORD_BYTES else _decode_large.__wrapped__
+    return cast("R", decode(value, kind))  # type: ignore[arg-type]
+
+
+@lru_cache(maxsize=4)
+def _decode_large(value: bytes, kind: type[Any]) -> object:
+    return msgspec.json.decode(value, type=prepare_struct_type(kind))

@@ -13,6 +13,7 @@ class ProblemError(AxisError):
     """
 
     code = "client.refused"
+    retry_after_s = 0.0  #: how long a busy server has asked the client to wait
 
     def __init__(self, problem: ProblemDetails) -> None:
         # The facts of the axis's own code are not transmitted, so its texts cannot be rebuilt.

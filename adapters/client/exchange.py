@@ -203,5 +203,7 @@ def can_retry_request(request: ClientRequest, error: BaseException) -> bool:
 def build_final_error(url: str, error: Exception) -> Exception:
     """Return the error to raise when all retries have failed."""
     if isinstance(error, ServerBusyError):
-        return ProblemError(parse_problem(error.answer.status, error.answer.content))
+        refusal = ProblemError(parse_problem(error.answer.status, error.answer.content))
+        refusal.retry_after_s = error.wait.total_seconds() if error.wait else 0.0
+        return refusal
     return UnreachableError(url=url, reason=f"{type(error).__name__} {error}".strip()[:200])

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import ipaddress
 import logging
+import random
 import ssl
 from collections.abc import Mapping
 from dataclasses import dataclass, field
@@ -19,7 +20,6 @@ from tenacity import (
     retry_if_exception_type,
     stop_after_delay,
     wait_exponential,
-    wait_fixed,
     wait_random,
 )
 
@@ -162,7 +162,7 @@ def build_receipt_retry_options(wait_s: float) -> Mapping[str, Any]:
     return {
         "retry": retry_if_exception_type(ReceiptPendingError),
         "stop": stop_after_delay(wait_s),
-        "wait": wait_fixed(0.3),
+        "wait": wait_exponential(multiplier=0.2, max=2.0, exp_base=1.5) + wait_random(0, 0.2),
         "reraise": True,
     }
 
@@ -179,10 +179,11 @@ def _should_stop_retrying(patience_s: float, state: RetryCallState) -> bool:
 def _compute_retry_wait(state: RetryCallState) -> float:
     """Return the number of seconds to wait before the next attempt.
 
-    The Retry-After header is used if present, and exponential backoff otherwise.
+    The Retry-After header is used if present, and exponential backoff otherwise. Both have jitter,
+    so that clients that were refused together do not return together.
     """
     requested = _get_requested_wait(state)
-    return _BACKOFF(state) if requested is None else requested
+    return _BACKOFF(state) if requested is None else requested * random.uniform(1, 1.5)  # noqa: S311
 
 
 def _get_requested_wait(state: RetryCallState) -> float | None:

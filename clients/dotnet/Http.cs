@@ -90,7 +90,8 @@ namespace Axis.Client
                     {
                         throw trouble;
                     }
-                    wait = answer.RetryAfter > wait ? answer.RetryAfter : wait;
+                    var asked = TimeSpan.FromTicks((long)(answer.RetryAfter.Ticks * (1 + Guid.NewGuid().ToByteArray()[0] / 512.0)));
+                    wait = asked > wait ? asked : wait;
                 }
                 if (DateTime.UtcNow + wait > end)
                 {

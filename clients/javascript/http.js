@@ -58,7 +58,7 @@ export class Http {
         if (ok || expect.includes(status)) return { status, headers: answer.headers, body: text };
         trouble = problem(status, text);
         if (!BUSY.includes(status)) throw trouble;
-        wait = Math.max(wait, retryAfterMs(answer.headers.get("retry-after")));
+        wait = Math.max(wait, retryAfterMs(answer.headers.get("retry-after")) * (1 + Math.random() / 2));
       } catch (error) {
         if (error instanceof AxisError) throw error;
         trouble = this.unreachable(error);

@@ -67,7 +67,7 @@ final class Http
                 if (!in_array($answer->status, self::BUSY, true)) {
                     throw $trouble;
                 }
-                $wait = max($wait, self::retryAfter($answer->headers['retry-after'] ?? ''));
+                $wait = max($wait, self::retryAfter($answer->headers['retry-after'] ?? '') * random_int(100, 150) / 100);
             }
             if (microtime(true) + $wait > $end) {
                 throw $trouble;

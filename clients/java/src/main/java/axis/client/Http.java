@@ -122,7 +122,7 @@ final class Http {
                 if (!BUSY.contains(answer.status)) {
                     throw trouble;
                 }
-                wait = Math.max(wait, retryAfterMs(answer));
+                wait = Math.max(wait, (long) (retryAfterMs(answer) * (1 + Math.random() / 2)));
             } catch (AxisException refusal) {
                 throw refusal;
             } catch (SSLHandshakeException untrusted) {
