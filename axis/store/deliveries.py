@@ -181,6 +181,15 @@ def list_package_deliveries(
     return [row_to_delivery(row) for row in connection.execute(query)]
 
 
+def has_delivery(
+    connection: sa.Connection, package_id: UUID, system_id: str, delivery_id: UUID | None
+) -> bool:
+    """Return whether a system has a certain delivery of a package, or else any."""
+    c = DELIVERY.c
+    query = sa.select(c.id).where(c.package_id == package_id, c.system_id == system_id).limit(1)
+    return connection.scalar(query.where(c.id == delivery_id) if delivery_id else query) is not None
+
+
 def select_mailbox(
     connection: sa.Connection, system_id: str, *, office_id: str | None = None, limit: int = 100
 ) -> list[ListedDelivery]:
@@ -612,7 +621,8 @@ def find_confirmed_copies(connection: sa.Connection, deliveries: Collection[Deli
     if not packages:
         return set()
     c = DELIVERY.c
-    query = sa.select(c.id, c.package_id, c.system_id)
+    systems = {delivery.system_id for delivery in deliveries}
+    query = sa.select(c.id, c.package_id, c.system_id).where(c.system_id.in_(systems))
     rows = connection.execute(
         query.where(c.package_id.in_(packages), c.state == DeliveryState.CONFIRMED.value)
     )

@@ -286,6 +286,16 @@ _SELECT_MAILBOXES: Final = sa.select(_MAILBOX_SUBQUERY).select_from(
 )
 
 
+_SELECT_RECENT: Final = (
+    sa.select(
+        *(DELIVERY.c.system_id, DELIVERY.c.lane),
+        sa.func.max(DELIVERY.c.routed_at, type_=sa.types.NullType()),
+    )
+    .where(DELIVERY.c.state.in_(_OPEN_STATE_LITERALS), DELIVERY.c.routed_at > sa.bindparam("since"))
+    .group_by(DELIVERY.c.system_id, DELIVERY.c.lane)
+)
+
+
 def find_packages_with_deliveries(
     connection: sa.Connection, package_ids: Collection[UUID]
 ) -> dict[UUID, tuple[Package, list[Delivery]]]:
@@ -333,3 +343,13 @@ def find_newest_open_times(
     else:
         rows = connection.exec_driver_sql(_NEWEST_OPEN_SQLITE_SQL, (json.dumps(names),))
     return {row[0]: tuple(row[1:]) for row in rows}
+
+
+def find_recent_open_times(
+    connection: sa.Connection, since: datetime
+) -> dict[str, dict[PriorityLane, object]]:
+    """Return the same times by lane, for all systems with a delivery since the given time."""
+    found: dict[str, dict[PriorityLane, object]] = {}
+    for system_id, lane, at in connection.execute(_SELECT_RECENT, {"since": since}):
+        found.setdefault(system_id, {})[PriorityLane(lane)] = at
+    return found

@@ -9,7 +9,7 @@ from __future__ import annotations
 
 from collections.abc import Collection, Mapping, Sequence
 from dataclasses import dataclass, replace
-from datetime import datetime
+from datetime import UTC, datetime, timedelta
 from typing import Final, NamedTuple
 from uuid import UUID
 
@@ -17,6 +17,7 @@ import sqlalchemy as sa
 
 from axis.delivery.change_set import DeliveryChanges
 from axis.delivery.errors import DeliveryUnknownError
+from axis.delivery.lanes import PriorityLane
 from axis.delivery.states import DeliveryEvent, DeliveryState, get_next_state
 from axis.delivery.transitions import DeliveryTransition, apply_event
 from axis.delivery.values import Delivery, DeliveryWithBody, ListedDelivery
@@ -31,8 +32,15 @@ from axis.store.deliveries import (
 )
 from axis.store.delivery_changes import save_changes
 from axis.store.engine import open_read_connection, transaction
-from axis.store.notifications import find_newest_open_times, select_mailboxes
+from axis.store.notifications import (
+    find_newest_open_times,
+    find_recent_open_times,
+    select_mailboxes,
+)
 from axis.tracing import is_tracing, record_span
+
+#: Longer than the transaction that adds the deliveries of a circular.
+_RECENT: Final = timedelta(seconds=5)
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -95,16 +103,43 @@ def list_pending_in_batch(
     return [found[request.system_id][: request.limit] for request in requests]
 
 
-def get_mailbox_markers(engine: sa.Engine, system_ids: Collection[str]) -> Mapping[str, object]:
-    """Return a change marker for each system's mailbox.
+def get_mailbox_markers(
+    engine: sa.Engine, system_ids: Collection[str] | None
+) -> Mapping[str, Mapping[PriorityLane, object]]:
+    """Return a marker for each lane with open deliveries, which changes when another one arrives.
 
-    A marker changes whenever a new delivery arrives.
+    Without ``system_ids``, the result has the deliveries of all systems from the last seconds.
 
     Raises:
         DatabaseUnavailableError: the database cannot be reached.
     """
     with open_read_connection(engine) as connection:
-        return find_newest_open_times(connection, system_ids)
+        if system_ids is None:
+            return find_recent_open_times(connection, datetime.now(UTC) - _RECENT)
+        return {
+            system_id: {lane: at for lane, at in zip(PriorityLane, times, strict=True) if at}
+            for system_id, times in find_newest_open_times(connection, system_ids).items()
+            if any(times)
+        }
+
+
+def find_own_deliveries(
+    engine: sa.Engine, requests: Sequence[DeliveryBodyRequest]
+) -> list[DeliveryWithBody | AxisError]:
+    """Return each request's delivery in any state, or an error if its system has no such delivery.
+
+    Raises:
+        DatabaseUnavailableError: the database cannot be reached.
+    """
+    with open_read_connection(engine) as connection:
+        found = find_deliveries_with_bodies(connection, {each.delivery_id for each in requests})
+    return [
+        found[each.delivery_id]
+        if each.delivery_id in found
+        and found[each.delivery_id].delivery.system_id == each.system_id
+        else _build_unknown_error(each)
+        for each in requests
+    ]
 
 
 def apply_step_requests(

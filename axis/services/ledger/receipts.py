@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import threading
 import time
+from collections import defaultdict
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from dataclasses import dataclass
 from datetime import UTC, datetime
@@ -35,9 +36,10 @@ from axis.store.checkpoints import (
     find_last_cosigned_checkpoint,
     select_cosigned_note,
 )
-from axis.store.deliveries import list_package_deliveries
+from axis.store.deliveries import find_deliveries_with_bodies, has_delivery, list_package_deliveries
 from axis.store.engine import open_read_connection, transaction
-from axis.store.ledger import find_entry_by_id, list_package_entries
+from axis.store.ledger import find_entry_by_id
+from axis.store.ledger_pages import list_entries_about, select_entry_pages
 from axis.store.packages import find_package, find_sending_systems
 
 #: The number of tiles, of 37 kB each, whose hashes a :class:`ReceiptSource` caches.
@@ -112,22 +114,42 @@ def list_sender_receipts(
     Raises:
         DatabaseUnavailableError: the database cannot be reached.
     """
-    ids = list({request.package_id for request in requests})
+    ids = {request.package_id for request in requests}
+    pages = {}
     with open_read_connection(source.engine) as connection:
         senders = find_sending_systems(connection, ids)
-        entries: dict[UUID, list[StoredLedgerEntry]] = {package_id: [] for package_id in ids}
-        for entry in drop_confidential(list_package_entries(connection, ids)):
-            entries[entry.package_id].append(entry)
+        own = list_entries_about(connection, [(key, None) for key in ids])
+        hidden = {entry.entry_id for entry in own} - {e.entry_id for e in _select_steps(own)}
+        for skip, limit in {(request.skip, request.limit) for request in requests}:
+            pages[skip, limit] = select_entry_pages(
+                connection, ids, without=hidden, skip=skip, limit=limit
+            )
 
     def page(request: ReceiptsRequest) -> ReceiptPage | AxisError:
         if senders.get(request.package_id) != request.system_id:
             return AxisError("package.unknown", package_id=str(request.package_id))
+        entries, counts = pages[request.skip, request.limit]
+        shown = _select_steps(e for e in entries if e.package_id == request.package_id)
         try:
-            return source.build_page(entries[request.package_id], request.skip, request.limit)
+            receipts = list(source.iter_receipts(shown))
         except AxisError as error:
             return error
+        return ReceiptPage(receipts=receipts, count=counts.get(request.package_id, 0))
 
     return [page(request) for request in requests]
+
+
+def _select_steps(entries: Iterable[StoredLedgerEntry]) -> list[StoredLedgerEntry]:
+    """Drop legal holds, and attachment checks, which are recorded at any time between the steps."""
+    return [e for e in drop_confidential(entries) if _ATTACHMENT_CHECK_MARKER not in e.leaf]
+
+
+class RecipientReceiptsRequest(NamedTuple):
+    """A recipient's request for a page of a delivery's receipts."""
+
+    delivery: Delivery
+    skip: int
+    limit: int
 
 
 def list_recipient_receipts(
@@ -142,19 +164,42 @@ def list_recipient_receipts(
         DatabaseUnavailableError: the database cannot be reached.
         AxisError: ``ledger.tile-missing``: this machine does not have the log's tiles.
     """
-    with transaction(source.engine) as connection:
-        replaced = _find_replaced_deliveries(connection, delivery)
-        entries = list_package_entries(connection, [delivery.package_id])
-    shown = [
-        entry
-        for entry in drop_confidential(entries)
-        if entry.delivery_id in (None, delivery.id)
-        or (
-            entry.delivery_id in replaced
-            and parse_leaf(entry.leaf).event == LedgerEvent.CONSIGNMENT_REDIRECTED.value
-        )
-    ]
-    return source.build_page(shown, skip, limit)
+    (page,) = list_receipts_of_recipients(source, [RecipientReceiptsRequest(delivery, skip, limit)])
+    if isinstance(page, AxisError):
+        raise page
+    return page
+
+
+def list_receipts_of_recipients(
+    source: ReceiptSource, requests: Sequence[RecipientReceiptsRequest]
+) -> list[ReceiptPage | AxisError]:
+    """Return the result of :func:`list_recipient_receipts` or an error for each request."""
+    with open_read_connection(source.engine) as connection:
+        chains = [[r.delivery.id, *_iter_replaced(connection, r.delivery)] for r in requests]
+        subjects = {
+            (request.delivery.package_id, key)
+            for request, chain in zip(requests, chains, strict=True)
+            for key in (None, *chain)
+        }
+        entries = _select_steps(list_entries_about(connection, subjects))
+    positions: dict[UUID, list[int]] = defaultdict(list)
+    for position, entry in enumerate(entries):
+        positions[entry.delivery_id or entry.package_id].append(position)
+
+    def page(request: RecipientReceiptsRequest, chain: list[UUID]) -> ReceiptPage | AxisError:
+        shown = positions[request.delivery.package_id] + positions[chain[0]]
+        shown += [
+            position
+            for key in chain[1:]
+            for position in positions[key]
+            if parse_leaf(entries[position].leaf).event == LedgerEvent.CONSIGNMENT_REDIRECTED.value
+        ]
+        try:
+            return source.build_page([entries[at] for at in sorted(shown)], *request[1:])
+        except AxisError as error:
+            return error
+
+    return list(map(page, requests, chains))
 
 
 def get_entry_receipt(
@@ -272,8 +317,7 @@ class ReceiptSource:
     ) -> ReceiptPage:
         """Return one page of receipts for the given entries.
 
-        Attachment checks are omitted, because they are not delivery steps and are recorded at any
-        time between those steps. See :meth:`iter_receipts` for the errors.
+        See :meth:`iter_receipts` for the errors.
         """
         entries = [entry for entry in entries if _ATTACHMENT_CHECK_MARKER not in entry.leaf]
         receipts = list(self.iter_receipts(entries[skip : skip + limit]))
@@ -356,19 +400,14 @@ def _is_office_party(history: DocumentHistory, entry: StoredLedgerEntry, office:
     )
 
 
-def _find_replaced_deliveries(connection: sa.Connection, delivery: Delivery) -> set[UUID]:
-    """Return the deliveries that a delivery replaces, directly or indirectly."""
-    replaced: set[UUID] = set()
-    if delivery.redirect_of is None:
-        return replaced
-    known = {
-        other.id: other for other in list_package_deliveries(connection, [delivery.package_id])
-    }
-    before: UUID | None = delivery.redirect_of
-    while before is not None and before not in replaced:
-        replaced.add(before)
-        before = known[before].redirect_of if before in known else None
-    return replaced
+def _iter_replaced(connection: sa.Connection, delivery: Delivery) -> Iterator[UUID]:
+    """Yield the deliveries that a delivery replaces, directly or indirectly."""
+    seen, before = {delivery.id}, delivery.redirect_of
+    while before is not None and before not in seen:
+        yield before
+        seen.add(before)
+        found = find_deliveries_with_bodies(connection, [before]).get(before)
+        before = found.delivery.redirect_of if found else None
 
 
 def _is_system_party(connection: sa.Connection, entry: StoredLedgerEntry, system_id: str) -> bool:
@@ -381,7 +420,4 @@ def _is_system_party(connection: sa.Connection, entry: StoredLedgerEntry, system
     package = find_package(connection, entry.package_id)
     if package is not None and package.system_id == system_id:
         return True
-    return any(
-        delivery.system_id == system_id and entry.delivery_id in (None, delivery.id)
-        for delivery in list_package_deliveries(connection, [entry.package_id])
-    )
+    return has_delivery(connection, entry.package_id, system_id, entry.delivery_id)

@@ -23,7 +23,7 @@ from axis.store import pending_packages
 from axis.store.bodies import BodyStore
 from axis.store.detached_attachments import find_uploaded_attachments
 from axis.store.engine import open_read_connection, transaction
-from axis.store.ledger import list_package_entries
+from axis.store.ledger_pages import list_entries_about
 from axis.store.packages import find_package, find_packages
 
 
@@ -77,7 +77,7 @@ def read_acceptance_receipts(
 ) -> Mapping[UUID, str]:
     """Return the signed acceptance receipts of packages, omitting any not yet signed."""
     with open_read_connection(source.engine) as connection:
-        entries = list_package_entries(connection, package_ids)
+        entries = list_entries_about(connection, [(key, None) for key in package_ids])
     accepted = [
         entry
         for entry in entries

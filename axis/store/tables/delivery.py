@@ -106,6 +106,8 @@ DELIVERY = sa.Table(
     sa.Column("last_entry", sa.Uuid, nullable=False),  # the ledger entry that the next one follows
     sa.Column("carried_by", sa.Uuid),  # the delivery that takes the same bytes to the same office
     sa.UniqueConstraint("package_id", "address"),
+    sa.Index("ix_delivery_office", "package_id", "office_id"),
+    sa.Index("ix_delivery_system", "package_id", "system_id"),
 )
 add_index(DELIVERY, "ix_delivery_carried", "ended_at", where="carried_by is not null")
 add_index(DELIVERY, "ix_delivery_failed", "ended_at", where="state in ('refused', 'expired')")

@@ -25,7 +25,7 @@ LEDGER_INBOX = sa.Table(
     sa.Column("leaf_hash", DigestType, nullable=False),
     sa.Column("salt", DigestType, nullable=False),
     sa.Column("opening", sa.LargeBinary, nullable=False),  # values behind the commitments
-    sa.Index("ix_ledger_inbox_package_id", "package_id"),
+    sa.Index("ix_ledger_inbox_delivery", "package_id", "delivery_id"),
 )
 
 #: The log. Only ``leaf`` is in the tree; the other columns serve to find and open it.
@@ -41,7 +41,7 @@ LEDGER_ENTRY = sa.Table(
     sa.Column("leaf_hash", DigestType, nullable=False),
     sa.Column("salt", DigestType, nullable=False),
     sa.Column("opening", sa.LargeBinary, nullable=False),
-    sa.Index("ix_ledger_entry_package_id", "package_id"),
+    sa.Index("ix_ledger_entry_delivery", "package_id", "delivery_id"),
 )
 
 #: The size of each log; the next entry gets this index.

@@ -38,6 +38,7 @@ from axis.store.detached_attachments import PackageAttachmentRecord, select_deta
 from axis.store.directory import find_office_codes, find_office_names
 from axis.store.engine import transaction
 from axis.store.ledger import list_package_entries
+from axis.store.ledger_pages import list_entries_about
 from axis.store.messages import (
     MessageRecord,
     find_cases_by_key,
@@ -256,7 +257,8 @@ def find_failure_reasons(engine: sa.Engine, deliveries: Sequence[Delivery]) -> d
     if not events:
         return {}
     with transaction(engine) as connection:
-        entries = list_package_entries(connection, {delivery.package_id for delivery in deliveries})
+        failed = [(each.package_id, each.id) for each in deliveries if each.id in events]
+        entries = list_entries_about(connection, failed)
     reasons = {}
     for entry in entries:  # in order, so the last failure of a delivery counts
         if (
