@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import os
 from collections.abc import Iterator, Mapping, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from datetime import UTC, datetime
 from pathlib import Path
 from typing import Final
@@ -18,8 +18,12 @@ from adapters.tools.country import (
     read_signer,
 )
 from adapters.tools.documents import build_document_envelope
+from axis.directory.change import DirectoryChange
+from axis.directory.snapshot import Directory
+from axis.directory.systems import NewSystem, SystemChangePlan, plan_new_system
 from axis.directory.values import ReceiveMethod
 from axis.envelope.writer import encode_package
+from axis.store.directory_changes import update_directory
 from axis.trust.sign import Signer, sign_package
 
 SENDER_CODE: Final = "H57.01"
@@ -84,12 +88,19 @@ def _record_offices(
     now = datetime.now(UTC).replace(microsecond=0)
     lines = ["code,name,level", f"{SENDER_CODE},Bench sender,provincial"]
     lines += [f"{code},Bench receiver {code},commune" for code in country.codes]
-    systems = [
-        ConnectedSystem(system_id=system_id, offices=codes, receives_by=receives_by)
-        for system_id, codes in country.offices.items()
-    ]
-    systems.append(ConnectedSystem(system_id=SENDER_SYSTEM, offices=[SENDER_CODE]))
-    populate_directory(engine, "\n".join(lines), systems, now=now)
+    sender = ConnectedSystem(system_id=SENDER_SYSTEM, offices=[SENDER_CODE])
+    populate_directory(engine, "\n".join(lines), [sender], now=now)
+
+    def plan_systems(directory: Directory) -> SystemChangePlan:
+        systems = (
+            NewSystem(system_id=key, name=key, receives_by=receives_by, connected=True, codes=codes)
+            for key, codes in country.offices.items()
+        )
+        plans = [plan_new_system(directory, system, now) for system in systems]
+        added = tuple(fact for plan in plans for fact in plan.change.added)
+        return replace(plans[0], change=DirectoryChange(added=added))
+
+    update_directory(engine, plan_systems, kind="system", by="benchmark", at=now)
     return now
 
 

@@ -23,6 +23,7 @@ class BenchHttpResponse:
     status: int
     body: bytes
     size_bytes: int
+    retry_after_s: float = 0.0
 
     def json(self) -> Any:
         """Parse the response body as JSON."""
@@ -40,6 +41,8 @@ class BenchHttpClient(asyncio.Protocol):
         self._body: list[bytes] = []
         self._size = 0
         self._keep = True
+        self._retry_after_s = 0.0
+        self.is_closed = False
 
     async def send_request(
         self,
@@ -90,8 +93,14 @@ class BenchHttpClient(asyncio.Protocol):
 
     def connection_lost(self, exc: Exception | None) -> None:
         """Fail the pending request when the connection is lost."""
+        self.is_closed = True
         if self._waiting is not None and not self._waiting.done():
             self._waiting.set_exception(exc or ConnectionResetError("closed"))
+
+    def on_header(self, name: bytes, value: bytes) -> None:
+        """Remember how long the server asks its client to wait."""
+        if name == b"retry-after":
+            self._retry_after_s = float(value)
 
     def on_body(self, piece: bytes) -> None:
         """Handle a chunk of the response body.
@@ -107,7 +116,8 @@ class BenchHttpClient(asyncio.Protocol):
         """Complete the pending request with the parsed response."""
         status = self._parser.get_status_code()
         if status >= 200 and self._waiting is not None and not self._waiting.done():
-            self._waiting.set_result(BenchHttpResponse(status, b"".join(self._body), self._size))
+            body, retry_after_s = b"".join(self._body), self._retry_after_s
+            self._waiting.set_result(BenchHttpResponse(status, body, self._size, retry_after_s))
 
 
 async def open_client(host: str, port: int, token: str) -> BenchHttpClient:

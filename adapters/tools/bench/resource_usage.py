@@ -82,6 +82,8 @@ class ResourceMonitor:
             cpu[name] = sum(
                 _read_cpu_seconds(member, with_ended=pid not in self.alone) for member in members
             )
+            if not cpu[name] and self._looks:  # a process that has ended keeps its last value
+                cpu[name] = self._looks[-1].cpu_s.get(name, 0.0)
             mib[name] = sum(_read_private_mib(member) for member in members)
         self._looks.append(
             _ResourceSample(

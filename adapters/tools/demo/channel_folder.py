@@ -7,22 +7,17 @@ from __future__ import annotations
 
 import asyncio
 import hashlib
-import shutil
 import time
-from datetime import UTC, datetime
 from typing import Final
 from uuid import UUID
 
-import msgspec
-
 from adapters.agent.run import OfficeAgent
-from adapters.agent.settings import AgentSettings
 from adapters.agent.spool import SendJob, SpooledDelivery
+from adapters.tools.agents import write_agent_folder
 from adapters.tools.country import ConnectedSystem
 from adapters.tools.demo.channels import DemoChannel
 from adapters.tools.demo.installation import DemoAxis
 from axis.errors import FaultCategory, Refusal
-from axis.services.ledger.signing import load_log_signer
 
 #: Final states of a delivery in the spool.
 _FINAL_STATES: Final = frozenset({"done", "suspect", "refused", "gone"})
@@ -104,34 +99,18 @@ def _get_agent_refusal(agent: OfficeAgent, name: str) -> bool | Refusal:
 
 
 def _create_agent(axis: DemoAxis, system: ConnectedSystem) -> OfficeAgent:
-    """Create an office agent with the files that enrollment would produce."""
-    settings = axis.settings
-    home, authority = settings.path(f"agents/{system.system_id}"), settings.path("certs")
-    (home / "keys").mkdir(parents=True)
-    first, *others = system.offices
-    certificate, key = axis.files[first]
-    shutil.copy(certificate, home / "keys/office.pem")
-    shutil.copy(key, home / "keys/office.key")
-    (home / "keys/token").write_text(axis.tokens[system.system_id], encoding="ascii")
-    for name in ("anchors", "intermediates", "crls"):
-        shutil.copytree(authority / name, home / "trust" / name)
-    verifier = load_log_signer(settings, datetime.now(UTC).year).verifier
-    (home / "trust/axis.vkey").write_text(f"{verifier}\n", encoding="utf-8")
-    agent_settings = AgentSettings(
+    home = write_agent_folder(
+        axis.settings,
+        system.system_id,
+        system.offices,
         url=axis.url,
-        office=first,
-        former=tuple(others),
+        token=axis.tokens[system.system_id],
+        files=axis.files[system.offices[0]],
         arrived=False,
         settle_s=0,
         retry_first_s=0.1,
         retry_most_s=1.0,
     )
-    values = {
-        name: value
-        for name, value in msgspec.to_builtins(agent_settings).items()
-        if value is not None
-    }
-    (home / "agent.toml").write_bytes(msgspec.toml.encode(values))
     return OfficeAgent(home)
 
 

@@ -55,6 +55,12 @@ if TYPE_CHECKING:
     help="Spread the load over this number of minutes. By default, the benchmark runs at full "
     "speed.",
 )
+@click.option(
+    "--communes",
+    type=click.IntRange(2, 5000),
+    help="Instead of round trips, send one circular to this many systems that wait in long polls.",
+)
+@click.option("--restart", is_flag=True, help="Kill the gateway in the middle of the circular.")
 @add_server_options
 @add_output_options("doors")
 @click.pass_context
@@ -66,6 +72,8 @@ def doors(
     polls: int,
     large: bool,
     minutes: float | None,
+    communes: int | None,
+    restart: bool,
     amqp: str | None,
     pg: str | None,
     output: BenchOutputOptions,
@@ -83,8 +91,10 @@ def doors(
       axis bench doors
       axis bench doors --trips 500 --connections 16 --polls 0 --no-large
       axis bench doors --trips 36000 --size 5000 --connections 4 --polls 0 --minutes 60
+      axis bench doors --communes 3321 --restart
     """
     from adapters.tools.bench.apis import ApiBenchOptions, run_api_bench
+    from adapters.tools.bench.communes import run_communes_bench
 
     bench = ApiBenchOptions(
         trips=trips,
@@ -96,6 +106,8 @@ def doors(
     )
 
     def measure(where: BenchServers, home: Path) -> dict[str, Any]:
+        if communes:
+            return run_communes_bench(communes, where, home / "run", print_message, restart=restart)
         return run_api_bench(bench, where, home / "run", print_message)
 
     report_results(context, run_on_servers(context.obj, measure, amqp=amqp, pg=pg), output)
