@@ -141,6 +141,13 @@ PROCESS_METRICS: Final = (
         buckets=_LONG_BUCKETS,
     ),
     MetricDefinition(
+        name="axis_http_turned_away",
+        kind=MetricType.COUNTER,
+        labels=("kind",),
+        unit="requests",
+        en="HTTP requests that an overloaded gateway has asked to retry later, by kind of request",
+    ),
+    MetricDefinition(
         name="axis_http_requests",
         kind=MetricType.COUNTER,
         labels=("door", "status"),

@@ -29,6 +29,7 @@ from adapters.console.signin import (
 )
 from adapters.console.signin_limits import SigninRateLimiter
 from adapters.console.uploads import read_form_with_files
+from adapters.gateway.admission import WorkKind, get_ticket
 from adapters.gateway.identity import get_client_address
 from adapters.gateway.installation import GatewayServices
 from adapters.gateway.limits import GatewayRateLimiter
@@ -143,6 +144,7 @@ class ConsoleApp:
                 )
             else:
                 request.form = await read_form(scope, receive, patience_s=patience_s)
+        await get_ticket(scope).enter(WorkKind.CONSOLE)
         if page.is_public:
             return await self._run_in_thread(self._handle_public_page, page, request)
         return await self._run_in_thread(self._handle_protected_page, page, request)

@@ -9,7 +9,7 @@ import asyncio
 import logging
 from collections.abc import Awaitable, Callable
 from dataclasses import replace
-from datetime import datetime
+from datetime import datetime, timedelta
 from typing import TYPE_CHECKING, Final
 
 from axis.delivery.reach import LastSystemActivity
@@ -23,6 +23,9 @@ log = logging.getLogger(__name__)
 
 #: The interval between two writes.
 FLUSH_INTERVAL_S: Final = 5.0
+#: With more systems than this, a request that changes nothing but the time is written less often.
+_CROWD_SIZE: Final = 100
+_CROWD_PRECISION: Final = timedelta(minutes=2)
 
 
 class SystemActivityRecorder:
@@ -36,9 +39,12 @@ class SystemActivityRecorder:
 
     def record_request(self, system_id: str, door: str, at: datetime, credential: str = "") -> None:
         """Record a request from an authenticated system, and the id of the credential it used."""
+        last, uses = self._last.get(system_id), self._uses.setdefault(system_id, {})
+        is_recent = last is not None and at - uses.get(credential, last.at) < _CROWD_PRECISION
+        if is_recent and credential in uses and len(self._last) > _CROWD_SIZE:
+            return
         if credential:
-            self._uses.setdefault(system_id, {})[credential] = at
-        last = self._last.get(system_id)
+            uses[credential] = at
         new = (
             LastSystemActivity(at=at, door=door)
             if last is None

@@ -35,14 +35,19 @@ class PendingConnectionChecks:
 
         The result is None if no check is pending or the check was offered recently.
         """
-        sent_at = self._waiting.get(system_id)
-        if sent_at is None:
+        if not self.is_due(system_id, now):
             return None
-        before = self._offered.get(system_id)
-        if before is not None and before[0] == sent_at and now - before[1] < _REOFFER_AFTER:
-            return None
+        sent_at = self._waiting.get(system_id, now)
         self._offered[system_id] = sent_at, now
         return sent_at
+
+    def is_due(self, system_id: str, now: datetime) -> bool:
+        """Return whether a system has a pending check that has not been offered recently."""
+        sent_at, before = self._waiting.get(system_id), self._offered.get(system_id)
+        is_offered = (
+            before is not None and before[0] == sent_at and now - before[1] < _REOFFER_AFTER
+        )
+        return sent_at is not None and not is_offered
 
     def reload(self) -> None:
         """Reload the pending connection checks from the database.

@@ -58,7 +58,7 @@ async def authenticate_request(
     address = get_client_address(scope)
     callers = installation.callers
     if not callers.is_fresh:
-        await installation.in_thread(callers.refresh)
+        await installation.refresh_credentials()
     try:
         caller = _authenticate(scope, installation, installation.now())
     except AxisError:

@@ -21,6 +21,7 @@ from functools import cached_property, partial
 from typing import TYPE_CHECKING, Final, NamedTuple, ParamSpec, TypeVar
 from uuid import UUID
 
+from adapters.gateway.admission import WorkKind
 from adapters.gateway.appends import UploadAppendTracker
 from adapters.gateway.arrivals import MailboxWatcher
 from adapters.gateway.batching import BatchExecutor
@@ -28,13 +29,16 @@ from adapters.gateway.broker import BrokerConnection
 from adapters.gateway.callers import CallerAuthenticator
 from adapters.gateway.calls import SystemActivityRecorder
 from adapters.gateway.connection_checks import PendingConnectionChecks
+from adapters.gateway.content import ContentCache
 from adapters.gateway.offices import GatewayDirectoryCache
 from adapters.gateway.verdicts import POLL_AFTER_S, VerdictWaiter
 from axis.broker.notices import IntakeNotice, VerdictNotice, decode_result
+from axis.delivery.lanes import PriorityLane
 from axis.delivery.states import DeliveryEvent
 from axis.delivery.values import Delivery, DeliveryWithBody, ListedDelivery, Package
 from axis.errors import AxisError, Refusal
 from axis.ledger.entry import EntrySealer
+from axis.services.attachments.inspection.reports import list_attachment_reports
 from axis.services.certificates.registry import create_certificate_cache
 from axis.services.certificates.trust_source import open_trust_source
 from axis.services.deliveries.mailbox_batch import (
@@ -43,6 +47,7 @@ from axis.services.deliveries.mailbox_batch import (
     MailboxListRequest,
     apply_step_requests,
     find_delivery_bodies,
+    find_own_deliveries,
     get_mailbox_markers,
     list_pending_in_batch,
 )
@@ -52,6 +57,8 @@ from axis.services.ledger.receipts import (
     ReceiptPage,
     ReceiptSource,
     ReceiptsRequest,
+    RecipientReceiptsRequest,
+    list_receipts_of_recipients,
     list_sender_receipts,
 )
 from axis.services.message_types.registry import create_type_cache
@@ -65,6 +72,7 @@ from axis.services.packages.results import (
 )
 from axis.services.packages.waiting import record_pending_packages
 from axis.settings import Settings
+from axis.trust.attachments import AttachmentReport
 
 if TYPE_CHECKING:
     from sqlalchemy import Engine
@@ -101,6 +109,7 @@ class CachedBodyInfo(NamedTuple):
     package_id: UUID
     digest: bytes
     size_bytes: int
+    is_urgent: bool = False
 
 
 class GatewayServices:
@@ -127,8 +136,12 @@ class GatewayServices:
         self._body_requests: BatchExecutor[DeliveryBodyRequest, DeliveryWithBody] = BatchExecutor(
             self._wrap_in_thread(partial(find_delivery_bodies, engine))
         )
-        self._body_reads: BatchExecutor[bytes, bytes] = BatchExecutor(
-            self._wrap_in_thread(self.bodies.read_each)
+        self.content = ContentCache(self.bodies, self.in_thread)
+        self.own_deliveries: BatchExecutor[DeliveryBodyRequest, DeliveryWithBody] = BatchExecutor(
+            self._wrap_in_thread(partial(find_own_deliveries, engine))
+        )
+        self.attachment_reports: BatchExecutor[UUID, Sequence[AttachmentReport]] = BatchExecutor(
+            self._wrap_in_thread(self._list_reports)
         )
         self._step_requests: BatchExecutor[DeliveryStepRequest, Delivery] = BatchExecutor(
             self._wrap_in_thread(self._take_steps)
@@ -143,7 +156,11 @@ class GatewayServices:
         self._receipts_requests: BatchExecutor[ReceiptsRequest, ReceiptPage] = BatchExecutor(
             self._wrap_in_thread(partial(list_sender_receipts, self.receipts))
         )
+        self.recipient_receipts: BatchExecutor[RecipientReceiptsRequest, ReceiptPage] = (
+            BatchExecutor(self._wrap_in_thread(partial(list_receipts_of_recipients, self.receipts)))
+        )
         self._is_relay_behind = False  #: the last wait for a verdict timed out
+        self._refreshing: asyncio.Future[None] | None = None
         self._published: object = None
         self._published_at = float("-inf")
         self._listed_bodies: OrderedDict[tuple[str, UUID], CachedBodyInfo] = OrderedDict()
@@ -194,6 +211,16 @@ class GatewayServices:
                 task.cancel()
             await asyncio.gather(*tasks, return_exceptions=True)
             self._threads.shutdown(wait=True, cancel_futures=True)
+
+    async def refresh_credentials(self) -> None:
+        """Reload the credentials if they have changed. One query serves all waiting requests.
+
+        Raises:
+            DatabaseUnavailableError: the database cannot be reached, and the cache is too old.
+        """
+        if self._refreshing is None or self._refreshing.done():
+            self._refreshing = asyncio.ensure_future(self.in_thread(self.callers.refresh))
+        await asyncio.shield(self._refreshing)
 
     # --- sending ---
 
@@ -363,7 +390,10 @@ class GatewayServices:
         """Cache the content digest and size of each listed delivery."""
         for listed in waiting:
             self._listed_bodies[system_id, listed.delivery.id] = CachedBodyInfo(
-                listed.delivery.package_id, listed.digest, listed.size_bytes
+                listed.delivery.package_id,
+                listed.digest,
+                listed.size_bytes,
+                listed.delivery.lane is PriorityLane.EXPRESS,
             )
         while len(self._listed_bodies) > MAX_CACHED_BODIES:
             self._listed_bodies.popitem(last=False)
@@ -374,6 +404,11 @@ class GatewayServices:
         This does not check access rights.
         """
         return self._listed_bodies.get((system_id, delivery_id))
+
+    def classify_request(self, system_id: str, delivery_id: UUID) -> WorkKind:
+        """Return the share for a request about a delivery that this process has listed."""
+        known = self.get_cached_body(system_id, delivery_id)
+        return WorkKind.URGENT if known and known.is_urgent else WorkKind.OTHER
 
     async def find_body(self, system_id: str, delivery_id: UUID) -> DeliveryWithBody:
         """Check that a system may fetch a delivery and return the delivery with its digest.
@@ -389,14 +424,10 @@ class GatewayServices:
     async def read_body(self, digest: bytes) -> bytes:
         """Read and verify a small body.
 
-        Handing a read to a thread costs more than reading a local file, so these are batched.
-
         Raises:
             BodyMissingError, BodyCorruptError, BodyStoreFullError: it cannot be read.
         """
-        if self.settings.bodies.url:
-            return await self.in_thread(self.bodies.read, digest)
-        return await self._body_reads.submit(digest)
+        return b"".join(await self.content.verify(digest, 0))
 
     async def apply_delivery_step(
         self,
@@ -422,6 +453,10 @@ class GatewayServices:
 
     def _take_steps(self, requests: Sequence[DeliveryStepRequest]) -> list[Delivery | AxisError]:
         return apply_step_requests(self.engine, self.sealer, requests, now=self.now())
+
+    def _list_reports(self, package_ids: Sequence[UUID]) -> list[Sequence[AttachmentReport]]:
+        found = list_attachment_reports(self.engine, set(package_ids))
+        return [found.get(package_id, ()) for package_id in package_ids]
 
     def _record_awaited(self, notices: Sequence[IntakeNotice]) -> list[AxisError | None]:
         store_carried_bodies(self.bodies, notices)

@@ -232,6 +232,7 @@ class GuardedHttpProtocol(HttpToolsProtocol):
     async def _run_app(self, app: ASGIApp, scope: Scope, receive: Receive, send: Send) -> None:
         """Run the ASGI application and ensure that clients can detect a truncated response."""
         cycle: RequestResponseCycle = send.__self__  # type: ignore[attr-defined]
+        scope["state"]["is_gone"] = lambda: cycle.disconnected
         ends_with_connection = False
 
         async def send_on(message: Message) -> None:

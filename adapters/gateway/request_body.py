@@ -8,12 +8,14 @@ from typing import Final
 
 from starlette.types import Receive, Scope
 
+from adapters.gateway.admission import get_ticket
 from axis.errors import AxisError
 
 #: Small pieces are combined up to this size before they are yielded.
 CHUNK_BYTES: Final = 256 * 1024
 #: After ``patience_s`` a body must keep at least this average rate (bytes/s).
 MIN_BYTES_PER_S: Final = 256
+_PLACE_KEPT_S: Final = 0.05
 
 
 def get_content_length(scope: Scope) -> int | None:
@@ -46,12 +48,17 @@ async def read_body_chunks(
     began, size = clock(), 0
     gathered = bytearray()
     more = True
+    # A slow client must not keep a place, so it is given up unless the body arrives at once.
+    ticket, call_later = get_ticket(scope), asyncio.get_running_loop().call_later
     while more:
+        leaving = call_later(_PLACE_KEPT_S - (clock() - began), ticket.leave)
         try:
             async with asyncio.timeout(patience_s):
                 message = await receive()
         except TimeoutError as error:
             raise AxisError("http.too-slow", limit=int(patience_s)) from error
+        finally:
+            leaving.cancel()
         if message["type"] == "http.disconnect":
             if must_end:
                 raise AxisError("http.cut-off")

@@ -14,6 +14,7 @@ from urllib.parse import unquote
 from starlette.types import ASGIApp, Message, Receive, Scope, Send
 from uvicorn.middleware.proxy_headers import ProxyHeadersMiddleware
 
+from adapters.gateway.admission import AdmissionTicket, create_shares, get_ticket
 from adapters.gateway.identity import is_in_networks, parse_networks
 from adapters.gateway.refusals import (
     as_refusal,
@@ -32,6 +33,10 @@ log = logging.getLogger(__name__)
 DEFAULT_HEADERS: Final = ((b"x-content-type-options", b"nosniff"), (b"cache-control", b"no-store"))
 #: Sent over HTTPS only (RFC 6797 §7.2).
 _HSTS_HEADER: Final = (b"strict-transport-security", b"max-age=31536000")
+#: Health checks, the console and submissions are still served with somewhat more connections.
+_RESERVED_PREFIXES: Final = ("/health", "/ready", "/console")
+_SUBMISSION_SUFFIXES: Final = ("/v1/packages", "/sendEdoc")
+_RESERVE_FACTOR: Final = 1.25
 _IDENTITY_ENCODINGS: Final = (b"", b"identity")
 
 
@@ -58,6 +63,7 @@ class GatewayRouter:
         self._prefix = settings.prefix
         self._run = secrets.token_hex(4)  #: prefix of this process's request ids
         self._numbers = itertools.count(1)
+        self._shares = create_shares(settings)
         self._app: ASGIApp = self._route
         if settings.proxies:
             self._app = ProxyHeadersMiddleware(self._route, trusted_hosts=list(settings.proxies))  # type: ignore[arg-type, assignment]
@@ -76,6 +82,7 @@ class GatewayRouter:
         state["from_proxy"] = bool(self._proxies) and is_in_networks(
             client[0] if client else None, self._proxies
         )
+        ticket = state["ticket"] = AdmissionTicket(self._shares, state.get("is_gone", bool))
         response = _ResponseSender(send, request_id, self._get_api_name(scope["path"]), scope)
         try:
             self._check_request_limits(scope)
@@ -83,7 +90,9 @@ class GatewayRouter:
         except asyncio.CancelledError:
             raise
         except Exception as error:
-            if isinstance(error, AxisError) and error.fault is FaultCategory.OUTAGE:
+            if isinstance(error, AxisError) and error.code == "http.too-many":
+                pass  # a metric counts these, because logging them would add to the load
+            elif isinstance(error, AxisError) and error.fault is FaultCategory.OUTAGE:
                 # Hosts and files are logged for the operator but not sent to the caller.
                 log.warning(
                     "service unavailable; asked the client to retry later",
@@ -95,6 +104,8 @@ class GatewayRouter:
             if response.started:
                 raise  # the server closes the connection, so the truncation is visible
             await send_problem_response(scope, response.send, as_refusal(error))
+        finally:
+            ticket.end()
 
     def _remove_prefix(self, path: str) -> str:
         """Remove the public URL prefix from a path unless a proxy has already removed it."""
@@ -111,7 +122,9 @@ class GatewayRouter:
 
     def _check_request_limits(self, scope: Scope) -> None:
         settings = self._settings
-        if self._connections() > settings.connections:
+        path = scope["path"]
+        has_reserve = path.startswith(_RESERVED_PREFIXES) or path.endswith(_SUBMISSION_SUFFIXES)
+        if self._connections() > settings.connections * (_RESERVE_FACTOR if has_reserve else 1):
             raise AxisError("http.too-many", retry_after_s=5)
         if scope["state"].get("head_size", 0) > settings.head_bytes:
             raise AxisError("http.head-too-long", limit=settings.head_bytes)
@@ -145,6 +158,7 @@ class _ResponseSender:
         """Forward an ASGI message."""
         if message["type"] == "http.response.start":
             self.started = True
+            get_ticket(self._scope).leave()  # the rest depends on the client's speed
             increment_counter(
                 "axis_http_requests", door=self._api, status=f"{message['status'] // 100}xx"
             )

@@ -23,7 +23,7 @@ from adapters.gateway.router import GatewayRouter
 from axis.errors import AxisError
 from axis.settings import GatewaySettings, Settings
 from axis.workers.memory import keep_freed_buffers
-from axis.workers.process import run_until_signal
+from axis.workers.process import raise_open_file_limit, run_until_signal
 
 log = logging.getLogger(__name__)
 
@@ -53,6 +53,7 @@ def run_gateway(
     """
     sys.setswitchinterval(THREAD_SWITCH_INTERVAL_S)
     keep_freed_buffers()
+    raise_open_file_limit()
     installation = open_gateway_services(settings)
 
     async def serve(stop: asyncio.Event) -> None:

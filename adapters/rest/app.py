@@ -14,6 +14,7 @@ import msgspec
 from starlette.routing import Route, Router, compile_path
 from starlette.types import ASGIApp, Receive, Scope, Send
 
+from adapters.gateway.admission import WorkKind, get_ticket
 from adapters.gateway.identity import authenticate_request, get_client_address
 from adapters.gateway.installation import GatewayServices
 from adapters.gateway.limits import GatewayRateLimiter
@@ -38,6 +39,7 @@ from adapters.rest.request import RestRequest
 from adapters.rest.response import ApiResponse, make_json_response
 from adapters.rest.sending import RestSubmissionHandler
 from axis.errors import AxisError
+from axis.trust.access.values import AccessScope
 
 #: Path of the OpenAPI description.
 OPENAPI_PATH: Final = "/openapi.json"
@@ -176,12 +178,23 @@ class _PathEndpoint:
             path=scope["path_params"],
             _caller=caller,
         )
+        if operation.handler is not receiving.list_mailbox:  # which may not need a place at all
+            await get_ticket(scope).enter(_classify_request(operation, request))
         response = await operation.handler(request)
         await response.send(
             send,
             patience_s=self._installation.settings.gateway.body_s,
             with_body=method != "HEAD",
         )
+
+
+def _classify_request(operation: ApiOperation, call: RestRequest) -> WorkKind:
+    if operation.scope is AccessScope.SEND and operation.method != "GET":
+        return WorkKind.SUBMISSION
+    if "delivery_id" in call.path:
+        delivery_id = call.get_path_uuid("delivery_id")
+        return call.installation.classify_request(call.caller.system_id, delivery_id)
+    return WorkKind.OTHER
 
 
 def _group_by_path(table: Iterable[ApiOperation]) -> list[tuple[str, dict[str, ApiOperation]]]:

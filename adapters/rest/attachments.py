@@ -11,7 +11,6 @@ from adapters.rest.request import RestRequest
 from adapters.rest.response import ApiResponse, make_json_response
 from adapters.rest.schemas import ApiSchema
 from adapters.rest.sending import load_own_package
-from axis.services.attachments.inspection.reports import list_attachment_reports
 from axis.trust.access.values import AccessScope
 from axis.trust.attachments import AttachmentReport
 
@@ -36,9 +35,8 @@ async def list_received_attachments(call: RestRequest) -> ApiResponse:
 
 
 async def _list_reports(call: RestRequest, package_id: UUID) -> ApiResponse:
-    installation = call.installation
-    found = await installation.in_thread(list_attachment_reports, installation.engine, [package_id])
-    return make_json_response(AttachmentReports(items=list(found.get(package_id, ()))))
+    found = await call.installation.attachment_reports.submit(package_id)
+    return make_json_response(AttachmentReports(items=list(found)))
 
 
 _DESCRIPTION: Final = (

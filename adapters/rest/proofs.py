@@ -25,8 +25,8 @@ from axis.services.ledger.checkpoints import (
 )
 from axis.services.ledger.receipts import (
     ReceiptsRequest,
+    RecipientReceiptsRequest,
     get_entry_receipt,
-    list_recipient_receipts,
 )
 from axis.services.ledger.signing import get_tile_folder, load_log_signer
 from axis.services.search.trace.history import load_package_history
@@ -89,10 +89,8 @@ async def list_delivery_receipts(call: RestRequest) -> ApiResponse:
     """
     skip, limit = _parse_page_parameters(call)
     delivery = (await load_own_delivery(call)).delivery
-    installation = call.installation
-    page = await installation.in_thread(
-        list_recipient_receipts, installation.receipts, delivery, skip=skip, limit=limit
-    )
+    request = RecipientReceiptsRequest(delivery, skip, limit)
+    page = await call.installation.recipient_receipts.submit(request)
     return make_json_response(to_api_receipts(page))
 
 

@@ -4,11 +4,13 @@ from __future__ import annotations
 
 import asyncio
 import hashlib
-from collections.abc import Mapping, Sequence
+from collections.abc import Awaitable, Callable, Mapping, Sequence
 from datetime import datetime, timedelta
+from functools import partial
 from typing import Final
 from uuid import UUID
 
+from adapters.gateway.admission import WorkKind, get_ticket
 from adapters.gateway.installation import CachedBodyInfo
 from adapters.rest.cursor import decode_mailbox_cursor, encode_mailbox_cursor
 from adapters.rest.operation import (
@@ -42,12 +44,14 @@ from adapters.rest.sending_table import BODY_RESPONSES
 from axis.delivery.lanes import PriorityLane
 from axis.delivery.reach import CONNECTION_CHECK, derive_connection_check_id, is_connection_check_id
 from axis.delivery.states import DeliveryEvent, DeliveryState
+from axis.delivery.values import Delivery as StoredDelivery
 from axis.delivery.values import DeliveryWithBody, ListedDelivery
 from axis.directory.records import get_code_at
 from axis.directory.values import to_micros
 from axis.errors import AxisError
 from axis.services.deliveries import BodyMissingError
-from axis.services.deliveries.mailbox import get_delivery, list_pending_page
+from axis.services.deliveries.mailbox import list_pending_page
+from axis.services.deliveries.mailbox_batch import DeliveryBodyRequest
 from axis.trust.access.values import AccessScope
 
 #: Maximum number of deliveries confirmed by one request.
@@ -64,21 +68,27 @@ async def list_mailbox(call: RestRequest) -> ApiResponse:
     limit = call.get_query_int("limit", 100, least=1, most=500)
     wait_s = call.get_wait_s(gateway.poll_s)
     office = call.get_query_text("office")
-    office_id = await installation.in_thread(_resolve_office_id, call, office) if office else None
     since, seen = _read_mailbox_cursor(call, timedelta(seconds=gateway.again_s))
-    clock = asyncio.get_running_loop().time
-    until = clock() + wait_s
+    system_id, arrivals = call.caller.system_id, installation.arrivals
     answers_checks = CONNECTION_CHECK in (call.get_query_text("takes") or "").split(",")
-    installation.calls.record_mailbox_poll(call.caller.system_id, answers_checks=answers_checks)
-    found = await _list_pending(call, seen, office_id, limit)
-    if not found and answers_checks and (check := _build_connection_check(call)) is not None:
+    installation.calls.record_mailbox_poll(system_id, answers_checks=answers_checks)
+    has_check = answers_checks and installation.connection_checks.is_due(system_id, call.now)
+    list_pending = partial(_list_pending, call, seen, office, limit)
+    # In a crowd, the watcher checks the mailboxes that are probably empty with one query. In a busy
+    # gateway, a long poll waits its turn, because refusing it would only bring it back.
+    is_idle = arrivals.is_crowded and system_id in arrivals.idle_systems and not has_check
+    may_wait = wait_s > 0 and (is_idle or get_ticket(call.scope).is_busy(WorkKind.OTHER))
+    found = [] if may_wait and not office else await list_pending(WorkKind.OTHER)
+    has_check &= not (found or may_wait)
+    if has_check and (check := _build_connection_check(call)) is not None:
         return make_json_response(
             Mailbox(items=[check], cursor=encode_mailbox_cursor(since, seen), more=False)
         )
-    while not found and clock() < until:
-        if not await _wait_for_delivery(call, until - clock()):
-            break
-        found = await _list_pending(call, seen, office_id, limit)
+    if not found:
+        arrivals.idle_systems.add(system_id)
+        found = await _wait_for_deliveries(call, list_pending, wait_s) if wait_s > 0 else []
+    if found:
+        arrivals.idle_systems.discard(system_id)
     shown = found[:limit]
     installation.cache_bodies(call.caller.system_id, shown)
     offices = await _list_receiving_codes(call, shown) if shown else []
@@ -173,12 +183,9 @@ async def load_own_delivery(call: RestRequest) -> DeliveryWithBody:
     Raises:
         DeliveryUnknownError: there is none, or it belongs to another system.
     """
-    return await call.installation.in_thread(
-        get_delivery,
-        call.installation.engine,
-        delivery_id=call.get_path_uuid("delivery_id"),
-        system_id=call.caller.system_id,
-    )
+    delivery_id, system_id = call.get_path_uuid("delivery_id"), call.caller.system_id
+    request = DeliveryBodyRequest(delivery_id=delivery_id, system_id=system_id)
+    return await call.installation.own_deliveries.submit(request)
 
 
 async def _confirm_one(call: RestRequest, delivery_id: UUID) -> Stepped:
@@ -248,11 +255,15 @@ def _read_mailbox_cursor(
 
 
 async def _list_pending(
-    call: RestRequest, seen: LanePositions, office_id: str | None, limit: int
+    call: RestRequest, seen: LanePositions, office: str | None, limit: int, kind: WorkKind
 ) -> list[ListedDelivery]:
     installation, system_id = call.installation, call.caller.system_id
-    if not seen and office_id is None:
-        return await installation.list_pending_deliveries(system_id, limit=limit + 1)
+    await get_ticket(call.scope).enter(kind)
+    if not office:
+        found = await installation.list_pending_deliveries(system_id, limit=limit + 1)
+        if not seen or len(found) <= limit:
+            return [each for each in found if _is_after(each.delivery, seen)]
+    office_id = await installation.in_thread(_resolve_office_id, call, office) if office else None
     return await installation.in_thread(
         list_pending_page,
         installation.engine,
@@ -263,18 +274,39 @@ async def _list_pending(
     )
 
 
-async def _wait_for_delivery(call: RestRequest, timeout_s: float) -> bool:
-    """Wait for a new delivery, and return False on timeout or if the caller disconnects."""
-    arrival = asyncio.ensure_future(
-        call.installation.arrivals.wait(call.caller.system_id, timeout_s=timeout_s)
-    )
+def _is_after(delivery: StoredDelivery, seen: LanePositions) -> bool:
+    return delivery.lane not in seen or (delivery.routed_at, delivery.id) > seen[delivery.lane]
+
+
+async def _wait_for_deliveries(
+    call: RestRequest,
+    list_pending: Callable[[WorkKind], Awaitable[list[ListedDelivery]]],
+    timeout_s: float,
+) -> list[ListedDelivery]:
+    """Wait for new deliveries, until the timeout, a shutdown or the caller's departure."""
+    ticket, arrivals = get_ticket(call.scope), call.installation.arrivals
+    clock = asyncio.get_running_loop().time
+    until, found = clock() + timeout_s, list[ListedDelivery]()
     disconnected = asyncio.ensure_future(_wait_for_disconnect(call))
-    try:
-        await asyncio.wait((arrival, disconnected), return_when=asyncio.FIRST_COMPLETED)
-        return arrival.done() and arrival.result()
-    finally:
-        arrival.cancel()
-        disconnected.cancel()
+    with arrivals.watch(call.caller.system_id) as watch:
+        disconnected.add_done_callback(lambda _: watch.changed.set())
+        try:
+            while not (found or arrivals.is_closed):
+                ticket.leave()
+                async with asyncio.timeout(until - clock()):
+                    await watch.changed.wait()
+                    kind = WorkKind.URGENT if watch.is_urgent else WorkKind.OTHER
+                    if arrivals.is_closed or disconnected.done():
+                        break
+                    await ticket.wait_until_spare(kind)
+                watch.changed.clear()
+                found = await list_pending(kind)
+        except TimeoutError:
+            if watch.changed.is_set():  # its turn has not come, and its next poll must not wait
+                arrivals.idle_systems.discard(call.caller.system_id)
+        finally:
+            disconnected.cancel()
+    return found
 
 
 async def _wait_for_disconnect(call: RestRequest) -> None:

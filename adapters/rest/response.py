@@ -15,14 +15,13 @@ from typing import Final
 import msgspec
 from starlette.types import Send
 
+from adapters.gateway.admission import get_ticket
+from adapters.gateway.content import MAX_BUFFERED_BYTES
 from adapters.rest.request import RestRequest
 from axis.errors import AxisError
 
 _RANGE_PATTERN: Final = re.compile(r"bytes=([0-9]{0,18})-([0-9]{0,18})", re.ASCII)
 _encoder = msgspec.json.Encoder()
-
-#: Bodies up to this size (bytes) are read and verified in memory as one piece.
-MAX_BUFFERED_BYTES: Final = 256 * 1024
 
 
 @dataclass(slots=True, kw_only=True)
@@ -118,8 +117,7 @@ async def make_body_response(
 ) -> ApiResponse:
     """Build a response that streams stored content or the requested byte range of it.
 
-    The bytes are first read through and compared with their digest, so that damaged ones are not
-    sent.
+    The bytes are first compared with their digest, so that damaged ones are not sent.
 
     Raises:
         BodyMissingError, BodyCorruptError: the stored bytes are missing or damaged.
@@ -145,13 +143,10 @@ async def make_body_response(
     if size <= MAX_BUFFERED_BYTES:
         body = await installation.read_body(digest)
         return ApiResponse(status=status, body=body[first:end], headers=fields)
-    await installation.in_thread(installation.bodies.check, digest)
-    return ApiResponse(
-        status=status,
-        body=_stream_range(call, digest, first, end - first),
-        length=end - first,
-        headers=fields,
-    )
+    get_ticket(call.scope).start_download()
+    await installation.content.verify(digest, size)
+    pieces = installation.content.stream(digest, first, end)
+    return ApiResponse(status=status, body=pieces, length=end - first, headers=fields)
 
 
 def format_etag(digest: bytes) -> str:
@@ -162,16 +157,3 @@ def format_etag(digest: bytes) -> str:
 def format_digest_header(digest: bytes) -> str:
     """Format a SHA-256 digest as an RFC 9530 header value."""
     return f"sha-256=:{base64.b64encode(digest).decode()}:"
-
-
-async def _stream_range(
-    call: RestRequest, digest: bytes, first: int, left: int
-) -> AsyncIterator[bytes]:
-    installation = call.installation
-    source = installation.bodies.stream(digest, start=first, verify=False)  # it was just checked
-    while left > 0:
-        piece = await installation.in_thread(next, source, b"")
-        if not piece:
-            return  # the server notices missing bytes and closes the connection
-        yield piece[:left]
-        left -= len(piece)

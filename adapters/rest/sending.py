@@ -10,6 +10,7 @@ from uuid import UUID
 
 import msgspec
 
+from adapters.gateway.admission import get_ticket
 from adapters.gateway.refusals import encode_problem, iter_refusal_headers, refusal_to_dict
 from adapters.rest.cursor import decode_list_cursor, encode_list_cursor
 from adapters.rest.headers import (
@@ -113,6 +114,7 @@ class RestSubmissionHandler:
                 will_wait=wait_s > 0,
             )
         # 3. Return the verdict if it is ready in time, otherwise the URL to poll.
+        get_ticket(call.scope).leave()
         clock = asyncio.get_running_loop().time
         until = clock() + wait_s
         verdict = await installation.wait_for_verdict(submitted, timeout_s=wait_s)
@@ -137,6 +139,7 @@ async def get_package(call: RestRequest) -> ApiResponse:
             awaited = await installation.in_thread(_find_pending_package, call, package_id)
             wait_s = call.get_wait_s(installation.settings.gateway.wait_s)
             if wait_s > 0:
+                get_ticket(call.scope).leave()
                 verdict = await installation.verdicts.wait(expected, timeout_s=wait_s)
             if verdict is None:
                 return _make_pending_response(

@@ -8,6 +8,7 @@ from typing import Final
 
 from starlette.types import ASGIApp, Receive, Scope, Send
 
+from adapters.gateway.admission import WorkKind, get_ticket
 from adapters.gateway.installation import GatewayServices
 from adapters.gateway.limits import GatewayRateLimiter
 from adapters.gateway.refusals import as_refusal, get_http_status, iter_refusal_headers
@@ -95,6 +96,7 @@ class VxpApp:
             )
         if name not in ("sendEdoc", "registerAgency"):
             await request.read_body(limit=_MAX_IGNORED_BODY_BYTES)
+        await get_ticket(scope).enter(WorkKind.SUBMISSION if name == "sendEdoc" else WorkKind.OTHER)
         return await operation(request)
 
     def _make_error_response(self, name: str, error: Exception) -> ApiResponse:
@@ -107,6 +109,8 @@ class VxpApp:
             if name == "sendEdoc"
             else make_failure_response(for_client)
         )
+        if refusal.code == "http.too-many":
+            response.headers["retry-after"] = str(refusal.facts["retry_after_s"])
         if name == "downloadEdoc" or refusal.code in ("http.not-found", "http.method"):
             # Unless the status is an error, the client writes the response into the file.
             more = {

@@ -104,7 +104,7 @@ class AxisVxpBackend:
         """
         callers, now = self._installation.callers, self.now()
         if not callers.is_fresh:
-            await self.in_thread(callers.refresh)
+            await self._installation.refresh_credentials()
         address, claimed = get_client_address(scope), ""
 
         def secrets_of(system_id: str) -> Sequence[tuple[str, bytes]]:

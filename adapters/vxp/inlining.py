@@ -11,6 +11,7 @@ from dataclasses import dataclass
 from itertools import islice
 from typing import TYPE_CHECKING, Final
 
+from adapters.gateway.admission import get_ticket
 from adapters.rest.request import RestRequest
 from adapters.rest.response import ApiResponse, parse_range_header
 from adapters.vxp.errors import AttachmentsTooLargeError
@@ -69,6 +70,9 @@ async def make_inlined_response(
         BodyMissingError, BodyCorruptError: the store is damaged.
     """
     installation = call.installation
+    get_ticket(call.scope).start_download()
+    for part in parts:
+        await installation.content.verify(part.digest, part.size_bytes)
     segments = await installation.in_thread(
         _build_segments, installation.bodies, digest, size_bytes, parts
     )
@@ -94,8 +98,6 @@ def _build_segments(
 ) -> list[_FileSegment]:
     # Do not send damaged bytes: reading the envelope here also verifies its digest.
     seam = find_insertion_point(bodies.stream(digest))
-    for part in parts:
-        bodies.check(part.digest)
     segments = [
         _make_stored_segment(bodies, digest, 0, seam.start),
         _make_literal_segment(seam.before),

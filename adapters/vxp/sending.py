@@ -8,6 +8,7 @@ from datetime import UTC, datetime, timedelta
 from typing import Any, Final
 from uuid import UUID
 
+from adapters.gateway.admission import get_ticket
 from adapters.rest.response import ApiResponse
 from adapters.vxp.backend import RecipientState, VxpSentPackage
 from adapters.vxp.codes import to_vxp_error
@@ -99,6 +100,7 @@ class VxpSubmissionHandler:
                     yield sure
             if rest := file.finish():
                 yield rest
+            get_ticket(request.scope).leave()  # the relay has the rest of the work
 
         # 2. Store the bytes, and return the verdict if it is ready in time; otherwise the sender
         #    finds it in getSentEdocList.

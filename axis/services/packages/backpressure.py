@@ -25,6 +25,7 @@ CHECK_CACHE_S: Final = 1.0
 
 #: Timeout for a query to RabbitMQ, which does not respond on a connection that it has blocked.
 QUEUE_QUERY_TIMEOUT_S: Final = 2.0
+_TIMEOUT_STEPS: Final = 20
 
 
 class IntakeBackpressure:
@@ -68,10 +69,11 @@ class IntakeBackpressure:
             IntakeBusyError: the axis is overloaded; the fact ``retry_after_s`` gives the retry
                 delay.
         """
-        async with self._lock:
-            now = self._elapsed()
-            if self._checked_at is None or now - self._checked_at >= CHECK_CACHE_S:
-                self._reason, self._checked_at = await self._find_stop_reason(), now
+        if self._checked_at is None or not self._lock.locked():  # else the last result serves
+            async with self._lock:
+                now = self._elapsed()
+                if self._checked_at is None or now - self._checked_at >= CHECK_CACHE_S:
+                    self._reason, self._checked_at = await self._find_stop_reason(), now
         if self._reason is not None:
             raise IntakeBusyError(reason=self._reason, retry_after_s=self._settings.retry_after_s)
 
@@ -104,8 +106,12 @@ class IntakeBackpressure:
             self._counting = asyncio.create_task(self._fetch_queue_length())
             # Retrieve the task's error, because nothing else does if the connection closes.
             self._counting.add_done_callback(lambda task: task.cancelled() or task.exception())
-        finished, _ = await asyncio.wait({self._counting}, timeout=QUEUE_QUERY_TIMEOUT_S)
-        if not finished:
+        # Wait in steps, so that a delay in this process does not count as RabbitMQ's.
+        step_s = QUEUE_QUERY_TIMEOUT_S / _TIMEOUT_STEPS
+        for _ in range(_TIMEOUT_STEPS):
+            if (await asyncio.wait({self._counting}, timeout=step_s))[0]:
+                break
+        if not self._counting.done():
             return None
         counting, self._counting = self._counting, None
         return counting.result()

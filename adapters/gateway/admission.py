@@ -1,0 +1,203 @@
+"""Admit only as much work as the gateway can finish, and refuse the rest at once.
+
+Each kind of request has its own share of places, so that no kind can crowd out another. A request
+has a place only while the gateway works on it, and not while it waits for its client or an event.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import math
+from collections import deque
+from collections.abc import Callable
+from enum import StrEnum
+from typing import Final
+
+from starlette.types import Scope
+
+from axis.errors import AxisError
+from axis.metrics import increment_counter
+from axis.settings import GatewaySettings
+
+#: A share queues this many requests for each of its places, for at most ``MAX_QUEUED_S``.
+QUEUED_PER_PLACE: Final = 8
+MAX_QUEUED_S: Final = 5.0
+#: A share wakes this many long polls in each tick, unless requests are queued or the tick is late.
+WAKES_PER_TICK: Final = 12
+_WAKE_TICK_S: Final = 0.03
+_MAX_TICK_DELAY_S: Final = 0.05
+#: It wakes at least one in this time (s), however busy it is.
+_MAX_WAKE_PAUSE_S: Final = 0.2
+_MAX_RETRY_AFTER_S: Final = 30
+#: Refused clients are told to come back at about this rate per second, which costs little.
+_RETURNS_PER_S: Final = 100
+
+
+class WorkKind(StrEnum):
+    """A kind of request with its own share of the gateway."""
+
+    SUBMISSION = "submission"
+    URGENT = "urgent"  #: requests about deliveries in the express lane
+    CONSOLE = "console"
+    OTHER = "other"
+
+
+class WorkShare:
+    """The places and the queue for one kind of request."""
+
+    def __init__(self, kind: WorkKind, places: int, downloads: int) -> None:
+        self.kind, self.free, self.free_downloads = kind, places, downloads
+        self._max_queued = places * QUEUED_PER_PLACE
+        self._queue: deque[asyncio.Future[bool]] = deque()
+        self._sleepers: dict[asyncio.Future[None], None] = {}
+        self._waker: asyncio.Task[None] | None = None
+        self._refused_until = 0.0  #: when the clients that were refused so far will be back
+
+    async def take_place(self) -> None:
+        """Wait for a place.
+
+        Raises:
+            AxisError: ``http.too-many``: the queue is full, or it has not moved in time.
+        """
+        if self.free:
+            self.free -= 1
+            return
+        if len(self._queue) >= self._max_queued:
+            raise self.build_refusal()
+        loop = asyncio.get_running_loop()
+        self._queue.append(turn := loop.create_future())
+        timer = loop.call_later(MAX_QUEUED_S, lambda: turn.done() or turn.set_result(False))
+        try:
+            if not await turn:
+                raise self.build_refusal()
+        except BaseException:
+            if turn.done() and not turn.cancelled() and turn.result():
+                self.return_place()
+            elif turn in self._queue:
+                self._queue.remove(turn)
+            raise
+        finally:
+            timer.cancel()
+
+    def return_place(self) -> None:
+        """Pass a place on to the request that has waited longest."""
+        while self._queue:
+            if not (turn := self._queue.popleft()).done():
+                turn.set_result(True)
+                return
+        self.free += 1
+
+    async def wait_until_spare(self) -> None:
+        """Wait until there is capacity for the requests that follow a long poll.
+
+        The latest caller goes first, so that a letter need not wait for a circular. The others lose
+        nothing, because their long polls end in time and are repeated.
+        """
+        if self._waker is None or self._waker.done():
+            self._waker = asyncio.create_task(self._wake_sleepers())
+        turn = asyncio.get_running_loop().create_future()
+        self._sleepers[turn] = None
+        try:
+            await turn
+        finally:
+            self._sleepers.pop(turn, None)
+
+    @property
+    def is_busy(self) -> bool:
+        """Whether requests or long polls are waiting for their turn."""
+        return bool(self._queue or self._sleepers)
+
+    async def _wake_sleepers(self) -> None:
+        clock, is_late = asyncio.get_running_loop().time, False
+        woken_at = clock()
+        while self._sleepers:
+            is_due = clock() - woken_at > _MAX_WAKE_PAUSE_S
+            allowed = int(is_due) if self._queue or is_late else WAKES_PER_TICK
+            for _ in range(min(allowed, len(self._sleepers))):
+                if not (turn := self._sleepers.popitem()[0]).done():
+                    turn.set_result(None)
+                woken_at = clock()
+            late_at = clock() + _WAKE_TICK_S + _MAX_TICK_DELAY_S
+            await asyncio.sleep(_WAKE_TICK_S)
+            is_late = clock() > late_at
+
+    def build_refusal(self) -> AxisError:
+        """Return the error for excess work. The more clients get it, the longer they must wait."""
+        now = asyncio.get_running_loop().time()
+        backlog_s = min(max(0.0, self._refused_until - now), _MAX_RETRY_AFTER_S - 1)
+        self._refused_until = now + backlog_s + 1 / _RETURNS_PER_S
+        increment_counter("axis_http_turned_away", kind=self.kind.value)
+        return AxisError("http.too-many", retry_after_s=1 + math.floor(backlog_s))
+
+
+def create_shares(settings: GatewaySettings) -> dict[WorkKind, WorkShare]:
+    """Divide a gateway's places among the kinds of requests."""
+    divisors = {WorkKind.OTHER: 1, WorkKind.SUBMISSION: 1, WorkKind.URGENT: 2, WorkKind.CONSOLE: 4}
+    return {
+        kind: WorkShare(kind, max(1, settings.working // part), max(1, settings.downloads // part))
+        for kind, part in divisors.items()
+    }
+
+
+class AdmissionTicket:
+    """The place and the download that one request holds. The router ends it."""
+
+    def __init__(self, shares: dict[WorkKind, WorkShare], is_gone: Callable[[], bool]) -> None:
+        self._shares, self._is_gone = shares, is_gone
+        self._kind = WorkKind.OTHER
+        self._place: WorkShare | None = None
+        self._download: WorkShare | None = None
+
+    async def enter(self, kind: WorkKind) -> None:
+        """Wait for a place in a share.
+
+        Raises:
+            AxisError: ``http.too-many``: the gateway is overloaded.
+            AxisError: ``http.cut-off``: the client has gone meanwhile, so there is nothing to do.
+        """
+        self.leave()
+        if share := self._shares.get(kind):
+            await share.take_place()
+            self._kind, self._place = kind, share
+        if self._is_gone():
+            raise AxisError("http.cut-off")
+
+    async def wait_until_spare(self, kind: WorkKind) -> None:
+        """Wait for the turn of a long poll that has a delivery."""
+        if share := self._shares.get(kind):
+            await share.wait_until_spare()
+
+    def is_busy(self, kind: WorkKind) -> bool:
+        """Return whether a share has more work than it can start now."""
+        return kind in self._shares and self._shares[kind].is_busy
+
+    def leave(self) -> None:
+        """Give up the place, if the request has one."""
+        if self._place is not None:
+            self._place.return_place()
+            self._place = None
+
+    def start_download(self) -> None:
+        """Reserve the buffers for a streamed response until the request ends.
+
+        Raises:
+            AxisError: ``http.too-many``: too many downloads are in progress.
+        """
+        if self._download is None and (share := self._shares.get(self._kind)):
+            if not share.free_downloads:
+                raise share.build_refusal()
+            share.free_downloads -= 1
+            self._download = share
+
+    def end(self) -> None:
+        """Give up everything that the request holds."""
+        self.leave()
+        if self._download is not None:
+            self._download.free_downloads += 1
+            self._download = None
+
+
+def get_ticket(scope: Scope) -> AdmissionTicket:
+    """Return a request's ticket. Without the router, it has no limits."""
+    ticket: AdmissionTicket | None = scope.get("state", {}).get("ticket")
+    return ticket or AdmissionTicket({}, lambda: False)

@@ -1,0 +1,89 @@
+"""An overloaded gateway finishes the work that it has admitted, and refuses the rest at once."""
+
+from __future__ import annotations
+
+import asyncio
+import random
+
+import pytest
+
+from adapters.gateway.admission import (
+    QUEUED_PER_PLACE,
+    AdmissionTicket,
+    WorkKind,
+    create_shares,
+)
+from axis.errors import AxisError
+from axis.settings import GatewaySettings
+from tests.support.documents import G22, H14, document, package
+from tests.support.gateway import EDXML, gateway_of
+
+
+@pytest.mark.parametrize("seed", range(20))
+async def test_places_are_never_exceeded_or_lost(seed):
+    chance, shares = random.Random(seed), create_shares(GatewaySettings(working=3, downloads=2))
+    share, working, outcomes = shares[WorkKind.OTHER], set(), set()
+
+    async def serve(number):
+        ticket = AdmissionTicket(shares, lambda: number % 7 == 0)
+        try:
+            await ticket.enter(WorkKind.OTHER)
+            working.add(number)
+            assert len(working) <= 3
+            assert number % 7
+            if number % 3 == 0:
+                ticket.start_download()
+            for _ in range(chance.randrange(12)):
+                await asyncio.sleep(0)
+            outcomes.add("served")
+        except AxisError as error:
+            outcomes.add(error.code)
+        finally:
+            working.discard(number)
+            ticket.end()
+
+    tasks = []
+    for number in range(400):
+        tasks.append(asyncio.create_task(serve(number)))
+        if chance.random() < 0.2:
+            await asyncio.sleep(0)
+            chance.choice(tasks[-30:]).cancel()
+    results = await asyncio.gather(*tasks, return_exceptions=True)
+    assert not [result for result in results if isinstance(result, Exception)]
+    assert outcomes == {"served", "http.too-many", "http.cut-off"}
+    assert (share.free, share.free_downloads) == (3, 2)
+
+
+async def test_a_full_share_delays_neither_submissions_nor_urgent_deliveries(axis_on_postgresql):
+    axis, release = axis_on_postgresql, asyncio.Event()
+    async with axis.running(), gateway_of(axis, working=1) as gateway:
+        sender, receiver = gateway.of("vpcp"), gateway.of("khac")
+        for number, priority in enumerate((0, 3), 1):
+            signed = axis.sign(G22, package(document(number, to=(H14,), priority=priority)))
+            await sender.post("/v1/packages", content=signed, headers=EDXML)
+        urgent, normal = (
+            f"/v1/deliveries/{item['delivery_id']}"
+            for item in (await receiver.get("/v1/mailbox")).json()["items"]
+        )
+        reports = gateway.installation.attachment_reports
+        submit = reports.submit
+
+        async def submit_slowly(package_id):
+            await release.wait()
+            return await submit(package_id)
+
+        reports.submit = submit_slowly
+        flood = [
+            asyncio.create_task(receiver.get(f"{normal}/attachments"))
+            for _ in range(QUEUED_PER_PLACE + 2)
+        ]
+        refused = await next(asyncio.as_completed(flood))
+        assert refused.json()["code"] == "http.too-many"
+        assert int(refused.headers["retry-after"]) >= 1
+        assert (await receiver.get(f"{urgent}/body")).is_success
+        assert (await receiver.post(f"{urgent}/confirm")).is_success
+        assert (await sender.post("/v1/packages", content=signed, headers=EDXML)).is_success
+        assert (await gateway.of(None).get("/health")).is_success
+        release.set()
+        assert any(response.is_success for response in await asyncio.gather(*flood))
+        assert (await receiver.get(f"{normal}/attachments")).is_success
