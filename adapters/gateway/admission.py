@@ -66,7 +66,9 @@ class WorkShare:
             raise self.build_refusal()
         loop = asyncio.get_running_loop()
         self._queue.append(turn := loop.create_future())
-        timer = loop.call_later(MAX_QUEUED_S, lambda: turn.done() or turn.set_result(False))
+        timer = loop.call_later(
+            MAX_QUEUED_S, lambda: None if turn.done() else turn.set_result(False)
+        )
         try:
             if not await turn:
                 raise self.build_refusal()

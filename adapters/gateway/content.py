@@ -8,11 +8,13 @@ import time
 from collections import OrderedDict
 from collections.abc import AsyncIterator, Awaitable, Callable, Sequence
 from contextlib import suppress
-from typing import Any, Final, NamedTuple
+from typing import TYPE_CHECKING, Any, Final, NamedTuple
 
 from adapters.gateway.batching import BatchExecutor
 from axis.errors import AxisError
-from axis.store.bodies import BodyStore
+
+if TYPE_CHECKING:
+    from axis.store.bodies import BodyStore
 
 #: Bodies up to this size (bytes) are sent as one piece.
 MAX_BUFFERED_BYTES: Final = 256 * 1024
