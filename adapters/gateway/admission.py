@@ -9,7 +9,8 @@ from __future__ import annotations
 import asyncio
 import math
 from collections import deque
-from collections.abc import Callable
+from collections.abc import AsyncIterator, Callable
+from contextlib import nullcontext
 from enum import StrEnum
 from typing import Final
 
@@ -28,6 +29,10 @@ _WAKE_TICK_S: Final = 0.03
 _MAX_TICK_DELAY_S: Final = 0.05
 #: It wakes at least one in this time (s), however busy it is.
 _MAX_WAKE_PAUSE_S: Final = 0.2
+#: It also wakes one for this many finished requests, about twice as many as a delivery needs.
+REQUESTS_PER_WAKE: Final = 10
+#: Streamed responses of one share use at most this many of the gateway's threads.
+_STREAMING_THREADS: Final = 3
 _MAX_RETRY_AFTER_S: Final = 30
 #: Refused clients are told to come back at about this rate per second, which costs little.
 _RETURNS_PER_S: Final = 100
@@ -51,6 +56,8 @@ class WorkShare:
         self._queue: deque[asyncio.Future[bool]] = deque()
         self._sleepers: dict[asyncio.Future[None], None] = {}
         self._waker: asyncio.Task[None] | None = None
+        self._finished = 0
+        self.streaming = asyncio.Semaphore(_STREAMING_THREADS)
         self._refused_until = 0.0  #: when the clients that were refused so far will be back
 
     async def take_place(self) -> None:
@@ -83,6 +90,9 @@ class WorkShare:
 
     def return_place(self) -> None:
         """Pass a place on to the request that has waited longest."""
+        self._finished += 1
+        if self._finished % REQUESTS_PER_WAKE == 0:
+            self._wake(1)
         while self._queue:
             if not (turn := self._queue.popleft()).done():
                 turn.set_result(True)
@@ -115,13 +125,16 @@ class WorkShare:
         while self._sleepers:
             is_due = clock() - woken_at > _MAX_WAKE_PAUSE_S
             allowed = int(is_due) if self._queue or is_late else WAKES_PER_TICK
-            for _ in range(min(allowed, len(self._sleepers))):
-                if not (turn := self._sleepers.popitem()[0]).done():
-                    turn.set_result(None)
-                woken_at = clock()
+            self._wake(allowed)
+            woken_at = clock() if allowed else woken_at
             late_at = clock() + _WAKE_TICK_S + _MAX_TICK_DELAY_S
             await asyncio.sleep(_WAKE_TICK_S)
-            is_late = clock() > late_at
+            is_late = clock() > late_at and self.kind is not WorkKind.URGENT
+
+    def _wake(self, count: int) -> None:
+        for _ in range(min(count, len(self._sleepers))):
+            if not (turn := self._sleepers.popitem()[0]).done():
+                turn.set_result(None)
 
     def build_refusal(self) -> AxisError:
         """Return the error for excess work. The more clients get it, the longer they must wait."""
@@ -190,6 +203,16 @@ class AdmissionTicket:
                 raise share.build_refusal()
             share.free_downloads -= 1
             self._download = share
+
+    async def pace(self, pieces: AsyncIterator[bytes]) -> AsyncIterator[bytes]:
+        """Produce a streamed response in turns with the others, while its client is there."""
+        share = self._shares.get(self._kind)
+        while not self._is_gone():
+            async with share.streaming if share else nullcontext():
+                piece = await anext(pieces, None)
+            if piece is None:
+                return
+            yield piece
 
     def end(self) -> None:
         """Give up everything that the request holds."""

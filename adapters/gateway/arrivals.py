@@ -36,6 +36,7 @@ class MailboxWatch:
     changed: asyncio.Event = field(default_factory=asyncio.Event)
     marks: dict[PriorityLane, object] = field(default_factory=dict)
     is_urgent: bool = False  #: whether an express delivery has arrived
+    on_urgent: Callable[[], None] | None = None  #: called once, when that happens
 
 
 class MailboxWatcher:
@@ -127,3 +128,6 @@ class MailboxWatcher:
                         watch.marks[lane] = mark
                         watch.is_urgent |= lane is PriorityLane.EXPRESS
                         watch.changed.set()
+                if watch.is_urgent and watch.on_urgent is not None:
+                    watch.on_urgent()
+                    watch.on_urgent = None

@@ -68,10 +68,21 @@ class ContentCache:
             yield piece[: end - first]
             first += len(piece)
         if first < end:
+            content = self._verified.get(digest)
+            stamp = content.stamp if content else self._read_stamp(digest)
             source = self._bodies.stream(digest, start=first, verify=False)
             while first < end and (piece := await self._in_thread(next, source, b"")):
+                if first + len(piece) >= end and self._read_stamp(digest) != stamp:
+                    return  # the file has changed, so the client must see an incomplete response
                 yield piece[: end - first]
                 first += len(piece)
+
+    def _read_stamp(self, digest: bytes) -> object:
+        with suppress(OSError):  # reading then reports the cause
+            if (path := self._bodies.get_local_path(digest)) is not None:
+                status = path.stat()
+                return status.st_ino, status.st_size, status.st_mtime_ns, status.st_ctime_ns
+        return None
 
     def _find_piece(self, digest: bytes, at: int) -> bytes:
         content = self._verified.get(digest)
@@ -88,12 +99,7 @@ class ContentCache:
         return [found[digest] for digest in digests]
 
     def _load(self, digest: bytes, size: int) -> Sequence[bytes]:
-        stamp = None
-        if (path := self._bodies.get_local_path(digest)) is not None:
-            with suppress(OSError):  # reading then reports the cause
-                status = path.stat()
-                stamp = status.st_ino, status.st_size, status.st_mtime_ns, status.st_ctime_ns
-        content = self._verified.get(digest)
+        stamp, content = self._read_stamp(digest), self._verified.get(digest)
         if content is None or content.stamp != stamp or content.until < time.monotonic():
             body = b""
             if size > MAX_CACHED_FILE_BYTES:

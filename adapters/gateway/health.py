@@ -49,13 +49,13 @@ class _ReadinessProbe:
         problems: dict[str, str] = {}
         try:
             async with asyncio.timeout(_DATABASE_TIMEOUT_S):
-                await self._installation.in_thread(ping_database, self._installation.engine)
+                await asyncio.to_thread(ping_database, self._installation.engine)
         except TimeoutError:
             problems["database"] = f"no response within {_DATABASE_TIMEOUT_S:g} s"
         except AxisError as error:
             problems["database"] = error.code
         try:
-            await self._installation.in_thread(self._installation.bodies.check_available)
+            await asyncio.to_thread(self._installation.bodies.check_available)
         except AxisError as error:
             problems["bodies"] = error.code
         try:

@@ -41,6 +41,8 @@ from adapters.rest.sending import RestSubmissionHandler
 from axis.errors import AxisError
 from axis.trust.access.values import AccessScope
 
+#: A submission may need to read these.
+_SUBMISSION_PATHS: Final = ("/packages/{package_id}", "/parts/{sha256}", "/uploads/{upload_id}")
 #: Path of the OpenAPI description.
 OPENAPI_PATH: Final = "/openapi.json"
 
@@ -181,6 +183,7 @@ class _PathEndpoint:
         if operation.handler is not receiving.list_mailbox:  # which may not need a place at all
             await get_ticket(scope).enter(_classify_request(operation, request))
         response = await operation.handler(request)
+        response.limit_stream(scope)
         await response.send(
             send,
             patience_s=self._installation.settings.gateway.body_s,
@@ -189,7 +192,8 @@ class _PathEndpoint:
 
 
 def _classify_request(operation: ApiOperation, call: RestRequest) -> WorkKind:
-    if operation.scope is AccessScope.SEND and operation.method != "GET":
+    is_step = operation.method != "GET" or operation.path in _SUBMISSION_PATHS
+    if operation.scope is AccessScope.SEND and is_step:
         return WorkKind.SUBMISSION
     if "delivery_id" in call.path:
         delivery_id = call.get_path_uuid("delivery_id")

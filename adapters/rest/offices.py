@@ -3,6 +3,8 @@
 from __future__ import annotations
 
 import hashlib
+import os
+import threading
 from collections.abc import AsyncIterator
 from datetime import datetime, timedelta
 from pathlib import Path
@@ -36,6 +38,7 @@ JSONL_MEDIA_TYPE: Final = "application/jsonl"
 STREAM_BATCH_SIZE: Final = 1000
 #: A signed copy is renewed after this time even without changes, because it expires.
 SNAPSHOT_MAX_AGE: Final = timedelta(hours=1)
+_SNAPSHOT_LOCK: Final = threading.Lock()
 
 
 class OfficeList(ApiSchema, frozen=True):
@@ -208,13 +211,13 @@ def _ensure_snapshot(call: RestRequest) -> tuple[Path, int]:
     folder.mkdir(parents=True, exist_ok=True)
     hour = int(now.timestamp()) // int(SNAPSHOT_MAX_AGE.total_seconds())
     path = folder / f"directory-{version}-{listed.directory.get_period_index(now)}-{hour}.axis"
-    if not path.exists():
-        signed = sign_office_list(settings, listed.directory, listed.touched, now=now)
-        fresh = path.with_suffix(".new")
-        fresh.write_bytes(signed.data)
-        fresh.replace(path)
-        for old in folder.glob("directory-*.axis"):
-            if old != path:
+    with _SNAPSHOT_LOCK:
+        if not path.exists():
+            signed = sign_office_list(settings, listed.directory, listed.touched, now=now)
+            fresh = path.with_suffix(f".{os.getpid()}.new")
+            fresh.write_bytes(signed.data)
+            fresh.replace(path)
+            for old in set(folder.glob("directory-*.axis")) - {path}:
                 old.unlink(missing_ok=True)
     return path, version
 

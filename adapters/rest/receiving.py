@@ -5,12 +5,14 @@ from __future__ import annotations
 import asyncio
 import hashlib
 from collections.abc import Awaitable, Callable, Mapping, Sequence
+from contextlib import suppress
 from datetime import datetime, timedelta
 from functools import partial
 from typing import Final
 from uuid import UUID
 
-from adapters.gateway.admission import WorkKind, get_ticket
+from adapters.gateway.admission import AdmissionTicket, WorkKind, get_ticket
+from adapters.gateway.arrivals import MailboxWatch
 from adapters.gateway.installation import CachedBodyInfo
 from adapters.rest.cursor import decode_mailbox_cursor, encode_mailbox_cursor
 from adapters.rest.operation import (
@@ -295,10 +297,9 @@ async def _wait_for_deliveries(
                 ticket.leave()
                 async with asyncio.timeout(until - clock()):
                     await watch.changed.wait()
-                    kind = WorkKind.URGENT if watch.is_urgent else WorkKind.OTHER
                     if arrivals.is_closed or disconnected.done():
                         break
-                    await ticket.wait_until_spare(kind)
+                    kind = await _wait_for_turn(ticket, watch)
                 watch.changed.clear()
                 found = await list_pending(kind)
         except TimeoutError:
@@ -307,6 +308,21 @@ async def _wait_for_deliveries(
         finally:
             disconnected.cancel()
     return found
+
+
+async def _wait_for_turn(ticket: AdmissionTicket, watch: MailboxWatch) -> WorkKind:
+    """Wait until a long poll may be answered. An urgent delivery moves it to the urgent share."""
+    if not watch.is_urgent:
+        with suppress(TimeoutError):
+            async with asyncio.timeout(None) as interruption:
+                watch.on_urgent = partial(interruption.reschedule, 0)
+                try:
+                    await ticket.wait_until_spare(WorkKind.OTHER)
+                finally:
+                    watch.on_urgent = None
+                return WorkKind.OTHER
+    await ticket.wait_until_spare(WorkKind.URGENT)
+    return WorkKind.URGENT
 
 
 async def _wait_for_disconnect(call: RestRequest) -> None:

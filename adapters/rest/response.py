@@ -13,10 +13,10 @@ from dataclasses import dataclass, field
 from typing import Final
 
 import msgspec
-from starlette.types import Send
+from starlette.types import Scope, Send
 
 from adapters.gateway.admission import get_ticket
-from adapters.gateway.content import MAX_BUFFERED_BYTES
+from adapters.gateway.content import MAX_BUFFERED_BYTES, MAX_CACHED_FILE_BYTES
 from adapters.rest.request import RestRequest
 from axis.errors import AxisError
 
@@ -32,6 +32,16 @@ class ApiResponse:
     body: bytes | AsyncIterator[bytes] = b""
     headers: dict[str, str] = field(default_factory=dict)
     length: int | None = None  #: total length of the stream; None for chunked encoding
+
+    def limit_stream(self, scope: Scope) -> None:
+        """Make a streamed body count as a download, which ends when its client has gone.
+
+        Raises:
+            AxisError: ``http.too-many``: too many downloads are in progress.
+        """
+        if not isinstance(self.body, bytes):
+            get_ticket(scope).start_download()
+            self.body = get_ticket(scope).pace(self.body)
 
     async def send(self, send: Send, *, patience_s: float, with_body: bool = True) -> None:
         """Send the response through the ASGI ``send`` function.
@@ -144,6 +154,8 @@ async def make_body_response(
         body = await installation.read_body(digest)
         return ApiResponse(status=status, body=body[first:end], headers=fields)
     get_ticket(call.scope).start_download()
+    if size > MAX_CACHED_FILE_BYTES:
+        get_ticket(call.scope).leave()  # all of its downloads wait for one long verification
     await installation.content.verify(digest, size)
     pieces = installation.content.stream(digest, first, end)
     return ApiResponse(status=status, body=pieces, length=end - first, headers=fields)

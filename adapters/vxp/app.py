@@ -75,6 +75,7 @@ class VxpApp:
             }
         try:
             response = await self._dispatch(scope, receive, name)
+            response.limit_stream(scope)
         except AxisError as error:
             response = self._make_error_response(name, error)
         except Exception as error:

@@ -82,6 +82,8 @@ class VxpSubmissionHandler:
         try:
             return await self._send(request)
         except AxisError as error:
+            if error.code == "http.too-many":
+                raise  # the application adds Retry-After
             return make_failure_response(to_vxp_error(error.refusal), DocId="")
 
     async def _send(self, request: VxpRequest) -> ApiResponse:

@@ -118,11 +118,13 @@ def list_sender_receipts(
     pages = {}
     with open_read_connection(source.engine) as connection:
         senders = find_sending_systems(connection, ids)
-        own = list_entries_about(connection, [(key, None) for key in ids])
+        allowed = [r for r in requests if senders.get(r.package_id) == r.system_id]
+        own = list_entries_about(connection, {(r.package_id, None) for r in allowed})
         hidden = {entry.entry_id for entry in own} - {e.entry_id for e in _select_steps(own)}
-        for skip, limit in {(request.skip, request.limit) for request in requests}:
+        for skip, limit in {(request.skip, request.limit) for request in allowed}:
+            wanted = {r.package_id for r in allowed if (r.skip, r.limit) == (skip, limit)}
             pages[skip, limit] = select_entry_pages(
-                connection, ids, without=hidden, skip=skip, limit=limit
+                connection, wanted, without=hidden, skip=skip, limit=limit
             )
 
     def page(request: ReceiptsRequest) -> ReceiptPage | AxisError:

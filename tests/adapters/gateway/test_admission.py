@@ -9,8 +9,10 @@ import pytest
 
 from adapters.gateway.admission import (
     QUEUED_PER_PLACE,
+    REQUESTS_PER_WAKE,
     AdmissionTicket,
     WorkKind,
+    WorkShare,
     create_shares,
 )
 from axis.errors import AxisError
@@ -87,3 +89,49 @@ async def test_a_full_share_delays_neither_submissions_nor_urgent_deliveries(axi
         release.set()
         assert any(response.is_success for response in await asyncio.gather(*flood))
         assert (await receiver.get(f"{normal}/attachments")).is_success
+
+
+async def test_long_polls_get_their_turns_although_the_queue_is_never_empty():
+    shares = create_shares(GatewaySettings(working=1))
+    share = shares[WorkKind.OTHER]
+    await share.take_place()
+    polls = [asyncio.create_task(share.wait_until_spare()) for _ in range(50)]
+    queued = [asyncio.create_task(share.take_place())]
+    for _ in range(50 * REQUESTS_PER_WAKE):
+        queued.append(asyncio.create_task(share.take_place()))
+        await asyncio.sleep(0)
+        share.return_place()
+    await asyncio.sleep(0)
+    assert all(poll.done() for poll in polls)
+    share.return_place()
+    await asyncio.gather(*queued)
+
+
+async def test_an_urgent_delivery_ends_the_wait_of_a_long_poll(axis_on_postgresql, monkeypatch):
+    axis, is_waiting, wait = axis_on_postgresql, asyncio.Event(), WorkShare.wait_until_spare
+
+    async def wait_behind_a_circular(share):
+        is_waiting.set()
+        await (wait(share) if share.kind is WorkKind.URGENT else asyncio.Future())
+
+    monkeypatch.setattr(WorkShare, "wait_until_spare", wait_behind_a_circular)
+    monkeypatch.setattr(WorkShare, "is_busy", True)
+    async with axis.running(), gateway_of(axis) as gateway:
+        poll = asyncio.create_task(gateway.of("khac").get("/v1/mailbox?wait=60"))
+        for number, priority in enumerate((0, 3), 1):
+            signed = axis.sign(G22, package(document(number, to=(H14,), priority=priority)))
+            await axis.submit(signed, system="vpcp")
+            await is_waiting.wait()
+        assert len((await poll).json()["items"]) == 2
+
+
+async def test_a_streamed_response_stops_when_its_client_has_gone():
+    produced = []
+
+    async def produce():
+        for number in range(100):
+            produced.append(number)
+            yield b"piece"
+
+    ticket = AdmissionTicket(create_shares(GatewaySettings()), lambda: len(produced) >= 3)
+    assert len([piece async for piece in ticket.pace(produce())]) == len(produced) == 3

@@ -60,3 +60,16 @@ async def test_a_download_continues_after_its_file_has_left_the_cache(bodies, mo
     start = await anext(pieces)
     assert await download(cache, second) == second
     assert start + b"".join([piece async for piece in pieces]) == first
+
+
+async def test_a_download_is_cut_short_if_its_file_changes(bodies):
+    body, cache = (
+        bytes(content.MAX_CACHED_FILE_BYTES + 1),
+        content.ContentCache(bodies, asyncio.to_thread),
+    )
+    digest = bodies.put(body).digest
+    await cache.verify(digest, len(body))
+    pieces = cache.stream(digest, 0, len(body))
+    start = await anext(pieces)
+    bodies.get_local_path(digest).touch()
+    assert len(start) + sum([len(piece) async for piece in pieces]) < len(body)
