@@ -5,6 +5,7 @@ from __future__ import annotations
 import io
 import re
 import zipfile
+from collections import Counter
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import asdict, dataclass, replace
 from datetime import datetime
@@ -77,13 +78,15 @@ def derive_agent_system_id(office_code: str) -> str:
 
 
 def plan_commune_systems(directory: Directory, code: str, now: datetime) -> dict[str, str]:
-    """Map the code of each commune below an office to a system id, unless it has that system.
+    """Map the code of each commune below an office to a system id, unless it has its own system.
 
     Raises:
         OfficeUnknownError: there is no such office now.
         AxisError: ``enrollment.no-communes``: there is no such commune.
     """
     systems, pending = {}, [directory.require_office(code, now).office_id]
+    acting = (directory.get_office_system(r.office_id, now) for r in directory.iter_records())
+    served = Counter(system.system_id for system in acting if system)
     while pending:
         for child_id in directory.iter_children(pending.pop(), now):
             child, own = (
@@ -94,7 +97,7 @@ def plan_commune_systems(directory: Directory, code: str, now: datetime) -> dict
                 continue
             if child.level is not OfficeLevel.COMMUNE:
                 pending.append(child_id)
-            elif own is None or own.system_id != derive_agent_system_id(child.code):
+            elif own is None or served[own.system_id] > 1 or directory.is_peer(own.system_id):
                 systems[child.code] = derive_agent_system_id(child.code)
     if not systems:
         raise AxisError("enrollment.no-communes", code=code)
