@@ -93,6 +93,22 @@ async def make_inlined_response(
     )
 
 
+def iter_inlined_file(
+    bodies: BodyStore, digest: bytes, size_bytes: int, parts: Sequence[PackageAttachmentRecord]
+) -> Iterator[bytes]:
+    """Yield a package with its detached attachments inside it.
+
+    Raises:
+        BodyMissingError, BodyCorruptError: the store is damaged.
+    """
+    for part in parts:
+        bodies.check(part.digest)
+    if not parts:
+        yield from bodies.stream(digest)
+    for segment in _build_segments(bodies, digest, size_bytes, parts) if parts else ():
+        yield from segment.read(0)
+
+
 def _build_segments(
     bodies: BodyStore, digest: bytes, size_bytes: int, parts: Sequence[PackageAttachmentRecord]
 ) -> list[_FileSegment]:
@@ -136,7 +152,7 @@ def _make_stored_segment(bodies: BodyStore, digest: bytes, first: int, end: int)
 def _make_base64_segment(bodies: BodyStore, part: PackageAttachmentRecord) -> _FileSegment:
     def read(start: int) -> Iterator[bytes]:
         group, within = divmod(start, _BASE64_GROUP_CHARS)
-        pieces = encode_base64_chunks(bodies.stream(part.digest, start=3 * group))
+        pieces = encode_base64_chunks(bodies.stream(part.digest, start=3 * group, verify=False))
         for first in islice(pieces, 1):
             yield first[within:]
         yield from pieces

@@ -2,23 +2,15 @@
 
 from __future__ import annotations
 
-import base64
-import hashlib
-import json
+import io
 import secrets
 from datetime import UTC, datetime
-from typing import Any, Final
 from uuid import UUID
-
-import httpx
 
 from adapters.tools.demo.channels import DemoChannel
 from adapters.tools.demo.installation import DemoAxis
-from adapters.vxp.hashfile import format_short_hex
-from adapters.vxp.signature import HEADER_PREFIX, compute_header_hmac
+from adapters.vxp.client import VxpClient, VxpRefusedError
 from axis.services.systems.credentials import add_shared_secret
-
-TIMEOUT_S: Final = 120
 
 
 class VxpDemoChannel(DemoChannel):
@@ -46,54 +38,30 @@ class VxpDemoChannel(DemoChannel):
     async def connect(self) -> None:
         """Wait until the gateway responds, then connect to it."""
         await self.axis.wait_until_ready()
-        self._client = await self.stack.enter_async_context(
-            httpx.AsyncClient(base_url=f"{self.axis.url}/vxp", timeout=TIMEOUT_S, trust_env=False)
-        )
+        self._clients = {
+            system_id: await self.stack.enter_async_context(
+                VxpClient(f"{self.axis.url}/vxp", system_id, secret)
+            )
+            for system_id, secret in self._secrets.items()
+        }
 
     async def send(self, system_id: str, package: bytes) -> bool:
-        """Send a package the way the VXP Java client does.
-
-        The request has a shortened hash and a trailing newline.
-        """
-        response = await self._send_request(
-            system_id,
-            "sendEdoc",
-            package + b"\r\n",
-            {
-                "messagetype": "edoc",
-                "hash-file": format_short_hex(hashlib.sha256(package).digest()),
-            },
-        )
-        return bool(response["status"] == "OK")
+        """Send a package, and return whether it was accepted."""
+        try:
+            await self._clients[system_id].send(io.BytesIO(package), sender="", kind="edoc", to=[])
+        except VxpRefusedError:
+            return False
+        return True
 
     async def receive(self, system_id: str, count: int) -> list[tuple[UUID, bytes]]:
         """Poll the document and status lists until ``count`` deliveries have arrived."""
-        received: list[tuple[UUID, bytes]] = []
+        client, received = self._clients[system_id], list[tuple[UUID, bytes]]()
         while len(received) < count:
             for kind in ("edoc", "status"):
-                response = await self._send_request(
-                    system_id, "getReceivedEdocList", b"{}", {"messagetype": kind}
-                )
-                for row in response["data"]:
-                    doc_id = {"docId": row["docId"]}
-                    fetched = await self._send_request(system_id, "getEdoc", b"{}", doc_id)
-                    done = doc_id | {"status": "done"}
-                    await self._send_request(system_id, "updateStatus", b"{}", done)
-                    received.append((UUID(row["docId"]), base64.b64decode(fetched["data"])))
+                for row in await client.list_received(kind):
+                    limit = self.axis.settings.limits.package_bytes
+                    received.append(
+                        (UUID(row["docId"]), await client.fetch(row["docId"], limit=limit))
+                    )
+                    await client.report(row["docId"], "done")
         return received
-
-    async def _send_request(
-        self, system_id: str, operation: str, body: bytes, parameters: dict[str, str]
-    ) -> Any:
-        named = {HEADER_PREFIX + name: value for name, value in parameters.items()}
-        named[f"{HEADER_PREFIX}systemid"] = system_id
-        text = json.dumps(named, separators=(",", ":"))
-        headers = named | {
-            "XroadVnpt-sign-header-key": ";".join(
-                name.removeprefix(HEADER_PREFIX) for name in named
-            ),
-            "XroadVnpt-sign-header": text,
-            "XroadVnpt-hash-header": compute_header_hmac(self._secrets[system_id], text.encode()),
-        }
-        response = await self._client.post(f"/{operation}", headers=headers, content=body)
-        return response.raise_for_status().json()
