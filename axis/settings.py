@@ -12,6 +12,7 @@ from __future__ import annotations
 import os
 import re
 from collections.abc import Mapping
+from datetime import date
 from pathlib import Path
 from typing import Any, Final
 from urllib.parse import quote, urlsplit
@@ -284,6 +285,17 @@ class PeerSettings(SettingsSection, frozen=True):
 
     patience_s: float = 10.0  #: how long a request is retried before the link counts as down
     retry_most_s: float = 60.0  #: maximum retry delay for a link that is down
+    poll_s: float = 10.0  #: how often a VXP link asks for incoming packages
+    offices_every_h: float = 24.0  #: how often a VXP link synchronises the office list
+    moved_on: str = ""  #: statuses about unknown documents issued up to this ISO date are relayed
+
+    def __post_init__(self) -> None:
+        _ = self.move_date
+
+    @property
+    def move_date(self) -> date | None:
+        """The last day on which offices used another axis."""
+        return date.fromisoformat(self.moved_on) if self.moved_on else None
 
 
 class LimitSettings(SettingsSection, frozen=True):

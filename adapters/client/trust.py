@@ -109,7 +109,13 @@ class Trust:
         )
         signature = self._select_signature(found)
         # 2. Check the signer.
-        return found.envelope, self._validate_signer(found.envelope, signature, at)
+        try:
+            return found.envelope, self._validate_signer(found.envelope, signature, at)
+        except AxisError as error:
+            is_disproved = error.code in {"certificate.revoked", "client.not-pinned"}
+            if is_disproved or SignatureWeakness.UNREGISTERED not in self._weak:
+                raise
+        return found.envelope, replace(signature, weak=SignatureWeakness.UNREGISTERED)
 
     def _select_signature(self, found: PackageInspection) -> VerifiedSignature:
         if found.weak is not None and found.weak.weak in self._weak:

@@ -48,7 +48,19 @@ class DeliveryCause:
         return self.vi if lang == "vi" else self.en
 
 
+#: The reasons in the ledger entries of a VXP link, which has no proof from the other axis.
+REPORTED_CAUSE: Final = "reported"
+DUPLICATE_CAUSE: Final = "possible-duplicate"
+UNWANTED_COPY_CAUSE: Final = "possible-copy"
+
 DELIVERY_CAUSES: Final[Mapping[str, DeliveryCause]] = {
+    REPORTED_CAUSE: DeliveryCause(
+        owner=ResponsibleParty.NOBODY,
+        en="as reported by the national axis",
+        vi="theo thông báo của Trục quốc gia",
+        next_en="no action is needed",
+        next_vi="không cần xử lý",
+    ),
     "no-system": DeliveryCause(
         owner=ResponsibleParty.RECEIVER,
         en="the recipient's system is not connected yet",

@@ -10,7 +10,7 @@ from datetime import datetime
 from typing import Any, Final
 from uuid import UUID
 
-from axis.delivery.causes import DELIVERY_CAUSES
+from axis.delivery.causes import DELIVERY_CAUSES, REPORTED_CAUSE
 from axis.delivery.document import is_change, is_update
 from axis.delivery.document_set import DocumentSet
 from axis.delivery.errors import DeliveryEndedError, TransitionRefusedError
@@ -167,6 +167,7 @@ def apply_peer_outcome(
     if reason and report.cause in DELIVERY_CAUSES:
         reason = report.cause
     body = None if reason else documents.packages[delivery.package_id].digest
+    reason = reason or (REPORTED_CAUSE if report.cause == REPORTED_CAUSE else None)
     # If it has ended here meanwhile (given up or expired), both final states stay recorded.
     with suppress(DeliveryEndedError, TransitionRefusedError):
         if event is DeliveryEvent.RECALL:

@@ -99,8 +99,11 @@ def match_status(
     try:
         return _StatusMatcher(documents, submission, status).match(matches)
     except AxisError as error:
-        if error.code in _NO_RECORD_ERRORS and _is_judged_by_peer(submission, matches):
+        is_old = submission.is_before_move and error.code == "status.unknown-document"
+        if is_old or (error.code in _NO_RECORD_ERRORS and _is_judged_by_peer(submission, matches)):
             return None
+        if submission.admission.is_national and error.code != "status.not-sender":
+            return None  # the national axis has accepted it, and enforces no order of statuses
         raise
 
 

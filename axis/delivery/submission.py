@@ -25,6 +25,8 @@ class PackageSubmission:
     forwarded_to: tuple[str, ...] | None = None
     #: for a status that a peer forwards, the address of the delivery to which the peer applied it
     reports_for: str | None = None
+    #: for a status, whether its document was issued before the offices moved to this axis
+    is_before_move: bool = False
 
     @property
     def senders(self) -> frozenset[str]:

@@ -7,7 +7,7 @@ from dataclasses import dataclass, replace
 from datetime import datetime, timedelta
 from typing import Any, Final
 
-from axis.delivery.causes import QUARANTINED_CAUSE
+from axis.delivery.causes import QUARANTINED_CAUSE, REPORTED_CAUSE
 from axis.delivery.states import (
     ENDED_STATES,
     OPEN_STATES,
@@ -143,6 +143,7 @@ def apply_event(
         changes |= {"fetched_at": now, "offered_at": delivery.offered_at or now}
     elif event is DeliveryEvent.CONFIRM:
         changes |= {"confirmed_at": now, "ended_at": None}
+        changes |= {"held_reason": reason} if reason == REPORTED_CAUSE else {}
     elif event is DeliveryEvent.SEND_AGAIN:
         changes |= {"routed_at": now, "tries": 0, "status_code": None}
         changes |= dict.fromkeys(("offered_at", "confirmed_at", "ended_at"))

@@ -20,16 +20,8 @@ from axis.trust.certificates import parse_der_certificate
 from axis.trust.errors import CertificateNotBoundError, CertificateRevokedError
 from axis.trust.material import TrustMaterial
 from axis.trust.path import PathValidator, ValidCertificatePath, get_path_validator
+from axis.trust.values import SignaturePolicy as SignaturePolicy  # noqa: PLC0414  re-exported
 from axis.trust.values import SignatureWeakness, VerifiedSignature
-
-
-class SignaturePolicy(StrEnum):
-    """The minimum signature strength for a system's packages."""
-
-    STRICT = "strict"
-    LEGACY_SHA1 = "legacy-sha1"  #: RSA with SHA-1 is accepted and marked as weak
-    LEGACY_UNSIGNED = "legacy-unsigned"  #: also accepts unsigned packages
-
 
 #: The weaknesses that each policy accepts.
 _ACCEPTED_WEAKNESSES: Final[Mapping[SignaturePolicy, frozenset[SignatureWeakness | None]]] = {

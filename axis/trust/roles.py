@@ -73,6 +73,8 @@ REQUIRED_ROLES: Final[Mapping[str, AdminRole]] = {
     "enrollment approve": AdminRole.KEEPER,
     "enrollment reject": AdminRole.KEEPER,
     "peer add": AdminRole.KEEPER,
+    "peer sync": AdminRole.REGISTRAR,
+    "peer refuse": AdminRole.OPERATOR,
     "type add": AdminRole.REGISTRAR,
     "type activate": AdminRole.REGISTRAR,
     "type retire": AdminRole.REGISTRAR,
@@ -96,6 +98,7 @@ REQUIRED_READ_ROLES: Final[Mapping[str, AdminRole]] = {
     "trace": AdminRole.READER,
     "search": AdminRole.READER,
     "stuck": AdminRole.READER,
+    "peer held": AdminRole.READER,
     "report tasks": AdminRole.READER,
     # Without --yes, these six list deliveries; with it, they are recorded as operator actions.
     "retry": AdminRole.READER,

@@ -20,7 +20,16 @@ class SignatureWeakness(StrEnum):
 
     SHA1 = "legacy-sha1"
     UNSIGNED = "legacy-unsigned"
+    UNREGISTERED = "legacy-unregistered"  #: intact, but the signer is not known to be the sender
     AUTHORITY = "legacy-authority"  #: the certificate is from a G1 authority, which relies on SHA-1
+
+
+class SignaturePolicy(StrEnum):
+    """The minimum signature strength for a system's packages."""
+
+    STRICT = "strict"
+    LEGACY_SHA1 = "legacy-sha1"  #: RSA with SHA-1 is accepted and marked as weak
+    LEGACY_UNSIGNED = "legacy-unsigned"  #: also accepts unsigned packages
 
 
 class SignedAttachment(msgspec.Struct, frozen=True, kw_only=True, gc=False):

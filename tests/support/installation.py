@@ -94,6 +94,7 @@ class Installation:
                 ),
                 policy=parse_policy(self.settings.policy.rules),
                 grace=timedelta(days=self.settings.directory.grace_days),
+                moved_on=self.settings.peer.move_date,
             ),
             examiners=self.examiners
             or PackageInspectors(

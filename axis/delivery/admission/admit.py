@@ -9,8 +9,11 @@ from __future__ import annotations
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass, replace
 from datetime import datetime, timedelta
+from functools import partial
 from types import MappingProxyType
 from typing import TYPE_CHECKING, Final
+
+from msgspec import structs
 
 from axis.delivery.admission.policy import ALLOW_ALL_POLICY, SendingPolicy, enforce_policy
 from axis.delivery.admission.types import enforce_type_rules
@@ -33,7 +36,7 @@ from axis.envelope.types.registry import TypeRegistry
 from axis.envelope.values import DocumentEnvelope, Envelope, OrganId, StatusEnvelope
 from axis.errors import AxisError
 from axis.trust.errors import CertificateNotBoundError
-from axis.trust.values import SignatureWeakness, VerifiedSignature
+from axis.trust.values import SignaturePolicy, SignatureWeakness, VerifiedSignature
 
 if TYPE_CHECKING:  # readers of documents import this module, and need no XML or signature library
     from axis.trust.inspection.inspect import PackageInspection
@@ -48,6 +51,11 @@ _UNKNOWN_ADDRESS_ERRORS: Final = (
     RecipientNotYetError,
     RecipientUnknownError,
 )
+#: The API of the packages that a VXP link has downloaded. No request can claim it.
+VXP_LINK_DOOR: Final = "vxp-link"
+#: The national axis decides how long a closed office may still send.
+_NATIONAL_GRACE: Final = timedelta(days=36500)
+_UNREGISTERED_CODES: Final = frozenset({"certificate.unregistered", CertificateNotBoundError.code})
 NO_SYSTEM = "no-system"  #: the office is known, but no system receives its documents
 
 
@@ -106,6 +114,7 @@ class AdmissionResult:
     #: routes to the other offices for which a peer forwards it; an update must have added them
     unnamed: tuple[DeliveryRoute, ...] = ()
     from_peer: bool = False  #: whether another axis forwarded it
+    is_national: bool = False  #: whether it came over a VXP link
     attachments: tuple[ScreenedAttachment, ...] = ()  #: with the results of their screening
 
 
@@ -122,6 +131,7 @@ def admit_package(
     groups: OfficeGroups = NO_GROUPS,
     parts: UploadIndex = NO_UPLOADS,
     forwarded_to: Sequence[str] = (),
+    door: str = "",
 ) -> AdmissionResult:
     """Decide whether to accept an inspected package, and return its delivery routes.
 
@@ -133,6 +143,7 @@ def admit_package(
         AxisError: the signature, certificate, sender or an addressee is not accepted; see the code.
     """
     envelope = inspection.envelope
+    is_national = door == VXP_LINK_DOOR and directory.is_peer(system_id)
     # 1. The signature, before any content is trusted.
     signature = registry.accept(inspection.signature, inspection.weak, system_id=system_id, at=now)
     # 2. All signed attachments are here, inside the package or uploaded before it.
@@ -140,16 +151,29 @@ def admit_package(
     # 3. The sender: system, certificate and From must belong to the same office.
     #    A merged office may sign under its old code during the grace period. Whoever receives its
     #    documents may always report on them under the code that is written in them.
-    sender_office, path = _authorize_sender(
+    authorize = partial(
+        _authorize_sender,
         envelope.sender.organ_id,
-        signature,
         system_id=system_id,
         directory=directory,
         registry=registry,
-        grace=grace,
+        grace=_NATIONAL_GRACE if is_national else grace,
         now=now,
         successor=_find_reporting_successor(envelope, directory, now),
     )
+    try:
+        sender_office, path = authorize(signature)
+    except AxisError as error:
+        # A link that may submit unsigned packages may also submit those of unknown signers.
+        is_lenient = registry.policy(system_id, now) is SignaturePolicy.LEGACY_UNSIGNED
+        if not (is_national and is_lenient and error.code in _UNREGISTERED_CODES):
+            raise
+        signature = structs.replace(signature, weak=SignatureWeakness.UNREGISTERED)
+        sender_office, path = authorize(signature)
+    if is_national and _is_local_code(envelope.sender.organ_id, system_id, directory, now):
+        raise AxisError(
+            "sender.not-of-system", system_id=system_id, sender=envelope.sender.organ_id
+        )
     # 4. The addressees.
     router = _AddressRouter(
         directory=directory,
@@ -191,6 +215,7 @@ def admit_package(
     return AdmissionResult(
         envelope=envelope,
         from_peer=from_peer,
+        is_national=is_national,
         sender_office=sender_office,
         lists=path.sources if path else (),
         parts=detached,
@@ -241,7 +266,7 @@ def _authorize_sender(
     # The successor is the sender only if the calling system also acts for the successor.
     if successor not in acting:
         successor = None
-    if signature.weak is SignatureWeakness.UNSIGNED:  # an unsigned package names no certificate
+    if signature.weak in {SignatureWeakness.UNSIGNED, SignatureWeakness.UNREGISTERED}:
         return successor or acting[0], None
     refusal: CertificateNotBoundError | None = None
     for office_id in acting:
@@ -253,6 +278,14 @@ def _authorize_sender(
         return successor or office_id, path
     assert refusal is not None  # noqa: S101  every office was refused, and there is at least one
     raise refusal
+
+
+def _is_local_code(code: str, link_id: str, directory: Directory, now: datetime) -> bool:
+    """Return whether a code leads to an office that a link does not serve, even as a successor."""
+    office = directory.find(code, now)
+    office_id = find_receiving_successor(directory, code, now) or (office and office.office_id)
+    system = directory.get_office_system(office_id, now) if office_id else None
+    return system is not None and system.system_id != link_id
 
 
 def _find_reporting_successor(

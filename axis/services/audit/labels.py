@@ -70,6 +70,7 @@ EVENT_LABELS: Final[Mapping[LedgerEvent, tuple[str, str]]] = {
 _WEAKNESS_LABELS: Final[Mapping[str, tuple[str, str]]] = {
     SignatureWeakness.SHA1: ("signed with SHA-1", "chữ ký số dùng SHA-1"),
     SignatureWeakness.UNSIGNED: ("not signed", "không ký số"),
+    SignatureWeakness.UNREGISTERED: ("unregistered certificate", "chứng thư số chưa đăng ký"),
     SignatureWeakness.AUTHORITY: (
         "first-generation (G1) certificate",
         "chứng thư số thế hệ thứ nhất (G1)",
@@ -88,6 +89,10 @@ _REASON_LABELS: Final[Mapping[str, tuple[str, str]]] = {
         "queued again to keep the order of versions",
         "xếp lại hàng đợi để giữ đúng thứ tự các phiên bản",
     ),
+    "national-sender": ("sender reported by the national axis", "nơi gửi theo Trục quốc gia"),
+    "national-axis": ("reported by the national axis", "theo thông báo của Trục quốc gia"),
+    "possible-duplicate": ("may have arrived twice", "có thể đến hai lần"),
+    "possible-copy": ("may arrive with the copy for others", "có thể đến cùng bản gửi nơi khác"),
     "registered": ("the recipient has registered the document", "nơi nhận đã vào sổ văn bản đến"),
 }
 _LABELS_BY_COLUMN: Final[Mapping[str, Mapping[str, tuple[str, str]]]] = {

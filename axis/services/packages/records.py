@@ -61,6 +61,7 @@ def build_accepted_records(
             system=notice.system_id,
             document=document_id,
             weak=admission.weak,
+            reason="national-sender" if admission.is_national and admission.weak else None,
             facts=_build_acceptance_facts(judged, admission),
             parts=(
                 *(attachment.sha256 for attachment in envelope.attachments),

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import threading
 from dataclasses import replace
-from datetime import timedelta
+from datetime import date, timedelta
 
 import sqlalchemy as sa
 
@@ -39,12 +39,14 @@ class ReferenceDataCache:
         trust: TrustFolder,
         policy: SendingPolicy = ALLOW_ALL_POLICY,
         grace: timedelta = timedelta(0),
+        moved_on: date | None = None,
     ) -> None:
         self._engine = engine
         self._limits = limits
         self.trust = TrustSource(engine, trust)
         self._policy = policy
         self._grace = grace
+        self._moved_on = moved_on
         self._reference: ReferenceData | None = None
         self._versions: tuple[int, int, int] | None = None
         self._queued: frozenset[str] = frozenset()
@@ -81,6 +83,7 @@ class ReferenceDataCache:
                 limits=self._limits,
                 policy=self._policy,
                 grace=self._grace,
+                moved_on=self._moved_on,
                 groups=load_office_groups(connection),
                 types=self._load_types(connection, versions[2]),
                 blocked=frozenset(block.sha256 for block in list_file_blocks(connection)),

@@ -5,6 +5,7 @@ from __future__ import annotations
 import asyncio
 from collections.abc import AsyncIterable, Callable, Sequence
 from datetime import datetime
+from itertools import repeat
 
 import sqlalchemy as sa
 
@@ -16,6 +17,7 @@ from axis.errors import AxisError
 from axis.services.packages.backpressure import IntakeBackpressure
 from axis.services.packages.intake import SubmissionTicket, submit_package
 from axis.services.packages.ledger_health import LedgerHealth
+from axis.services.packages.peer_headers import NO_PEER_HEADERS, PeerHeaders
 from axis.services.packages.waiting import record_pending_packages, wait_for_verdicts
 from axis.settings import Settings
 from axis.store.bodies import open_configured_body_store
@@ -30,6 +32,8 @@ def send_packages(
     *,
     timeout_s: float,
     clock: Callable[[], datetime],
+    door: str = "command",
+    headers: Sequence[PeerHeaders] = (),
 ) -> list[tuple[SubmissionTicket, Package | None]]:
     """Submit packages and wait up to ``timeout_s`` for their verdicts.
 
@@ -41,6 +45,8 @@ def send_packages(
         packages: for each package the system that sends it, and its exact bytes.
         timeout_s: how long to wait after the last package was submitted, in seconds.
         clock: returns the current time.
+        door: the API through which the packages came.
+        headers: for each package of a peer, why the peer forwards it.
 
     Raises:
         IntakeBusyError, BodyStoreFullError, PublishUnconfirmedError: a package was not accepted;
@@ -50,7 +56,7 @@ def send_packages(
     since = clock()
     # 1. Store the bodies and publish the notices. For the effects of a crash, see
     #    :mod:`axis.services.packages.intake`.
-    tickets = asyncio.run(_submit_packages(engine, settings, packages, clock))
+    tickets = asyncio.run(_submit_packages(engine, settings, packages, clock, door, headers))
     # 2. Wait.
     ids = [ticket.package_id for ticket in tickets]
     verdicts = wait_for_verdicts(engine, ids, timeout_s=timeout_s, since=since)
@@ -87,6 +93,8 @@ async def _submit_packages(
     settings: Settings,
     packages: Sequence[tuple[str, AsyncIterable[bytes]]],
     clock: Callable[[], datetime],
+    door: str,
+    headers: Sequence[PeerHeaders],
 ) -> list[SubmissionTicket]:
     bodies = open_configured_body_store(settings)
     async with open_connection(settings.amqp.url, name="axis send") as connection:
@@ -100,12 +108,15 @@ async def _submit_packages(
             await submit_package(
                 chunks,
                 system_id=system_id,
-                door="command",
+                door=door,
+                peer=peer,
                 now=clock(),
                 bodies=bodies,
                 publisher=publisher,
                 max_bytes=settings.limits.package_bytes,
                 backpressure=backpressure,
             )
-            for system_id, chunks in packages
+            for (system_id, chunks), peer in zip(
+                packages, headers or repeat(NO_PEER_HEADERS), strict=False
+            )
         ]

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Mapping
 from dataclasses import dataclass, field, replace
-from datetime import datetime, timedelta
+from datetime import date, datetime, timedelta
 
 from axis.broker.notices import IntakeNotice
 from axis.delivery.admission.admit import NO_UPLOADS, AdmissionResult, UploadIndex, admit_package
@@ -39,6 +39,7 @@ class ReferenceData:
     policy: SendingPolicy = ALLOW_ALL_POLICY
     groups: OfficeGroups = NO_GROUPS
     grace: timedelta = timedelta(0)  #: how long a closed office may still sign
+    moved_on: date | None = None  #: local offices may report on unknown documents up to this date
     blocked: frozenset[bytes] = frozenset()  #: SHA-256 of the files that an operator has blocked
     is_upgraded: bool = False  #: the installation was in use before it inspected attachments
 
@@ -59,6 +60,7 @@ class ValidatedPackage:
     )
     #: For changes and statuses, the offices that each address in the package resolves to.
     offices: Mapping[str, frozenset[str]] = field(default_factory=dict)
+    is_before_move: bool = False  #: a status about a document from before the move to this axis
 
     def to_submission(self) -> PackageSubmission:
         """Return the facts that the rules for documents need. The package must be admitted."""
@@ -72,6 +74,7 @@ class ValidatedPackage:
             offices=self.offices,
             forwarded_to=notice.forwarded_to if from_peer else None,
             reports_for=notice.reports_for if from_peer else None,
+            is_before_move=self.is_before_move,
         )
 
 
@@ -120,6 +123,7 @@ def validate_package(
             groups=reference.groups,
             parts=parts,
             forwarded_to=notice.forwarded_to or (),
+            door=notice.door,
         )
     except AxisError as error:
         return ValidatedPackage(
@@ -142,8 +146,13 @@ def validate_package(
         isinstance(envelope, StatusEnvelope)
         and envelope.status_code.value in list_receiver_statuses()
     )
+    issued = (
+        envelope.response_for.promulgation_date if isinstance(envelope, StatusEnvelope) else None
+    )
+    issued_on, moved_on = issued.date if issued else None, reference.moved_on
     return replace(
         validated,
+        is_before_move=bool(issued_on and moved_on and issued_on <= moved_on),
         inherited=find_inherited_offices(
             directory, admission.sender_office, now, undecided=is_progress
         ),

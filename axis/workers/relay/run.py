@@ -47,6 +47,7 @@ def create_relay_worker(
             trust=open_trust_folder(settings),
             policy=parse_policy(settings.policy.rules),
             grace=timedelta(days=settings.directory.grace_days),
+            moved_on=settings.peer.move_date,
         ),
         examiners=PackageInspectors(
             processes=settings.relay.examiners,

@@ -19,8 +19,11 @@ TextPair = tuple[str, str]  #: English and Vietnamese
 
 _PENDING: Final = ("waiting to be fetched", "đang chờ nơi nhận tải về")
 
-#: The state in which an event leaves a delivery. Other events do not change the state.
+#: The state in which an event leaves a delivery, by its reason or else by the event itself. Other
+#: events do not change the state.
 OUTCOME_TEXTS: Final[Mapping[str, TextPair]] = {
+    "reported": ("received, according to the national axis", "đã nhận, theo Trục quốc gia"),
+    "national-axis": ("passed on to the national axis", "đã chuyển lên Trục quốc gia"),
     LedgerEvent.CONTENT_HANDOVER: ("received", "đã nhận"),
     LedgerEvent.CONTENT_FETCH: ("fetched but not confirmed", "đã tải về, chưa xác nhận"),
     LedgerEvent.RELAY_ACCEPTANCE: ("passed on to a peer", "đã chuyển sang trục liên kết"),

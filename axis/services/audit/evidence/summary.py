@@ -114,7 +114,9 @@ def _summarize_recipients(
             is_sent_again = leaf.event == LedgerEvent.CONTENT_CONSIGNMENT
             recipients[delivery] = RecipientSummary(
                 office=office,
-                outcome=OUTCOME_TEXTS[leaf.event][lang == "vi"],
+                outcome=OUTCOME_TEXTS.get(leaf.reason or "", OUTCOME_TEXTS[leaf.event])[
+                    lang == "vi"
+                ],
                 at=datetime.fromisoformat(leaf.time),
                 statuses=known.statuses if known and not is_sent_again else (),
             )

@@ -7,7 +7,7 @@ from collections.abc import Iterator, Mapping
 from typing import Any, Final
 
 from axis import VIETNAM_TIMEZONE
-from axis.delivery.causes import DELIVERY_CAUSES
+from axis.delivery.causes import DELIVERY_CAUSES, REPORTED_CAUSE
 from axis.delivery.document import is_update
 from axis.delivery.document_state import (
     DocumentOutcome,
@@ -126,6 +126,7 @@ def _iter_recipient_phrases(
     reception = select_translation(RECEPTION_LABELS[recipient.reception], lang)
     cause = DELIVERY_CAUSES.get(recipient.delivery.held_reason or "")
     is_explained = recipient.reception in {ReceptionState.STUCK, ReceptionState.FAILED}
+    is_explained |= recipient.delivery.held_reason == REPORTED_CAUSE
     yield f"{reception} ({cause.get_text(lang)})" if cause and is_explained else reception
     if recipient.successor is not None:
         yield select_translation(_SUCCESSOR, lang).format(recipient.successor)

@@ -9,7 +9,12 @@ from datetime import datetime, timedelta
 from typing import Final
 from uuid import UUID
 
-from axis.delivery.causes import describe_reason
+from axis.delivery.causes import (
+    DUPLICATE_CAUSE,
+    REPORTED_CAUSE,
+    UNWANTED_COPY_CAUSE,
+    describe_reason,
+)
 from axis.delivery.document import is_recall
 from axis.delivery.document_state import DocumentState, show_reported_statuses
 from axis.delivery.progress import DocumentProgress, summarize_progress
@@ -134,6 +139,26 @@ TEXTS_BY_REASON: Final[Mapping[str, tuple[str, str]]] = {
     "reordered": (
         "queued again for {to}, so that the versions of the document arrive in order",
         "đã xếp lại hàng đợi chuyển đến {to} để các phiên bản của văn bản đến đúng thứ tự",
+    ),
+    "national-sender": (
+        "received from the national axis, which reports {by} as the sender",
+        "đã nhận từ Trục quốc gia; nơi gửi theo thông báo của Trục quốc gia là {by}",
+    ),
+    "national-axis": (
+        "the national axis reports that it has accepted the package for {to}",
+        "Trục quốc gia thông báo đã tiếp nhận gói tin để chuyển đến {to}",
+    ),
+    REPORTED_CAUSE: (
+        "the national axis reports that {to} has received the package",
+        "Trục quốc gia thông báo {to} đã nhận gói tin",
+    ),
+    DUPLICATE_CAUSE: (
+        "sent to the national axis again, so {to} may receive the package twice",
+        "đã gửi lại lên Trục quốc gia nên {to} có thể nhận gói tin hai lần",
+    ),
+    UNWANTED_COPY_CAUSE: (
+        "sent to the national axis for other recipients, so {to} may receive the package too",
+        "đã gửi lên Trục quốc gia cho các nơi nhận khác nên {to} cũng có thể nhận được gói tin",
     ),
     "registered": (
         "treated as received because {to} has registered the document",

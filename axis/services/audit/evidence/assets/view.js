@@ -68,6 +68,10 @@ class PackageView {
     this.showsAll = false;
   }
 
+  describeOutcome({ reason, event }) {
+    return this.label("outcomes", this.statement.labels.outcomes[reason] ? reason : event);
+  }
+
   label(kind, code) {
     const labels = this.statement.labels[kind];
     return Object.hasOwn(labels, code) ? pick(labels[code]) : code;
@@ -159,7 +163,7 @@ class PackageView {
   renderRecipientsHead() {
     const counts = new Map();
     for (const { outcome } of this.item.recipients) {
-      const text = this.label("outcomes", outcome.event);
+      const text = this.describeOutcome(outcome);
       counts.set(text, (counts.get(text) ?? 0) + 1);
     }
     const oninput = (event) => {
@@ -183,7 +187,7 @@ class PackageView {
     const all = this.item.recipients;
     const words = fold(this.words);
     const matching = !words ? all : all.filter(({ office, address, outcome }) => fold(
-      [office, address, this.name(office), this.name(address), this.label("outcomes", outcome.event)].join("\n"),
+      [office, address, this.name(office), this.name(address), this.describeOutcome(outcome)].join("\n"),
     ).includes(words));
     const shown = this.showsAll || isPrinting ? matching : matching.slice(0, MAX_ROWS);
     const traced = new Set(matching.length <= MAX_HISTORIES ? matching.map((r) => r.delivery) : []);
@@ -212,11 +216,11 @@ class PackageView {
     return [
       [this.office(office), office !== address && note(say("insteadOf", { office: isolate(this.name(address)) }))],
       [
-        element("strong", {}, this.label("outcomes", outcome.event)),
+        element("strong", {}, this.describeOutcome(outcome)),
         note(formatTime(outcome.time)),
         outcome.kind === "ConsignmentRedirected" && outcome.values.served
           ? note(say("redirectedTo", { office: isolate(this.name(outcome.values.served)) }))
-          : outcome.reason && note(this.label("reasons", outcome.reason)),
+          : outcome.reason && !this.statement.labels.outcomes[outcome.reason] && note(this.label("reasons", outcome.reason)),
       ],
       statuses.length > 0 ? statuses.map(renderStatus) : say("noStatus"),
     ];
