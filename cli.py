@@ -183,6 +183,9 @@ COMMANDS: Final[Mapping[str, CommandTableEntry]] = {
         "add": "adapters.peer.command:add",
         "list": "adapters.peer.command:list_",
         "status": "adapters.peer.command:status",
+        "sync": "adapters.peer.command:sync",
+        "held": "adapters.peer.command:held",
+        "refuse": "adapters.peer.command:refuse",
         "run": "adapters.peer.command:run",
     },
     "enrollment": {

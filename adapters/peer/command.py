@@ -14,6 +14,7 @@ from axis.commands.support.output import (
     print_message,
     print_rows,
 )
+from axis.errors import AxisError
 
 if TYPE_CHECKING:
     from axis.commands.support.session import CommandSession
@@ -25,12 +26,21 @@ if TYPE_CHECKING:
     "--url", required=True, help="URL of the peer's gateway, such as https://truc.gov.vn."
 )
 @click.option(
+    "--protocol",
+    type=click.Choice(["axis", "vxp"]),
+    default="axis",
+    show_default=True,
+    help="Protocol of the peer: axis for this software, or vxp for the national axis.",
+)
+@click.option(
     "--token-file",
+    "--secret-file",
     required=True,
     type=click.Path(dir_okay=False),
     hide_input=True,
-    help="File that contains the access token issued by the peer.",
+    help="File that contains the access token or the VXP secret issued by the peer.",
 )
+@click.option("--system-id", "vxp_system_id", help="Our system ID at a VXP peer.")
 @click.option(
     "--ca",
     type=click.Path(exists=True, dir_okay=False),
@@ -43,7 +53,9 @@ def add(
     session: CommandSession,
     system_id: str,
     url: str,
+    protocol: str,
     token_file: str,
+    vxp_system_id: str | None,
     ca: str | None,
     name: str,
     as_json: bool,
@@ -53,19 +65,23 @@ def add(
     A peer is another axis. It is registered here as a system that serves its own offices.
 
     After adding the peer, assign it to the offices that it serves. The peer's operator must add
-    this installation in the same way.
+    this installation in the same way. A VXP peer gets its offices from its office list instead.
 
     \b
     Examples:
       axis peer add truc-quoc-gia --url https://truc.gov.vn --token-file truc-quoc-gia.token
       axis system assign truc-quoc-gia 000.00.00.G22 000.00.00.G17
+      axis peer add vdxp --protocol vxp --url https://vxp.test --system-id h41 --secret-file key
     """
     from pathlib import Path
 
     from axis.services.accounts.os_account import get_os_account
     from axis.services.peers.links import PeerRecord, add_peer
 
+    if (protocol == "vxp") != bool(vxp_system_id):
+        raise AxisError("peer.options", protocol=protocol)
     peer = PeerRecord(
+        vxp_system_id=vxp_system_id,
         system_id=system_id,
         url=url.rstrip("/"),
         token_file=str(Path(token_file).resolve()),
@@ -75,6 +91,13 @@ def add(
     add_peer(session.engine, peer, name=name, by=get_os_account())
     if as_json:
         print_json_object({"system_id": system_id, "url": peer.url})
+        return
+    if vxp_system_id:
+        print_message(
+            "saved peer {system_id} at {url}; to read its offices, run: axis peer sync {system_id}",
+            system_id=system_id,
+            url=peer.url,
+        )
         return
     print_message(
         "saved peer {system_id} at {url}; to assign it to its offices, run: axis system "
@@ -97,7 +120,7 @@ def list_(session: CommandSession, as_json: bool) -> None:
     """
     from axis.services.peers.links import list_peers
 
-    columns = ("system_id", "url", "token_file", "ca_file")
+    columns = ("system_id", "url", "token_file", "ca_file", "protocol")
     rows = [
         {name: getattr(peer, name) for name in (*columns, "added_at")}
         for peer in list_peers(session.engine)
@@ -118,7 +141,7 @@ def status(context: click.Context, as_json: bool) -> None:
       axis peer status
       axis peer status --json
     """
-    from axis.services.peers.links import list_peer_links
+    from axis.services.peers.links import count_link_troubles, list_peer_links
 
     session: CommandSession = context.obj
     links = list_peer_links(session.engine)
@@ -132,13 +155,131 @@ def status(context: click.Context, as_json: bool) -> None:
             "oldest": backlog.oldest,
             "under_way": backlog.under_way,
             "failure": peer.failure,
+            **count_link_troubles(session.engine, peer.system_id, datetime.now(UTC)),
         }
         for peer, backlog in links
     ]
     columns = ("system_id", "link", "since", "waiting", "refused", "oldest", "under_way", "failure")
-    print_rows(rows, as_json=as_json, columns=columns)
+    print_rows(rows, as_json=as_json, columns=(*columns, "held", "duplicates"))
     if any(peer.failed_at for peer, _ in links):
         context.exit(1)
+
+
+@click.command
+@click.argument("system_id")
+@click.option(
+    "--accept-short", is_flag=True, help="Accept a list that is much shorter than the last."
+)
+@json_option
+@click.pass_obj
+def sync(session: CommandSession, system_id: str, accept_short: bool, as_json: bool) -> None:
+    """Synchronise the directory with the office list of a VXP peer.
+
+    New offices are added and assigned to the peer. Local offices are never changed.
+
+    \b
+    Examples:
+      axis peer sync vdxp
+      axis peer sync vdxp --accept-short --json
+    """
+    import asyncio
+
+    import msgspec
+
+    from adapters.peer.process import create_vxp_client
+    from adapters.peer.vxp_receiving import VxpReceiver
+    from axis.services.accounts.os_account import get_os_account
+    from axis.services.peers.links import require_vxp_link
+    from axis.services.peers.office_list import OfficeListState
+
+    engine, settings = session.engine, session.settings
+    peer = require_vxp_link(engine, system_id)
+    receiver = VxpReceiver(
+        engine=engine, settings=settings, system_id=system_id, clock=lambda: datetime.now(UTC)
+    )
+
+    async def synchronise() -> OfficeListState:
+        async with create_vxp_client(settings, peer) as client:
+            return await receiver.sync_offices(
+                client, by=get_os_account(), accept_short=accept_short
+            )
+
+    state = asyncio.run(synchronise())
+    if as_json:
+        print_json_object(msgspec.to_builtins(state))
+        return
+    print_message(
+        "offices in the list: {offices}, added: {added}, changed: {changed}",
+        offices=state.offices,
+        added=state.added,
+        changed=state.changed,
+    )
+    if state.unknown:
+        print_message("local offices that the list lacks: {codes}", codes=", ".join(state.unknown))
+
+
+@click.command
+@add_output_format_options
+@click.pass_obj
+def held(session: CommandSession, as_json: bool) -> None:
+    """List the incoming packages that VXP links cannot accept yet.
+
+    They stay unconfirmed at the peer, and are tried again automatically.
+
+    \b
+    Examples:
+      axis peer held
+      axis peer held --json
+    """
+    from axis.services.peers.vxp_receiving import list_held_items
+
+    columns = ("system_id", "doc_id", "sender", "recipients", "since")
+    rows = [
+        {name: getattr(item, name) for name in columns}
+        | {"code": item.refusal.code, "why": item.refusal.text(session.lang)}
+        | {"next": item.refusal.hint(session.lang)}
+        for item in list_held_items(session.engine)
+    ]
+    print_rows(rows, as_json=as_json, columns=(*columns, "why", "next"))
+
+
+@click.command
+@click.argument("system_id")
+@click.argument("doc_id")
+@click.option("--yes", is_flag=True, help="Refuse the package. Without it, nothing is changed.")
+@click.pass_obj
+def refuse(session: CommandSession, system_id: str, doc_id: str, yes: bool) -> None:
+    """Tell a VXP peer that a held package cannot be delivered.
+
+    The peer stops listing the package, and its sender sees a failure. This cannot be undone.
+
+    \b
+    Examples:
+      axis peer refuse vdxp 5f0c4e3a9d1b2c0001a0b0c0
+      axis peer refuse vdxp 5f0c4e3a9d1b2c0001a0b0c0 --yes
+    """
+    import asyncio
+
+    from adapters.peer.process import create_vxp_client
+    from axis.services.peers.links import require_vxp_link
+    from axis.services.peers.vxp_receiving import forget_held_items, list_held_items
+
+    peer = require_vxp_link(session.engine, system_id)
+    found = [item for item in list_held_items(session.engine, system_id) if item.doc_id == doc_id]
+    if not found:
+        raise AxisError("peer.not-held", system_id=system_id, doc_id=doc_id)
+    parties = {"sender": found[0].sender, "recipients": found[0].recipients}
+    if not yes:
+        print_message("add --yes to refuse the package from {sender} to {recipients}", **parties)
+        return
+
+    async def report() -> None:
+        async with create_vxp_client(session.settings, peer) as client:
+            await client.report(doc_id, "fail")
+
+    asyncio.run(report())
+    forget_held_items(session.engine, system_id, [doc_id])
+    print_message("refused the package from {sender} to {recipients}", **parties)
 
 
 @click.command

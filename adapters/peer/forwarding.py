@@ -20,6 +20,7 @@ from adapters.client.digests import hash_content
 from adapters.client.flows import fetch_log_name, find_ledger_entry, submit_package
 from adapters.client.values import Submission
 from adapters.peer.refusals import is_permanent_peer_refusal, to_peer_refusal
+from adapters.peer.tasks import run_limited
 from axis.errors import AxisError
 from axis.ledger.entry import EntrySealer
 from axis.ledger.events import LedgerEvent
@@ -45,8 +46,6 @@ log = logging.getLogger(__name__)
 
 #: How long (s) to wait for the other axis's verdict before sending the same bytes again.
 VERDICT_TIMEOUT_S: Final = 30.0
-#: Packages sent to one axis at the same time.
-MAX_CONCURRENT_FORWARDS: Final = 8
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -73,21 +72,12 @@ class PeerForwarder:
         if not waiting:
             return 0
         their_origin = await client.run(fetch_log_name())
-        semaphore, link_errors = asyncio.Semaphore(MAX_CONCURRENT_FORWARDS), list[AxisError]()
+        answered: list[int] = []
 
-        async def send_on(bundle: ForwardingBundle) -> int:
-            async with semaphore:
-                if link_errors:
-                    return 0
-                try:
-                    return await self._send_or_record_error(client, bundle, their_origin)
-                except AxisError as error:
-                    link_errors.append(error)
-                    return 0
+        async def send_on(bundle: ForwardingBundle) -> None:
+            answered.append(await self._send_or_record_error(client, bundle, their_origin))
 
-        answered = await asyncio.gather(*map(send_on, waiting))
-        if link_errors:
-            raise link_errors[0]
+        await run_limited(send_on, waiting)
         return sum(answered)
 
     async def _send_or_record_error(

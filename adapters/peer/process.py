@@ -1,6 +1,6 @@
 """Run the process that forwards packages to peer axes and polls their progress.
 
-Both directions of a link run independently. After an error a direction is retried at growing
+The directions of a link run independently. After an error a direction is retried at growing
 intervals of up to a minute; waiting packages stay in the database.
 """
 
@@ -8,6 +8,7 @@ from __future__ import annotations
 
 import asyncio
 import logging
+import time
 from collections.abc import Callable
 from dataclasses import replace
 from datetime import UTC, datetime
@@ -20,19 +21,29 @@ from adapters.client.asynchronous import AsyncClient
 from adapters.client.setup import ClientOptions
 from adapters.peer.forwarding import PeerForwarder
 from adapters.peer.progress import PeerProgressPoller
+from adapters.peer.vxp_receiving import VxpReceiver
+from adapters.peer.vxp_sending import VxpSender
+from adapters.vxp.client import VxpClient
 from axis.broker.outage import sleep_unless_stopped
 from axis.errors import AxisError
 from axis.formats.decoding import read_text
 from axis.ledger.entry import EntrySealer
+from axis.ledger.errors import NotaryBusyError
 from axis.services.installation.resources import open_body_store, open_database, open_sealer
 from axis.services.ledger.signing import get_log_origin
-from axis.services.peers.links import DatabaseUnavailableError, list_peers, record_link_status
+from axis.services.peers.links import (
+    DatabaseUnavailableError,
+    hold_link_lock,
+    list_peers,
+    record_link_status,
+)
 from axis.settings import Settings
 from axis.workers.process import run_until_signal
 
 if TYPE_CHECKING:
     import sqlalchemy as sa
 
+    from axis.store.lock import RoleLock
     from axis.store.peers import PeerRecord
 
 log = logging.getLogger(__name__)
@@ -42,10 +53,17 @@ PEER_REFRESH_INTERVAL_S: Final = 5.0  #: how often the list of peers is reloaded
 
 
 class LinkDirection(StrEnum):
-    """The direction of a peer link (forwarding packages or polling their progress)."""
+    """One of the loops of a peer link."""
 
     ONWARD = "onward"  #: forwards waiting packages
     BACK = "back"  #: queries their progress
+    INCOMING = "incoming"  #: downloads packages, because a VXP server never calls its clients
+    OFFICES = "offices"  #: synchronises the office list of a VXP server
+
+
+def list_directions(peer: PeerRecord) -> list[LinkDirection]:
+    """Return the loops that a link needs."""
+    return list(LinkDirection) if peer.vxp_system_id else [LinkDirection.ONWARD, LinkDirection.BACK]
 
 
 class PeerLinkManager:
@@ -68,22 +86,28 @@ class PeerLinkManager:
         self._status_lock = asyncio.Lock()
 
     async def run(self, stop: asyncio.Event) -> None:
-        """Maintain a link to every peer until ``stop`` is set."""
+        """Maintain a link to every peer until ``stop`` is set, unless another process does."""
+        while not stop.is_set():
+            try:
+                with hold_link_lock(self._engine) as lock:
+                    await self._run_links(lock, stop)
+            except NotaryBusyError:
+                pass
+            except DatabaseUnavailableError as error:
+                log.warning("waiting for the database", extra={"facts": dict(error.facts)})
+            await sleep_unless_stopped(stop, IDLE_PAUSE_S)
+
+    async def _run_links(self, lock: RoleLock, stop: asyncio.Event) -> None:
         running: dict[tuple[PeerRecord, LinkDirection], asyncio.Task[None]] = {}
         try:
             while not stop.is_set():
-                try:
-                    peers = await asyncio.to_thread(list_peers, self._engine)
-                except DatabaseUnavailableError as error:
-                    log.warning("waiting for the database", extra={"facts": dict(error.facts)})
-                else:
-                    known = {
-                        (_strip_link_state(peer), way) for peer in peers for way in LinkDirection
-                    }
-                    for link in running.keys() - known:
-                        running.pop(link).cancel()
-                    for link in known - running.keys():
-                        running[link] = asyncio.create_task(self._run_direction(*link, stop))
+                await asyncio.to_thread(lock.check)
+                peers = await asyncio.to_thread(list_peers, self._engine)
+                known = {(_strip_link_state(p), way) for p in peers for way in list_directions(p)}
+                for link in running.keys() - known:
+                    running.pop(link).cancel()
+                for link in known - running.keys():
+                    running[link] = asyncio.create_task(self._run_direction(*link, stop))
                 await sleep_unless_stopped(stop, PEER_REFRESH_INTERVAL_S)
         finally:
             for task in running.values():
@@ -97,7 +121,8 @@ class PeerLinkManager:
             AxisError: the link is down or another error occurred; it has been recorded.
         """
         progressed = await asyncio.gather(
-            *(self._run_direction_once(peer, way) for way in LinkDirection), return_exceptions=True
+            *(self._run_direction_once(peer, way) for way in list_directions(peer)),
+            return_exceptions=True,
         )
         for result in progressed:
             if isinstance(result, BaseException):
@@ -107,26 +132,58 @@ class PeerLinkManager:
     async def _run_direction_once(self, peer: PeerRecord, way: LinkDirection) -> int:
         now = self._clock()
         try:
-            async with self.create_client(peer) as client:
-                if way is LinkDirection.BACK:
-                    progressed = await self._create_progress_poller(peer).run_once(client)
-                else:
-                    progressed = await self.create_forwarder(peer).run_once(client)
-                    if not progressed:
-                        await client.me()  # checks the link even when it is idle
+            if peer.vxp_system_id:
+                progressed = await self._run_vxp_once(peer, way)
+            else:
+                async with self.create_client(peer) as client:
+                    if way is LinkDirection.BACK:
+                        progressed = await self._create_progress_poller(peer).run_once(client)
+                    else:
+                        progressed = await self.create_forwarder(peer).run_once(client)
+                        if not progressed:
+                            await client.me()  # checks the link even when it is idle
         except DatabaseUnavailableError:
             raise
         except AxisError as error:
             await self._record_link_state(peer, way, str(error), now)
             raise
-        await self._record_link_state(peer, way, None, now)
+        # The other loops of a VXP link may have been idle, which says nothing about the link.
+        is_tested = progressed or way is LinkDirection.INCOMING or not peer.vxp_system_id
+        if is_tested or way in self._failures.get(peer.system_id, ()):
+            await self._record_link_state(peer, way, None, self._clock())
         return progressed
+
+    async def _run_vxp_once(self, peer: PeerRecord, way: LinkDirection) -> int:
+        sender = VxpSender(
+            engine=self._engine,
+            bodies=self._bodies,
+            sealer=self._sealer,
+            system_id=peer.system_id,
+            package_bytes=self._settings.limits.package_bytes,
+            clock=self._clock,
+        )
+        receiver = VxpReceiver(
+            engine=self._engine,
+            settings=self._settings,
+            system_id=peer.system_id,
+            clock=self._clock,
+        )
+        run = {
+            LinkDirection.ONWARD: sender.send_pending,
+            LinkDirection.BACK: sender.poll_progress,
+            LinkDirection.INCOMING: receiver.receive_pending,
+            LinkDirection.OFFICES: receiver.sync_offices_if_due,
+        }[way]
+        async with create_vxp_client(self._settings, peer) as client:
+            return await run(client)
 
     async def _run_direction(
         self, peer: PeerRecord, way: LinkDirection, stop: asyncio.Event
     ) -> None:
-        pause_s = IDLE_PAUSE_S
+        is_slow = way in {LinkDirection.INCOMING, LinkDirection.OFFICES}
+        pause_s = idle_s = self._settings.peer.poll_s if is_slow else IDLE_PAUSE_S
         while not stop.is_set():
+            began = time.monotonic()
             try:
                 progressed = await self._run_direction_once(peer, way)
             except Exception as error:
@@ -137,16 +194,18 @@ class PeerLinkManager:
                     exc_info=None if isinstance(error, AxisError) else error,
                 )
             else:
-                pause_s = 0.0 if progressed else IDLE_PAUSE_S
+                # A server that keeps listing what was confirmed must not be polled without a pause.
+                left_s = max(0.0, began + idle_s - time.monotonic())
+                pause_s = 0.0 if progressed and not is_slow else left_s
             await sleep_unless_stopped(stop, pause_s)
-            pause_s = pause_s or IDLE_PAUSE_S
+            pause_s = max(pause_s, IDLE_PAUSE_S)
 
     async def _record_link_state(
         self, peer: PeerRecord, way: LinkDirection, failure: str | None, at: datetime
     ) -> None:
         """Record whether one direction of a peer link is working.
 
-        The link counts as up only if both directions are working.
+        The link counts as up only if all directions are working.
         """
         failures = self._failures.setdefault(peer.system_id, {})
         # Without the lock, an earlier success could be written after a later failure.
@@ -156,7 +215,8 @@ class PeerLinkManager:
             else:
                 failures[way] = failure
             reason = next(iter(failures.values()), None)
-            await asyncio.to_thread(record_link_status, self._engine, peer.system_id, reason, at)
+            record = partial(record_link_status, is_vxp=peer.vxp_system_id is not None)
+            await asyncio.to_thread(record, self._engine, peer.system_id, reason, at)
 
     def create_client(self, peer: PeerRecord) -> AsyncClient:
         """Create an API client for a peer.
@@ -164,13 +224,7 @@ class PeerLinkManager:
         Raises:
             AxisError: ``peer.token-unreadable``: our token cannot be read.
         """
-        path = self._settings.path(peer.token_file)
-        try:
-            token = read_text(path)
-        except (OSError, ValueError) as error:
-            raise AxisError(
-                "peer.token-unreadable", system_id=peer.system_id, path=str(path), reason=str(error)
-            ) from error
+        token = _read_credential(self._settings, peer)
         options: ClientOptions = {"token": token, "patience_s": self._settings.peer.patience_s}
         if peer.ca_file:
             options["ca"] = Path(peer.ca_file)
@@ -193,9 +247,29 @@ class PeerLinkManager:
         )
 
 
+def create_vxp_client(settings: Settings, peer: PeerRecord) -> VxpClient:
+    """Create the client of a VXP link.
+
+    Raises:
+        AxisError: ``peer.token-unreadable``: our secret cannot be read.
+    """
+    secret = _read_credential(settings, peer).strip().encode()
+    return VxpClient(peer.url, peer.vxp_system_id or "", secret, ca=peer.ca_file)
+
+
+def _read_credential(settings: Settings, peer: PeerRecord) -> str:
+    path = settings.path(peer.token_file)
+    try:
+        return read_text(path)
+    except (OSError, ValueError) as error:
+        raise AxisError(
+            "peer.token-unreadable", system_id=peer.system_id, path=str(path), reason=str(error)
+        ) from error
+
+
 def _strip_link_state(peer: PeerRecord) -> PeerRecord:
     """Return a copy of a peer record with its connection status fields cleared."""
-    return replace(peer, answered_at=None, failed_at=None, failure=None)
+    return replace(peer, answered_at=None, failed_at=None, failure=None, office_list=None)
 
 
 def run_peer_links(settings: Settings) -> None:

@@ -4,9 +4,10 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Iterator, Mapping
 from datetime import datetime
-from typing import Any, Final
+from typing import Any
 
 from adapters.vxp.responses import format_vxp_time
+from axis.directory.national_list import RESERVED_CODE_MARKER
 from axis.directory.records import (
     OfficeRecord,
     find_valid_fact,
@@ -17,9 +18,6 @@ from axis.directory.records import (
 )
 from axis.directory.snapshot import Directory
 from axis.directory.values import CodeScheme, OfficeState, from_micros, to_micros
-
-#: Codes of the axis itself, which cannot be addressed.
-RESERVED_CODE_MARKER: Final = "W00"
 
 
 def iter_agency_rows(directory: Directory, at: datetime) -> Iterator[dict[str, Any]]:

@@ -49,6 +49,7 @@ from axis.store.tables.directory import DIRECTORY_CHANGE, DIRECTORY_SOURCE, DIRE
 #: The number of facts inserted per batch.
 _INSERT_BATCH_SIZE: Final = 5_000
 
+_MAX_REMEMBERED_FACTS: Final = 20_000  #: a larger change is rarely followed by another
 _ANALYZE_THRESHOLD: Final = 1_000  #: a table is analysed after more new facts than this
 
 _ALL_FACT_TABLES: Final = {**FACT_TABLES, **GROUP_TABLES}
@@ -205,7 +206,7 @@ def update_directory(
                 facts=planned.summary(),
                 progress=progress,
             )
-            is_small = len(planned.change.added) <= _ANALYZE_THRESHOLD
+            is_small = len(planned.change.added) <= _MAX_REMEMBERED_FACTS
             if is_small and guard is None and ACTIVE_GUARD.get() is None:
                 remember_directory(connection, directory.advance(planned.change, version))
         return planned, version

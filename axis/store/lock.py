@@ -26,6 +26,7 @@ _ADVISORY_KEYS: Final = {
     "notary": 0x61786973_6E6F7461,  #: "axisnota"
     "clock": 0x61786973_636C6F63,  #: "axiscloc"
     "init": 0x61786973_696E6974,  #: "axisinit"
+    "peers": 0x61786973_70656572,  #: "axispeer"
     "portal": 0x61786973_706F7274,  #: "axisport"
 }
 
@@ -70,7 +71,7 @@ class RoleLock:
 def hold_role_lock(engine: sa.Engine, office: str = "notary") -> Iterator[RoleLock]:
     """Hold the lock for a process role while the ``with`` block runs.
 
-    The role is ``notary``, ``clock`` (the scheduler), ``init`` or ``portal`` (the forwarder).
+    The role is ``notary``, ``clock`` (the scheduler), ``init``, ``peers`` or ``portal``.
 
     Raises:
         NotaryBusyError: another process or thread holds the lock.

@@ -37,6 +37,13 @@ class PeerRecord:
     answered_at: datetime | None = None
     failed_at: datetime | None = None  #: the start of the current outage; None if it responds
     failure: str | None = None
+    vxp_system_id: str | None = None  #: our ID there, if the link speaks VXP with a secret as token
+    office_list: Mapping[str, object] | None = None  #: the result of the last synchronisation
+
+    @property
+    def protocol(self) -> str:
+        """The protocol that the link speaks."""
+        return "vxp" if self.vxp_system_id else "axis"
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -103,6 +110,7 @@ def save_peer(connection: sa.Connection, peer: PeerRecord) -> None:
     The connection state of an existing peer is preserved.
     """
     values = {"url": peer.url, "token_file": peer.token_file, "ca_file": peer.ca_file}
+    values["vxp_system_id"] = peer.vxp_system_id
     result = connection.execute(
         sa.update(PEER).where(PEER.c.system_id == peer.system_id).values(values)
     )

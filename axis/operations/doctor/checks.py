@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Mapping
 from typing import Final
 
-from axis.operations.doctor import authority, database, machine, rabbitmq, traffic, trust
+from axis.operations.doctor import authority, database, machine, peers, rabbitmq, traffic, trust
 from axis.operations.doctor.values import HealthCheck
 
 _NEEDS_DATABASE: Final = ("database",)
@@ -194,6 +194,15 @@ ALL_CHECKS: Final = (
         "không hoạt động lâu hơn bình thường",
         why_en="an office is often the last to notice that its eOffice system is down",
         why_vi="cơ quan thường chậm phát hiện khi hệ thống eOffice của mình gặp sự cố",
+        needs=_NEEDS_DATABASE,
+    ),
+    HealthCheck(
+        name="peers",
+        look=peers.check_peers,
+        en="links to other axes, their held packages, office lists and signature permissions",
+        vi="các trục liên kết, gói tin tạm giữ, danh sách cơ quan và quyền dùng chữ ký yếu",
+        why_en="while a link is not working, no document from the rest of the country arrives",
+        why_vi="khi liên kết không hoạt động, văn bản từ các nơi khác không đến được",
         needs=_NEEDS_DATABASE,
     ),
     HealthCheck(

@@ -9,7 +9,7 @@ from __future__ import annotations
 import itertools
 import logging
 import random
-from collections.abc import Collection, Iterable, Mapping, Sequence
+from collections.abc import Callable, Collection, Iterable, Mapping, Sequence
 from contextlib import AbstractAsyncContextManager, suppress
 from dataclasses import asdict, dataclass, replace
 from datetime import datetime, timedelta
@@ -44,7 +44,7 @@ from axis.store.bodies.threads import enter_in_thread
 from axis.store.deliveries import find_deliveries_with_bodies, lock_delivery_with_digest
 from axis.store.delivery_changes import save_changes
 from axis.store.detached_attachments import select_detached_attachments
-from axis.store.directory import load_directory
+from axis.store.directory import load_latest_directory
 from axis.store.documents import LoadDepth, LoadScope
 from axis.store.engine import transaction
 from axis.store.ledger import find_entry_by_id
@@ -220,10 +220,13 @@ def record_peer_acceptance(
     entry: str,
     *,
     now: datetime,
+    reason: str | None = None,
+    also: Callable[[sa.Connection], None] | None = None,
 ) -> None:
     """Record that a peer accepted a package.
 
-    The package id and the ledger entry that the peer assigned are stored.
+    The package id and the ledger entry that the peer assigned are stored. ``also`` runs in the same
+    transaction.
     """
     accepted, changes = [], DeliveryChanges()
     with transaction(engine) as connection:
@@ -243,6 +246,7 @@ def record_peer_acceptance(
                     body_sha256=sent.bundle.digest,
                     recipient=delivery.address,
                     system=sent.system_id,
+                    reason=reason,
                     facts={"relayed": entry},
                 )
             )
@@ -260,6 +264,8 @@ def record_peer_acceptance(
             )
         save_changes(connection, changes)
         save_forwarded_deliveries(connection, accepted)
+        if also is not None:
+            also(connection)
 
 
 def record_peer_refusal(
@@ -384,7 +390,7 @@ def record_peer_progress(
                 absent[relayed] = delivery.address
                 continue
             if report is not None and report.holder != delivery.address:
-                directory = load_directory(connection)
+                directory = load_latest_directory(connection)
                 delivery = follow_peer_redirection(
                     documents, delivery, report.holder, directory, now
                 )

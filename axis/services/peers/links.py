@@ -6,16 +6,20 @@ All functions raise DatabaseUnavailableError if the database cannot be reached.
 from __future__ import annotations
 
 from collections.abc import Sequence
-from datetime import datetime
+from contextlib import AbstractContextManager
+from datetime import datetime, timedelta
 
 import sqlalchemy as sa
 
+from axis.delivery.admission.admit import VXP_LINK_DOOR
+from axis.delivery.reach import LastSystemActivity
 from axis.directory.systems import plan_system_registration
 from axis.directory.values import ReceiveMethod
 from axis.errors import AxisError
 from axis.store.directory_changes import update_directory
 from axis.store.engine import transaction
 from axis.store.errors import DatabaseUnavailableError
+from axis.store.lock import RoleLock, hold_role_lock
 from axis.store.notifications import find_delivery_method
 from axis.store.peers import (
     PeerBacklog,
@@ -26,6 +30,8 @@ from axis.store.peers import (
     save_peer_response,
     select_peers,
 )
+from axis.store.systems import save_last_requests
+from axis.store.vxp_links import count_possible_duplicates, select_held_items
 
 __all__ = [
     "DatabaseUnavailableError",
@@ -48,6 +54,9 @@ def add_peer(engine: sa.Engine, peer: PeerRecord, *, name: str, by: str) -> None
     """
     with transaction(engine) as connection:
         receives_by = find_delivery_method(connection, peer.system_id)
+        known = [other for other in select_peers(connection) if other.system_id == peer.system_id]
+    if any(other.protocol != peer.protocol for other in known):
+        raise AxisError("peer.options", protocol=known[0].protocol)
     if receives_by is None:
         update_directory(
             engine,
@@ -70,6 +79,36 @@ def list_peers(engine: sa.Engine) -> Sequence[PeerRecord]:
         return select_peers(connection)
 
 
+def require_vxp_link(engine: sa.Engine, system_id: str) -> PeerRecord:
+    """Return a VXP link.
+
+    Raises:
+        AxisError: ``peer.not-vxp``: there is none with this id.
+    """
+    for peer in list_peers(engine):
+        if peer.system_id == system_id and peer.vxp_system_id:
+            return peer
+    raise AxisError("peer.not-vxp", system_id=system_id)
+
+
+def count_link_troubles(engine: sa.Engine, system_id: str, now: datetime) -> dict[str, int]:
+    """Count a link's held incoming packages, and its possible duplicates of the last 30 days."""
+    with transaction(engine) as connection:
+        return {
+            "held": len(select_held_items(connection, system_id)),
+            "duplicates": count_possible_duplicates(connection, system_id, now - timedelta(30)),
+        }
+
+
+def hold_link_lock(engine: sa.Engine) -> AbstractContextManager[RoleLock]:
+    """Return the lock that lets only one process run the links.
+
+    Raises:
+        NotaryBusyError: another process holds it.
+    """
+    return hold_role_lock(engine, "peers")
+
+
 def list_peer_links(engine: sa.Engine) -> Sequence[tuple[PeerRecord, PeerBacklog]]:
     """Return each peer with its delivery backlog, sorted by peer id."""
     with transaction(engine) as connection:
@@ -80,11 +119,14 @@ def list_peer_links(engine: sa.Engine) -> Sequence[tuple[PeerRecord, PeerBacklog
 
 
 def record_link_status(
-    engine: sa.Engine, system_id: str, failure: str | None, at: datetime
+    engine: sa.Engine, system_id: str, failure: str | None, at: datetime, *, is_vxp: bool = False
 ) -> None:
     """Record the success or failure of the latest attempt to contact a peer."""
     with transaction(engine) as connection:
         if failure is None:
             save_peer_response(connection, system_id, at=at)
+            if is_vxp:  # that axis never calls, so its answers show that it is connected
+                activity = LastSystemActivity(at=at, door=VXP_LINK_DOOR)
+                save_last_requests(connection, {system_id: activity})
         else:
             save_peer_failure(connection, system_id, reason=failure[:500], at=at)

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import sqlalchemy as sa
 
-from axis.store.tables.base import METADATA, UtcTimestamp, add_index
+from axis.store.tables.base import METADATA, DigestType, JsonType, UtcTimestamp, add_index
 
 #: One row for each peer axis; the directory has a system with the same ID for it.
 PEER = sa.Table(
@@ -18,6 +18,8 @@ PEER = sa.Table(
     sa.Column("answered_at", UtcTimestamp),  # when the peer last responded
     sa.Column("failed_at", UtcTimestamp),  # the first failure since then
     sa.Column("failure", sa.Text),
+    sa.Column("vxp_system_id", sa.Text),  # our ID there; null unless the link speaks VXP
+    sa.Column("office_list", JsonType),  # the result of the last synchronisation
 )
 
 #: One row for each delivery that another axis has accepted.
@@ -47,4 +49,33 @@ PEER_REFUSAL = sa.Table(
     sa.Column("refused_at", UtcTimestamp, nullable=False),
     sa.Column("again_at", UtcTimestamp, nullable=False),  # when it is sent again
     sa.Column("absent", sa.Boolean, nullable=False),  # the peer is known not to have the package
+)
+
+#: One row for each package that a VXP link has tried to send.
+PEER_SEND = sa.Table(
+    "peer_send",
+    METADATA,
+    sa.Column("package_id", sa.Uuid, sa.ForeignKey("package.id"), primary_key=True),
+    sa.Column("system_id", sa.String(64), primary_key=True),
+    sa.Column("digest", DigestType, nullable=False),
+    sa.Column("doc_id", sa.String(128)),
+    sa.Column("started_at", UtcTimestamp, nullable=False),
+    sa.Column("is_uncertain", sa.Boolean, nullable=False),
+    sa.Column("duplicates", sa.Integer, nullable=False),
+    sa.Index("ix_peer_send_digest", "digest"),
+    sa.Index("ix_peer_send_started_at", "system_id", "started_at"),
+)
+
+#: One row for each package that a VXP link leaves unconfirmed at the other axis.
+PEER_HELD_ITEM = sa.Table(
+    "peer_held_item",
+    METADATA,
+    sa.Column("system_id", sa.String(64), primary_key=True),
+    sa.Column("doc_id", sa.String(128), primary_key=True),
+    sa.Column("sender", sa.Text, nullable=False),
+    sa.Column("recipients", sa.Text, nullable=False),
+    sa.Column("refusal", JsonType, nullable=False),
+    sa.Column("tries", sa.Integer, nullable=False),
+    sa.Column("since", UtcTimestamp, nullable=False),
+    sa.Column("again_at", UtcTimestamp, nullable=False),
 )
