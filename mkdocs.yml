@@ -68,6 +68,7 @@ nav:
       - operate/install.md
       - operate/upgrade.md
       - operate/onboard.md
+      - operate/province.md
       - console.md
       - operate/access.md
       - operate/keys.md
@@ -108,6 +109,7 @@ nav:
       - vi/bat-dau.md
       - vi/gui-van-ban.md
       - vi/thu-muc.md
+      - vi/ket-noi-tinh.md
       - vi/chuyen-phat.md
       - vi/quan-tri.md
       - vi/kiem-toan.md

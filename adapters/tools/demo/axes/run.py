@@ -88,8 +88,8 @@ def run_two_axes_demo(
                     False, "timed out waiting for the next step", "hết thời gian chờ bước tiếp theo"
                 )
             reporter.print_heading(
-                "7. Verifying every entry and hash in both ledgers against the signed root hashes",
-                "7. Đối chiếu từng bản ghi và mã băm của cả hai sổ cái với mã băm gốc đã ký",
+                "8. Verifying every entry and hash in both ledgers against the signed root hashes",
+                "8. Đối chiếu từng bản ghi và mã băm của cả hai sổ cái với mã băm gốc đã ký",
             )
             for side in sides:
                 verify_ledger(side, reporter)

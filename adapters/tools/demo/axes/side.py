@@ -5,20 +5,24 @@ Each instance also has its own broker.
 
 from __future__ import annotations
 
+import secrets
 import shutil
 from collections.abc import Sequence
 from contextlib import AbstractAsyncContextManager
 from datetime import UTC, datetime
+from functools import partial
 from pathlib import Path
 from typing import Final
 
 from adapters.client import AsyncClient, Trust
 from adapters.tools.country import ConnectedSystem, bind_certificates, connect_systems, issue_tokens
 from adapters.tools.demo.installation import DemoAxis
+from axis.directory.systems import plan_office_assignment
 from axis.directory.values import ReceiveMethod
 from axis.operations.embedded.ports import find_free_ports
 from axis.services.ledger.signing import load_log_signer
 from axis.services.peers.links import PeerRecord, add_peer, list_peer_links
+from axis.services.systems.credentials import add_shared_secret
 from axis.settings import (
     AmqpSettings,
     GatewaySettings,
@@ -27,6 +31,7 @@ from axis.settings import (
     RelaySettings,
     Settings,
 )
+from axis.store.directory_changes import update_directory
 
 #: A link counts as down after this time, which is low to keep the demo short.
 LINK_TIMEOUT_S: Final = 2.0
@@ -57,7 +62,9 @@ class PeeredDemoAxis(DemoAxis):
                 notary=NotarySettings(origin=origin),
                 relay=RelaySettings(examiners=0),  # validate in the relay's own process
                 gateway=GatewaySettings(port=find_free_ports(1)[0]),
-                peer=PeerSettings(patience_s=LINK_TIMEOUT_S, retry_most_s=MAX_RETRY_DELAY_S),
+                peer=PeerSettings(
+                    patience_s=LINK_TIMEOUT_S, retry_most_s=MAX_RETRY_DELAY_S, poll_s=0.5
+                ),
             ),
             systems,
             name=name,
@@ -124,3 +131,37 @@ class PeeredDemoAxis(DemoAxis):
             added_at=datetime.now(UTC),
         )
         add_peer(self.engine, peer, name=other.system_id, by="demo")
+
+    def link_as_vxp_client(self, other: PeeredDemoAxis, *, own: str, remote: str) -> None:
+        """Move the traffic between two offices to a link that uses only the other's VXP API."""
+        now, secret, client_id = datetime.now(UTC), secrets.token_hex(32), f"{self.system_id}-vxp"
+        connect_systems(
+            other.engine, [ConnectedSystem(system_id=client_id, offices=(own,))], now=now
+        )
+        add_shared_secret(
+            other.engine,
+            other.settings,
+            client_id,
+            secret.encode(),
+            days=1,
+            rotate=False,
+            note="demo",
+            by="demo",
+            now=now,
+        )
+        file = self.settings.path("vdxp.secret")
+        file.touch(mode=0o600)
+        file.write_text(secret, "ascii")
+        peer = PeerRecord(
+            system_id="vdxp",
+            url=f"{other.url}/vxp",
+            token_file=str(file),
+            ca_file=None,
+            added_at=now,
+            vxp_system_id=client_id,
+        )
+        add_peer(self.engine, peer, name="vdxp", by="demo")
+        assign = partial(
+            plan_office_assignment, system_id="vdxp", codes=[remote], start=None, now=now
+        )
+        update_directory(self.engine, assign, kind="system", by="demo", at=now)

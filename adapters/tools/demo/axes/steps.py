@@ -27,6 +27,10 @@ OUTAGE_DOCUMENT_CODES: Final = (
     DocumentNumber(number="7902", notation="VPCP-KT"),
 )
 OUTAGE_REPORT_CODE: Final = DocumentNumber(number="13", notation="BC-UBND")
+VXP_DOCUMENT_CODES: Final = (
+    DocumentNumber(number="7903", notation="VPCP-TTĐT"),
+    DocumentNumber(number="14", notation="BC-UBND"),
+)
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -62,7 +66,34 @@ class TwoAxesDemo:
         await self._send_report()
         await self._interrupt_link()
         await self._check_receipts(directive, received)
-        return [directive.sign, OUTAGE_DOCUMENT_CODES[0].sign]
+        await self._use_vxp_link()
+        return [directive.sign, VXP_DOCUMENT_CODES[1].sign]
+
+    async def _use_vxp_link(self) -> None:
+        self.teller.print_heading(
+            "7. The provincial axis connects as a VXP client, as it would to today's national axis",
+            "7. Trục cấp tỉnh kết nối bằng giao thức VXP, giống như với Trục quốc gia hiện nay",
+        )
+        self.province.link_as_vxp_client(self.nation, own=COMMUNE, remote=GOVERNMENT_OFFICE)
+        down, up = VXP_DOCUMENT_CODES
+        directive = self.papers.build_directive(GOVERNMENT_OFFICE, (COMMUNE,), code=down)
+        await self._receive_and_check(COMMUNE, await self._send(GOVERNMENT_OFFICE, directive))
+        sent = await self._send(
+            COMMUNE, self.papers.build_report(COMMUNE, GOVERNMENT_OFFICE, code=up)
+        )
+        await self._receive_and_check(GOVERNMENT_OFFICE, sent)
+
+        async def is_reported() -> bool:
+            known = await self.clients.get_client(COMMUNE).verdict(sent.submission.package_id)
+            return [(r.state, r.held_reason) for r in known.recipients] == [
+                ("confirmed", "reported")
+            ]
+
+        self.teller.check(
+            await wait_until(is_reported),
+            "the provincial ledger records the receipt as a report of the national axis",
+            "sổ cái của tỉnh ghi nhận việc đã nhận văn bản là theo thông báo của Trục quốc gia",
+        )
 
     async def _send_directive(self) -> tuple[SentDemoDocument, Received]:
         self.teller.print_heading(
