@@ -147,6 +147,11 @@ COMMANDS: Final[Mapping[str, CommandTableEntry]] = {
         "show": "axis.commands.system.listing:show",
         "set": "axis.commands.system.registry:set_",
         "provision": "adapters.amqp.command:provision",
+        "dossiers": {
+            "grant": "axis.commands.system.dossiers:grant",
+            "revoke": "axis.commands.system.dossiers:revoke",
+            "list": "axis.commands.system.dossiers:list_",
+        },
         "webhook": {
             "set": "axis.commands.system.webhook:set_",
             "show": "axis.commands.system.webhook:show",
@@ -365,6 +370,7 @@ SUMMARIES: Final[Mapping[str, str]] = {
 #: The same for subgroups.
 SUMMARIES_BELOW: Final[Mapping[str, str]] = {
     "console account": "Manage console accounts.",
+    "system dossiers": "Manage the rights to synchronize dossiers with the Portal.",
     "system webhook": "Manage webhooks that notify systems of new deliveries.",
     "system token": "Manage bearer tokens for HTTP authentication.",
     "system secret": "Manage shared secrets for signing request headers.",

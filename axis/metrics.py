@@ -141,6 +141,13 @@ PROCESS_METRICS: Final = (
         buckets=_LONG_BUCKETS,
     ),
     MetricDefinition(
+        name="axis_portal_catalogue_calls",
+        kind=MetricType.COUNTER,
+        labels=("service",),
+        unit="requests",
+        en="calls of one-stop systems to the Portal's catalogues, including those from the cache",
+    ),
+    MetricDefinition(
         name="axis_http_turned_away",
         kind=MetricType.COUNTER,
         labels=("kind",),

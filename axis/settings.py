@@ -223,6 +223,8 @@ class PortalSettings(SettingsSection, frozen=True):
     bind_sessions: bool = True  #: accept a session only from the address that logged in
     default_dstcode: str = ""  #: destination of calls without a dstcode; empty: they are refused
     routes: tuple[str, ...] = ()  #: entries DSTCODE=OFFICE that send calls to another office
+    destinations: tuple[str, ...] = ()  #: accepted values of dstcode, besides those above
+    services: tuple[str, ...] = ()  #: entries "PATH SERVICE SYSTEM…" to pass through; * is any
     early_clients: tuple[str, ...] = ()  #: systems that expect "00" instead of "0" for a success
     forward_url: str = ""  #: the Portal's URL, up to /mapi; empty: calls stay in the mailbox
     forward_system: str = ""  #: the system from whose mailbox calls are forwarded
@@ -232,6 +234,11 @@ class PortalSettings(SettingsSection, frozen=True):
     forward_timeout_s: float = 30.0  #: timeout for the Portal's response
     retry_first_s: float = 2.0  #: initial retry delay after a failed attempt; doubles each time
     retry_most_s: float = 60.0  #: maximum retry delay
+
+    def __post_init__(self) -> None:
+        for entry in self.services:
+            if not re.fullmatch(r"[\w-]+(/[\w-]+)* +\w+( +\S+)+", entry, re.ASCII):
+                raise ValueError(f'the service {entry!r} is not of the form "mapi/g LayThuTuc *"')
 
 
 class WebhookSenderSettings(SettingsSection, frozen=True):

@@ -14,12 +14,14 @@ from collections.abc import (
     Sequence,
 )
 from concurrent.futures import ThreadPoolExecutor
-from contextlib import asynccontextmanager
+from contextlib import AsyncExitStack, asynccontextmanager, suppress
 from dataclasses import dataclass
 from datetime import UTC, datetime
 from functools import cached_property, partial
 from typing import TYPE_CHECKING, Final, NamedTuple, ParamSpec, TypeVar
 from uuid import UUID
+
+from msgspec import structs
 
 from adapters.gateway.admission import WorkKind
 from adapters.gateway.appends import UploadAppendTracker
@@ -32,7 +34,8 @@ from adapters.gateway.connection_checks import PendingConnectionChecks
 from adapters.gateway.content import ContentCache
 from adapters.gateway.offices import GatewayDirectoryCache
 from adapters.gateway.verdicts import POLL_AFTER_S, VerdictWaiter
-from axis.broker.notices import IntakeNotice, VerdictNotice, decode_result
+from axis.broker.notices import IntakeNotice, VerdictNotice, decode_result, encode_notice
+from axis.broker.topology import INTAKE_QUEUE
 from axis.delivery.lanes import PriorityLane
 from axis.delivery.states import DeliveryEvent
 from axis.delivery.values import Delivery, DeliveryWithBody, ListedDelivery, Package
@@ -79,6 +82,9 @@ if TYPE_CHECKING:
 
 log = logging.getLogger(__name__)
 
+#: While the relay is behind, a stored package waits only this long (s) for its verdict.
+_BEHIND_WAIT_S: Final = 0.1
+
 #: Threads for calls to the database and the disk; also the number of connections.
 THREAD_POOL_SIZE: Final = 8
 #: How long startup waits for RabbitMQ before callers are asked to retry later.
@@ -119,6 +125,7 @@ class GatewayServices:
         self.settings = settings
         self.engine = engine
         self.bodies = open_body_store(settings)
+        self.cleanups = AsyncExitStack()  #: run when the gateway stops
         self.appends = UploadAppendTracker()
         self.callers = CallerAuthenticator(engine, self.read_access_key)
         self.calls = SystemActivityRecorder(engine)
@@ -205,7 +212,8 @@ class GatewayServices:
         tasks = [asyncio.create_task(_keep_running(work)) for work in works]
         try:
             await self.broker.wait_until_ready(timeout_s=BROKER_CONNECT_TIMEOUT_S)
-            yield self
+            async with self.cleanups:
+                yield self
         finally:
             for task in tasks:
                 task.cancel()
@@ -263,7 +271,8 @@ class GatewayServices:
         expected: list[asyncio.Future[VerdictWithDeliveries]] = []
         now = self.now()
         # While the relay is stopped or behind, packages go to disk instead of filling RabbitMQ.
-        may_carry = will_wait and not self._is_relay_behind
+        # So do a peer's, which may be Portal calls with citizens' data.
+        may_carry = will_wait and not self._is_relay_behind and relayed is None
 
         async def admit_and_expect(ticket: SubmissionTicket) -> None:
             if admit is not None:
@@ -292,6 +301,31 @@ class GatewayServices:
                 future.cancel()
             raise
         return SubmissionHandle(ticket=ticket, verdict=expected[0])
+
+    async def publish_stored(
+        self, notice: IntakeNotice, *, timeout_s: float
+    ) -> VerdictWithDeliveries | None:
+        """Publish the notice of a recorded pending package, and wait for the verdict.
+
+        The result is None if that takes too long or fails. The scheduler then completes the work.
+        """
+        expected = self.verdicts.expect(notice.package_id)
+        timeout_s = min(timeout_s, _BEHIND_WAIT_S) if self._is_relay_behind else timeout_s
+        verdict = None
+        try:
+            with suppress(AxisError, TimeoutError):
+                notice = structs.replace(notice, reply_to=self.broker.reply_to, reads_batches=True)
+                publishing = asyncio.ensure_future(
+                    self.broker.publisher.publish(encode_notice(notice), routing_key=INTAKE_QUEUE)
+                )
+                publishing.add_done_callback(lambda task: task.cancelled() or task.exception())
+                async with asyncio.timeout(timeout_s):
+                    await asyncio.shield(publishing)
+                    verdict = await expected
+        finally:
+            expected.cancel()
+        self._is_relay_behind = verdict is None
+        return verdict
 
     async def wait_for_verdict(
         self, submitted: SubmissionHandle, *, timeout_s: float

@@ -2,8 +2,8 @@
 
 from __future__ import annotations
 
-from datetime import UTC, datetime
-from typing import TYPE_CHECKING, Any, Final
+from datetime import UTC, datetime, timedelta
+from typing import TYPE_CHECKING, Any, Final, cast
 from uuid import UUID
 
 import click
@@ -36,7 +36,8 @@ from axis.delivery.causes import (
 from axis.errors import AxisError
 
 if TYPE_CHECKING:
-    from axis.errors import Lang
+    from axis.delivery.values import Package
+    from axis.errors import Lang, Refusal
     from axis.services.deliveries.stuck import DeliveryFilter, DeliveryMatch, StuckDeliveryReport
     from axis.store.pending_packages import PendingPackage
 
@@ -130,16 +131,21 @@ def stuck(
     found = list_stuck_deliveries(
         session.engine, chosen, session.settings, now=now, lang=lang, limit=limit
     )
-    if not (found.deliveries or found.packages or chosen.to_facts()):
+    if not (found.deliveries or found.packages or found.refused_calls or chosen.to_facts()):
         _print_in_transit_summary(found, now)
         return
     rows = [_build_package_row(package, now, lang) for package in found.packages]
+    rows += [_build_refused_call_row(call, now, lang) for call in found.refused_calls]
     rows += [_build_delivery_row(match, found, now, lang) for match in found.deliveries]
     if rows and is_table_output() and not as_json:
         _print_rows_by_cause(rows)
         return
     columns = ["to", "name", "sign", "why", "who_acts", "next", "waits"]
-    print_rows(rows, as_json=as_json, columns=["package_id"] * bool(found.packages) + columns)
+    print_rows(
+        rows,
+        as_json=as_json,
+        columns=["package_id"] * bool(found.packages or found.refused_calls) + columns,
+    )
 
 
 def _print_requests(
@@ -186,23 +192,38 @@ def _print_summary(session: CommandSession, *, now: datetime, as_json: bool) -> 
 
 
 def _build_package_row(package: PendingPackage, now: datetime, lang: Lang) -> dict[str, object]:
-    refusal = AxisError("intake.set-aside", cause=package.cause).refusal
-    return {
-        "delivery_id": None,
-        "to": None,
-        "name": None,
-        "sign": None,
+    refusal, notice = AxisError("intake.set-aside", cause=package.cause).refusal, package.notice
+    return _build_undelivered_row(refusal, now - notice.received_at, lang) | {
         "state": "set-aside",
         "cause": package.cause,
+        "system": notice.system_id,
+        "tries": package.times_set_aside,
+        "package_id": notice.package_id,
+    }
+
+
+def _build_refused_call_row(call: Package, now: datetime, lang: Lang) -> dict[str, object]:
+    refusal = cast("Refusal", call.refusal)
+    return _build_undelivered_row(refusal, now - call.received_at, lang) | {
+        "sign": call.sign,
+        "state": "refused",
+        "cause": refusal.code,
+        "system": call.system_id,
+        "package_id": call.id,
+    }
+
+
+def _build_undelivered_row(refusal: Refusal, waits: timedelta, lang: Lang) -> dict[str, object]:
+    """Return the columns that are the same for all packages without a delivery."""
+    return dict.fromkeys(("delivery_id", "to", "name", "sign", "state", "cause")) | {
         "why": refusal.text(lang),
         "owner": ResponsibleParty.OPERATOR.value,
         "who_acts": RESPONSIBLE_PARTY_NAMES[ResponsibleParty.OPERATOR][lang == "vi"],
         "next": refusal.hint(lang),
         "next_try_at": None,
-        "waits": now - package.notice.received_at,
-        "system": package.notice.system_id,
-        "tries": package.times_set_aside,
-        "package_id": package.notice.package_id,
+        "waits": waits,
+        "system": None,
+        "tries": None,
     }
 
 

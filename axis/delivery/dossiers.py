@@ -1,26 +1,31 @@
-"""Decide whether a system may synchronize a dossier, and whether a call continues its history.
+"""Decide who may synchronize a dossier, and in which order its calls reach the Portal.
 
-A call adds dossiers, updates them, or reports their processing steps. It is accepted or refused as
-a whole. The states in the calls are not compared, because real systems send them in any order.
+A call adds dossiers, updates them, or reports their processing steps. The states in the calls are
+not compared, because real systems send them in any order.
 """
 
 from __future__ import annotations
 
-from collections.abc import Collection, Mapping
+import re
+import unicodedata
+from collections.abc import Collection, Container, Iterator, Mapping, Sequence
 from dataclasses import dataclass
-from datetime import datetime, timedelta
+from datetime import datetime
 from enum import StrEnum
-from typing import Final
+from typing import Final, NamedTuple
 from uuid import UUID
 
+from axis.directory.borders import find_province
 from axis.directory.errors import RecipientNotYetError, RecipientUnknownError
+from axis.directory.records import get_code_at
 from axis.directory.snapshot import Directory
-from axis.directory.values import HeldAddress
+from axis.directory.values import HeldAddress, SystemState, to_micros
 from axis.errors import AxisError
 
-#: Calls that arrived within this time of each other count as concurrent, and have no order. A
-#: client that sends a call after its previous one timed out has waited longer.
-CONCURRENCY_WINDOW: Final = timedelta(seconds=2)
+#: The API that creates calls. It has authorized their senders, and no request can claim its name.
+PORTAL_DOOR: Final = "portal"
+#: The part of a code that names its ministry or province: ``H49`` in ``000.00.01.H49-261102-0001``.
+_TOP_LEVEL_PART: Final = re.compile(r"(?<![^.])[A-Z]\d\d(?![^.])")
 
 
 class DossierStep(StrEnum):
@@ -29,6 +34,23 @@ class DossierStep(StrEnum):
     INSERT = "insert"
     UPDATE = "update"
     PROGRESS = "progress"
+
+
+class CallState(StrEnum):
+    """How far a call has got."""
+
+    STORED = "stored"  #: the relay has not validated it yet
+    WAITING = "waiting"
+    ARRIVED = "arrived"
+    FAILED = "failed"  #: it was refused, was cancelled or has expired
+
+
+class CallTurn(StrEnum):
+    """What the forwarder does with a call's part about one dossier."""
+
+    SEND = "send"
+    WAIT = "wait"
+    SKIP = "skip"  #: the Portal has a later version of the dossier
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -43,13 +65,29 @@ class DossierCall:
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class RecordedCall:
-    """An accepted call."""
+    """A call in the history of a dossier."""
 
     package_id: UUID
     digest: bytes  #: of the package
-    sender: str  #: the code of the sending office
+    step: DossierStep
     content_id: str
     received_at: datetime
+    destination: str  #: the code of the receiving office
+    owner_id: str  #: the office that owns the dossier, or for an earlier release the sender
+    state: CallState
+
+    @property
+    def has_dossier(self) -> bool:
+        """Whether the call has the whole dossier, and not only steps."""
+        return self.step is not DossierStep.PROGRESS
+
+
+class DossierGrant(NamedTuple):
+    """A system's right to synchronize the dossiers of an office and of all offices below it."""
+
+    system_id: str
+    office_id: str
+    province_id: str  #: the right ends when the office leaves this province; empty: it had none
 
 
 class RepeatedCallError(AxisError):
@@ -58,51 +96,170 @@ class RepeatedCallError(AxisError):
     code = "portal.call-repeated"
 
 
-def check_dossier_call(call: DossierCall, latest: Mapping[str, RecordedCall]) -> None:
-    """Check a call against the latest accepted call about each of its dossiers.
+def to_dossier_key(code: str) -> str:
+    """Return the form of a code under which its history is kept. The Portal may ignore case."""
+    return unicodedata.normalize("NFKC", code).upper()[:255]
+
+
+@dataclass(frozen=True, slots=True)
+class DossierRights:
+    """The offices whose dossiers a system may synchronize at one time."""
+
+    directory: Directory
+    system_id: str
+    grants: Collection[DossierGrant]
+    at: datetime
+
+    def covers(self, office_id: str) -> bool:
+        """Return whether the system serves an office or its successor, or has a grant for it."""
+        system = self.directory.get_system(self.system_id)
+        granted = {
+            grant.office_id
+            for grant in self.grants
+            if grant.system_id == self.system_id and self._is_in_force(grant)
+        }
+        return (system is not None and system.state is SystemState.ACTIVE) and any(
+            self.directory.can_act_for(self.system_id, key, self.at)
+            or not granted.isdisjoint(self._iter_ancestors(key))
+            for key in self._find_heirs(office_id)
+        )
+
+    def require_sender(self, code: str) -> str:
+        """Return the office in ``madonvi``.
+
+        Raises:
+            AxisError: ``sender.unknown-office`` or ``portal.foreign-office``.
+        """
+        office_id = self._find_office(code)
+        if office_id is None:
+            raise AxisError("sender.unknown-office", sender=code)
+        if not self.covers(office_id):
+            raise AxisError("portal.foreign-office", system_id=self.system_id, code=code)
+        return office_id
+
+    def require_owner(self, code: str, history: Sequence[RecordedCall], sender_id: str) -> str:
+        """Return the owner of a dossier, which its first call determines for good.
+
+        A dossier code starts with the code of its office, as in ``H41.07-261102-0031``. If no
+        office has that code, the sender owns the dossier, provided that it belongs to the ministry
+        or province that the code names.
+
+        Raises:
+            AxisError: ``portal.foreign-dossier``: the system has no right to that office.
+        """
+        prefix = to_dossier_key(code).partition("-")[0].strip()
+        # A province can give any other code to one of its offices, so such a code proves nothing.
+        parts = _TOP_LEVEL_PART.findall(prefix)
+        named_id = self._find_office(prefix) if parts else None
+        if history:
+            owner_id = history[0].owner_id
+        else:
+            tops = filter(None, map(self._find_office, parts))
+            foreign = [key for key in tops if not self._is_within(sender_id, key, parts)]
+            owner_id = named_id or next(iter(foreign), sender_id)
+        if not self.covers(owner_id):
+            raise AxisError("portal.foreign-dossier", dossier=code, system_id=self.system_id)
+        return owner_id
+
+    def _is_within(self, office_id: str, top_id: str, parts: Collection[str]) -> bool:
+        record = self.directory.get_record(office_id)
+        own = {part for c in (record.codes if record else ()) for part in c.code.split(".")}
+        above = self._iter_ancestors(office_id)
+        return not own.isdisjoint(parts) or not self._find_heirs(top_id).isdisjoint(above)
+
+    def _find_office(self, code: str) -> str | None:
+        try:
+            return self.directory.resolve(code, self.at).written_office_id
+        except (RecipientUnknownError, RecipientNotYetError):
+            return None
+
+    def _find_heirs(self, office_id: str) -> set[str]:
+        """Return an office and its successors. Its code may have passed to another office."""
+        heirs, pending, t = set[str](), [office_id], to_micros(self.at)
+        while pending:
+            if (key := pending.pop()) not in heirs and (record := self.directory.get_record(key)):
+                heirs.add(key)
+                facts = (fact for fact in record.successions if fact.effective <= t)
+                pending += filter(None, (fact.successor_id for fact in facts))
+        return heirs
+
+    def _iter_ancestors(self, office_id: str) -> Iterator[str]:
+        seen, key = set(), str(office_id)
+        while key not in seen and (office := self.directory.get_office(key, self.at)):
+            yield key
+            seen.add(key)
+            key = office.parent_id or ""
+
+    def _is_in_force(self, grant: DossierGrant) -> bool:
+        t = to_micros(self.at)
+        keys = (grant.office_id, grant.province_id)
+        return len({find_province(self.directory, key, t, as_of=t) for key in keys}) == 1
+
+
+def select_live_calls(
+    directory: Directory, history: Sequence[RecordedCall], destination: str, at: datetime
+) -> list[RecordedCall]:
+    """Return the calls that have reached a receiving office or its predecessors, or still may.
+
+    Raises:
+        RecipientUnknownError, RecipientNotYetError: no office has the code of the destination.
+    """
+    receiver = directory.resolve(destination, at)
+    record = directory.get_record(receiver.office_id)
+    same = {destination, get_code_at(record, to_micros(at)) if record else destination}
+    for code in {call.destination for call in history} - same:
+        found = directory.resolve(code, at) if directory.get_code_holders(code) else None
+        if found and not isinstance(found, HeldAddress) and found.office_id == receiver.office_id:
+            same.add(code)
+    return [c for c in history if c.destination in same and c.state is not CallState.FAILED]
+
+
+def check_dossier_call(call: DossierCall, live: Mapping[str, Sequence[RecordedCall]]) -> None:
+    """Check a call against the live calls about each of its dossiers, oldest first.
+
+    An update or a step for an unknown dossier passes, because the Portal may have it from before.
 
     Raises:
         AxisError: ``portal.dossier-exists``: the call adds a dossier that is known.
-        AxisError: ``portal.dossier-unknown``: it has steps for a dossier that is not known.
         RepeatedCallError: it was accepted before, and nothing has happened since.
-        AxisError: ``portal.call-superseded``: it was delayed, and a later call has overtaken it.
     """
     for code in sorted(call.codes):
-        if call.step is DossierStep.INSERT and code in latest:
+        if call.step is DossierStep.INSERT and any(c.has_dossier for c in live.get(code, ())):
             raise AxisError("portal.dossier-exists", dossier=code)
-        if call.step is DossierStep.PROGRESS and code not in latest:
-            raise AxisError("portal.dossier-unknown", dossier=code)
-    previous = {code: latest[code] for code in sorted(call.codes) if code in latest}
-    if len(previous) == len(call.codes) and len(calls := set(previous.values())) == 1:
-        (only,) = calls
-        if only.content_id == call.content_id:
-            raise RepeatedCallError(package_id=str(only.package_id))
-    for code, recorded in previous.items():
-        if recorded.received_at > call.received_at + CONCURRENCY_WINDOW:
-            raise AxisError("portal.call-superseded", dossier=code)
+    latest = [live[code][-1] for code in call.codes if live.get(code)]
+    is_same = len(latest) == len(call.codes) and len({c.package_id for c in latest}) == 1
+    if is_same and latest[0].content_id == call.content_id:
+        raise RepeatedCallError(package_id=str(latest[0].package_id))
 
 
-def is_own_dossier(
-    directory: Directory, system_id: str, code: str, latest: RecordedCall | None, at: datetime
-) -> bool:
-    """Return whether a dossier belongs to an office that a system serves.
+def is_superseded(history: Sequence[RecordedCall], package_id: UUID, *states: CallState) -> bool:
+    """Return whether a later version of the call's dossier is in one of the states."""
+    versions = [call for call in history if call.has_dossier]
+    own = next((at for at, call in enumerate(versions) if call.package_id == package_id), None)
+    return own is not None and any(
+        call.state in states and call.destination == versions[own].destination
+        for call in versions[own + 1 :]
+    )
 
-    A dossier code starts with the code of its office, as in ``H41.07-261102-0031``. If no office
-    has that code, the dossier belongs to the office that has synchronized it. The successors of a
-    closed office continue its dossiers.
+
+def decide_turn(
+    history: Sequence[RecordedCall], package_id: UUID, stalled: Container[UUID]
+) -> CallTurn:
+    """Decide whether a call may go to the Portal, given all calls to it about one dossier.
+
+    Calls keep their order, with two exceptions. Steps wait until the Portal has their dossier, and
+    a ``stalled`` call, which keeps failing, lets later calls pass. A corrected dossier thus arrives
+    first and is followed by all its steps.
     """
-    owners = _find_responsible_offices(directory, code.partition("-")[0].upper(), at)
-    if not owners:
-        if latest is None:
-            return True
-        owners = _find_responsible_offices(directory, latest.sender, at)
-    return any(directory.can_act_for(system_id, office_id, at) for office_id in owners)
-
-
-def _find_responsible_offices(directory: Directory, code: str, at: datetime) -> set[str]:
-    try:
-        found = directory.resolve(code, at)
-    except (RecipientUnknownError, RecipientNotYetError):
-        return set()
-    candidates = found.candidates if isinstance(found, HeldAddress) else ()
-    return {found.written_office_id, found.office_id, *candidates}
+    if is_superseded(history, package_id, CallState.ARRIVED):
+        return CallTurn.SKIP
+    versions = [call for call in history if call.has_dossier]
+    is_missing = bool(versions) and all(call.state is not CallState.ARRIVED for call in versions)
+    for call in history:
+        awaits_dossier = is_missing and not call.has_dossier
+        if call.package_id == package_id:
+            return CallTurn.WAIT if awaits_dossier else CallTurn.SEND
+        is_open = call.state in {CallState.STORED, CallState.WAITING}
+        if is_open and not awaits_dossier and call.package_id not in stalled:
+            break
+    return CallTurn.WAIT

@@ -1,69 +1,111 @@
-"""Find the calls that have synchronized dossiers with the National Public Service Portal."""
+"""Store the history of each dossier, and the rights to synchronize dossiers with the Portal."""
 
 from __future__ import annotations
 
-from collections.abc import Collection
-from typing import Final, NamedTuple
+from collections import defaultdict
+from collections.abc import Collection, Iterable
+from datetime import datetime
+from typing import Any, Final, NamedTuple
 from uuid import UUID
 
 import sqlalchemy as sa
 
-from axis.delivery.dossiers import RecordedCall
-from axis.delivery.states import DeliveryState
+from axis.delivery.dossiers import (
+    PORTAL_DOOR,
+    CallState,
+    DossierGrant,
+    DossierStep,
+    RecordedCall,
+    to_dossier_key,
+)
+from axis.delivery.states import ENDED_STATES, DeliveryState
+from axis.delivery.values import Package
 from axis.envelope.basics import PORTAL_CALL_TYPE
+from axis.store.bulk import insert_rows
 from axis.store.deliveries import UNFINISHED_STATE_VALUES
+from axis.store.packages import row_to_package
 from axis.store.tables.delivery import DELIVERY, PACKAGE
-from axis.store.tables.types import STORY
+from axis.store.tables.types import DOSSIER_CALL, DOSSIER_GRANT, MESSAGE, STORY
 
-#: The receiver has not got these calls, so their sender must be able to repeat them.
-_FAILED_STATES: Final = (DeliveryState.REFUSED, DeliveryState.EXPIRED, DeliveryState.UNDELIVERABLE)
 #: Keeps a query below the databases' limits on the number of parameters.
 _MAX_CODES_PER_QUERY: Final = 5000
-
-_RANKED_CALLS: Final = (
+_FIELDS: Final = ("package_id", "digest", "step", "content_id", "received_at", "destination")
+_CURRENT_DELIVERY: Final = (DELIVERY.c.package_id == PACKAGE.c.id) & (
+    DELIVERY.c.state != DeliveryState.REDIRECTED.value
+)
+_HISTORY: Final = sa.union_all(
+    sa.select(DOSSIER_CALL, PACKAGE.c.accepted, DELIVERY.c.state)
+    .outerjoin(PACKAGE, PACKAGE.c.id == DOSSIER_CALL.c.package_id)
+    .outerjoin(DELIVERY, _CURRENT_DELIVERY)
+    .where(DOSSIER_CALL.c.dossier.in_(sa.bindparam("keys", expanding=True))),
+    # the calls that a peer or an earlier release has received
     sa.select(
-        DELIVERY.c.office_id,
-        STORY.c.key,
-        PACKAGE.c.id,
-        PACKAGE.c.digest,
-        PACKAGE.c.sender,
-        PACKAGE.c.document_id,
-        PACKAGE.c.received_at,
-        sa.func.row_number()
-        .over(
-            partition_by=(DELIVERY.c.office_id, STORY.c.key), order_by=PACKAGE.c.decided_at.desc()
-        )
-        .label("rank"),
+        *(STORY.c.key, PACKAGE.c.id, PACKAGE.c.digest, MESSAGE.c.step, PACKAGE.c.document_id),
+        *(PACKAGE.c.decided_at, DELIVERY.c.address, PACKAGE.c.sender_office),
+        *(PACKAGE.c.accepted, DELIVERY.c.state),
     )
     .join(PACKAGE, PACKAGE.c.id == STORY.c.package_id)
-    .join(DELIVERY, DELIVERY.c.package_id == PACKAGE.c.id)
-    .where(
-        STORY.c.type == PORTAL_CALL_TYPE,
-        STORY.c.key.in_(sa.bindparam("codes", expanding=True)),
-        DELIVERY.c.state.not_in([state.value for state in _FAILED_STATES]),
-    )
-    .subquery()
+    .join(MESSAGE, MESSAGE.c.package_id == PACKAGE.c.id)
+    .join(DELIVERY, _CURRENT_DELIVERY)
+    .where(STORY.c.type == PORTAL_CALL_TYPE, STORY.c.key.in_(sa.bindparam("codes", expanding=True)))
+    .where(~sa.exists().where(DOSSIER_CALL.c.package_id == PACKAGE.c.id)),
 )
-_LATEST_CALLS: Final = sa.select(_RANKED_CALLS).where(_RANKED_CALLS.c.rank == 1)
 
 
-def select_latest_calls(
+def select_dossier_histories(
     connection: sa.Connection, codes: Collection[str]
-) -> dict[str, dict[str, RecordedCall]]:
-    """Return the latest accepted call about each dossier, by receiving office and dossier code."""
-    wanted = sorted(codes)
-    found: dict[str, dict[str, RecordedCall]] = {}
+) -> dict[str, list[RecordedCall]]:
+    """Return all calls about each dossier, oldest first. Codes that differ in case share a list."""
+    wanted, found = sorted(codes), defaultdict[str, dict[UUID, RecordedCall]](dict)
     for start in range(0, len(wanted), _MAX_CODES_PER_QUERY):
         chunk = wanted[start : start + _MAX_CODES_PER_QUERY]
-        for row in connection.execute(_LATEST_CALLS, {"codes": chunk}):
-            found.setdefault(row.office_id, {})[row.key] = RecordedCall(
-                package_id=row.id,
-                digest=row.digest,
-                sender=row.sender,
-                content_id=row.document_id,
-                received_at=row.received_at,
-            )
-    return found
+        keys = list(map(to_dossier_key, chunk))
+        for row in connection.execute(_HISTORY, {"keys": keys, "codes": list({*chunk, *keys})}):
+            found[to_dossier_key(row.dossier)][row.package_id] = _row_to_call(row)
+    ordered = defaultdict[str, list[RecordedCall]](list)
+    for key, calls in found.items():
+        ordered[key] = sorted(calls.values(), key=lambda call: call.received_at)
+    return {code: ordered[to_dossier_key(code)] for code in wanted}
+
+
+def _row_to_call(row: sa.Row[Any]) -> RecordedCall:
+    state = CallState.STORED if row.accepted is None else CallState.WAITING
+    if row.state == DeliveryState.CONFIRMED:
+        state = CallState.ARRIVED
+    elif row.accepted is False or row.state in ENDED_STATES:
+        state = CallState.FAILED
+    values = {name: getattr(row, name) for name in _FIELDS} | {"step": DossierStep(row.step)}
+    return RecordedCall(**values, owner_id=row.owner_id, state=state)
+
+
+def insert_dossier_calls(
+    connection: sa.Connection, calls: Iterable[tuple[str, RecordedCall]]
+) -> None:
+    """Add calls to the histories of the dossiers with the given codes."""
+    rows = {
+        (key := to_dossier_key(code), call.package_id): {n: getattr(call, n) for n in _FIELDS}
+        | {"dossier": key, "owner_id": call.owner_id, "step": call.step.value}
+        for code, call in calls
+    }
+    insert_rows(connection, DOSSIER_CALL, list(rows.values()))
+
+
+def delete_dossier_call(connection: sa.Connection, package_id: UUID) -> None:
+    """Remove a call from the histories of its dossiers."""
+    connection.execute(sa.delete(DOSSIER_CALL).where(DOSSIER_CALL.c.package_id == package_id))
+
+
+def select_refused_calls(connection: sa.Connection, since: datetime, limit: int) -> list[Package]:
+    """Return the calls that the relay refused after their senders were told success."""
+    c = DOSSIER_CALL.c
+    query = sa.select(PACKAGE).where(
+        sa.not_(PACKAGE.c.accepted),
+        PACKAGE.c.decided_at >= since,
+        PACKAGE.c.door == PORTAL_DOOR,
+        sa.exists().where(c.package_id == PACKAGE.c.id, c.received_at >= since),
+    )
+    rows = connection.execute(query.order_by(PACKAGE.c.decided_at).limit(limit))
+    return [row_to_package(row) for row in rows]
 
 
 class WaitingCall(NamedTuple):
@@ -73,24 +115,48 @@ class WaitingCall(NamedTuple):
     package_id: UUID
     sender_system: str
     state: DeliveryState
+    first_dossier: str
 
 
 def select_waiting_calls(
     connection: sa.Connection, system_id: str, *, limit: int
 ) -> list[WaitingCall]:
-    """Return a system's unfinished calls, parked ones included, in the order of acceptance."""
-    query = (
-        sa.select(DELIVERY.c.id, DELIVERY.c.package_id, PACKAGE.c.system_id, DELIVERY.c.state)
+    """Return a system's oldest unfinished calls from each sender, parked ones included."""
+    place = sa.func.row_number().over(
+        partition_by=PACKAGE.c.system_id, order_by=PACKAGE.c.received_at
+    )
+    columns = DELIVERY.c.id, DELIVERY.c.package_id, PACKAGE.c.system_id, DELIVERY.c.state
+    ranked = (
+        sa.select(*columns, PACKAGE.c.sign, place.label("place"))
         .join(PACKAGE, PACKAGE.c.id == DELIVERY.c.package_id)
         .where(
             DELIVERY.c.state.in_(UNFINISHED_STATE_VALUES),
             DELIVERY.c.system_id == system_id,
             PACKAGE.c.kind == PORTAL_CALL_TYPE,
         )
-        .order_by(PACKAGE.c.decided_at, PACKAGE.c.id)
-        .limit(limit)
+        .subquery()
     )
+    query = sa.select(ranked).where(ranked.c.place <= limit).order_by(ranked.c.place)
     return [
-        WaitingCall(row.id, row.package_id, row.system_id, DeliveryState(row.state))
+        WaitingCall(row.id, row.package_id, row.system_id, DeliveryState(row.state), row.sign or "")
         for row in connection.execute(query)
     ]
+
+
+def select_dossier_grants(
+    connection: sa.Connection, system_ids: Collection[str] | None = None
+) -> list[DossierGrant]:
+    """Return the grants of some systems or of all."""
+    query = sa.select(DOSSIER_GRANT).order_by(*DOSSIER_GRANT.primary_key)
+    if system_ids is not None:
+        query = query.where(DOSSIER_GRANT.c.system_id.in_(system_ids))
+    return [DossierGrant(*row) for row in connection.execute(query)]
+
+
+def save_dossier_grant(connection: sa.Connection, grant: DossierGrant, *, is_granted: bool) -> None:
+    """Record or remove a grant."""
+    c = DOSSIER_GRANT.c
+    same = c.system_id == grant.system_id, c.office_id == grant.office_id
+    connection.execute(sa.delete(DOSSIER_GRANT).where(*same))
+    if is_granted:
+        connection.execute(sa.insert(DOSSIER_GRANT).values(grant._asdict()))

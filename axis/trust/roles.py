@@ -56,6 +56,8 @@ REQUIRED_ROLES: Final[Mapping[str, AdminRole]] = {
     "system add": AdminRole.REGISTRAR,
     "system assign": AdminRole.REGISTRAR,
     "system set": AdminRole.REGISTRAR,
+    "system dossiers grant": AdminRole.REGISTRAR,
+    "system dossiers revoke": AdminRole.REGISTRAR,
     "policy signing": AdminRole.REGISTRAR,
     "cert register": AdminRole.REGISTRAR,
     "cert revoke": AdminRole.REGISTRAR,

@@ -46,6 +46,8 @@ TAKEN_BACK = {
     "system add": "system set",
     "system assign": "system assign",
     "system set": "system set",
+    "system dossiers grant": "system dossiers revoke",
+    "system dossiers revoke": "system dossiers grant",
     "policy signing": "policy signing",
     "cert register": "cert revoke",
     "system webhook set": "system webhook remove",

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from dataclasses import replace
 from datetime import datetime
+from functools import partial
 from typing import Final
 
 from adapters.console.admin.forms import (
@@ -38,6 +39,7 @@ from axis.directory.systems import (
 )
 from axis.directory.values import ReceiveMethod, SystemState, to_micros
 from axis.errors import AxisError
+from axis.services.systems.dossier_grants import list_dossier_grants, set_dossier_grants
 from axis.services.systems.registry import add_system_with_offices, assign_offices, update_system
 
 SECTION: Final = ("Hệ thống", "Systems")
@@ -245,6 +247,40 @@ def _prepare_change(request: ConsoleRequest, given: FormInput) -> ActionPlan:
     return ActionPlan(apply=apply, summary=summary, facts=changes, warnings=warnings)
 
 
+def _prepare_dossier_grant(
+    request: ConsoleRequest, given: FormInput, *, is_granted: bool
+) -> ActionPlan:
+    say, engine, now = request.say, request.installation.engine, request.now
+    codes, system_id = _read_office_codes(request, given, is_required=True), given["system_id"]
+    if is_granted:
+        system_id = require_visible_system(request, system_id).system_id
+    grants = [
+        (key, office.code, office.name)
+        for key, office in list_dossier_grants(engine, now)
+        if request.scope is None or office.office_id in request.scope
+    ]
+
+    def apply() -> ActionResult:
+        set_dossier_grants(engine, system_id, codes, is_granted=is_granted, now=now)
+        return ActionResult(
+            message=say("Đã cập nhật quyền đồng bộ hồ sơ.", "The grant was changed.")
+        )
+
+    columns = [say(*SYSTEM_LABEL), say("Mã định danh", "Code"), say("Cơ quan", "Office")]
+    return ActionPlan(
+        apply=apply,
+        summary=say(
+            f"Hệ thống {system_id} sẽ {'được' if is_granted else 'không còn được'} đồng bộ hồ sơ "
+            f"của {', '.join(codes)}. Việc nhận văn bản giữ nguyên.",
+            f"The system {system_id} will {'be' if is_granted else 'no longer be'} allowed to "
+            f"synchronize the dossiers of {', '.join(codes)}. Documents are not affected.",
+        ),
+        tables=[
+            SummaryTable(title=say("Quyền hiện có", "Current grants"), columns=columns, rows=grants)
+        ],
+    )
+
+
 def _format_value(request: ConsoleRequest, value: object) -> str:
     if isinstance(value, bool):
         return request.say(*_YES_NO["yes" if value else "no"])
@@ -371,6 +407,32 @@ FORMS: Final = (
             ),
         ),
         prepare=_prepare_change,
+        is_scoped=True,
+    ),
+    AdminForm(
+        path="/admin/system/dossiers/grant",
+        command="system dossiers grant",
+        section=SECTION,
+        title=("Cấp quyền đồng bộ hồ sơ", "Let a system synchronize dossiers"),
+        description=(
+            "Hệ thống một cửa được đồng bộ hồ sơ của các cơ quan này và mọi cơ quan cấp dưới.",
+            "A one-stop system may synchronize the dossiers of these offices and all below them.",
+        ),
+        fields=(SYSTEM_FIELD, _OFFICES_FIELD),
+        prepare=partial(_prepare_dossier_grant, is_granted=True),
+        is_scoped=True,
+    ),
+    AdminForm(
+        path="/admin/system/dossiers/revoke",
+        command="system dossiers revoke",
+        section=SECTION,
+        title=("Thu hồi quyền đồng bộ hồ sơ", "End a grant to synchronize dossiers"),
+        description=(
+            "Hệ thống vẫn đồng bộ được hồ sơ của các cơ quan được gán cho hệ thống đó.",
+            "The system can still synchronize the dossiers of the offices assigned to it.",
+        ),
+        fields=(SYSTEM_FIELD, _OFFICES_FIELD),
+        prepare=partial(_prepare_dossier_grant, is_granted=False),
         is_scoped=True,
     ),
 )

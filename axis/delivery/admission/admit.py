@@ -17,6 +17,7 @@ from msgspec import structs
 
 from axis.delivery.admission.policy import ALLOW_ALL_POLICY, SendingPolicy, enforce_policy
 from axis.delivery.admission.types import enforce_type_rules
+from axis.delivery.dossiers import PORTAL_DOOR
 from axis.delivery.lanes import PriorityLane, get_priority_lane
 from axis.delivery.status_rules import SENDER_STATUSES
 from axis.directory.errors import (
@@ -162,7 +163,11 @@ def admit_package(
         successor=_find_reporting_successor(envelope, directory, now),
     )
     try:
-        sender_office, path = authorize(signature)
+        if door == PORTAL_DOOR:  # that API has checked the separate right to synchronize dossiers
+            sender_office = directory.resolve(envelope.sender.organ_id, now).written_office_id
+            path = None
+        else:
+            sender_office, path = authorize(signature)
     except AxisError as error:
         # A link that may submit unsigned packages may also submit those of unknown signers.
         is_lenient = registry.policy(system_id, now) is SignaturePolicy.LEGACY_UNSIGNED

@@ -20,6 +20,7 @@ from axis.operations.doctor.values import CheckContext, CheckFindings
 from axis.services.attachments.inspection.clamd import ClamdScanner
 from axis.services.attachments.inspection.scanner_samples import build_samples
 from axis.services.deliveries.summary import summarize_all_deliveries
+from axis.services.packages.dossier_calls import list_refused_calls
 from axis.services.systems.reachability import SilentSystem, list_silent_systems
 from axis.store.attachments import find_oldest_check_due_time, find_upgrade_time
 from axis.store.checks import (
@@ -136,7 +137,10 @@ def check_pending_packages(context: CheckContext, findings: CheckFindings) -> No
     """Check that every received package is validated in time."""
     now = context.now()
     with transaction(context.engine) as connection:
-        pending = list_pending_packages(connection)
+        pending, refused = list_pending_packages(connection), list_refused_calls(connection, now)
+    for system, count in Counter(call.system_id for call in refused).items():
+        reason = next(c.refusal.code for c in refused if c.system_id == system and c.refusal)
+        findings.add(AxisError("doctor.calls-refused", system=system, count=count, reason=reason))
     parked_causes = Counter(package.cause for package in pending if package.cause)
     since = [package.notice.received_at for package in pending if not package.cause]
     findings.note(unjudged=len(since), set_aside=parked_causes.total())

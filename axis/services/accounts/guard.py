@@ -36,7 +36,7 @@ from axis.trust.roles import requires_approval, requires_second_approval
 #: The commands and command groups that submit all of their changes to the guard.
 REVIEWED_COMMANDS: Final = (
     *("office", "group", "cert", "enrollment", "console account", "admin"),
-    *("system add", "system assign", "system set"),
+    *("system add", "system assign", "system set", "system dossiers"),
     *("system token", "system secret", "system certificate"),
 )
 

@@ -11,7 +11,8 @@ from uuid import UUID
 
 import sqlalchemy as sa
 
-from axis.store.dossiers import WaitingCall, select_waiting_calls
+from axis.delivery.dossiers import RecordedCall
+from axis.store.dossiers import WaitingCall, select_dossier_histories, select_waiting_calls
 from axis.store.engine import open_read_connection
 from axis.store.errors import DatabaseUnavailableError
 from axis.store.lock import RoleLock, hold_role_lock
@@ -22,21 +23,24 @@ __all__ = [
     "WaitingCall",
     "hold_forwarder_lock",
     "list_waiting_calls",
-    "load_dossier_codes",
+    "load_call_histories",
 ]
 
 
 def list_waiting_calls(engine: sa.Engine, system_id: str, *, limit: int) -> list[WaitingCall]:
-    """Return a system's unfinished calls, parked ones included, in the order of acceptance."""
+    """Return a system's oldest unfinished calls from each sender, parked ones included."""
     with open_read_connection(engine) as connection:
         return select_waiting_calls(connection, system_id, limit=limit)
 
 
-def load_dossier_codes(engine: sa.Engine, calls: Sequence[WaitingCall]) -> dict[UUID, set[str]]:
-    """Return the dossier codes of each call, by package id."""
+def load_call_histories(
+    engine: sa.Engine, calls: Sequence[WaitingCall]
+) -> tuple[dict[UUID, set[str]], dict[str, list[RecordedCall]]]:
+    """Return the dossier codes of each call by package id, and all calls about each dossier."""
     with open_read_connection(engine) as connection:
         cases = list_package_cases(connection, [call.package_id for call in calls])
-    return {package_id: {code for _, code in found} for package_id, found in cases.items()}
+        codes = {package_id: {code for _, code in found} for package_id, found in cases.items()}
+        return codes, select_dossier_histories(connection, set().union(*codes.values()))
 
 
 def hold_forwarder_lock(engine: sa.Engine) -> AbstractContextManager[RoleLock]:

@@ -16,11 +16,13 @@ import sqlalchemy as sa
 from axis.delivery.backoff import NotificationHealth
 from axis.delivery.causes import FAILURE_CAUSES
 from axis.delivery.deadlines import DeliveryDeadlines, LateThresholds
+from axis.delivery.values import Package
 from axis.delivery.visibility import DocumentScope
 from axis.directory.errors import RecipientUnknownError
 from axis.directory.values import QUEUED_RECEIVE_METHODS
 from axis.errors import AxisError, Lang
 from axis.services.documents.reading import find_packages_by_id_or_name
+from axis.services.packages.dossier_calls import list_refused_calls
 from axis.services.search.trace.unconfirmed import explain_unconfirmed_deliveries
 from axis.services.search.trace.waiting import DeliveryExplanation
 from axis.settings import Settings
@@ -73,6 +75,7 @@ class StuckDeliveryReport:
     packages: Sequence[PendingPackage]  #: set aside by an internal error, before any delivery
     under_way: int
     oldest: datetime | None  #: when the oldest delivery in transit was routed
+    refused_calls: Sequence[Package] = ()  #: Portal calls that were refused after their answer
 
 
 def list_stuck_deliveries(
@@ -98,7 +101,9 @@ def list_stuck_deliveries(
         health = list_queue_health(connection)
         names = find_office_names(connection, {match.delivery.address for match in found}, at=now)
         packages = list_pending_packages(connection) if is_default else []
+        refused_calls = list_refused_calls(connection, now)[:limit] if is_default else []
     return StuckDeliveryReport(
+        refused_calls=refused_calls,
         deliveries=found,
         why=explain_unconfirmed_deliveries(
             engine, [match.delivery for match in found], now=now, lang=lang

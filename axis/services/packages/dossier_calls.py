@@ -1,107 +1,206 @@
-"""Apply the rules for dossier synchronization calls to the recorded calls.
+"""Check and store dossier synchronization calls, and follow up on those that the relay refuses.
 
-The gateway applies them first, so that an ordinary refusal leaves no package behind. The relay
-applies them again in the recording transaction, because a call may arrive while an earlier one is
-still in the intake queue.
+The gateway answers a call once it is in its dossiers' histories and among the pending packages, so
+it needs neither RabbitMQ nor the relay. All functions raise DatabaseUnavailableError if the
+database cannot be reached.
 """
 
 from __future__ import annotations
 
-from collections.abc import Collection, Iterable, Mapping, Sequence
-from dataclasses import replace
-from typing import Final, NamedTuple
+import hashlib
+from collections.abc import Collection, Iterable, Sequence
+from dataclasses import dataclass, replace
+from datetime import datetime, timedelta
+from typing import Final
 from uuid import UUID
 from zlib import crc32
 
 import sqlalchemy as sa
 
-from axis.delivery.dossiers import DossierCall, DossierStep, RecordedCall, check_dossier_call
+from axis.broker.notices import IntakeNotice
+from axis.delivery.dossiers import (
+    PORTAL_DOOR,
+    CallState,
+    DossierCall,
+    DossierRights,
+    RecordedCall,
+    check_dossier_call,
+    is_superseded,
+    select_live_calls,
+    to_dossier_key,
+)
+from axis.delivery.ids import derive_package_id
+from axis.delivery.transitions import TIMESTAMP_STEP
+from axis.delivery.values import Package
+from axis.directory.snapshot import Directory
 from axis.envelope.basics import PORTAL_CALL_TYPE
 from axis.envelope.values import CustomMessage
 from axis.errors import AxisError
 from axis.services.packages.validation import ValidatedPackage
-from axis.store.dossiers import select_latest_calls
-from axis.store.engine import open_read_connection
+from axis.store import dossiers
+from axis.store.bodies import BodyStore
+from axis.store.engine import open_read_connection, transaction
+from axis.store.packages import lock_document_ids
+from axis.store.pending_packages import insert_pending_packages
 
+#: A call that the relay has refused is reported and validated again for this long.
+REFUSED_CALL_PERIOD: Final = timedelta(days=7)
+SUPERSEDED_CODE: Final = "portal.call-superseded"
 #: Dossiers share this many locks, so that large calls cannot exhaust the database's lock table.
 _LOCK_COUNT: Final = 256
+_MAX_REFUSED_CALLS: Final = 20_000
 
 
-class DossierQuery(NamedTuple):
-    """A request for the latest calls about some dossiers."""
+@dataclass(frozen=True, slots=True, kw_only=True)
+class IncomingCall:
+    """A call from an authenticated system, with the package that carries it."""
 
-    office_id: str  #: the receiving office
-    codes: Collection[str]
+    system_id: str
+    sender: str  #: the office code in ``madonvi``
+    destination: str  #: the code of the receiving office
+    call: DossierCall
+    package: bytes
 
 
-def find_latest_calls(
-    engine: sa.Engine, queries: Sequence[DossierQuery]
-) -> list[Mapping[str, RecordedCall]]:
-    """Return, for each query, the latest accepted call about each of its known dossiers.
+def store_calls(
+    engine: sa.Engine, bodies: BodyStore, directory: Directory, batch: Sequence[IncomingCall]
+) -> list[IntakeNotice | AxisError]:
+    """Store the calls that pass the checks. Return each one's notice or refusal.
 
-    Raises:
-        DatabaseUnavailableError: the database cannot be reached.
+    The scheduler publishes a notice if the caller does not.
     """
+    codes = {code for incoming in batch for code in incoming.call.codes}
+    results: list[IntakeNotice | AxisError] = []
+    added: list[tuple[str, RecordedCall]] = []
+    contents: dict[bytes, bytes] = {}
+    with transaction(engine) as connection:
+        lock_document_ids(connection, _list_locks("history", codes))
+        histories = dossiers.select_dossier_histories(connection, codes)
+        grants = dossiers.select_dossier_grants(connection, {each.system_id for each in batch})
+        for incoming in batch:
+            call, now = incoming.call, incoming.call.received_at
+            rights = DossierRights(directory, incoming.system_id, grants, now)
+            own = {code: histories[code] for code in call.codes}
+            try:
+                sender_id = rights.require_sender(incoming.sender)
+                owners = {code: rights.require_owner(code, own[code], sender_id) for code in own}
+                live = {
+                    c: select_live_calls(directory, own[c], incoming.destination, now) for c in own
+                }
+                check_dossier_call(call, live)
+            except AxisError as error:
+                results.append(error)
+                continue
+            # The order of a history does not depend on the clocks of several gateways.
+            at = max(
+                [now, *(calls[-1].received_at + TIMESTAMP_STEP for calls in own.values() if calls)]
+            )
+            digest = hashlib.sha256(incoming.package).digest()
+            contents[digest] = incoming.package
+            results.append(
+                notice := _build_notice(incoming.system_id, digest, len(incoming.package), at)
+            )
+            for code, owner_id in owners.items():
+                recorded = RecordedCall(
+                    package_id=notice.package_id,
+                    digest=digest,
+                    step=call.step,
+                    content_id=call.content_id,
+                    received_at=at,
+                    destination=incoming.destination,
+                    owner_id=owner_id,
+                    state=CallState.STORED,
+                )
+                histories[code].append(recorded)
+                added.append((code, recorded))
+        if contents:
+            bodies.put_all(contents)
+            dossiers.insert_dossier_calls(connection, added)
+            insert_pending_packages(connection, [r for r in results if isinstance(r, IntakeNotice)])
+    return results
+
+
+def _build_notice(system_id: str, digest: bytes, size: int, at: datetime) -> IntakeNotice:
+    """Return a notice without content, because RabbitMQ's log cannot erase citizens' data."""
+    return IntakeNotice(
+        package_id=derive_package_id(system_id, digest),
+        system_id=system_id,
+        digest=digest.hex(),
+        size_bytes=size,
+        door=PORTAL_DOOR,
+        received_at=at,
+    )
+
+
+def forget_call(engine: sa.Engine, package_id: UUID) -> None:
+    """Remove a call from the histories, because its sender learns of its refusal."""
+    with transaction(engine) as connection:
+        dossiers.delete_dossier_call(connection, package_id)
+
+
+def load_rights_and_histories(
+    engine: sa.Engine, directory: Directory, system_id: str, codes: Collection[str], now: datetime
+) -> tuple[DossierRights, dict[str, list[RecordedCall]]]:
+    """Return a system's rights, and all calls about some dossiers."""
     with open_read_connection(engine) as connection:
-        found = select_latest_calls(connection, {code for _, codes in queries for code in codes})
+        grants = dossiers.select_dossier_grants(connection, [system_id])
+        histories = dossiers.select_dossier_histories(connection, codes)
+    return DossierRights(directory, system_id, grants, now), histories
+
+
+def list_refused_calls(connection: sa.Connection, now: datetime) -> list[Package]:
+    """Return the recent calls that were answered with success, and that the relay then refused."""
+    found = dossiers.select_refused_calls(connection, now - REFUSED_CALL_PERIOD, _MAX_REFUSED_CALLS)
+    return [call for call in found if call.refusal and call.refusal.code != SUPERSEDED_CODE]
+
+
+def build_retry_notices(engine: sa.Engine, now: datetime) -> list[IntakeNotice]:
+    """Return the notices that have the refused calls validated again."""
+    with transaction(engine) as connection:
+        refused = list_refused_calls(connection, now)
     return [
-        {code: call for code in codes if (call := found.get(office_id, {}).get(code))}
-        for office_id, codes in queries
+        _build_notice(call.system_id, call.digest, call.size_bytes, now + TIMESTAMP_STEP * place)
+        for place, call in enumerate(refused)
     ]
 
 
 def list_dossier_locks(batch: Iterable[ValidatedPackage]) -> set[str]:
     """Return the names to lock before :func:`refuse_conflicting_calls` checks a batch."""
-    return {
-        f"{PORTAL_CALL_TYPE} {crc32(code.encode()) % _LOCK_COUNT}"
-        for _, _, call in _list_calls(batch)
-        for code in call.codes
-    }
+    return _list_locks("relay", {code for codes in _list_calls(batch).values() for code in codes})
 
 
 def refuse_conflicting_calls(
     connection: sa.Connection, batch: Iterable[ValidatedPackage]
 ) -> dict[UUID, ValidatedPackage]:
-    """Check the calls of a batch in order, and return those that must be refused."""
-    calls = _list_calls(batch)
-    known = select_latest_calls(connection, {code for _, _, call in calls for code in call.codes})
-    refused = {}
-    for package, office_id, call in calls:
-        notice, latest = package.notice, known.setdefault(office_id, {})
-        try:
-            check_dossier_call(call, latest)
-        except AxisError as error:
-            refused[notice.package_id] = replace(package, admission=None, refusal=error.refusal)
-            continue
-        assert package.admission is not None  # noqa: S101  only admitted calls are listed
-        recorded = RecordedCall(
-            package_id=notice.package_id,
-            digest=bytes.fromhex(notice.digest),
-            sender=package.admission.envelope.sender.organ_id,
-            content_id=call.content_id,
-            received_at=call.received_at,
+    """Refuse the delayed calls that would undo later versions of all their dossiers."""
+    packages = {package.notice.package_id: package for package in batch}
+    calls = _list_calls(packages.values())
+    histories = dossiers.select_dossier_histories(connection, set().union(*calls.values()))
+    return {
+        key: replace(
+            packages[key],
+            admission=None,
+            refusal=AxisError(SUPERSEDED_CODE, dossier=min(codes)).refusal,
         )
-        latest.update(dict.fromkeys(call.codes, recorded))
-    return refused
+        for key, codes in calls.items()
+        if all(
+            is_superseded(histories[c], key, CallState.WAITING, CallState.ARRIVED) for c in codes
+        )
+    }
 
 
-def _list_calls(
-    batch: Iterable[ValidatedPackage],
-) -> list[tuple[ValidatedPackage, str, DossierCall]]:
-    """Return each admitted call with its package and its receiving office."""
-    return [
-        (
-            package,
-            package.admission.routes[0].office_id,
-            DossierCall(
-                step=DossierStep(message.step or ""),
-                codes={code for _, code in message.stories},
-                content_id=message.document_id,
-                received_at=package.notice.received_at,
-            ),
-        )
+def _list_locks(user: str, codes: Iterable[str]) -> set[str]:
+    numbers = (crc32(to_dossier_key(code).encode()) % _LOCK_COUNT for code in codes)
+    return {f"{PORTAL_CALL_TYPE} {user} {number}" for number in numbers}
+
+
+def _list_calls(batch: Iterable[ValidatedPackage]) -> dict[UUID, set[str]]:
+    """Return the dossier codes of each admitted call."""
+    return {
+        package.notice.package_id: {code for _, code in message.stories}
         for package in batch
         if package.admission is not None
         and isinstance(message := package.admission.envelope, CustomMessage)
         and message.type == PORTAL_CALL_TYPE
-    ]
+        and message.stories
+    }

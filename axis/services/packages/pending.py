@@ -23,6 +23,7 @@ from axis.broker.errors import BusUnavailableError, NoticeUnreadableError
 from axis.broker.notices import DeliveryNotice, IntakeNotice, encode_notice, parse_notice
 from axis.broker.publisher import NoticePublisher
 from axis.broker.topology import INTAKE_QUEUE, PARKED_QUEUE, declare_topology
+from axis.services.packages.dossier_calls import build_retry_notices
 from axis.settings import AmqpSettings
 from axis.store.engine import transaction
 from axis.store.pending_packages import (
@@ -82,6 +83,18 @@ class PackageResubmitter:
                 )
         self._rounds += 1
         return published
+
+    async def retry_refused_calls(self) -> None:
+        """Have the refused Portal calls validated again, which their senders will not repeat.
+
+        Raises:
+            BusUnavailableError, DatabaseUnavailableError: the next run tries again.
+        """
+        if notices := await asyncio.to_thread(build_retry_notices, self.engine, self.clock()):
+            async with self._open_channel("axis clock: Portal calls") as channel:
+                window, timeout_s = self.amqp.publish_window, self.amqp.publish_timeout_s
+                publisher = NoticePublisher(channel, window=window, timeout_s=timeout_s)
+                await publisher.publish_all(("", INTAKE_QUEUE, encode_notice(n)) for n in notices)
 
     async def resubmit_all(self, systems: Collection[str] | None) -> int:
         """Resubmit all pending packages from the given systems, and return the count.

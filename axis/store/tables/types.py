@@ -68,3 +68,27 @@ STORY = sa.Table(
     sa.Column("key", sa.String(255), primary_key=True),
     sa.Index("ix_story_key", "key", "type"),
 )
+
+#: One row for each call that the Portal API has stored, and each dossier in it.
+DOSSIER_CALL = sa.Table(
+    "dossier_call",
+    METADATA,
+    sa.Column("dossier", sa.String(255), primary_key=True),  # its code in upper case
+    sa.Column("package_id", sa.Uuid, primary_key=True),  # the package may not be validated yet
+    sa.Column("digest", DigestType, nullable=False),
+    sa.Column("step", sa.String(16), nullable=False),
+    sa.Column("content_id", sa.String(255), nullable=False),
+    sa.Column("received_at", UtcTimestamp, nullable=False),
+    sa.Column("destination", sa.String(100), nullable=False),  # the code of the receiving office
+    sa.Column("owner_id", sa.String(64), nullable=False),
+    sa.Index("ix_dossier_call_package_id", "package_id"),
+)
+
+#: The offices whose dossiers a system may synchronize, besides those that it serves.
+DOSSIER_GRANT = sa.Table(
+    "dossier_grant",
+    METADATA,
+    sa.Column("system_id", sa.String(64), primary_key=True),
+    sa.Column("office_id", sa.String(64), primary_key=True),
+    sa.Column("province_id", sa.String(64), nullable=False),
+)

@@ -145,6 +145,7 @@ class SchedulerProcess:
             _run_periodically(
                 "attachments", check_attachments, every_s=settings.attachments.every_s
             ),
+            _run_periodically("Portal calls", self._resubmission.retry_refused_calls, every_s=300),
             _run_periodically("reports", write_reports, every_s=settings.reports.every_s),
         ]
         if settings.alerts.every_s > 0:

@@ -1,0 +1,76 @@
+"""Grant a system the right to synchronize the dossiers of offices that it does not serve.
+
+All functions raise DatabaseUnavailableError if the database cannot be reached.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from datetime import datetime
+
+import sqlalchemy as sa
+
+from axis.delivery.dossiers import DossierGrant
+from axis.directory.borders import find_province
+from axis.directory.values import Office, to_micros
+from axis.errors import AxisError
+from axis.store.directory import load_latest_directory
+from axis.store.directory_changes import open_directory_for_change
+from axis.store.dossiers import save_dossier_grant, select_dossier_grants
+from axis.store.engine import transaction
+from axis.store.review import review_change
+from axis.trust.effects import RightChange
+
+
+def set_dossier_grants(
+    engine: sa.Engine, system_id: str, codes: Sequence[str], *, is_granted: bool, now: datetime
+) -> None:
+    """Grant or revoke the right for offices and all offices below them.
+
+    Raises:
+        AxisError: ``system.unknown``, or OfficeUnknownError.
+        AxisError: ``portal.grant-foreign``: another province administers the system.
+        AxisError: ``portal.grant-unknown``: there is no such grant to revoke.
+    """
+    with transaction(engine) as connection:
+        directory, t = open_directory_for_change(connection, None, dry_run=False), to_micros(now)
+        if directory.get_system(system_id) is None:
+            raise AxisError("system.unknown", system_id=system_id)
+        served = directory.list_all_system_offices(system_id)
+        provinces = {find_province(directory, record.office_id, t, as_of=t) for record in served}
+        existing = {grant.office_id for grant in select_dossier_grants(connection, [system_id])}
+        offices = [directory.require_office(code, now) for code in codes]
+        review_change(connection, *(_describe(system_id, each, is_granted) for each in offices))
+        for office in offices:
+            province_id = find_province(directory, office.office_id, t, as_of=t)
+            if is_granted and len(provinces) == 1 and provinces.isdisjoint({"", province_id}):
+                raise AxisError("portal.grant-foreign", system_id=system_id, code=office.code)
+            if not is_granted and office.office_id not in existing:
+                raise AxisError("portal.grant-unknown", system_id=system_id, code=office.code)
+            grant = DossierGrant(system_id, office.office_id, province_id)
+            save_dossier_grant(connection, grant, is_granted=is_granted)
+
+
+def _describe(system_id: str, office: Office, is_granted: bool) -> RightChange:
+    named = f"{office.name} ({office.code})"
+    vi, en = ("được", "may") if is_granted else ("không còn được", "may no longer")
+    granting = "system dossiers grant", "system assign"
+    return RightChange(
+        commands=granting if is_granted else ("system dossiers revoke",),
+        text=(
+            f"Hệ thống {system_id} {vi} đồng bộ hồ sơ của {named} và các cơ quan cấp dưới.",
+            f"The system {system_id} {en} synchronize the dossiers of {named} and below.",
+        ),
+        key=system_id,
+        office_ids=(office.office_id,),
+        # A province can end any grant for its offices.
+        system_ids=(system_id,) if is_granted else (),
+    )
+
+
+def list_dossier_grants(engine: sa.Engine, now: datetime) -> list[tuple[str, Office]]:
+    """Return each grant's system and office."""
+    with transaction(engine) as connection:
+        directory, grants = load_latest_directory(connection), select_dossier_grants(connection)
+    offices = ((grant.system_id, directory.get_office(grant.office_id, now)) for grant in grants)
+    return [(system_id, office) for system_id, office in offices if office is not None]
