@@ -78,7 +78,7 @@ def pytest_addoption(parser: pytest.Parser) -> None:
         "--portal-dossiers",
         type=int,
         default=24,
-        help="number of dossiers that each client synchronizes in the test of a Portal outage",
+        help="number of dossiers that each client synchronizes in the test of Portal faults",
     )
 
 

@@ -10,6 +10,7 @@ from urllib.parse import parse_qsl
 
 from starlette.types import ASGIApp, Receive, Scope, Send
 
+from adapters.gateway.admission import WorkKind, get_ticket
 from adapters.gateway.identity import get_client_address
 from adapters.gateway.installation import GatewayServices
 from adapters.gateway.limits import GatewayRateLimiter
@@ -17,7 +18,8 @@ from adapters.gateway.refusals import as_refusal, redact_refusal
 from adapters.gateway.request_body import read_whole_body
 from adapters.portal import requests, responses
 from adapters.portal.dossiers import Destination, DossierService, parse_destination
-from adapters.portal.sessions import PortalSessions
+from adapters.portal.services import PortalServices, ServiceCall
+from adapters.portal.sessions import PortalSessions, find_session
 from adapters.rest.response import ApiResponse
 from axis.errors import AxisError, FaultCategory
 
@@ -28,12 +30,15 @@ T = TypeVar("T")
 LOGIN_PATH: Final = "/XrdAdapter/RestService/forward/mapi/login"
 SERVICE_PATH: Final = "/XrdAdapter/RestService/forward/mapi/g"
 #: Every call is answered this long after its body has arrived, whichever server is down.
-RESPONSE_LIMIT_S: Final = 5.5
+RESPONSE_LIMIT_S: Final = 5.2
 #: Larger requests are parsed in a thread, so that they do not delay other callers.
 _MAX_INLINE_BYTES: Final = 64 * 1024
 #: The facts of a refusal that contain no personal data.
 _LOGGED_FACTS: Final = frozenset({"dossier", "field"})
-_SERVICES: Final = (requests.DOSSIER_SERVICE, requests.PROGRESS_SERVICE, requests.LOOKUP_SERVICE)
+_PREFIX: Final = "/XrdAdapter/RestService/forward/"
+_TARGET_FIELD: Final = "providerurl"
+_MAX_LOGIN_BYTES: Final = 4096
+_ANSWER_MARGIN_S: Final = 0.2
 
 
 class PortalApp:
@@ -44,7 +49,9 @@ class PortalApp:
         self._settings = installation.settings.portal
         self._patience_s = installation.settings.gateway.body_s
         self._sessions = PortalSessions(installation, limits)
+        self._limits = limits
         self._dossiers = DossierService(installation, limits)
+        self._services = PortalServices(installation, self._dossiers)
 
     async def __call__(self, scope: Scope, receive: Receive, send: Send) -> None:
         """Handle one request, converting any error to a refusal in the Portal's form."""
@@ -65,21 +72,49 @@ class PortalApp:
         await response.send(send, patience_s=self._patience_s, with_body=scope["method"] != "HEAD")
 
     async def _handle(self, scope: Scope, receive: Receive) -> ApiResponse:
-        body = await self._read_body(scope, receive)
         # Clients join a configured address and a path, which often doubles a slash.
-        path = "/" + "/".join(filter(None, scope["path"].split("/")))
-        if path not in (LOGIN_PATH, SERVICE_PATH):
-            raise _build_unsupported_error(path)
-        if scope["method"] != "POST":
-            raise AxisError("http.method", expected="POST", got=scope["method"][:20])
+        path, address = (
+            "/" + "/".join(filter(None, scope["path"].split("/"))),
+            get_client_address(scope),
+        )
+        body = await self._read_body(scope, receive)
+        until = asyncio.get_running_loop().time() + RESPONSE_LIMIT_S
         try:
-            async with asyncio.timeout(RESPONSE_LIMIT_S):
-                request = await self._compute(body, lambda: requests.parse_request(body))
+            async with asyncio.timeout_at(until):
                 if path == LOGIN_PATH:
-                    return await self._log_in(scope, request)
-                return await self._call_service(scope, request, body)
+                    return await self._log_in(scope, body)
+                session = find_session(body)
+                system_id = await self._sessions.authenticate(session, address)
+                scope["state"]["portal_system"] = system_id
+                _require_post(scope)
+                await get_ticket(scope).enter(WorkKind.SUBMISSION)
+                request = await self._compute(body, lambda: requests.parse_request(body))
+                if request.get("session") != session:
+                    raise AxisError(
+                        "portal.session-invalid", minutes=self._settings.session_minutes
+                    )
+                if _TARGET_FIELD in map(str.lower, request):
+                    raise AxisError("portal.target-given")
+                service = requests.read_text(request, "service")
+                if path == SERVICE_PATH and service in requests.DOSSIER_SERVICES:
+                    return await self._call_service(scope, system_id, request, body)
+                destination, path = self._read_destination(scope), path.removeprefix(_PREFIX)
+                call = ServiceCall(system_id, path, service, destination, request, body)
+                return await self._pass_on(scope, call, until)
         except TimeoutError as error:
             raise AxisError("portal.pending") from error
+
+    async def _pass_on(self, scope: Scope, call: ServiceCall, until: float) -> ApiResponse:
+        system_id, path, service = call.system_id, call.path, call.service
+        if not self._services.is_permitted(system_id, path, service):
+            raise _build_unsupported_error(service if _PREFIX + path == SERVICE_PATH else path)
+        query = parse_qsl(scope["query_string"].decode("latin-1"), keep_blank_values=True)
+        names = [name for name, _ in query] + [n.decode("latin-1") for n, _ in scope["headers"]]
+        if _TARGET_FIELD in map(str.lower, names):
+            raise AxisError("portal.target-given")
+        get_ticket(scope).leave()  # the rest depends on the Portal's speed
+        answer = await self._services.call(call, until=until - _ANSWER_MARGIN_S)
+        return responses.make_raw_response(answer)
 
     async def _read_body(self, scope: Scope, receive: Receive) -> bytes:
         limit = requests.MAX_REQUEST_BYTES
@@ -90,28 +125,33 @@ class PortalApp:
                 raise AxisError("portal.too-large", limit=limit) from error
             raise
 
-    async def _log_in(self, scope: Scope, request: requests.JsonObject) -> ApiResponse:
-        system_id = requests.read_code(request, "username")
-        password = requests.read_text(request, "password")
-        session = await self._sessions.log_in(system_id, password, get_client_address(scope))
+    async def _log_in(self, scope: Scope, body: bytes) -> ApiResponse:
+        address = get_client_address(scope)
+        try:
+            _require_post(scope)
+            if len(body) > _MAX_LOGIN_BYTES:
+                raise AxisError("portal.too-large", limit=_MAX_LOGIN_BYTES)
+            request = requests.parse_request(body)
+            system_id = requests.read_code(request, "username")
+            password = requests.read_text(request, "password")
+        except AxisError:
+            self._limits.record_failed_auth(address)
+            raise
+        session = await self._sessions.log_in(system_id, password, address)
         return responses.make_success_response(session=session)
 
     async def _call_service(
-        self, scope: Scope, request: requests.JsonObject, body: bytes
+        self, scope: Scope, system_id: str, request: requests.JsonObject, body: bytes
     ) -> ApiResponse:
-        session = requests.read_text(request, "session")
-        system_id = await self._sessions.authenticate(session, get_client_address(scope))
-        scope["state"]["portal_system"] = system_id
-        service = requests.read_text(request, "service")
-        if service not in _SERVICES:
-            raise _build_unsupported_error(service)
-        destination = self._read_destination(scope)
+        service, destination = requests.read_text(request, "service"), self._read_destination(scope)
         if service == requests.LOOKUP_SERVICE:
             code = requests.read_code(request, "mahoso")
             result = await self._dossiers.look_up(system_id, destination, code)
             return responses.make_success_response(result=result)
         call = await self._compute(body, lambda: requests.read_sync_request(request))
-        package_id = await self._dossiers.synchronize(system_id, destination, call, body)
+        package_id = await self._dossiers.synchronize(
+            system_id, destination, call, body, get_ticket(scope).leave
+        )
         is_early = system_id in self._settings.early_clients
         return responses.make_success_response(
             responses.EARLY_SUCCESS_CODE if is_early else responses.SUCCESS_CODE,
@@ -136,8 +176,15 @@ class PortalApp:
         return await self._installation.in_thread(work)
 
 
+def _require_post(scope: Scope) -> None:
+    if scope["method"] != "POST":
+        raise AxisError("http.method", expected="POST", got=scope["method"][:20])
+
+
 def _build_unsupported_error(name: str) -> AxisError:
-    return AxisError("portal.not-supported", got=name[:100], expected=", ".join(_SERVICES))
+    return AxisError(
+        "portal.not-supported", got=name[:100], expected=", ".join(requests.DOSSIER_SERVICES)
+    )
 
 
 def make_app(installation: GatewayServices, limits: GatewayRateLimiter) -> ASGIApp:

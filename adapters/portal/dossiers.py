@@ -2,30 +2,39 @@
 
 from __future__ import annotations
 
-from collections.abc import AsyncIterator, Collection, Mapping, Sequence
+import re
+from collections.abc import AsyncIterator, Callable, Collection, Sequence
 from dataclasses import dataclass
 from typing import Final
 
 from adapters.gateway.batching import BatchExecutor
 from adapters.gateway.installation import GatewayServices
 from adapters.gateway.limits import GatewayRateLimiter
-from adapters.portal import PORTAL_API_NAME
 from adapters.portal.packages import describe_call, unwrap_call, wrap_call
 from adapters.portal.requests import SyncRequest, parse_request, read_code, read_sync_request
+from axis.broker.notices import IntakeNotice
 from axis.delivery.dossiers import (
+    DossierRights,
     RecordedCall,
     RepeatedCallError,
-    check_dossier_call,
-    is_own_dossier,
+    select_live_calls,
+    to_dossier_key,
 )
 from axis.directory.snapshot import Directory
 from axis.errors import AxisError, refusal_to_error
 from axis.services.deliveries import BodyMissingError
-from axis.services.packages.dossier_calls import DossierQuery, find_latest_calls
+from axis.services.packages import dossier_calls
+from axis.services.packages.dossier_calls import IncomingCall
+from axis.services.packages.errors import IntakeBusyError
 from axis.settings import PortalSettings
 
 #: How long after its arrival a call waits for its verdict. Clients give up after 6 seconds.
-VERDICT_WAIT_S: Final = 4.5
+VERDICT_WAIT_S: Final = 3.0
+#: The provider of the real Portal.
+STANDARD_PROVIDER: Final = "vpcpdvcprovider"
+#: A call is stored in spite of these, because its sender would not repeat it.
+_QUEUE_TROUBLES: Final = frozenset({"queue", "broker-away", "broker-blocks"})
+_PROVINCE_PART: Final = re.compile(r"(?:[^-]*\.)?H\d\d[.-]")
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -41,14 +50,21 @@ def parse_destination(dstcode: str | None, settings: PortalSettings) -> Destinat
 
     Raises:
         AxisError: ``portal.field-missing``, ``portal.field-invalid`` or ``portal.code-invalid``.
+        AxisError: ``portal.destination-unknown``: the settings do not allow it.
     """
     dstcode = read_code({"dstcode": dstcode or settings.default_dstcode}, "dstcode")
     for route in settings.routes:
         written, _, office_code = route.partition("=")
         if written == dstcode:
             return Destination(dstcode=dstcode, office_code=office_code)
+    configured = {*settings.destinations, settings.default_dstcode} - {""}
     match dstcode.split(":"):
         case [_, _, office_code, _] if office_code:
+            if not (configured or settings.routes):
+                standard = f"VN:GOV:{office_code}:{STANDARD_PROVIDER}"
+                configured = {standard if settings.forward_url else dstcode}
+            if dstcode not in configured:
+                raise AxisError("portal.destination-unknown", dstcode=dstcode)
             return Destination(dstcode=dstcode, office_code=office_code)
     raise AxisError(
         "portal.field-invalid", field="dstcode", expected="VN:GOV:000.00.00.G22:vpcpdvcprovider"
@@ -56,68 +72,92 @@ def parse_destination(dstcode: str | None, settings: PortalSettings) -> Destinat
 
 
 class DossierService:
-    """Passes calls to the common pipeline, and answers lookups from the accepted calls."""
+    """Stores calls for the common pipeline, and answers lookups from the stored calls."""
 
     def __init__(self, installation: GatewayServices, limits: GatewayRateLimiter) -> None:
         self._installation = installation
         self._limits = limits
-        self._queries = BatchExecutor(self._run_queries)
+        self._calls = BatchExecutor(self._store_calls)
 
     async def synchronize(
-        self, system_id: str, destination: Destination, request: SyncRequest, body: bytes
+        self,
+        system_id: str,
+        destination: Destination,
+        request: SyncRequest,
+        body: bytes,
+        on_stored: Callable[[], None],
     ) -> str:
-        """Submit a call, and return the id of the accepted package that has its content.
+        """Store a call, and return the id of the package that has its content.
 
         Raises:
-            AxisError: ``portal.pending``: the call may still be accepted; repeating it is safe.
-            AxisError: any other code: the call is refused as a whole.
+            AxisError: the call is refused as a whole.
         """
         installation, now = self._installation, self._installation.now()
-        await installation.check_capacity()
-        directory, latest = await self._load_history(destination, request.states)
-        for code in request.states:
-            if not is_own_dossier(directory, system_id, code, latest.get(code), now):
-                raise AxisError("portal.foreign-dossier", dossier=code, system_id=system_id)
         try:
-            check_dossier_call(describe_call(request, now), latest)
-        except RepeatedCallError as repeated:
-            return str(repeated.facts["package_id"])
+            await installation.check_capacity()
+        except IntakeBusyError as error:
+            if error.facts["reason"] not in _QUEUE_TROUBLES:
+                raise
+        recipient = destination.office_code
         package = wrap_call(
-            body,
-            request,
-            destination=destination.dstcode,
-            recipient=destination.office_code,
-            received_at=now,
+            body, request, destination=destination.dstcode, recipient=recipient, received_at=now
         )
         self._limits.enforce_quota(system_id, len(package))
-        submitted = await installation.submit(
-            self._limits.meter_chunks(system_id, _as_stream(package)),
+        async for _ in self._limits.meter_chunks(system_id, _as_stream(package)):
+            pass
+        incoming = IncomingCall(
             system_id=system_id,
-            door=PORTAL_API_NAME,
+            sender=request.sender,
+            destination=recipient,
+            call=describe_call(request, now),
+            package=package,
         )
+        try:
+            notice = await self._calls.submit(incoming)
+        except RepeatedCallError as repeated:
+            return str(repeated.facts["package_id"])
+        on_stored()
+        # The call is safe now. A refusal that comes in time still tells the sender more.
         remaining_s = VERDICT_WAIT_S - (installation.now() - now).total_seconds()
-        verdict = await installation.wait_for_verdict(submitted, timeout_s=max(remaining_s, 0.1))
-        if verdict is None:
-            raise AxisError("portal.pending")
-        refusal = verdict.package.refusal
-        if refusal is None:
-            return str(verdict.package.id)
-        if refusal.code == RepeatedCallError.code:
-            return str(refusal.facts["package_id"])
-        raise refusal_to_error(refusal)
+        verdict = await installation.publish_stored(notice, timeout_s=max(remaining_s, 0))
+        refusal = verdict.package.refusal if verdict else None
+        if refusal is not None and refusal.code != dossier_calls.SUPERSEDED_CODE:
+            forget = dossier_calls.forget_call
+            await installation.in_thread(forget, installation.engine, notice.package_id)
+            raise refusal_to_error(refusal)
+        return str(notice.package_id)
 
     async def look_up(
         self, system_id: str, destination: Destination, code: str
     ) -> list[dict[str, str]]:
         """Return a dossier's code and last state. Another system's dossier counts as unknown."""
-        directory, latest = await self._load_history(destination, [code])
-        call = latest.get(code)
-        if call is None or not is_own_dossier(
-            directory, system_id, code, call, self._installation.now()
-        ):
+        rights, histories = await self._load(system_id, [code])
+        history = histories[code]
+        live = select_live_calls(rights.directory, history, destination.office_code, rights.at)
+        if not any(call.has_dossier for call in live) or not rights.covers(history[0].owner_id):
             return []
-        state = await self._installation.in_thread(self._read_state, call, code)
+        state = await self._installation.in_thread(self._read_state, live[-1], code)
         return [{"MaHoSo": code, "TrangThaiHoSo": state}]
+
+    async def authorize(
+        self, system_id: str, sender: str | None, codes: Collection[str], destination: Destination
+    ) -> None:
+        """Check the office, the dossiers and the destination of a call that is passed through.
+
+        Raises:
+            AxisError: ``portal.foreign-office``, ``portal.foreign-dossier`` or
+                ``portal.destination-unknown``.
+        """
+        rights, histories = await self._load(system_id, codes)
+        directory, portal = rights.directory, self._installation.settings.portal
+        receiver = directory.resolve(destination.office_code, rights.at)
+        if not directory.can_act_for(portal.forward_system, receiver.office_id, rights.at):
+            raise AxisError("portal.destination-unknown", dstcode=destination.dstcode)
+        sender_id = rights.require_sender(sender) if sender else ""
+        for code, history in histories.items():
+            # The Portal issues codes of its own, for example for promotion notices.
+            if history or _PROVINCE_PART.match(to_dossier_key(code)):
+                rights.require_owner(code, history, sender_id)
 
     def _read_state(self, call: RecordedCall, code: str) -> str:
         """Return a dossier's state in a call, or an empty text if the call has been purged."""
@@ -125,24 +165,31 @@ class DossierService:
             package = self._installation.bodies.read(call.digest)
         except BodyMissingError:
             return ""
-        return read_sync_request(parse_request(unwrap_call(package).body)).states[code]
+        states = read_sync_request(parse_request(unwrap_call(package).body)).states
+        return {to_dossier_key(key): state for key, state in states.items()}[to_dossier_key(code)]
 
-    async def _load_history(
-        self, destination: Destination, codes: Collection[str]
-    ) -> tuple[Directory, Mapping[str, RecordedCall]]:
-        installation, offices = self._installation, self._installation.offices
-        indexed = offices.get_if_fresh()
-        if indexed is None:
-            indexed = await installation.in_thread(offices.current)
-        receiver = indexed.directory.resolve(destination.office_code, installation.now())
-        latest = await self._queries.submit(DossierQuery(receiver.office_id, codes))
-        return indexed.directory, latest
+    async def _load(
+        self, system_id: str, codes: Collection[str]
+    ) -> tuple[DossierRights, dict[str, list[RecordedCall]]]:
+        installation, directory = self._installation, await self._get_directory()
+        load, now = dossier_calls.load_rights_and_histories, installation.now()
+        return await installation.in_thread(
+            load, installation.engine, directory, system_id, codes, now
+        )
 
-    async def _run_queries(
-        self, queries: Sequence[DossierQuery]
-    ) -> Sequence[Mapping[str, RecordedCall]]:
-        installation = self._installation
-        return await installation.in_thread(find_latest_calls, installation.engine, queries)
+    async def _get_directory(self) -> Directory:
+        offices = self._installation.offices
+        return (
+            offices.get_if_fresh() or await self._installation.in_thread(offices.current)
+        ).directory
+
+    async def _store_calls(
+        self, batch: Sequence[IncomingCall]
+    ) -> Sequence[IntakeNotice | AxisError]:
+        installation, directory = self._installation, await self._get_directory()
+        return await installation.in_thread(
+            dossier_calls.store_calls, installation.engine, installation.bodies, directory, batch
+        )
 
 
 async def _as_stream(data: bytes) -> AsyncIterator[bytes]:

@@ -8,7 +8,7 @@ from __future__ import annotations
 import hashlib
 import json
 import re
-from collections.abc import Callable, Mapping
+from collections.abc import Callable, Container, Mapping
 from dataclasses import dataclass
 from datetime import datetime
 from itertools import count
@@ -22,12 +22,14 @@ JsonObject = Mapping[str, Any]
 DOSSIER_SERVICE: Final = "DongBoHoSoMC"
 PROGRESS_SERVICE: Final = "CapNhatTienDoHoSoMC"
 LOOKUP_SERVICE: Final = "TraCuuHoSo"
+DOSSIER_SERVICES: Final = (DOSSIER_SERVICE, PROGRESS_SERVICE, LOOKUP_SERVICE)
 
 MAX_REQUEST_BYTES: Final = 1024 * 1024
 MAX_DEPTH: Final = 16
 MAX_ITEMS: Final = 500
 MAX_CODE_LENGTH: Final = 100
 
+_DECODER: Final = json.JSONDecoder(parse_int=str, parse_float=str)
 _CODE_FIELD: Final = "MaHoSo"
 _STATES: Final = frozenset(str(number) for number in range(1, 11))
 _TIME_PATTERN: Final = re.compile(r"[0-9]{14}")
@@ -43,6 +45,7 @@ class _ItemFields:
     #: These may be empty. A client leaves the names of the procedure and its sector empty if the
     #: server does not offer the service that looks them up.
     present: tuple[str, ...]
+    may_lack_time: bool = False
 
 
 _ITEM_FIELDS: Final = {
@@ -51,6 +54,7 @@ _ITEM_FIELDS: Final = {
         state="TrangThaiHoSo",
         filled=("MaTTHC", "LoaiDoiTuong", "HinhThuc", "DonViXuLy"),
         present=("TenTTHC", "MaLinhVuc", "TenLinhVuc"),
+        may_lack_time=True,  # a dossier that was filed online has not been received yet
     ),
     PROGRESS_SERVICE: _ItemFields(
         time="ThoiDiemXuLy", state="TrangThai", filled=(), present=("NguoiXuLy", "NoiDungXuLy")
@@ -150,15 +154,32 @@ def read_code(fields: JsonObject, name: str, *, path: str = "") -> str:
 
 def replace_fields(body: bytes, values: Mapping[str, str]) -> bytes:
     """Replace the values of top-level fields in a valid request, and keep all other text."""
-    text, decoder = body.decode("utf-8-sig"), json.JSONDecoder(parse_int=str)
-    parts, copied, position = [], 0, 0
+    return _replace_raw(body, lambda name, old: json.dumps(values[name]) if name in values else old)
+
+
+def select_dossiers(body: bytes, codes: Container[str]) -> bytes:
+    """Return a valid call with only the items about some of its dossiers."""
+
+    def select_items(name: str, text: str) -> str:
+        if name != "data":
+            return text
+        items, position = [], 0
+        while (start := text.find("{", position)) >= 0:
+            item, position = _DECODER.raw_decode(text, start)
+            items += [text[start:position]] if read_code(item, _CODE_FIELD) in codes else []
+        return f"[{','.join(items)}]"
+
+    return _replace_raw(body, select_items)
+
+
+def _replace_raw(body: bytes, change: Callable[[str, str], str]) -> bytes:
+    text, parts, copied, position = body.decode("utf-8-sig"), [], 0, 0
     while (start := text.find('"', position)) >= 0:
-        name, position = decoder.raw_decode(text, start)
+        name, position = _DECODER.raw_decode(text, start)
         start = next(at for at in count(position) if text[at] not in ": \t\r\n")
-        _, position = decoder.raw_decode(text, start)
-        if name in values:
-            parts += [text[copied:start], json.dumps(values[name])]
-            copied = position
+        _, position = _DECODER.raw_decode(text, start)
+        parts += [text[copied:start], change(name, text[start:position])]
+        copied = position
     return "".join([*parts, text[copied:]]).encode()
 
 
@@ -176,9 +197,6 @@ def _read_item(item: object, fields: _ItemFields, place: str) -> tuple[str, str]
         raise AxisError("portal.field-invalid", field=place, expected="{…}")
     path = f"{place}."
     code = read_code(item, _CODE_FIELD, path=path)
-    # A receiver that ignores the case of names could read a code that was not authorized.
-    if sum(name.lower() == _CODE_FIELD.lower() for name in item) > 1:
-        raise AxisError("portal.field-repeated", field=path + _CODE_FIELD)
     for name in fields.filled:
         read_text(item, name, path=path)
     for name in fields.present:
@@ -191,7 +209,8 @@ def _read_item(item: object, fields: _ItemFields, place: str) -> tuple[str, str]
             raise AxisError("portal.field-invalid", field=path + name, expected=expected)
         return text
 
-    read_checked(fields.time, _is_time, "yyyyMMddHHmmss")
+    if item.get(fields.time) or not fields.may_lack_time:
+        read_checked(fields.time, _is_time, "yyyyMMddHHmmss")
     return code, read_checked(fields.state, _STATES.__contains__, "1 … 10")
 
 
@@ -206,13 +225,13 @@ def _is_time(text: str) -> bool:
 
 
 def _build_object(pairs: list[tuple[str, Any]]) -> dict[str, Any]:
-    """Build a JSON object. Parsers disagree on a repeated name, so it is refused."""
-    fields: dict[str, Any] = {}
-    for name, value in pairs:
-        if name in fields:
+    """Build a JSON object. Parsers disagree on a repeated name, and some ignore its case."""
+    seen: set[str] = set()
+    for name, _ in pairs:
+        if (folded := name.upper().casefold().replace("\u0307", "")) in seen:
             raise AxisError("portal.field-repeated", field=name[:MAX_CODE_LENGTH])
-        fields[name] = value
-    return fields
+        seen.add(folded)
+    return dict(pairs)
 
 
 def _refuse_constant(name: str) -> None:

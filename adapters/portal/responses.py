@@ -45,8 +45,10 @@ def make_refusal_response(refusal: Refusal) -> ApiResponse:
     return _make_response({"error_code": code, "message": message, "code": refusal.code})
 
 
+def make_raw_response(body: bytes) -> ApiResponse:
+    """Build a response from JSON text."""
+    return ApiResponse(body=body, headers={"content-type": "application/json; charset=utf-8"})
+
+
 def _make_response(fields: dict[str, Any]) -> ApiResponse:
-    return ApiResponse(
-        body=json.dumps(fields, ensure_ascii=False).encode(errors="replace"),
-        headers={"content-type": "application/json; charset=utf-8"},
-    )
+    return make_raw_response(json.dumps(fields, ensure_ascii=False).encode(errors="replace"))

@@ -8,6 +8,7 @@ for a limited time, and from the address that logged in.
 from __future__ import annotations
 
 import hmac
+import re
 from datetime import datetime, timedelta
 from functools import cached_property
 from typing import Final
@@ -18,6 +19,13 @@ from adapters.portal import PORTAL_API_NAME
 from axis.errors import AxisError
 
 _MAX_SESSION_LENGTH: Final = 200
+_SESSION_FIELD: Final = re.compile(rb'"session"\s{0,99}:\s{0,99}"([\w.-]{1,80}\.[0-9a-f]{64})"')
+
+
+def find_session(body: bytes) -> str:
+    """Return the session in a request, or "". Parsing a stranger's JSON would cost too much."""
+    found = _SESSION_FIELD.search(body)
+    return found[1].decode() if found else ""
 
 
 class PortalSessions:
@@ -67,9 +75,8 @@ class PortalSessions:
 
     async def _refresh_credentials(self) -> datetime:
         """Reload the credentials if they are stale, and return the current time."""
-        callers = self._installation.callers
-        if not callers.is_fresh:
-            await self._installation.in_thread(callers.refresh)
+        if not self._installation.callers.is_fresh:
+            await self._installation.refresh_credentials()
         return self._installation.now()
 
     def _admit(self, system_id: str, secret_id: str, now: datetime) -> None:

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import asyncio
 import json
 import threading
 from collections import defaultdict
@@ -10,9 +11,11 @@ from datetime import UTC, datetime, timedelta
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 
 import httpx
+import sqlalchemy as sa
 from msgspec import structs
 
 from axis.services.systems.policies import set_signature_policy
+from axis.store.engine import transaction
 from axis.trust.registry import SignaturePolicy
 from tests.support.installation import Installation
 from tests.support.messages import activate
@@ -23,6 +26,7 @@ DSTCODE = "VN:GOV:000.00.00.G22:vpcpdvcprovider"
 PASSWORD = "mat-khau-cua-he-thong-mot-cua"
 OFFICE_OF = {"nghean": "000.00.00.H41", "khac": "000.00.00.H14"}
 CITIZEN = "Vừ Thị Mỷ"
+CATALOGUE_FIELDS = ("TenTTHC", "MaLinhVuc", "TenLinhVuc")
 
 
 def allow_calls(axis: Installation, *, unsigned=tuple(OFFICE_OF), **settings) -> None:
@@ -40,6 +44,22 @@ def allow_calls(axis: Installation, *, unsigned=tuple(OFFICE_OF), **settings) ->
 def configure(axis: Installation, **settings) -> None:
     portal = structs.replace(axis.settings.portal, **settings)
     axis.settings = structs.replace(axis.settings, portal=portal)
+
+
+async def wait_until(condition: Callable[[], object], timeout_s: float = 60) -> None:
+    async with asyncio.timeout(timeout_s):
+        while not condition():
+            await asyncio.sleep(0.05)
+
+
+def dump_database(axis: Installation) -> str:
+    with transaction(axis.engine) as connection:
+        return " ".join(
+            value.decode(errors="replace") if isinstance(value, bytes) else str(value)
+            for table in sa.inspect(connection).get_table_names()
+            for row in connection.execute(sa.table(table, sa.literal_column("*")).select())
+            for value in row
+        )
 
 
 def code_of(number: int, system: str = "nghean") -> str:
@@ -137,6 +157,23 @@ class OneStopSystem:
         assert is_success(await self.report(*steps))
 
 
+class QueueingSystem(OneStopSystem):
+    """A client that, like OpenCPS, drops all later messages about a dossier after any refusal."""
+
+    async def publish(self, code: str, states: str, **fields) -> None:
+        """Send a dossier once for each state, each time followed by the step to that state."""
+        for number, state in enumerate(states):
+            found = (await self.call("LayThuTuc", maTTHC="2.000815")).get("result", [{}])[0]
+            names = {name: found.get(name.upper(), "") for name in CATALOGUE_FIELDS}
+            received = {"NgayTiepNhan": ""} if state == "1" else {}
+            send = self.update if await self.look_up(code) else self.insert
+            answer = await send(dossier(code, state, **names | received | fields))
+            assert is_success(answer), answer
+            answer = await self.report(step(code, state, ThoiDiemXuLy=f"2026110210{number:02}00"))
+            assert is_success(answer), answer
+            fields = {}
+
+
 class StandInPortal:
     """A server that behaves as clients expect the Portal to. No real Portal was available."""
 
@@ -149,6 +186,9 @@ class StandInPortal:
         self.is_down = False
         #: may return an HTTP status or an answer to give instead of accepting a call
         self.intercept: Callable[[dict], int | dict | None] = lambda call: None
+        #: whether to close the connection after processing a call, instead of answering
+        self.loses_answer: Callable[[dict], bool] = lambda call: False
+        self.other_calls: list[dict] = []  #: the calls of the services that are not about dossiers
         self._lock = threading.Lock()
         portal = self
 
@@ -160,6 +200,8 @@ class StandInPortal:
                         portal.dropped += 1
                         return
                     answer = portal._answer(self.path, self.headers["dstcode"], body)
+                    if portal.loses_answer(json.loads(body)):
+                        return
                 self.send_response(answer if isinstance(answer, int) else 200)
                 self.end_headers()
                 self.wfile.write(json.dumps(answer).encode())
@@ -167,7 +209,10 @@ class StandInPortal:
             def log_message(self, *arguments) -> None:
                 pass
 
-        self._server = ThreadingHTTPServer(("127.0.0.1", 0), Handler)
+        class Server(ThreadingHTTPServer):
+            request_queue_size = 128
+
+        self._server = Server(("127.0.0.1", 0), Handler)
         self.url = f"http://127.0.0.1:{self._server.server_port}{PATH}"
         threading.Thread(target=self._server.serve_forever, args=(0.05,), daemon=True).start()
 
@@ -197,7 +242,12 @@ class StandInPortal:
             return {"error_code": "-7", "message": "Phiên đã hết hạn"}
         if (answer := self.intercept(call)) is not None:
             return answer
+        if call["service"] not in ("DongBoHoSoMC", "CapNhatTienDoHoSoMC"):
+            self.other_calls.append(call)
+            return {"error_code": "0", "result": [{n.upper(): n for n in CATALOGUE_FIELDS}]}
         codes = {item["MaHoSo"] for item in call["data"]}
+        if call.get("isUpdating") != "False" and codes - self.dossiers:
+            return {"error_code": "-4", "message": "Không tìm thấy hồ sơ"}
         if call.get("isUpdating") == "False" and codes & self.dossiers:
             return {"error_code": "3", "message": "Hồ sơ đã tồn tại"}
         self.dossiers |= codes

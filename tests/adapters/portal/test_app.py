@@ -1,23 +1,26 @@
 """One-stop systems synchronize dossiers through the gateway and the common pipeline."""
 
-import asyncio
 import hashlib
 import json
 from datetime import UTC, datetime, timedelta
 from uuid import UUID
 
+import aio_pika
 import httpx
 import pytest
-import sqlalchemy as sa
 
 from adapters.portal import dossiers
 from adapters.portal.packages import unwrap_call
 from adapters.portal.requests import MAX_REQUEST_BYTES
+from axis.broker.topology import INTAKE_QUEUE
+from axis.services.offices.changes import add_office
+from axis.services.packages.pending import PackageResubmitter
 from axis.services.search.indexing import SearchIndexer
 from axis.services.search.trace.history import load_document_history
 from axis.services.systems.credentials import list_secrets, revoke_secret
-from axis.store.engine import transaction
+from tests.support.commands import call
 from tests.support.gateway import EDXML
+from tests.support.mergers import merge
 from tests.support.portal import (
     CITIZEN,
     DSTCODE,
@@ -26,9 +29,11 @@ from tests.support.portal import (
     allow_calls,
     code_of,
     dossier,
+    dump_database,
     is_duplicate,
     is_success,
     step,
+    wait_until,
 )
 
 pytestmark = pytest.mark.system
@@ -50,14 +55,9 @@ async def read_states(gateway) -> list[list[str]]:
     return [[item.get("TrangThaiHoSo") or item["TrangThai"] for item in c["data"]] for c in calls]
 
 
-def dump_database(axis) -> str:
-    with transaction(axis.engine) as connection:
-        return " ".join(
-            value.decode(errors="replace") if isinstance(value, bytes) else str(value)
-            for table in sa.inspect(connection).get_table_names()
-            for row in connection.execute(sa.table(table, sa.literal_column("*")).select())
-            for value in row
-        )
+def add_commune(axis, code: str, parent: str) -> None:
+    cells = {"code": code, "name": "UBND xã", "level": "commune", "parent_code": parent}
+    add_office(axis.engine, cells, by="test", now=datetime.now(UTC))
 
 
 async def test_a_call_arrives_unchanged_and_traceable_without_personal_data(axis, connect, caplog):
@@ -97,7 +97,6 @@ async def test_batches_are_all_or_nothing_and_states_may_go_back(axis, connect):
         assert await province.look_up(ONE) == []
         assert is_success(await province.insert(dossier(ONE, "1")))
         assert is_duplicate(await province.insert(dossier(TWO), dossier(ONE)))
-        assert (await province.report(step(ONE), step(TWO)))["code"] == "portal.dossier-unknown"
         assert await province.look_up(TWO) == []
         updates = [await province.update(dossier(ONE, state)) for state in "1411"]
         assert is_success(await province.report(step(ONE, "1"), step(ONE, "1"), step(ONE, "9")))
@@ -118,7 +117,7 @@ async def test_a_system_reaches_only_the_dossiers_of_its_own_offices(axis_on_pos
             for answer in (await other.insert(dossier(code)), await other.report(step(code))):
                 assert answer["code"] == "portal.foreign-dossier"
         posing = await other.insert(dossier(code_of(1, "khac")), madonvi="000.00.00.H41")
-        assert posing["code"] == "sender.not-of-system"
+        assert posing["code"] == "portal.foreign-office"
         assert len(await read_mailbox(gateway)) == 1
 
 
@@ -181,18 +180,113 @@ async def test_a_session_is_limited_to_its_system_address_time_and_secret(
         assert await try_session(revoked, session) == invalid
 
 
-async def test_calls_that_are_repeated_while_the_relay_is_stopped_arrive_once(
+async def test_calls_succeed_and_arrive_once_although_the_relay_is_stopped(
     axis, connect, monkeypatch
 ):
     allow_calls(axis)
+    monkeypatch.setattr(dossiers, "VERDICT_WAIT_S", 0)
     async with connect(axis) as (gateway, province, _):
-        with monkeypatch.context() as patch:
-            patch.setattr(dossiers, "VERDICT_WAIT_S", 0)
-            for send in (province.insert, province.insert, province.update, province.update):
-                assert (await send(dossier(ONE)))["code"] == "portal.pending"
+        assert is_success(await province.insert(dossier(ONE)))
+        assert is_duplicate(await province.insert(dossier(ONE)))
+        for _ in range(2):
+            assert is_success(await province.update(dossier(ONE, "4")))
+        assert await province.look_up(ONE) == [{"MaHoSo": ONE, "TrangThaiHoSo": "4"}]
         async with axis.running():
-            async with asyncio.timeout(60):
-                while axis.count("package") < 4:
-                    await asyncio.sleep(0.05)
+            await wait_until(lambda: axis.count("package") == 2)
             steps = [unwrap_call(package).step for package in await read_mailbox(gateway)]
     assert steps == ["insert", "update"]
+
+
+async def test_rabbitmq_never_holds_the_content_of_a_call(axis_on_postgresql, connect, monkeypatch):
+    allow_calls(axis := axis_on_postgresql)
+    monkeypatch.setattr(dossiers, "VERDICT_WAIT_S", 0)
+    async with (
+        connect(axis) as (_, province, _),
+        await aio_pika.connect(axis.settings.amqp.url) as amqp,
+    ):
+        assert is_success(await province.insert(dossier(ONE)))
+        queue = await (await amqp.channel()).get_queue(INTAKE_QUEUE)
+        async with queue.iterator(timeout=60) as messages:
+            assert len((await anext(messages)).body) < len(province.last_body)
+
+
+async def test_a_call_that_is_refused_after_its_answer_is_reported_and_tried_again(
+    axis_on_postgresql, connect, monkeypatch
+):
+    allow_calls(axis := axis_on_postgresql, unsigned=[])
+    monkeypatch.setattr(dossiers, "VERDICT_WAIT_S", 0)
+    async with connect(axis) as (gateway, province, _):
+        answer = await province.insert(dossier(ONE))
+        assert is_success(answer)
+        async with axis.running():
+            await axis.verdict(UUID(answer["package_id"]))
+        row = json.loads(call(axis, "stuck", "--json").stdout)
+        assert (row["package_id"], row["cause"]) == (answer["package_id"], "type.unsigned")
+        assert "doctor.calls-refused" in call(axis, "doctor", "--json").stdout
+        until = f"{datetime.now(UTC) + timedelta(days=9):%F}"
+        call(axis, "policy", "signing", "nghean", "legacy-unsigned", "--until", until, "--why", "x")
+        resubmitter = PackageResubmitter(
+            engine=axis.engine, amqp=axis.settings.amqp, clock=lambda: datetime.now(UTC)
+        )
+        async with axis.running():
+            await resubmitter.retry_refused_calls()
+            await wait_until(lambda: axis.count("delivery"))
+        assert await read_states(gateway) == [["2"]]
+        assert answer["package_id"] not in call(axis, "stuck", "--json").stdout
+
+
+async def test_a_dossier_stays_with_its_owner_and_passes_to_a_successor(
+    axis_on_postgresql, connect
+):
+    allow_calls(axis := axis_on_postgresql)
+    async with axis.running():
+        async with connect(axis) as (_, province, other):
+            assert is_success(await province.insert(dossier(ONE), dossier("HS26-3")))
+            unlisted = await other.update(dossier("000.00.77.H41-261102-0002"))
+            assert unlisted["code"] == "portal.foreign-dossier"
+        add_commune(axis, "HS26", "000.00.00.H14")
+        assert call(axis, "system", "assign", "khac", "HS26").exit_code == 0
+        async with connect(axis) as (_, province, other):
+            assert (await other.update(dossier("HS26-3")))["code"] == "portal.foreign-dossier"
+            assert is_success(await province.update(dossier("HS26-3", "4")))
+        merge(axis)
+        async with connect(axis) as (_, _, heir):
+            assert is_success(await heir.report(step(ONE), step("HS26-3")))
+
+
+async def test_a_dossier_continues_after_the_portals_office_is_merged(axis_on_postgresql, connect):
+    allow_calls(axis := axis_on_postgresql)
+    async with axis.running():
+        async with connect(axis) as (_, province, _):
+            assert is_success(await province.insert(dossier(ONE)))
+        words = "office", "merge", "000.00.00.G22", "--into", "000.00.00.A80", "--basis", "NQ 1"
+        merged = call(axis, *words, "--on", f"{datetime.now(UTC) - timedelta(days=1):%F}")
+        assert merged.exit_code == 0, merged.output
+        async with connect(axis) as (_, province, _):
+            assert is_success(await province.report(step(ONE)))
+            assert is_duplicate(await province.insert(dossier(ONE)))
+
+
+async def test_a_grant_covers_dossiers_but_not_documents(axis_on_postgresql, connect):
+    allow_calls(axis := axis_on_postgresql)
+    commune, province_code = "000.00.09.H41", "000.00.00.H41"
+    data = dossier(f"{commune}-261102-0001")
+    add_commune(axis, commune, province_code)
+    for words in (("system", "add", "xa", "--name", "Xã"), ("system", "assign", "xa", commune)):
+        assert call(axis, *words).exit_code == 0
+    async with axis.running(), connect(axis) as (_, province, _):
+        assert (await province.insert(data))["code"] == "portal.foreign-dossier"
+        assert call(axis, "system", "dossiers", "grant", "nghean", province_code).exit_code == 0
+        assert is_success(await province.insert(data, madonvi=commune))
+        grant = json.loads(call(axis, "system", "dossiers", "list", "--json").stdout)
+        assert (grant["system_id"], grant["code"]) == ("nghean", province_code)
+        assert (
+            json.loads(call(axis, "office", "show", commune, "--json").stdout)["system_id"] == "xa"
+        )
+        for words, code in (
+            (("grant", "xa", "000.00.00.H14"), "portal.grant-foreign"),
+            (("revoke", "nghean", commune), "portal.grant-unknown"),
+        ):
+            assert call(axis, "system", "dossiers", *words).exception.code == code
+        assert call(axis, "system", "dossiers", "revoke", "nghean", province_code).exit_code == 0
+        assert (await province.update(data))["code"] == "portal.foreign-dossier"

@@ -1,6 +1,7 @@
 """The axis forwards calls to the Portal once and in order, whatever happens to the Portal."""
 
 import asyncio
+import random
 from contextlib import asynccontextmanager
 from datetime import UTC, datetime, timedelta
 
@@ -13,16 +14,17 @@ from axis.services.installation.alarms import list_alarms
 from axis.services.reports.days import get_daily_report
 from axis.services.reports.periods import PeriodKind, get_period_containing
 from axis.services.search.trace.history import find_failure_reasons, load_document_history
+from tests.support.commands import call
 from tests.support.portal import (
     CITIZEN,
+    DSTCODE,
     PASSWORD,
-    StandInPortal,
-    allow_calls,
     code_of,
     configure,
     dossier,
     is_success,
     step,
+    wait_until,
 )
 
 pytestmark = pytest.mark.system
@@ -31,25 +33,8 @@ ONE, TWO = code_of(1), code_of(2)
 
 
 @pytest.fixture
-def portal():
-    server = StandInPortal()
-    yield server
-    server.close()
-
-
-@pytest.fixture
-def axis(axis_on_postgresql, portal):
-    axis_on_postgresql.settings.path("portal.password").write_text(f"{PASSWORD}\n")
-    allow_calls(
-        axis_on_postgresql,
-        forward_url=portal.url,
-        forward_system="vpcp",
-        forward_user="truc",
-        forward_password_file="portal.password",
-        retry_first_s=0.01,
-        retry_most_s=0.05,
-    )
-    return axis_on_postgresql
+def axis(forwarding_axis):
+    return forwarding_axis
 
 
 @asynccontextmanager
@@ -63,14 +48,12 @@ async def forwarding(axis):
         await task
 
 
-async def wait_until(condition, timeout_s: float = 60) -> None:
-    async with asyncio.timeout(timeout_s):
-        while not condition():
-            await asyncio.sleep(0.05)
-
-
 def count_waiting(axis) -> int:
     return axis.count("delivery", "state not in ('confirmed', 'refused')")
+
+
+def count_unvalidated(axis) -> int:
+    return axis.count("dossier_call", "package_id not in (select id from package)")
 
 
 def get_alarms(axis) -> dict[str, dict]:
@@ -91,9 +74,88 @@ def count_in_daily_reports(axis) -> dict[str, int]:
 
 
 @pytest.mark.timeout(900)
-async def test_both_kinds_of_client_synchronize_across_an_outage(axis, portal, connect, request):
-    """Set ``--portal-dossiers`` to 1000 for the full acceptance run."""
-    total = request.config.getoption("--portal-dossiers")
+async def test_the_portal_ends_with_every_final_state_and_step(axis, portal, connect, request):
+    """Set ``--portal-dossiers`` to 500 for the full acceptance run."""
+    total, chance = request.config.getoption("--portal-dossiers"), random.Random(1)
+    configure(axis, services=("mapi/g LayThuTuc *",), retry_most_s=1)
+    states = {
+        code_of(number, system): "".join(chance.choices("1249", k=chance.randint(1, 3)))
+        for system in ("nghean", "khac")
+        for number in range(total)
+    }
+    faults = [500, {"error_code": "-5"}, *[None] * 18]
+    portal.intercept = lambda call: chance.choice(faults) if "data" in call else None
+    portal.loses_answer = lambda call: "data" in call and chance.random() < 0.05
+
+    async def publish(part: int) -> None:
+        async def work(system, numbers: range) -> None:
+            for code in (code_of(number, system.system) for number in numbers):
+                await system.publish(code, states[code])
+
+        numbers = range(total)[part::3]
+        await asyncio.gather(*(work(each, numbers[n::4]) for each in systems for n in range(4)))
+
+    async with connect(axis) as (_, *systems), forwarding(axis):
+        async with axis.running():
+            await publish(0)
+        await publish(1)  # while the relay is stopped
+        async with axis.running():
+            portal.is_down = True
+            portal.sessions.clear()
+            await publish(2)
+            portal.is_down = False
+            await wait_until(lambda: not count_unvalidated(axis) and not count_waiting(axis), 600)
+    final, steps = {}, {code: {} for code in states}
+    for item in (item for each in portal.calls for item in each["data"]):
+        if "TrangThaiHoSo" in item:
+            final[item["MaHoSo"]] = item["TrangThaiHoSo"], item["TenTTHC"]
+        else:
+            steps[item["MaHoSo"]][item["ThoiDiemXuLy"]] = item["TrangThai"]
+    assert final == {code: (each[-1], "TenTTHC") for code, each in states.items()}
+    assert {
+        code: "".join(s for _, s in sorted(each.items())) for code, each in steps.items()
+    } == states
+
+
+@pytest.mark.parametrize("is_cancelled", [True, False])
+async def test_a_corrected_dossier_arrives_with_its_steps(axis, portal, connect, is_cancelled):
+    refusal = {"error_code": "-5"}
+    portal.intercept = lambda call: refusal if call["data"][0].get("MaTTHC") == "9" else None
+    async with axis.running(), connect(axis) as (_, province, _), forwarding(axis):
+        await province.publish(ONE, "2", MaTTHC="9")
+        await wait_until(lambda: get_alarms(axis))
+        if is_cancelled:
+            delivery_id = get_alarms(axis)["portal.calls-failing"]["delivery_id"]
+            assert call(axis, "give-up", delivery_id, "--why", "sai", "--yes").exit_code == 0
+        await province.publish(ONE, "24")
+        await wait_until(lambda: not axis.count("delivery", "state in ('routed', 'fetched')"))
+    history = portal.list_history()[ONE]
+    assert [each for each in history if each[0] != "steps"] == [("False", "2"), ("True", "4")]
+    assert [each[1] for each in history if each[0] == "steps"] == ["2", "2", "4"]
+    if not is_cancelled:
+        deliveries = load_document_history(axis.engine, ONE, stories=True).deliveries
+        reason = AxisError("portal.call-superseded", dossier=ONE).refusal.text("vi")
+        assert list(find_failure_reasons(axis.engine, deliveries).values()) == [reason]
+
+
+async def test_a_destination_that_is_down_delays_no_other(axis, portal, connect):
+    configure(axis, destinations=(DSTCODE, DSTCODE + "2"))
+    async with axis.running(), connect(axis) as (_, province, other), forwarding(axis):
+        for number in range(2, 22):
+            body = province.encode(
+                "DongBoHoSoMC", isUpdating=False, data=[dossier(code_of(number))]
+            )
+            assert is_success(await province.post("g", body, DSTCODE + "2"))
+        assert (await province.post("g", body, DSTCODE + "3"))[
+            "code"
+        ] == "portal.destination-unknown"
+        await province.insert(dossier(ONE))
+        await other.insert(dossier(code_of(1, "khac")))
+        await wait_until(lambda: portal.dossiers == {ONE, code_of(1, "khac")})
+
+
+async def test_both_kinds_of_client_synchronize_across_an_outage(axis, portal, connect):
+    total = 8
 
     async def synchronize(numbers: range, states: str) -> None:
         async def work(send, system: str, part: range) -> None:
@@ -172,6 +234,7 @@ async def test_a_call_is_given_up_only_if_the_portal_accepts_others(axis, portal
             while not axis.count("delivery", "state = 'refused'"):
                 await province.insert(dossier(code_of(len(portal.calls) + 2)))
                 await asyncio.sleep(0.1)
+        assert "portal.calls-given-up" in get_alarms(axis)
         portal.intercept = lambda call: None
         assert await province.look_up(ONE) == []
         assert is_success(await province.insert(dossier(ONE)))

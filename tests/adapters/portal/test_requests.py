@@ -54,7 +54,8 @@ REFUSED = [
     (encode(dossier("A\x00")), "portal.code-invalid", "data[0].MaHoSo"),
     (encode(dossier("A\ud800")), "portal.code-invalid", "data[0].MaHoSo"),
     (encode(dossier("A" * 101)), "portal.code-invalid", "data[0].MaHoSo"),
-    (encode(GOOD | {"mahoso": "B-1"}), "portal.field-repeated", "data[0].MaHoSo"),
+    (encode(GOOD | {"mahoso": "B-1"}), "portal.field-repeated", "mahoso"),
+    (encode(GOOD, Data=[GOOD]), "portal.field-repeated", "Data"),
     (encode(GOOD).replace(b"MaTTHC", b"MaHoSo"), "portal.field-repeated", "MaHoSo"),
     (
         encode(step("A-1", ThoiDiemXuLy="20260230080000"), service=STEPS),
@@ -109,7 +110,10 @@ def test_the_destination_comes_from_dstcode_unless_a_route_replaces_it():
     routed = PortalSettings(default_dstcode=DSTCODE, routes=(f"{DSTCODE}=G22.99",))
     assert parse_destination(DSTCODE, PortalSettings()).office_code == "000.00.00.G22"
     assert parse_destination(None, routed).office_code == "G22.99"
-    assert parse_destination("VN:GOV:G17:x", routed).office_code == "G17"
+    for settings in (routed, PortalSettings(forward_url="https://portal.invalid/mapi")):
+        with pytest.raises(AxisError) as refused:
+            parse_destination(DSTCODE + "x", settings)
+        assert refused.value.code == "portal.destination-unknown"
     for dstcode, code in ((None, "portal.field-missing"), ("G22", "portal.field-invalid")):
         with pytest.raises(AxisError) as refused:
             parse_destination(dstcode, PortalSettings())

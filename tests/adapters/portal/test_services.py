@@ -1,0 +1,72 @@
+"""The Portal's other services are passed through to the configured Portal, and only to it."""
+
+import pytest
+
+from adapters.portal import services
+from tests.support.portal import DSTCODE, PATH, code_of, configure, dump_database
+
+pytestmark = pytest.mark.system
+
+IDENTITY = "099123456789"
+
+
+@pytest.fixture
+def axis(forwarding_axis):
+    permitted = "LayThuTuc *", "TraCuuTechID nghean", "DongBoDanhGia nghean"
+    configure(forwarding_axis, services=tuple(f"mapi/g {entry}" for entry in permitted))
+    return forwarding_axis
+
+
+async def test_a_catalogue_is_cached_and_outlasts_an_outage(axis, portal, connect, monkeypatch):
+    async with connect(axis) as (_, province, _):
+        answer = await province.call("LayThuTuc", maTTHC="1")
+        assert answer["result"]
+        assert await province.call("LayThuTuc", maTTHC="1") == answer
+        assert len(portal.other_calls) == 1
+        portal.is_down = True
+        monkeypatch.setattr(services, "CACHE_FRESH_S", 0)
+        assert await province.call("LayThuTuc", maTTHC="1") == answer
+        unknown = await province.call("LayThuTuc", maTTHC="2")
+        assert unknown["code"] == "portal.endpoint-unavailable"
+
+
+async def test_a_refused_call_causes_no_request(axis, portal, connect):
+    async with connect(axis) as (_, province, other):
+        body, headers = province.encode("LayThuTuc"), {"dstcode": DSTCODE}
+        in_query = await province.http.post(
+            f"{PATH}/g", content=body, headers=headers, params={"providerurl": portal.url}
+        )
+        answers = [
+            await province.call("LayDVC"),
+            await other.call("TraCuuTechID"),
+            await province.post("g/x", body),
+            await province.call("LayThuTuc", ProviderUrl=portal.url),
+            in_query.json(),
+            await province.call("LayThuTuc", madonvi="000.00.00.H14"),
+            await province.call("DongBoDanhGia", data=[{"MaHoSo": code_of(1, "khac")}]),
+        ]
+    assert [answer["code"] for answer in answers] == [
+        *["portal.not-supported"] * 3,
+        *["portal.target-given"] * 2,
+        *("portal.foreign-office", "portal.foreign-dossier"),
+    ]
+    assert (portal.logins, portal.other_calls) == (0, [])
+
+
+async def test_a_write_whose_answer_is_lost_is_sent_once(axis, portal, connect):
+    portal.loses_answer = lambda call: "service" in call
+    async with connect(axis) as (_, province, _):
+        assert (await province.call("DongBoDanhGia"))["code"] == "portal.outcome-unknown"
+    assert len(portal.other_calls) == 1
+
+
+async def test_a_lookup_is_recorded_without_the_citizens_data(axis, portal, connect, caplog):
+    caplog.set_level("INFO")
+    async with connect(axis) as (_, province, _):
+        for _ in range(2):
+            assert (await province.call("TraCuuTechID", id=IDENTITY))["result"]
+            portal.sessions.clear()  # a read is repeated with a new session
+    assert [call["id"] for call in portal.other_calls] == [IDENTITY] * 2
+    stored = dump_database(axis) + caplog.text
+    assert "TraCuuTechID" in stored
+    assert IDENTITY not in stored
