@@ -34,6 +34,11 @@ from axis.trust.values import SignatureWeakness, VerifiedSignature
 CLIENT_PARSE_LIMITS: Final = PackageLimits(package_bytes=256 * 1024 * 1024)
 #: A package is verified for the time of its acceptance, which may precede every available response.
 _PATH_RULES: Final = PathRules(accept_later_responses=True)
+#: The signer is not known to be good, but nothing speaks against it.
+_UNKNOWN_SIGNER_CODES: Final = frozenset(
+    {"client.no-trust"}
+    | {f"certificate.{name}" for name in ("no-anchors", "no-issuer", "no-path", "root-not-trusted")}
+)
 
 
 class Trust:
@@ -112,8 +117,8 @@ class Trust:
         try:
             return found.envelope, self._validate_signer(found.envelope, signature, at)
         except AxisError as error:
-            is_disproved = error.code in {"certificate.revoked", "client.not-pinned"}
-            if is_disproved or SignatureWeakness.UNREGISTERED not in self._weak:
+            is_allowed = SignatureWeakness.UNREGISTERED in self._weak
+            if not (is_allowed and error.code in _UNKNOWN_SIGNER_CODES):
                 raise
         return found.envelope, replace(signature, weak=SignatureWeakness.UNREGISTERED)
 

@@ -11,8 +11,10 @@ import logging
 import re
 from collections.abc import AsyncIterator, Callable, Mapping, Sequence
 from contextlib import ExitStack, suppress
-from dataclasses import dataclass, field, replace
+from dataclasses import dataclass, field, fields, replace
 from datetime import datetime, timedelta
+from functools import partial
+from itertools import takewhile
 from tempfile import SpooledTemporaryFile
 from typing import IO, TYPE_CHECKING, Final
 
@@ -22,6 +24,7 @@ from adapters.peer.vxp_sending import SPOOLED_BYTES
 from adapters.vxp.client import VxpClient, parse_vxp_time
 from adapters.vxp.kinds import VXP_MESSAGE_TYPES
 from axis.directory.national_list import ListedOffice
+from axis.envelope.limits import PackageLimits
 from axis.errors import AxisError, Refusal
 from axis.services.peers import office_list, vxp_receiving
 from axis.services.peers.office_list import OfficeListState
@@ -41,8 +44,24 @@ WINDOW_SIZE: Final = 50
 MIN_SYNC_INTERVAL: Final = timedelta(minutes=5)
 _DOC_ID: Final = re.compile(r"[!-~]{1,128}")
 _CODE: Final = re.compile(r"[0-9A-Za-z][0-9A-Za-z._-]{0,63}")
+_NOT_SERVED_CODE: Final = "peer.not-served"
+_LIMIT_CODES: Final = frozenset(limit.metadata["code"] for limit in fields(PackageLimits))
 #: Refusals after which a newer office list may help.
 _DIRECTORY_CODES: Final = frozenset({"sender.unknown-office", "sender.not-of-system"})
+
+
+@dataclass(frozen=True, slots=True)
+class _Round:
+    """The packages that one request has listed, oldest first."""
+
+    items: Sequence[ListedItem]
+    held: Mapping[str, HeldItem]  #: as recorded before this round
+    waiting: dict[str, Refusal]  #: the packages that are unconfirmed now, with the reasons
+
+    def list_earlier_problems(self, item: ListedItem) -> set[str]:
+        earlier = takewhile(lambda other: other is not item, self.items if self.waiting else ())
+        own = (other.doc_id for other in earlier if other.sender == item.sender)
+        return {self.waiting[key].code for key in own if key in self.waiting} - {_NOT_SERVED_CODE}
 
 
 @dataclass(slots=True, kw_only=True)
@@ -67,71 +86,99 @@ class VxpReceiver:
         held, now = {item.doc_id: item for item in found}, self.clock()
         gone = list(held.keys() - {item.doc_id for item in items})
         await asyncio.to_thread(vxp_receiving.forget_held_items, self.engine, self.system_id, gone)
+        waiting = {key: each.refusal for key, each in held.items() if key not in gone}
         due = [
             item for item in items if item.doc_id not in held or held[item.doc_id].again_at <= now
         ]
-        settled = 0
+        state, settled = _Round(items, held, waiting), 0
         for start in range(0, len(due), WINDOW_SIZE):
-            settled += await self._receive(client, due[start : start + WINDOW_SIZE], held)
+            settled += await self._receive(client, due[start : start + WINDOW_SIZE], state)
         return settled
 
-    async def _receive(
-        self, client: VxpClient, items: Sequence[ListedItem], held: Mapping[str, HeldItem]
-    ) -> int:
-        engine, system_id = self.engine, self.system_id
-        downloads: dict[str, DownloadedItem] = {}
+    async def _receive(self, client: VxpClient, items: Sequence[ListedItem], state: _Round) -> int:
+        engine, system_id, held = self.engine, self.system_id, state.held
+        is_lenient = await asyncio.to_thread(
+            vxp_receiving.accepts_weak_signatures, engine, system_id, self.clock()
+        )
+        # A streamed package may be an error page, so it is read from JSON before it is failed.
+        exact = {
+            item.doc_id
+            for item in items
+            if item.doc_id in held and _is_invalid(held[item.doc_id].refusal, is_lenient=is_lenient)
+        }
+        problems = await self._download_and_submit(client, items, state, exact)
+        settled: list[str] = []
+
+        async def answer_in_order(own: Sequence[ListedItem]) -> None:
+            """After a crash, a document is thus never listed again without its later recall."""
+            for item in own:
+                why, has_failed = problems[item.doc_id], False
+                if why is None or (
+                    item.doc_id in exact and _is_invalid(why, is_lenient=is_lenient)
+                ):
+                    try:
+                        await client.report(item.doc_id, "fail" if why else "done")
+                        settled.append(item.doc_id)
+                        state.waiting.pop(item.doc_id, None)
+                        continue
+                    except AxisError as error:
+                        await client.check_link()
+                        why, has_failed = error.refusal, True
+                extra = {"doc": item.doc_id, "code": why.code}
+                log.warning("an incoming package is held", extra=extra)
+                before, now, state.waiting[item.doc_id] = held.get(item.doc_id), self.clock(), why
+                await asyncio.to_thread(
+                    vxp_receiving.hold_item, engine, system_id, item, why, before, now=now
+                )
+                if has_failed:
+                    return
+
+        senders = dict.fromkeys(item.sender for item in items)
+        await run_limited(answer_in_order, [[i for i in items if i.sender == s] for s in senders])
+        cleared = [doc_id for doc_id in settled if doc_id in held]
+        await asyncio.to_thread(vxp_receiving.forget_held_items, engine, system_id, cleared)
+        return len(settled)
+
+    async def _download_and_submit(
+        self, client: VxpClient, items: Sequence[ListedItem], state: _Round, exact: set[str]
+    ) -> dict[str, Refusal | None]:
+        """Return for each package the reason why it must not be confirmed."""
+        engine, settings = self.engine, self.settings
         problems: dict[str, Refusal | None] = {}
-        exact = {item.doc_id for item in items if item.doc_id in held}  #: read from JSON
-        with ExitStack() as files:
+        ordered: list[DownloadedItem] = []
+        with ExitStack() as stack:
+            files = {
+                i.doc_id: stack.enter_context(SpooledTemporaryFile(SPOOLED_BYTES)) for i in items
+            }
 
             async def download(item: ListedItem) -> None:
-                file = files.enter_context(SpooledTemporaryFile(SPOOLED_BYTES))
+                file = files[item.doc_id]
                 try:
                     if item.doc_id in exact or not await self._stream(client, item, file):
                         exact.add(item.doc_id)
                         await self._fetch(client, item, file)
-                    digests = await asyncio.to_thread(_hash_file, file)
-                    downloads[item.doc_id] = DownloadedItem(item, digests, _read_chunks(file))
+                    state.waiting.pop(item.doc_id, None)
                 except AxisError as error:
                     await client.check_link()  # if this works, only this package is affected
-                    problems[item.doc_id] = error.refusal
+                    problems[item.doc_id] = state.waiting[item.doc_id] = error.refusal
 
             await run_limited(download, items)
-            ordered = [downloads[item.doc_id] for item in items if item.doc_id in downloads]
-            refusals = await asyncio.to_thread(
-                vxp_receiving.accept_downloads,
-                engine,
-                self.settings,
-                system_id,
-                ordered,
-                clock=self.clock,
-            )
-        problems |= {each.item.doc_id: why for each, why in zip(ordered, refusals, strict=True)}
-        is_lenient = await asyncio.to_thread(
-            vxp_receiving.accepts_weak_signatures, engine, system_id, self.clock()
-        )
-        settled: list[str] = []
-
-        async def answer(item: ListedItem) -> None:
-            why = problems[item.doc_id]
-            if why is None or (item.doc_id in exact and _is_invalid(why, is_lenient=is_lenient)):
-                try:
-                    await client.report(item.doc_id, "fail" if why else "done")
-                    settled.append(item.doc_id)
-                    return
-                except AxisError as error:
-                    await client.check_link()
-                    why = error.refusal
-            log.warning("an incoming package is held", extra={"doc": item.doc_id, "code": why.code})
-            before, now = held.get(item.doc_id), self.clock()
-            await asyncio.to_thread(
-                vxp_receiving.hold_item, engine, system_id, item, why, before, now=now
-            )
-
-        await run_limited(answer, items)
-        cleared = [doc_id for doc_id in settled if doc_id in held]
-        await asyncio.to_thread(vxp_receiving.forget_held_items, engine, system_id, cleared)
-        return len(settled)
+            for item in (item for item in items if item.doc_id not in problems):
+                file, earlier = files[item.doc_id], state.list_earlier_problems(item)
+                file.seek(0)
+                if earlier and await asyncio.to_thread(
+                    vxp_receiving.must_wait_for_earlier, engine, settings, file.read, earlier
+                ):
+                    why = AxisError("peer.awaits-earlier").refusal
+                    problems[item.doc_id] = state.waiting[item.doc_id] = why
+                    continue
+                digests = await asyncio.to_thread(_hash_file, file)
+                before = state.held.get(item.doc_id)
+                is_repeated = before is not None and before.refusal.code == _NOT_SERVED_CODE
+                ordered.append(DownloadedItem(item, digests, _read_chunks(file), is_repeated))
+            accept = partial(vxp_receiving.accept_downloads, clock=self.clock)
+            refusals = await asyncio.to_thread(accept, engine, settings, self.system_id, ordered)
+        return problems | {d.item.doc_id: why for d, why in zip(ordered, refusals, strict=True)}
 
     async def _stream(self, client: VxpClient, item: ListedItem, file: IO[bytes]) -> bool:
         """Download a package with flat memory, and return whether it looks like one."""
@@ -229,8 +276,8 @@ def _to_listed_offices(rows: Sequence[Mapping[str, str]]) -> list[ListedOffice]:
 def _is_invalid(refusal: Refusal, *, is_lenient: bool) -> bool:
     """Return whether the bytes are at fault, and not a limit or the link's signature policy."""
     is_policy = refusal.code.startswith("signature.") and not is_lenient
-    is_limit = refusal.code == "envelope.too-large"
-    return is_permanent_refusal_code(refusal.code) and not is_policy and not is_limit
+    is_correctable = is_policy or refusal.code in {*_LIMIT_CODES, "signature.missing"}
+    return is_permanent_refusal_code(refusal.code) and not is_correctable
 
 
 def _hash_file(file: IO[bytes]) -> tuple[bytes, bytes]:

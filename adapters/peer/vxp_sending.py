@@ -20,8 +20,8 @@ from typing import IO, TYPE_CHECKING, Final
 
 from adapters.peer.refusals import is_permanent_refusal_code
 from adapters.peer.tasks import run_limited
+from adapters.vxp import codes
 from adapters.vxp.client import VxpClient, VxpRefusedError, VxpUnreachableError, parse_vxp_time
-from adapters.vxp.codes import ERROR_INTERNAL, ERROR_INVALID_FILE, ERROR_INVALID_FORMAT
 from adapters.vxp.inlining import check_inlined_size, iter_inlined_file
 from adapters.vxp.kinds import VXP_MESSAGE_TYPES, to_vxp_message_type
 from axis.delivery.states import DeliveryState
@@ -44,6 +44,13 @@ MAX_PACKAGES_PER_ROUND: Final = 100
 SPOOLED_BYTES: Final = 256 * 1024
 _RECEIVED_WORDS: Final = frozenset({"done", "success", "received"})
 _FAILED_WORDS: Final = frozenset({"fail", "failed", "error"})
+_PERMANENT_NUMBERS: Final = frozenset({codes.ERROR_INVALID_FILE, codes.ERROR_INVALID_FORMAT})
+#: After any other error number, the other axis may have stored the package.
+_CERTAIN_NUMBERS: Final = _PERMANENT_NUMBERS | {
+    codes.ERROR_RECIPIENT_UNKNOWN,
+    codes.ERROR_SENDER_UNKNOWN,
+    codes.ERROR_RECIPIENT_LOCKED,
+}
 #: Another installation of this software ends its description with the code of the error.
 _OWN_CODE: Final = re.compile(r"\[([a-z-]+\.[a-z0-9-]+)\]$")
 
@@ -72,6 +79,8 @@ class VxpSender:
             self.system_id,
             now=self.clock(),
         )
+        find = vxp_sending.skip_overtaking_statuses
+        pending = await asyncio.to_thread(find, self.engine, self.system_id, pending)
         bundles = {bundle.package_id: bundle for bundle in pending[:MAX_PACKAGES_PER_ROUND]}
         if not bundles:
             return 0
@@ -89,7 +98,8 @@ class VxpSender:
         async def send_in_order(items: Sequence[PackageToSend]) -> None:
             for item in items:
                 rows = sent.get(item.package.kind, ())
-                await self._send_or_postpone(client, bundles[item.package.id], item, rows)
+                if not await self._send_or_postpone(client, bundles[item.package.id], item, rows):
+                    return
 
         await run_limited(send_in_order, threads.values())
         return len(bundles)
@@ -100,7 +110,8 @@ class VxpSender:
         bundle: ForwardingBundle,
         item: PackageToSend,
         rows: Sequence[SentRow],
-    ) -> None:
+    ) -> bool:
+        """Return False if the package has been postponed."""
         try:
             await self._send(client, bundle, item, rows)
         except (DatabaseUnavailableError, VxpUnreachableError):
@@ -113,7 +124,7 @@ class VxpSender:
                 await asyncio.to_thread(
                     refuse, engine, self.sealer, system_id, bundle, why, now=now
                 )
-                return
+                return True
             await client.check_link()  # if this works, the trouble concerns only this package
             is_first = item.last is None or not (
                 item.last.is_uncertain or item.last.doc_id or item.last.duplicates
@@ -127,6 +138,8 @@ class VxpSender:
             await asyncio.to_thread(
                 forwarding.postpone_forwarding, engine, system_id, item.package.id, refusal, now=now
             )
+            return False
+        return True
 
     async def _send(
         self,
@@ -249,7 +262,7 @@ def _find_final_states(
 
 def _is_certain(error: AxisError) -> bool:
     """Return whether a failed request has certainly left no copy at the other axis."""
-    is_refusal = isinstance(error, VxpRefusedError) and error.facts["number"] != ERROR_INTERNAL
+    is_refusal = isinstance(error, VxpRefusedError) and error.facts["number"] in _CERTAIN_NUMBERS
     return is_refusal or isinstance(error, VxpUnreachableError)
 
 
@@ -258,4 +271,4 @@ def _is_permanent(error: AxisError) -> bool:
         return error.code in {"peer.edxml-only", "vxp.parts-too-large"}
     if found := _OWN_CODE.search(str(error.facts["reason"])):
         return is_permanent_refusal_code(found[1])
-    return error.facts["number"] in {ERROR_INVALID_FILE, ERROR_INVALID_FORMAT}
+    return error.facts["number"] in _PERMANENT_NUMBERS

@@ -15,6 +15,7 @@ from datetime import datetime
 from typing import Final
 from uuid import UUID
 
+from axis.delivery.admission.admit import VXP_LINK_DOOR
 from axis.delivery.answers import apply_answer, match_answer
 from axis.delivery.change_requests import RequestedChange, request_change, route_requests
 from axis.delivery.document import is_change, is_real_document_number, is_recall
@@ -171,6 +172,7 @@ def build_status_entry(status: Package, about: Delivery, now: datetime) -> Ledge
         body_sha256=status.digest,
         sender=status.sender,
         document=status.document_id,
+        weak=status.weak if status.door == VXP_LINK_DOOR else None,
     )
 
 

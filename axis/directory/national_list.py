@@ -7,6 +7,7 @@ and never closes one, because it does not name successors.
 from __future__ import annotations
 
 import re
+from collections import Counter
 from collections.abc import Callable, Collection, Iterator, Sequence
 from dataclasses import dataclass
 from datetime import datetime
@@ -88,11 +89,12 @@ def clean_office_list(rows: Sequence[ListedOffice]) -> list[ListedOffice]:
             row, depth = offices[row.parent_code], depth + 1
         return depth
 
+    uses = Counter([*offices, *(row.old_code for row in offices.values())])
     ordered = sorted((measure_depth(row), place, row) for place, row in enumerate(offices.values()))
     return [
         row._replace(
             parent_code=row.parent_code if depth < _MAX_DEPTH else "",
-            old_code="" if row.old_code in offices else row.old_code,
+            old_code="" if uses[row.old_code] > 1 else row.old_code,
         )
         for depth, _, row in ordered
     ]

@@ -15,9 +15,10 @@ from uuid import UUID
 import sqlalchemy as sa
 
 from axis.delivery.states import OPEN_STATES, DeliveryState
-from axis.delivery.values import Delivery
+from axis.delivery.values import Delivery, Package
 from axis.store.deliveries import OPEN_STATE_VALUES, build_due_filter, row_to_delivery
-from axis.store.tables.delivery import DELIVERY
+from axis.store.packages import row_to_package
+from axis.store.tables.delivery import DELIVERY, PACKAGE
 from axis.store.tables.delivery_tracking import CHANGE_REQUEST
 from axis.store.tables.peers import PEER, PEER_REFUSAL, PEER_RELAY
 
@@ -186,6 +187,18 @@ def list_unaccepted_deliveries(
         .where(*_build_pending_conditions(system_id), DELIVERY.c.package_id.in_(package_ids))
     )
     return [row_to_delivery(row) for row in connection.execute(query)]
+
+
+def select_postponed_statuses(connection: sa.Connection, system_id: str) -> list[Package]:
+    """Return the statuses that a peer has not accepted in spite of an attempt, oldest first."""
+    query = (
+        sa.select(PACKAGE)
+        .select_from(_join_peer_records(system_id, DELIVERY))
+        .join(PACKAGE, PACKAGE.c.id == DELIVERY.c.package_id)
+        .where(*_build_pending_conditions(system_id), PEER_REFUSAL.c.tries > 0)
+        .where(PACKAGE.c.status_code.is_not(None))
+    )
+    return list(map(row_to_package, connection.execute(query.order_by(PACKAGE.c.decided_at))))
 
 
 def save_forwarded_deliveries(

@@ -67,6 +67,14 @@ def select_send_records(
     return [SendRecord(**row._asdict()) for row in connection.execute(query)]
 
 
+def select_known_doc_ids(connection: sa.Connection, system_id: str, ids: Sequence[str]) -> set[str]:
+    """Return those of the other axis's ids that belong to a package of ours."""
+    c = PEER_SEND.c
+    return set(
+        connection.scalars(sa.select(c.doc_id).where(c.system_id == system_id, c.doc_id.in_(ids)))
+    )
+
+
 def find_sent_package_id(connection: sa.Connection, system_id: str, like: Package) -> UUID | None:
     """Return the latest package that a link has sent with the same header fields as another."""
     c, names = PACKAGE.c, ("document_id", "sender", "kind", "sign", "subject")

@@ -10,6 +10,7 @@ import random
 from collections.abc import AsyncIterable, Callable, Collection, Sequence
 from dataclasses import dataclass
 from datetime import UTC, datetime, timedelta
+from functools import partial
 from typing import Final
 from uuid import UUID
 
@@ -18,18 +19,23 @@ import sqlalchemy as sa
 from axis.delivery.admission.admit import VXP_LINK_DOOR
 from axis.delivery.backoff import RetryPolicy, compute_backoff
 from axis.delivery.document import is_change
+from axis.delivery.status_rules import SENDER_STATUSES
 from axis.delivery.values import Package
 from axis.directory.snapshot import Directory
 from axis.directory.values import HeldAddress
+from axis.envelope.limits import PackageLimits
+from axis.envelope.package import parse_package
+from axis.envelope.values import DocumentEnvelope, Envelope, StatusEnvelope
 from axis.errors import AxisError, Refusal
 from axis.services.packages.peer_headers import PeerHeaders
 from axis.services.packages.sending import send_packages
 from axis.services.packages.waiting import is_stale_refusal
 from axis.settings import Settings
+from axis.store.bodies import open_configured_body_store
 from axis.store.deliveries import list_package_deliveries
 from axis.store.directory import load_latest_directory
 from axis.store.engine import transaction
-from axis.store.packages import find_packages
+from axis.store.packages import find_packages, find_packages_by_reference
 from axis.store.trust import select_signature_policies
 from axis.store.vxp_links import (
     HeldItem,
@@ -43,6 +49,7 @@ from axis.trust.registry import SignaturePolicy
 
 #: The retry intervals for a package that cannot be accepted at the moment.
 HOLD_RETRY_POLICY: Final = RetryPolicy(first=timedelta(seconds=5), most=timedelta(minutes=15))
+_TRANSFER_CODES: Final = frozenset({"peer.no-answer", "peer.refused"})
 _VERDICT_TIMEOUT_S: Final = 60.0
 _LONG_AGO: Final = datetime(2000, 1, 1, tzinfo=UTC)
 
@@ -64,6 +71,8 @@ class DownloadedItem:
     item: ListedItem
     digests: Collection[bytes]  #: of the bytes, with and without a line break that was appended
     chunks: AsyncIterable[bytes]
+    #: it was accepted in an earlier round, so it must not reopen a delivery that has ended since
+    is_repeated: bool = False
 
 
 def accept_downloads(
@@ -79,18 +88,22 @@ def accept_downloads(
     Raises:
         AxisError: the intake is busy or unavailable; submit all of them again.
     """
+    seen = set[tuple[bytes, str]]()
+    for place, each in enumerate(downloads):
+        copies = {(key, code) for key in each.digests for code in each.item.recipients or ("",)}
+        if not seen.isdisjoint(copies):  # it may have been sent again after a recall
+            accept = partial(accept_downloads, engine, settings, system_id, clock=clock)
+            return accept(downloads[:place]) + accept(downloads[place:])
+        seen |= copies
     with transaction(engine) as connection:
-        digests = [digest for download in downloads for digest in download.digests]
-        sent = {
-            r.digest: r.package_id
-            for r in select_send_records(connection, system_id, digests=digests)
-        }
+        records = select_send_records(connection, system_id, digests=[key for key, _ in seen])
+    sent = {record.digest: record.package_id for record in records}
     own = [next((sent[key] for key in each.digests if key in sent), None) for each in downloads]
     new = [each for each, package_id in zip(downloads, own, strict=True) if package_id is None]
     since = clock()
-    # A copy that the other axis created before we routed the package never reopens a delivery.
     headers = [
-        PeerHeaders(each.item.recipients or None, each.item.created_at or _LONG_AGO) for each in new
+        PeerHeaders(each.item.recipients or None, _LONG_AGO if each.is_repeated else None)
+        for each in new
     ]
     packages = [(system_id, each.chunks) for each in new]
     verdicts = iter(
@@ -114,7 +127,7 @@ def accept_downloads(
             if package is not None and package.refusal and not is_stale_refusal(package, since):
                 # Our own package, with changed bytes, is refused for its signature or its sender.
                 own_id = find_sent_package_id(connection, system_id, package)
-                if own_id is None:
+                if own_id is None or not _has_same_content(connection, settings, own_id, package):
                     return package.refusal
             if own_id is not None:
                 package = find_packages(connection, [own_id])[own_id]
@@ -123,6 +136,49 @@ def accept_downloads(
             return _find_missed_recipient(connection, directory, package, item, clock())
 
         return [judge(each.item, own_id) for each, own_id in zip(downloads, own, strict=True)]
+
+
+def _has_same_content(
+    connection: sa.Connection, settings: Settings, own_id: UUID, other: Package
+) -> bool:
+    """Return whether two packages have the same header and attachments."""
+    bodies, own = open_configured_body_store(settings), find_packages(connection, [own_id])[own_id]
+    first, second = (_read_envelope(partial(bodies.read, p.digest), settings) for p in (own, other))
+    return first is not None and first == second
+
+
+def _read_envelope(read: Callable[[], bytes], settings: Settings) -> Envelope | None:
+    limits = PackageLimits(package_bytes=settings.limits.package_bytes)
+    try:
+        return parse_package(read(), limits, lean=True).envelope
+    except AxisError:
+        return None
+
+
+def must_wait_for_earlier(
+    engine: sa.Engine, settings: Settings, read: Callable[[], bytes], earlier: Collection[str]
+) -> bool:
+    """Return whether a package changes a document that may be among its sender's held packages.
+
+    ``earlier`` has the codes of the reasons for which those packages are held.
+    """
+    match _read_envelope(read, settings):
+        case DocumentEnvelope(is_change=True) as change:
+            references = [change.business.document_id]
+        case StatusEnvelope(status_code=code) as status if code in SENDER_STATUSES:
+            references = [status.response_for.document_id, status.response_for.code]
+        case _:
+            return False
+    with transaction(engine) as connection:
+        known = [
+            p
+            for r in references
+            if r
+            for p in find_packages_by_reference(connection, r)
+            if p.accepted
+        ]
+    # A package that could not be downloaded or confirmed may be a copy of a known document.
+    return not known or not _TRANSFER_CODES.isdisjoint(earlier)
 
 
 def _find_missed_recipient(

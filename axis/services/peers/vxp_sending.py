@@ -16,6 +16,7 @@ import sqlalchemy as sa
 
 from axis.delivery.causes import DUPLICATE_CAUSE, REPORTED_CAUSE, UNWANTED_COPY_CAUSE
 from axis.delivery.change_set import DeliveryChanges
+from axis.delivery.document import is_update
 from axis.delivery.forwarding import PeerDeliveryReport
 from axis.delivery.states import ENDED_STATES, DeliveryState
 from axis.delivery.values import Package
@@ -35,8 +36,18 @@ from axis.store.detached_attachments import PackageAttachmentRecord, select_deta
 from axis.store.directory import load_latest_directory
 from axis.store.engine import transaction
 from axis.store.packages import find_packages
-from axis.store.peers import ForwardedDelivery, mark_delivery_polled
-from axis.store.vxp_links import SendRecord, save_send_record, select_send_records
+from axis.store.peers import (
+    ForwardedDelivery,
+    ForwardingBundle,
+    mark_delivery_polled,
+    select_postponed_statuses,
+)
+from axis.store.vxp_links import (
+    SendRecord,
+    save_send_record,
+    select_known_doc_ids,
+    select_send_records,
+)
 
 #: The tolerated difference between our clock and that of the other axis.
 MAX_CLOCK_SKEW: Final = timedelta(minutes=10)
@@ -76,6 +87,23 @@ class SentRow(NamedTuple):
         )
 
 
+def skip_overtaking_statuses(
+    engine: sa.Engine, system_id: str, bundles: Sequence[ForwardingBundle]
+) -> list[ForwardingBundle]:
+    """Omit the statuses behind a postponed status from the same office about the same document."""
+    due = {bundle.package_id for bundle in bundles}
+    with transaction(engine) as connection:
+        postponed = select_postponed_statuses(connection, system_id) if due else []
+        packages = find_packages(connection, due if postponed else ())
+    first = {(p.sender, p.sign): p.decided_at for p in reversed(postponed) if p.id not in due}
+    late = {
+        p.id
+        for p in packages.values()
+        if p.status_code and first.get((p.sender, p.sign), p.decided_at) < p.decided_at
+    }
+    return [bundle for bundle in bundles if bundle.package_id not in late]
+
+
 def load_packages_to_send(
     engine: sa.Engine, system_id: str, package_ids: Collection[UUID]
 ) -> dict[UUID, PackageToSend]:
@@ -97,14 +125,15 @@ def find_lost_doc_id(
     unknown copy fits it too, or if its time is unknown.
     """
     since = last.started_at - MAX_CLOCK_SKEW
-    found = [row for row in rows if row.sent_at and row.sent_at >= since and row.fits(package)]
+    until = last.started_at + 3 * MAX_CLOCK_SKEW  # an upload can be slow
+    found = [r for r in rows if r.sent_at and since <= r.sent_at <= until and r.fits(package)]
     if not found:
         return None
     with transaction(engine) as connection:
         records = select_send_records(connection, last.system_id, since=since - 2 * MAX_CLOCK_SKEW)
         doubtful = {r.package_id for r in records if r.is_uncertain or r.duplicates}
         rivals = find_packages(connection, doubtful - {package.id}).values()
-    known = {record.doc_id for record in records}
+        known = select_known_doc_ids(connection, last.system_id, [row.doc_id for row in found])
     if last.doc_id and last.duplicates > 1:  # an unknown row may be one of its own earlier copies
         return None
     return next(
@@ -129,7 +158,7 @@ def begin_attempt(
 ) -> tuple[SendRecord, bool]:
     """Record an attempt before its request, with every copy that it may cause besides those wanted.
 
-    Return the record, and whether the package is now meant for only some of its outside recipients.
+    Return the record, and whether its outside recipients may differ from those that it names.
     """
     package_id, system_id = outgoing.bundle.package_id, outgoing.system_id
     wanted = {delivery.id for delivery in outgoing.bundle.deliveries}
@@ -168,7 +197,10 @@ def begin_attempt(
         if changes.entries:
             save_changes(connection, changes)
         save_send_record(connection, record)
-    return record, any(not d.carried_by and d.id not in wanted for d in outside)
+        is_changed = is_update(find_packages(connection, [package_id])[package_id])
+    is_redirected = any(delivery.redirect_of for delivery in outside)
+    is_partial = any(not d.carried_by and d.id not in wanted for d in outside)
+    return record, is_changed or is_redirected or is_partial
 
 
 def record_failed_attempt(engine: sa.Engine, record: SendRecord) -> None:

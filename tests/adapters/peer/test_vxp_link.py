@@ -27,6 +27,7 @@ from tests.adapters.peer.national import G17, LINK, province
 from tests.support.commands import call
 from tests.support.documents import G22, H14, H41, document, package, status
 from tests.support.installation import certify
+from tests.support.portal import wait_until
 
 __all__ = ["province"]
 
@@ -200,6 +201,62 @@ async def test_a_similar_package_is_never_taken_for_the_lost_one(province):
         await province.send(status(code, older, reporter=H41, target=G22))
     await province.run_link(3)
     assert len({copy.body for copy in nation.select()}) == 2
+
+
+async def test_an_unknown_error_number_may_have_left_a_copy(province, monkeypatch):
+    nation, store = province.nation, province.nation._send_edoc
+    failure = {"status": "FAIL", "ErrorCode": "504", "DocId": ""}
+    monkeypatch.setattr(nation, "_send_edoc", lambda *given: store(*given) | failure)
+    await province.send(package(document(1, sender=H41, to=(G22,))))
+    await province.run_link(2)
+    assert len(nation.select()) == 1
+
+
+async def test_statuses_leave_in_order_after_a_failure(province):
+    nation, older, faults = province.nation, document(1), ["page"]
+    nation.fault = lambda operation: faults.pop() if operation == "sendEdoc" and faults else None
+    for code in (StatusCode.ARRIVED, StatusCode.REGISTERED):
+        await province.send(status(code, older, reporter=H41, target=G22))
+    await province.run_link(3)
+    assert [re.search(rb"StatusCode>(\d+)", c.body)[1] for c in nation.select()] == [b"01", b"03"]
+
+
+async def test_a_recall_waits_for_its_document_and_a_later_copy_is_delivered(province, monkeypatch):
+    nation, letter, answer = province.nation, document(1, to=(H41,)), province.nation.answer
+    business = BusinessInfo(doc_type=BusinessType.RECALL, document_id=letter.document_id)
+    withdrawal = package(structs.replace(document(2, to=(H41,)), business=business))
+    for body in (package(letter), withdrawal):
+        nation.post(body)
+    first = nation.select()[0].id
+    with monkeypatch.context() as patch:
+        patch.setattr(
+            nation,
+            "answer",
+            lambda name, headers, body: (
+                b"<html>"
+                if headers.get("XroadVnpt-docId") == first
+                else answer(name, headers, body)
+            ),
+        )
+        await province.run_link()
+    assert sorted(province.list_held()) == ["peer.awaits-earlier", "peer.no-answer"]
+    await province.run_link(2)
+    assert dict(province.list_deliveries(H41))[digest(package(letter))] == "recalled"
+    nation.post(package(letter))
+    nation.select()[-1].at = "2020-01-01 00:00:00"
+    await province.run_link()
+    await wait_until(
+        lambda: dict(province.list_deliveries(H41))[digest(package(letter))] == "routed"
+    )
+
+
+async def test_another_package_with_our_header_is_not_taken_for_ours(province):
+    letter = document(1, sender=H41, to=(G22, H14))
+    await province.send(package(letter))
+    await province.run_link(2)
+    province.nation.post(package(letter, b"%PDF-1.4 corrected"))
+    await province.run_link(2)
+    assert province.list_held() == ["sender.not-of-system"]
 
 
 async def test_an_error_page_means_that_the_link_is_down(province):

@@ -367,6 +367,8 @@ def _build_timeline_event(
         why=(refusals.get((entry.package_id, reason)) or describe_reason(reason, lang))
         + _describe_manual_action(values),
     )
+    if status and leaf.weak:  # only the national axis vouches for such a status
+        text += (" (reported by the national axis)", " (theo Trục quốc gia)")[lang_index]
     return TimelineEvent(
         at=datetime.fromisoformat(leaf.time),
         event=event.value.rsplit("/", 1)[-1].rsplit(":", 1)[-1],
