@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import re
 from collections.abc import AsyncIterator, Callable, Collection, Sequence
 from dataclasses import dataclass
 from typing import Final
@@ -17,11 +16,12 @@ from axis.delivery.dossiers import (
     DossierRights,
     RecordedCall,
     RepeatedCallError,
+    list_top_level_parts,
     select_live_calls,
     to_dossier_key,
 )
 from axis.directory.snapshot import Directory
-from axis.errors import AxisError, refusal_to_error
+from axis.errors import AxisError
 from axis.services.deliveries import BodyMissingError
 from axis.services.packages import dossier_calls
 from axis.services.packages.dossier_calls import IncomingCall
@@ -34,7 +34,6 @@ VERDICT_WAIT_S: Final = 3.0
 STANDARD_PROVIDER: Final = "vpcpdvcprovider"
 #: A call is stored in spite of these, because its sender would not repeat it.
 _QUEUE_TROUBLES: Final = frozenset({"queue", "broker-away", "broker-blocks"})
-_PROVINCE_PART: Final = re.compile(r"(?:[^-]*\.)?H\d\d[.-]")
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -117,14 +116,9 @@ class DossierService:
         except RepeatedCallError as repeated:
             return str(repeated.facts["package_id"])
         on_stored()
-        # The call is safe now. A refusal that comes in time still tells the sender more.
+        # The call is safe now. The wait only lets the sender ask for its receipt at once.
         remaining_s = VERDICT_WAIT_S - (installation.now() - now).total_seconds()
-        verdict = await installation.publish_stored(notice, timeout_s=max(remaining_s, 0))
-        refusal = verdict.package.refusal if verdict else None
-        if refusal is not None and refusal.code != dossier_calls.SUPERSEDED_CODE:
-            forget = dossier_calls.forget_call
-            await installation.in_thread(forget, installation.engine, notice.package_id)
-            raise refusal_to_error(refusal)
+        await installation.publish_stored(notice, timeout_s=max(remaining_s, 0))
         return str(notice.package_id)
 
     async def look_up(
@@ -154,9 +148,10 @@ class DossierService:
         if not directory.can_act_for(portal.forward_system, receiver.office_id, rights.at):
             raise AxisError("portal.destination-unknown", dstcode=destination.dstcode)
         sender_id = rights.require_sender(sender) if sender else ""
+        portal_code = destination.dstcode.split(":")[-2:][0]
         for code, history in histories.items():
             # The Portal issues codes of its own, for example for promotion notices.
-            if history or _PROVINCE_PART.match(to_dossier_key(code)):
+            if history or {*list_top_level_parts(code)} - {*list_top_level_parts(portal_code)}:
                 rights.require_owner(code, history, sender_id)
 
     def _read_state(self, call: RecordedCall, code: str) -> str:

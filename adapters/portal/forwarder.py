@@ -10,7 +10,7 @@ import asyncio
 import logging
 import random
 import time
-from collections import defaultdict
+from collections import Counter, defaultdict
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from datetime import UTC, datetime, timedelta
@@ -25,7 +25,7 @@ from adapters.portal.packages import UnwrappedCall, unwrap_call
 from adapters.portal.requests import select_dossiers
 from axis.broker.outage import sleep_unless_stopped
 from axis.delivery.backoff import RetryPolicy, compute_backoff
-from axis.delivery.dossiers import CallState, CallTurn, RecordedCall, decide_turn
+from axis.delivery.dossiers import CallState, CallTurn, DossierStep, RecordedCall, decide_turn
 from axis.delivery.states import OPEN_STATES, DeliveryState
 from axis.directory.codes import list_code_spellings
 from axis.errors import AxisError, Refusal
@@ -36,6 +36,7 @@ from axis.services.deliveries.dossier_calls import (
     hold_forwarder_lock,
     list_waiting_calls,
     load_call_histories,
+    record_partial_arrival,
 )
 from axis.services.deliveries.mailbox import confirm_delivery, fetch_delivery, refuse_delivery
 from axis.services.installation.alarms import clear_alarm, raise_alarm
@@ -74,11 +75,13 @@ class _Progress:
 
     arrived: set[str] = field(default_factory=set)  #: the dossiers that the Portal has accepted
     destination: str = ""
+    service: tuple[str, bool] = ("", False)  #: the destination, and whether the call has steps
+    dossier: str = ""  #: one that has failed
     failures: int = 0
     refusals: int = 0
     cause: str = ""  #: of the last failure
     failing_since: datetime | None = None
-    accepted_before: int = 0  #: the number of calls that the Portal had accepted at that failure
+    accepted_before: int = 0  #: the number of calls that the Portal had accepted then
 
 
 class _Outage(NamedTuple):
@@ -111,11 +114,11 @@ class PortalForwarder:
         )
         self._progress: dict[UUID, _Progress] = defaultdict(_Progress)  #: by package
         self._outages: dict[str, _Outage] = {}  #: by dstcode
-        self._slots: dict[tuple[str, bool], asyncio.Semaphore] = defaultdict(
+        self._slots: dict[tuple[str, str, bool], asyncio.Semaphore] = defaultdict(
             partial(asyncio.Semaphore, MAX_PARALLEL_DOSSIERS)
         )
         self._sending: set[str] = set()  #: dossiers with a request in progress
-        self._accepted = 0
+        self._accepted = Counter[tuple[str, bool]]()  #: by destination and service
         self._alarms: dict[str, Refusal | None] = {}  #: as last recorded, by code
 
     async def run(self, stop: asyncio.Event) -> None:
@@ -141,7 +144,7 @@ class PortalForwarder:
         ending = asyncio.Event()
 
         async def run_chain(key: _ChainKey, calls: list[WaitingCall], tries: int) -> None:
-            async with self._slots[key[0], tries > 0]:
+            async with self._slots[key[0], calls[0].address, tries > 0]:
                 if not (stop.is_set() or ending.is_set() or self._is_down(calls[0])):
                     await self._forward_in_order(calls)
                     paused[key] = (
@@ -214,9 +217,13 @@ class PortalForwarder:
         """
         progress = self._progress[call.package_id]
         known = {code: self._update_history(code, call, calls) for code, calls in histories.items()}
-        states = {c.package_id: c.state for c in next(iter(histories.values()))}
-        if states.get(call.package_id) is not CallState.WAITING:
+        own = {
+            k: c.state for k, h in histories.items() for c in h if c.package_id == call.package_id
+        }
+        is_open = CallState.WAITING in own.values() or len(own) > 1
+        if not is_open or CallState.FAILED in own.values():
             return False  # it has ended since it was listed
+        progress.arrived.update(code for code, state in own.items() if state is CallState.ARRIVED)
         stalled = _StalledCalls(self._progress)
         turns = {
             code: decide_turn(history, call.package_id, stalled)
@@ -236,12 +243,14 @@ class PortalForwarder:
         elif set(left) == {CallTurn.SKIP}:
             why = AxisError("portal.call-superseded", dossier=call.first_dossier).refusal.text("vi")
             await self._end_delivery(partial(refuse_delivery, why=why), call.delivery_id)
-        elif due and self._is_hopeless(progress):
+        elif due and self._is_hopeless(progress) and not _awaits_dossier(progress, known):
             await self._give_up(call, progress)
         else:
             return bool(due)
         state = CallState.FAILED if left else CallState.ARRIVED
-        for history in histories.values():
+        for history in (
+            h for code, h in histories.items() if not left or code not in progress.arrived
+        ):
             history[:] = [
                 replace(c, state=state) if c.package_id == call.package_id else c for c in history
             ]
@@ -268,6 +277,7 @@ class PortalForwarder:
             await asyncio.to_thread(self._fetch, call.delivery_id),
         )
         progress.destination, cause = whole.destination, ""
+        progress.service = whole.destination, whole.step is DossierStep.PROGRESS
         if self._is_down(call):
             raise EndpointUnavailableError(cause="")
         for part in [[code] for code in codes] if progress.failures else [codes]:
@@ -280,17 +290,24 @@ class PortalForwarder:
             except EndpointUnavailableError as error:
                 # If the login fails too, the Portal is down, and this call is not at fault.
                 await self._endpoint.log_in(whole.destination)
-                cause = cause or str(error.facts["cause"])
+                cause, progress.dossier = cause or str(error.facts["cause"]), part[0]
                 continue
             self._outages.pop(whole.destination, None)
             if answer.is_success:
-                self._accepted += 1
+                self._accepted[progress.service] += 1
                 progress.arrived.update(part)
+                if len(part) < len(known):
+                    await asyncio.to_thread(
+                        record_partial_arrival, self._engine, call.package_id, part
+                    )
                 self._activity.record_request(self._system_id, PORTAL_API_NAME, datetime.now(UTC))
             else:
-                cause = f"{_REFUSED_CAUSE}{answer.error_code}"
+                cause, progress.dossier = f"{_REFUSED_CAUSE}{answer.error_code}", part[0]
         if cause:
-            has_worked = progress.failures > 0 and self._accepted > progress.accepted_before
+            has_worked = (
+                progress.failures > 0
+                and self._accepted[progress.service] > progress.accepted_before
+            )
             progress.refusals += has_worked and cause.startswith(_REFUSED_CAUSE)
             self._record_failure(call, cause)
 
@@ -308,7 +325,7 @@ class PortalForwarder:
         alarm = AxisError(
             "portal.calls-given-up",
             system_id=system_id,
-            dossier=call.first_dossier,
+            dossier=progress.dossier or call.first_dossier,
             cause=progress.cause,
         ).refusal
         await asyncio.to_thread(raise_alarm, self._engine, alarm, system_id, now=datetime.now(UTC))
@@ -341,7 +358,7 @@ class PortalForwarder:
             "could not forward a call", extra={"delivery": str(call.delivery_id), "why": cause}
         )
         progress = self._progress[call.package_id]
-        progress.cause, progress.accepted_before = cause, self._accepted
+        progress.cause, progress.accepted_before = cause, self._accepted[progress.service]
         progress.failures += 1
         progress.failing_since = progress.failing_since or datetime.now(UTC)
 
@@ -371,7 +388,7 @@ class PortalForwarder:
         error = AxisError(
             _FAILING_CALLS_CODE,
             count=len(failing),
-            dossier=failing[0].first_dossier,
+            dossier=self._progress[failing[0].package_id].dossier or failing[0].first_dossier,
             cause=self._progress[failing[0].package_id].cause,
             delivery_id=str(failing[0].delivery_id),
         )
@@ -390,6 +407,12 @@ class PortalForwarder:
 
     def _compute_delay(self, failures: int) -> timedelta:
         return compute_backoff(failures, self._retry, chance=random.random())  # noqa: S311  jitter
+
+
+def _awaits_dossier(progress: _Progress, known: Mapping[str, Sequence[RecordedCall]]) -> bool:
+    """Return whether a call has steps for a dossier of which no version has arrived."""
+    states = ({c.state for c in history if c.has_dossier} for history in known.values())
+    return progress.service[1] and any(each and CallState.ARRIVED not in each for each in states)
 
 
 @dataclass(frozen=True, slots=True)

@@ -101,6 +101,11 @@ def to_dossier_key(code: str) -> str:
     return unicodedata.normalize("NFKC", code).upper()[:255]
 
 
+def list_top_level_parts(code: str) -> list[str]:
+    """Return the ministries and provinces that the start of a dossier code names."""
+    return _TOP_LEVEL_PART.findall(to_dossier_key(code).partition("-")[0].strip())
+
+
 @dataclass(frozen=True, slots=True)
 class DossierRights:
     """The offices whose dossiers a system may synchronize at one time."""
@@ -114,9 +119,11 @@ class DossierRights:
         """Return whether the system serves an office or its successor, or has a grant for it."""
         system = self.directory.get_system(self.system_id)
         granted = {
-            grant.office_id
+            heir
             for grant in self.grants
-            if grant.system_id == self.system_id and self._is_in_force(grant)
+            if grant.system_id == self.system_id
+            for heir in self._find_heirs(grant.office_id)
+            if self._is_in_force(grant._replace(office_id=heir))
         }
         return (system is not None and system.state is SystemState.ACTIVE) and any(
             self.directory.can_act_for(self.system_id, key, self.at)
@@ -149,7 +156,7 @@ class DossierRights:
         """
         prefix = to_dossier_key(code).partition("-")[0].strip()
         # A province can give any other code to one of its offices, so such a code proves nothing.
-        parts = _TOP_LEVEL_PART.findall(prefix)
+        parts = list_top_level_parts(code)
         named_id = self._find_office(prefix) if parts else None
         if history:
             owner_id = history[0].owner_id
@@ -164,8 +171,11 @@ class DossierRights:
     def _is_within(self, office_id: str, top_id: str, parts: Collection[str]) -> bool:
         record = self.directory.get_record(office_id)
         own = {part for c in (record.codes if record else ()) for part in c.code.split(".")}
-        above = self._iter_ancestors(office_id)
-        return not own.isdisjoint(parts) or not self._find_heirs(top_id).isdisjoint(above)
+        above, t = self._iter_ancestors(office_id), to_micros(self.at)
+        has_parent = find_province(self.directory, office_id, t, as_of=t) not in {"", office_id}
+        return (not has_parent and not own.isdisjoint(parts)) or not self._find_heirs(
+            top_id
+        ).isdisjoint(above)
 
     def _find_office(self, code: str) -> str | None:
         try:
@@ -184,11 +194,16 @@ class DossierRights:
         return heirs
 
     def _iter_ancestors(self, office_id: str) -> Iterator[str]:
-        seen, key = set(), str(office_id)
-        while key not in seen and (office := self.directory.get_office(key, self.at)):
+        """Yield an office and those above it. A closed office stays below its last parent."""
+        seen, key, t = set(), str(office_id), to_micros(self.at)
+        while key not in seen and (record := self.directory.get_record(key)):
             yield key
             seen.add(key)
-            key = office.parent_id or ""
+            office = self.directory.get_office(key, self.at)
+            last = max(
+                (f for f in record.parents if f.start <= t), key=lambda f: f.start, default=None
+            )
+            key = (office.parent_id if office else last and last.parent_id) or ""
 
     def _is_in_force(self, grant: DossierGrant) -> bool:
         t = to_micros(self.at)
@@ -255,6 +270,9 @@ def decide_turn(
         return CallTurn.SKIP
     versions = [call for call in history if call.has_dossier]
     is_missing = bool(versions) and all(call.state is not CallState.ARRIVED for call in versions)
+    is_hopeless = all(c.state is CallState.FAILED or c.package_id in stalled for c in versions)
+    if is_hopeless and all(call.step is DossierStep.UPDATE for call in versions):
+        is_missing = False  # the Portal may have the dossier from before the changeover
     for call in history:
         awaits_dossier = is_missing and not call.has_dossier
         if call.package_id == package_id:

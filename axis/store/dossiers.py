@@ -41,7 +41,7 @@ _HISTORY: Final = sa.union_all(
     # the calls that a peer or an earlier release has received
     sa.select(
         *(STORY.c.key, PACKAGE.c.id, PACKAGE.c.digest, MESSAGE.c.step, PACKAGE.c.document_id),
-        *(PACKAGE.c.decided_at, DELIVERY.c.address, PACKAGE.c.sender_office),
+        *(PACKAGE.c.decided_at, DELIVERY.c.address, PACKAGE.c.sender_office, sa.null()),
         *(PACKAGE.c.accepted, DELIVERY.c.state),
     )
     .join(PACKAGE, PACKAGE.c.id == STORY.c.package_id)
@@ -70,7 +70,7 @@ def select_dossier_histories(
 
 def _row_to_call(row: sa.Row[Any]) -> RecordedCall:
     state = CallState.STORED if row.accepted is None else CallState.WAITING
-    if row.state == DeliveryState.CONFIRMED:
+    if row.state == DeliveryState.CONFIRMED or row.has_arrived:
         state = CallState.ARRIVED
     elif row.accepted is False or row.state in ENDED_STATES:
         state = CallState.FAILED
@@ -90,9 +90,13 @@ def insert_dossier_calls(
     insert_rows(connection, DOSSIER_CALL, list(rows.values()))
 
 
-def delete_dossier_call(connection: sa.Connection, package_id: UUID) -> None:
-    """Remove a call from the histories of its dossiers."""
-    connection.execute(sa.delete(DOSSIER_CALL).where(DOSSIER_CALL.c.package_id == package_id))
+def mark_dossiers_arrived(
+    connection: sa.Connection, package_id: UUID, codes: Iterable[str]
+) -> None:
+    """Record that the receiver has accepted some dossiers of a call."""
+    c = DOSSIER_CALL.c
+    same = c.package_id == package_id, c.dossier.in_(list(map(to_dossier_key, codes)))
+    connection.execute(sa.update(DOSSIER_CALL).where(*same).values(has_arrived=True))
 
 
 def select_refused_calls(connection: sa.Connection, since: datetime, limit: int) -> list[Package]:
@@ -116,6 +120,7 @@ class WaitingCall(NamedTuple):
     sender_system: str
     state: DeliveryState
     first_dossier: str
+    address: str = ""
 
 
 def select_waiting_calls(
@@ -127,7 +132,7 @@ def select_waiting_calls(
     )
     columns = DELIVERY.c.id, DELIVERY.c.package_id, PACKAGE.c.system_id, DELIVERY.c.state
     ranked = (
-        sa.select(*columns, PACKAGE.c.sign, place.label("place"))
+        sa.select(*columns, PACKAGE.c.sign, DELIVERY.c.address, place.label("place"))
         .join(PACKAGE, PACKAGE.c.id == DELIVERY.c.package_id)
         .where(
             DELIVERY.c.state.in_(UNFINISHED_STATE_VALUES),
@@ -138,7 +143,14 @@ def select_waiting_calls(
     )
     query = sa.select(ranked).where(ranked.c.place <= limit).order_by(ranked.c.place)
     return [
-        WaitingCall(row.id, row.package_id, row.system_id, DeliveryState(row.state), row.sign or "")
+        WaitingCall(
+            row.id,
+            row.package_id,
+            row.system_id,
+            DeliveryState(row.state),
+            row.sign or "",
+            row.address,
+        )
         for row in connection.execute(query)
     ]
 

@@ -25,6 +25,7 @@ def upgrade() -> None:
         sa.Column("received_at", UtcTimestamp(), nullable=False),
         sa.Column("destination", sa.String(100), nullable=False),
         sa.Column("owner_id", sa.String(64), nullable=False),
+        sa.Column("has_arrived", sa.Boolean),
     )
     op.create_index("ix_dossier_call_package_id", "dossier_call", ["package_id"])
     op.create_table(

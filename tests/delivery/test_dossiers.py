@@ -66,6 +66,7 @@ def test_a_call_must_continue_the_history_of_its_dossiers(step, codes, content_i
         ("insert:waiting progress:waiting update:waiting", True, "send wait send"),
         ("insert:waiting progress:waiting update:arrived", True, "skip send"),
         ("insert:failed progress:waiting insert:waiting", False, "wait send"),
+        ("update:waiting progress:waiting", True, "send send"),
         ("update:stored update:waiting", False, "wait"),
         ("progress:waiting progress:waiting", False, "send wait"),
     ],

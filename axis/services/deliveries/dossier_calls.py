@@ -12,8 +12,13 @@ from uuid import UUID
 import sqlalchemy as sa
 
 from axis.delivery.dossiers import RecordedCall
-from axis.store.dossiers import WaitingCall, select_dossier_histories, select_waiting_calls
-from axis.store.engine import open_read_connection
+from axis.store.dossiers import (
+    WaitingCall,
+    mark_dossiers_arrived,
+    select_dossier_histories,
+    select_waiting_calls,
+)
+from axis.store.engine import open_read_connection, transaction
 from axis.store.errors import DatabaseUnavailableError
 from axis.store.lock import RoleLock, hold_role_lock
 from axis.store.messages import list_package_cases
@@ -24,6 +29,7 @@ __all__ = [
     "hold_forwarder_lock",
     "list_waiting_calls",
     "load_call_histories",
+    "record_partial_arrival",
 ]
 
 
@@ -41,6 +47,12 @@ def load_call_histories(
         cases = list_package_cases(connection, [call.package_id for call in calls])
         codes = {package_id: {code for _, code in found} for package_id, found in cases.items()}
         return codes, select_dossier_histories(connection, set().union(*codes.values()))
+
+
+def record_partial_arrival(engine: sa.Engine, package_id: UUID, codes: Sequence[str]) -> None:
+    """Record that the Portal has some dossiers of a call, whatever becomes of the others."""
+    with transaction(engine) as connection:
+        mark_dossiers_arrived(connection, package_id, codes)
 
 
 def hold_forwarder_lock(engine: sa.Engine) -> AbstractContextManager[RoleLock]:

@@ -132,12 +132,6 @@ def _build_notice(system_id: str, digest: bytes, size: int, at: datetime) -> Int
     )
 
 
-def forget_call(engine: sa.Engine, package_id: UUID) -> None:
-    """Remove a call from the histories, because its sender learns of its refusal."""
-    with transaction(engine) as connection:
-        dossiers.delete_dossier_call(connection, package_id)
-
-
 def load_rights_and_histories(
     engine: sa.Engine, directory: Directory, system_id: str, codes: Collection[str], now: datetime
 ) -> tuple[DossierRights, dict[str, list[RecordedCall]]]:

@@ -125,7 +125,7 @@ async def test_refusals_have_status_200_and_name_their_cause(axis_on_postgresql,
     caplog.set_level("INFO", "adapters.portal")
     axis = axis_on_postgresql
     allow_calls(axis, unsigned=["nghean"], early_clients=("nghean",))
-    async with axis.running(), connect(axis) as (gateway, province, other):
+    async with axis.running(), connect(axis) as (gateway, province, _):
         body = province.encode("DongBoHoSoMC", isUpdating="False", data=[dossier(ONE)])
         answers = [
             await province.post("g", body[:-1]),
@@ -136,14 +136,9 @@ async def test_refusals_have_status_200_and_name_their_cause(axis_on_postgresql,
             await province.post("sharing", body),
         ]
         assert axis.count("package") == 0
-        answers += [
-            await province.post("g", body, dstcode="VN:GOV:000.00.00.G17:x"),
-            await other.insert(dossier(code_of(1, "khac"))),
-        ]
         assert [answer["code"] for answer in answers] == [
             *("portal.json-invalid", "portal.too-large", "portal.field-missing"),
             *("recipient.unknown", "portal.not-supported", "portal.not-supported"),
-            *("type.not-accepted", "type.unsigned"),
         ]
         logged = [record for record in caplog.records if record.name == "adapters.portal.app"]
         assert [record.code for record in logged] == [answer["code"] for answer in answers]
@@ -290,3 +285,6 @@ async def test_a_grant_covers_dossiers_but_not_documents(axis_on_postgresql, con
             assert call(axis, "system", "dossiers", *words).exception.code == code
         assert call(axis, "system", "dossiers", "revoke", "nghean", province_code).exit_code == 0
         assert (await province.update(data))["code"] == "portal.foreign-dossier"
+        call(axis, "system", "dossiers", "grant", "nghean", province_code)
+    merge(axis)
+    assert call(axis, "system", "dossiers", "revoke", "nghean", province_code).exit_code == 0

@@ -138,6 +138,19 @@ async def test_a_corrected_dossier_arrives_with_its_steps(axis, portal, connect,
         assert list(find_failure_reasons(axis.engine, deliveries).values()) == [reason]
 
 
+async def test_a_bad_dossier_does_not_affect_the_others_of_its_batch(axis, portal, connect):
+    refusal = {"error_code": "-5"}
+    portal.intercept = lambda c: refusal if "9" in [d.get("MaTTHC") for d in c["data"]] else None
+    async with axis.running(), connect(axis) as (_, province, _), forwarding(axis):
+        await province.insert(dossier(ONE), dossier(TWO, MaTTHC="9"))
+        await wait_until(lambda: get_alarms(axis))
+        assert get_alarms(axis)["portal.calls-failing"]["dossier"] == TWO
+        await province.update(dossier(TWO))
+        await wait_until(lambda: axis.count("delivery", "state = 'refused'"))
+        await province.report(step(ONE))
+        await wait_until(lambda: portal.list_history()[ONE] == [("False", "2"), ("steps", "4")])
+
+
 async def test_a_destination_that_is_down_delays_no_other(axis, portal, connect):
     configure(axis, destinations=(DSTCODE, DSTCODE + "2"))
     async with axis.running(), connect(axis) as (_, province, other), forwarding(axis):

@@ -44,11 +44,12 @@ async def test_a_refused_call_causes_no_request(axis, portal, connect):
             in_query.json(),
             await province.call("LayThuTuc", madonvi="000.00.00.H14"),
             await province.call("DongBoDanhGia", data=[{"MaHoSo": code_of(1, "khac")}]),
+            await province.call("DongBoDanhGia", MaHoSo="000.00.00.G17-261102-0001"),
         ]
     assert [answer["code"] for answer in answers] == [
         *["portal.not-supported"] * 3,
         *["portal.target-given"] * 2,
-        *("portal.foreign-office", "portal.foreign-dossier"),
+        *("portal.foreign-office", "portal.foreign-dossier", "portal.foreign-dossier"),
     ]
     assert (portal.logins, portal.other_calls) == (0, [])
 
