@@ -9,7 +9,6 @@ from __future__ import annotations
 import hashlib
 import logging
 import mimetypes
-import os
 import shutil
 from collections.abc import Mapping, Sequence
 from datetime import datetime
@@ -20,7 +19,7 @@ from uuid import uuid4
 from msgspec.structs import replace
 
 from adapters.agent.file_names import normalize_file_name
-from adapters.agent.folders import AgentFolders, sync_folder, write_file_atomically
+from adapters.agent.folders import AgentFolders, write_file_atomically
 from adapters.agent.outbox import SENT_PACKAGE_NAME, OutboxItem
 from adapters.agent.register import DocumentRegister
 from adapters.agent.settings import AgentSettings
@@ -28,6 +27,7 @@ from adapters.agent.spool import AgentSpool, SendJob, SourceFile, StaffNote
 from adapters.agent.summary import summarize_envelope
 from adapters.client.digests import hash_content
 from adapters.client.errors import get_message_and_hint
+from axis.durable import open_durably
 from axis.envelope.diagnosis import diagnose_package
 from axis.envelope.form import DocumentReferenceForm, PackageForm, compose_envelope, parse_form
 from axis.envelope.limits import PackageLimits
@@ -336,14 +336,8 @@ def _save_detached_attachment(path: Path, sha256: str, places: AgentFolders) -> 
     target = places.bytes / sha256
     if target.exists():
         return
-    temporary = target.with_suffix(".part")
-    try:
-        shutil.copyfile(path, temporary)
-        with temporary.open("rb+") as file:
-            os.fsync(file.fileno())
-        if hash_content(temporary).sha256.hex() != sha256:  # it changed after it was signed
+    with path.open("rb") as source, open_durably(target) as file:
+        shutil.copyfileobj(source, file, 1 << 20)
+        file.flush()
+        if hash_content(Path(file.name)).sha256.hex() != sha256:  # it changed after it was signed
             raise AxisError("agent.incomplete", name=path.name)
-        temporary.replace(target)
-    finally:
-        temporary.unlink(missing_ok=True)  # free the space if the disk is full
-    sync_folder(target.parent)

@@ -15,6 +15,7 @@ from pathlib import Path
 from typing import IO, Final, TypeAlias
 
 from adapters.agent.file_names import MAX_NAME_LENGTH
+from axis.durable import sync_folder, write_durably
 from axis.errors import AxisError
 from axis.trust.file_modes import restrict_to_owner_and_group
 
@@ -132,16 +133,7 @@ def write_file_atomically(path: Path, data: bytes) -> None:
 
     After a power failure, the file has either the old or the new content.
     """
-    temporary = path.with_name(f".{path.name}.part")
-    try:
-        with temporary.open("wb") as file:
-            file.write(data)
-            file.flush()
-            os.fsync(file.fileno())
-        temporary.replace(path)
-    finally:
-        temporary.unlink(missing_ok=True)  # free the space if the disk is full
-    sync_folder(path.parent)
+    write_durably(path, data)
 
 
 def create_folder_atomically(
@@ -213,17 +205,6 @@ def remove_path(path: Path) -> None:
         with suppress(FileNotFoundError):
             path.unlink()
     sync_folder(path.parent)
-
-
-def sync_folder(folder: Path) -> None:
-    """Flush the entries of a folder to disk."""
-    if _ON_WINDOWS:  # Windows cannot open a folder for fsync
-        return
-    handle = os.open(folder, os.O_RDONLY | os.O_DIRECTORY)
-    try:
-        os.fsync(handle)
-    finally:
-        os.close(handle)
 
 
 def find_unused_name(folder: Path, name: str) -> str:

@@ -3,13 +3,12 @@
 from __future__ import annotations
 
 import ipaddress
-import os
 import secrets
 from pathlib import Path
 from typing import Final
 
-from adapters.agent.folders import sync_folder
 from adapters.agent.settings import AgentSettings, AgentVxpSettings
+from axis.durable import write_durably
 from axis.errors import AxisError
 from axis.formats.decoding import read_secret
 
@@ -86,12 +85,4 @@ def renew_secret(settings: AgentSettings, home: Path) -> bytes:
 
 def _create_secret_file(path: Path) -> None:
     path.parent.mkdir(mode=0o700, parents=True, exist_ok=True)
-    part = path.with_name(f".{path.name}.part")
-    part.unlink(missing_ok=True)
-    handle = os.open(part, os.O_WRONLY | os.O_CREAT | os.O_EXCL, 0o600)
-    with os.fdopen(handle, "w", encoding="ascii") as file:
-        file.write(f"{secrets.token_urlsafe(SECRET_BYTES)}\n")
-        file.flush()
-        os.fsync(file.fileno())
-    part.replace(path)
-    sync_folder(path.parent)
+    write_durably(path, f"{secrets.token_urlsafe(SECRET_BYTES)}\n".encode(), mode=0o600)

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import os
 from collections.abc import Iterator
 from contextlib import contextmanager
 from pathlib import Path
@@ -11,6 +10,7 @@ from uuid import UUID
 
 from adapters.client.exchange import CHUNK_BYTES, UploadSource
 from adapters.client.values import Delivery, Received, Submission
+from axis.durable import open_durably
 
 
 @contextmanager
@@ -19,13 +19,8 @@ def open_for_atomic_write(path: Path) -> Iterator[IO[bytes]]:
 
     The new content is flushed to disk first.
     """
-    path.parent.mkdir(parents=True, exist_ok=True)
-    part = path.with_name(f"{path.name}.part")
-    with part.open("w+b") as file:
+    with open_durably(path) as file:
         yield file
-        file.flush()
-        os.fsync(file.fileno())
-    part.replace(path)
 
 
 def iter_file_chunks(source: UploadSource) -> Iterator[bytes]:

@@ -3,9 +3,10 @@
 from __future__ import annotations
 
 import hashlib
-import os
 from pathlib import Path
 from typing import Protocol
+
+from axis.durable import write_durably
 
 
 class ClientStateStore(Protocol):
@@ -92,10 +93,4 @@ class FolderStateStore:
             return None
 
     def _write(self, name: str, kind: str, text: str) -> None:
-        path = self._get_path(name, kind)
-        part = path.with_suffix(f".{kind}.part")
-        with part.open("w", encoding="utf-8") as file:
-            file.write(text)
-            file.flush()
-            os.fsync(file.fileno())
-        part.replace(path)
+        write_durably(self._get_path(name, kind), text.encode())

@@ -13,11 +13,12 @@ from typing import Final
 
 import msgspec
 
-from adapters.agent.folders import AgentFolders, sync_folder, write_file_atomically
+from adapters.agent.folders import AgentFolders, write_file_atomically
 from adapters.agent.spool import AgentSpool, SendJob
 from adapters.agent.summary import DocumentSummary
 from adapters.agent.web.files import DocumentFile, list_document_files
 from adapters.agent.web.labels import DOCUMENT_TYPES
+from axis.durable import sync_folder
 from axis.errors import AxisError
 from axis.structs import prepare_struct_type
 

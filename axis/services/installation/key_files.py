@@ -11,6 +11,7 @@ import stat
 from pathlib import Path
 from typing import TYPE_CHECKING
 
+from axis.durable import open_durably, write_durably
 from axis.errors import AxisError
 from axis.formats.bounded import SMALL_FILE_BYTES, check_file_size
 from axis.trust.file_modes import is_accessible_by_others
@@ -44,31 +45,18 @@ def write_key_file(path: Path, content: bytes) -> None:
         AxisError: ``ledger.key-exists``: the file already exists.
         AxisError: ``ledger.key-unreadable``: the file cannot be created.
     """
-    path.parent.mkdir(parents=True, exist_ok=True)
     try:
-        handle = os.open(path, os.O_WRONLY | os.O_CREAT | os.O_EXCL, 0o600)
+        with open_durably(path, mode=0o600, is_exclusive=True) as file:
+            file.write(content)
     except FileExistsError as error:
         raise AxisError("ledger.key-exists", path=str(path)) from error
     except OSError as error:
         raise AxisError("ledger.key-unreadable", path=str(path), reason=error.strerror) from error
-    with os.fdopen(handle, "wb") as file:
-        file.write(content)
-        file.flush()
-        os.fsync(file.fileno())
 
 
 def replace_private_file(path: Path, content: bytes) -> None:
     """Replace a file atomically and durably, making it readable only by its owner."""
-    new = path.with_name(f".{path.name}.new")
-    new.unlink(missing_ok=True)
-    try:
-        with os.fdopen(os.open(new, os.O_WRONLY | os.O_CREAT | os.O_EXCL, 0o600), "wb") as file:
-            file.write(content)
-            file.flush()
-            os.fsync(file.fileno())
-        new.replace(path)
-    finally:
-        new.unlink(missing_ok=True)
+    write_durably(path, content, mode=0o600)
 
 
 def create_salt_key(path: Path) -> None:

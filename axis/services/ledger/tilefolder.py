@@ -7,11 +7,11 @@ because then either the folder or the database was tampered with.
 
 from __future__ import annotations
 
-import os
 from collections.abc import Iterable
 from pathlib import Path
 from typing import Final
 
+from axis.durable import open_durably, sync_folder, write_durably
 from axis.errors import AxisError
 from axis.ledger.tiles import TILE_WIDTH, LedgerTile
 
@@ -54,19 +54,19 @@ class TileFolder:
                 if target.read_bytes() != content:
                     raise AxisError("ledger.tile-conflict", path=tile.path)
                 continue
-            self._make_folder(target.parent)
-            _write_atomically(target, content)
+            with open_durably(target, sync_parent=False) as file:
+                file.write(content)
             folders.add(target.parent)
             if tile.width == TILE_WIDTH:
                 replaced.append(target.with_name(target.name + ".p"))
         for folder in folders:
-            _sync_folder(folder)
+            sync_folder(folder)
         # Delete partial tiles only once the full tiles are durable. A crash here leaves them
         # behind.
         for partials in replaced:
             if partials.is_dir():
-                for file in partials.iterdir():
-                    file.unlink()
+                for partial in partials.iterdir():
+                    partial.unlink()
                 partials.rmdir()
 
     def read_checkpoint(self) -> str | None:
@@ -86,18 +86,7 @@ class TileFolder:
 
     def write_checkpoint(self, note: str) -> None:
         """Publish a checkpoint whose tiles have already been written."""
-        self._make_folder(self.path)
-        _write_atomically(self.path / _CHECKPOINT_FILE, note.encode())
-        _sync_folder(self.path)
-
-    def _make_folder(self, folder: Path) -> None:
-        missing = []
-        while not folder.exists():
-            missing.append(folder)
-            folder = folder.parent
-        for path in reversed(missing):
-            path.mkdir(exist_ok=True)
-            _sync_folder(path.parent)
+        write_durably(self.path / _CHECKPOINT_FILE, note.encode())
 
 
 def derive_partial_tile(tile: LedgerTile, full: bytes) -> bytes:
@@ -105,34 +94,6 @@ def derive_partial_tile(tile: LedgerTile, full: bytes) -> bytes:
     if tile.level is not None:
         return full[: tile.width * len(full) // TILE_WIDTH]
     return full[: _find_entry_end_offset(full, tile.width)]
-
-
-def write_durably(place: Path, content: bytes) -> None:
-    """Replace a file atomically and durably.
-
-    A crash leaves the old or the new file, and possibly a ``.new`` file, which the next write
-    replaces.
-    """
-    place.parent.mkdir(parents=True, exist_ok=True)
-    _write_atomically(place, content)
-    _sync_folder(place.parent)
-
-
-def _write_atomically(target: Path, content: bytes) -> None:
-    temporary = target.with_name(f".{target.name}.new")
-    with temporary.open("wb") as file:
-        file.write(content)
-        file.flush()
-        os.fsync(file.fileno())
-    temporary.replace(target)
-
-
-def _sync_folder(folder: Path) -> None:
-    handle = os.open(folder, os.O_RDONLY | os.O_DIRECTORY)
-    try:
-        os.fsync(handle)
-    finally:
-        os.close(handle)
 
 
 def _find_entry_end_offset(bundle: bytes, count: int) -> int:

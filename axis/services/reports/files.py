@@ -2,11 +2,10 @@
 
 from __future__ import annotations
 
-import os
 from pathlib import Path
-from tempfile import NamedTemporaryFile
 from typing import Final
 
+from axis.durable import write_durably
 from axis.errors import AxisError
 
 _FILE_MODE: Final = 0o640
@@ -20,22 +19,7 @@ def write_report_file(path: Path, content: bytes) -> None:
             unchanged.
     """
     try:
-        path.parent.mkdir(parents=True, exist_ok=True)
-        with NamedTemporaryFile(dir=path.parent, prefix=f".{path.name}.", delete=False) as file:
-            try:
-                file.write(content)
-                file.flush()
-                os.fsync(file.fileno())
-                os.fchmod(file.fileno(), _FILE_MODE)
-                Path(file.name).replace(path)
-            except BaseException:
-                Path(file.name).unlink(missing_ok=True)
-                raise
-        folder = os.open(path.parent, os.O_RDONLY | os.O_DIRECTORY)
-        try:
-            os.fsync(folder)
-        finally:
-            os.close(folder)
+        write_durably(path, content, mode=_FILE_MODE)
     except OSError as error:
         raise AxisError(
             "report.file-unwritable", path=str(path), reason=error.strerror or str(error)

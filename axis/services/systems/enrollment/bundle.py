@@ -20,7 +20,7 @@ from axis.directory.values import OfficeLevel, OfficeState
 from axis.errors import AxisError
 from axis.services.certificates.trust_source import open_trust_folder
 from axis.services.ledger.checkpoints import get_latest_log
-from axis.services.ledger.signing import load_log_signer
+from axis.services.ledger.signing import load_ledger_key
 from axis.settings import Settings
 
 
@@ -64,7 +64,7 @@ def prepare_enrollment_bundle(
     return EnrollmentBundle(
         url=url,
         office=office,
-        log_key=str(load_log_signer(settings, get_latest_log(engine)).verifier),
+        log_key=str(load_ledger_key(engine, settings, get_latest_log(engine))),
         ca="".join(encode_as_pem(ca)),
         crl_urls=list(settings.trust.crl_urls),
         anchors=encode_as_pem(material.anchors),

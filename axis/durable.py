@@ -1,0 +1,66 @@
+"""Write files so that a crash or a power failure leaves either the old or the new content."""
+
+from __future__ import annotations
+
+import os
+import secrets
+import sys
+from collections.abc import Iterator
+from contextlib import contextmanager
+from pathlib import Path
+from typing import IO
+
+
+@contextmanager
+def open_durably(
+    path: Path, *, mode: int | None = None, is_exclusive: bool = False, sync_parent: bool = True
+) -> Iterator[IO[bytes]]:
+    """Open a temporary file that replaces ``path`` if the block succeeds.
+
+    Args:
+        path: the file, whose folder is created if necessary.
+        mode: the file's permissions; by default, those of any new file.
+        is_exclusive: raise FileExistsError instead of replacing a file.
+        sync_parent: with False, the caller must call :func:`sync_folder` after its last file.
+    """
+    create_folder(path.parent)
+    # Each writer has its own file, so that concurrent writers cannot mix their content.
+    part = path.with_name(f".{path.name[:48]}.{secrets.token_hex(4)}.part")
+    try:
+        with open(part, "x+b", opener=lambda p, flags: os.open(p, flags, mode or 0o666)) as file:
+            if mode is not None:
+                part.chmod(mode)
+            yield file
+            file.flush()
+            os.fsync(file.fileno())
+        if is_exclusive:
+            path.touch(mode or 0o666, exist_ok=False)  # not every file system has hard links
+        part.replace(path)
+    finally:
+        part.unlink(missing_ok=True)
+    if sync_parent:
+        sync_folder(path.parent)
+
+
+def write_durably(place: Path, content: bytes, *, mode: int | None = None) -> None:
+    """Replace a file with the given content. See :func:`open_durably`."""
+    with open_durably(place, mode=mode) as file:
+        file.write(content)
+
+
+def create_folder(folder: Path) -> None:
+    """Create a folder and its missing parents durably."""
+    if not folder.is_dir():
+        create_folder(folder.parent)
+        folder.mkdir(exist_ok=True)
+        sync_folder(folder.parent)
+
+
+def sync_folder(folder: Path) -> None:
+    """Flush the entries of a folder to disk."""
+    if sys.platform != "win32":  # Windows cannot open a folder
+        handle = os.open(folder, os.O_RDONLY | os.O_DIRECTORY)
+        try:
+            os.fsync(handle)
+        finally:
+            os.close(handle)
