@@ -56,6 +56,12 @@ def select_server_info(connection: sa.Connection) -> PostgresServerInfo | None:
     return PostgresServerInfo(**row._asdict())
 
 
+def select_synchronous_standbys(connection: sa.Connection) -> str:
+    """Return the setting that names the standbys for which a commit waits."""
+    is_postgresql = connection.dialect.name == "postgresql"
+    return connection.scalar(sa.text("show synchronous_standby_names")) if is_postgresql else ""
+
+
 def select_server_time(connection: sa.Connection) -> datetime | None:
     """Return the current time on the database server, or None for SQLite."""
     if connection.dialect.name != "postgresql":

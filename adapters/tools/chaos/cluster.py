@@ -1,6 +1,6 @@
 """A high-availability installation on three simulated machines.
 
-Each machine runs a RabbitMQ node, a PostgreSQL server (one is the primary) and a Swift node. Two
+Each machine runs a RabbitMQ node, etcd, PostgreSQL under Patroni and a Swift node. Two
 machines also run a gateway, a relay, a webhook sender, an AMQP hub, a notary and a scheduler. One
 notary and one scheduler are active, and the others stand by. All run as separate processes in the
 network namespace of their machine, with the configuration files of ``deploy/cluster``.
@@ -16,7 +16,7 @@ from contextlib import ExitStack, contextmanager
 from dataclasses import dataclass
 from functools import partial
 from pathlib import Path
-from time import monotonic
+from time import monotonic, sleep
 from typing import Final
 from urllib.parse import quote, urlsplit
 
@@ -24,13 +24,20 @@ import httpx
 import msgspec
 import sqlalchemy as sa
 
+from adapters.tools.chaos.database_nodes import (
+    BackupReceiver,
+    EtcdNode,
+    PostgreSQLNode,
+    create_cluster_certificate,
+    find_program,
+    get_member_name,
+)
 from adapters.tools.chaos.endpoint import SimulatedWebhookEndpoint, create_endpoint_certificate
 from adapters.tools.chaos.errors import ClusterError
 from adapters.tools.chaos.installation import SYSTEM_BY_COMMUNE, ChaosInstallation, prepare_offices
 from adapters.tools.chaos.network import EXTERNAL_ADDRESS, SimulatedMachine, SimulatedNetwork
 from adapters.tools.chaos.nodes import (
     START_TIMEOUT_S,
-    PostgreSQLNode,
     RabbitMQNode,
     generate_password,
     wait_for_condition,
@@ -70,6 +77,7 @@ class SimulatedCluster(ChaosInstallation):
     network: SimulatedNetwork
     rabbitmq: dict[str, RabbitMQNode]
     postgresql: dict[str, PostgreSQLNode]
+    etcd: dict[str, EtcdNode]
     swift: dict[str, PrivateSwift]
     units: dict[str, MachineSupervisor]
     primary: str  #: machine of the PostgreSQL primary
@@ -91,7 +99,7 @@ class SimulatedCluster(ChaosInstallation):
             return (
                 all(node.is_ready() for node in self.rabbitmq.values())
                 and all(node.is_responding() for node in self.swift.values())
-                and self.postgresql[self.primary].list_streaming_standbys() >= set(self.standbys)
+                and self._is_replicating()
                 and self.rabbitmq[self.primary].count_running_nodes() == len(MACHINE_NAMES)
             )
         except ClusterError:
@@ -110,42 +118,35 @@ class SimulatedCluster(ChaosInstallation):
         return monotonic() - began
 
     def fail_over(self) -> str:
-        """Promote the most up-to-date PostgreSQL standby and return its machine's name.
-
-        The other standby then follows it. This is the procedure in ``docs/operate/cluster.md`` for
-        a primary that is permanently lost.
-        """
-        # 1. The most advanced standby has every acknowledged COMMIT, as each waited for a standby.
-        candidates = [name for name in self.standbys if self.postgresql[name].is_running]
-        promoted = max(candidates, key=lambda name: self.postgresql[name].get_received_position())
-        # 2. It becomes the primary, and requires no synchronous copy until a standby follows it.
-        self.postgresql[promoted].promote()
-        self.postgresql[promoted].require_sync_replication([])
-        self.primary = promoted
-        # 3. The other standby follows it, and each COMMIT is on two machines again.
-        for name in candidates:
-            if name != promoted:
-                self.postgresql[name].switch_primary(self.postgresql[promoted])
-                wait_for_condition(
-                    lambda name=name: name in self.postgresql[promoted].list_streaming_standbys(),  # type: ignore[misc]
-                    "replication to the remaining standby",
-                    self.get_machine(name),
-                )
-        self.require_sync_replication()
-        return promoted
+        """Wait until Patroni has promoted a standby, and return its machine's name."""
+        candidates = [self.postgresql[name] for name in self.standbys]
+        self.primary = _wait_for_primary(candidates)
+        return self.primary
 
     def rejoin(self, name: str) -> None:
-        """Turn a former primary into a standby by cloning the current primary."""
-        node = self.postgresql[name]
-        node.kill()
-        node.clone_primary(self.postgresql[self.primary])
-        node.start()
-        wait_for_condition(node.is_ready, "PostgreSQL", node.machine)
+        """Start a former primary, which Patroni turns into a standby."""
+        self.postgresql[name].start()
 
-    def require_sync_replication(self) -> None:
-        """Make each COMMIT wait for confirmation from one of the two standbys."""
-        following = [self.postgresql[name] for name in self.standbys]
-        self.postgresql[self.primary].require_sync_replication(following)
+    def _is_replicating(self) -> bool:
+        """Return whether both standbys and the backup follow the primary, whichever that is now."""
+        if not self.postgresql[self.primary].is_primary():
+            self.primary = _wait_for_primary(list(self.postgresql.values()))
+        primary = self.postgresql[self.primary]
+        standbys = {get_member_name(self.get_machine(name)) for name in self.standbys}
+        has_quorum = primary.list_streaming_standbys(is_in_quorum=True) == standbys
+        return has_quorum and "axis_backup" in primary.list_streaming_standbys()
+
+
+def _wait_for_primary(nodes: list[PostgreSQLNode]) -> str:
+    found: list[str] = []
+
+    def look() -> bool:
+        sleep(0.4)  # each attempt costs a login
+        found.extend(node.machine.name for node in nodes if node.is_primary())
+        return bool(found)
+
+    wait_for_condition(look, "the election of a primary", nodes[0].machine)
+    return found[0]
 
 
 @contextmanager
@@ -158,6 +159,8 @@ def run_cluster(home: Path) -> Iterator[SimulatedCluster]:
         ClusterError: a server does not start.
     """
     find_haproxy()
+    for program in ("etcd", "patroni"):
+        find_program(program)
     home.chmod(0o755)  # the account of PostgreSQL must be able to enter it
     with ExitStack() as stack:
         network = stack.enter_context(SimulatedNetwork(MACHINE_NAMES))
@@ -169,10 +172,14 @@ def run_cluster(home: Path) -> Iterator[SimulatedCluster]:
             )
             for machine in machines
         }
+        keys = create_cluster_certificate(home / "cluster-tls", machines)
+        etcd = {m.name: EtcdNode(m, home / m.name / "etcd", keys) for m in machines}
         postgresql = {
-            machine.name: PostgreSQLNode(machine, home / machine.name / "postgresql", password)
-            for machine in machines
+            m.name: PostgreSQLNode(m, home / m.name / "postgresql", password, keys)
+            for m in machines
         }
+        backup = BackupReceiver(ExternalHost(), home / "backup", password)
+        stack.callback(backup.kill)
         swift = {
             machine.name: PrivateSwift(
                 home / machine.name / "swift",
@@ -182,23 +189,23 @@ def run_cluster(home: Path) -> Iterator[SimulatedCluster]:
             )
             for machine in machines
         }
-        for nodes in (rabbitmq, postgresql, swift):
+        for nodes in (rabbitmq, etcd, postgresql, swift):
             for node in nodes.values():
                 stack.callback(node.kill)
         primary = MACHINE_NAMES[0]
         # The first start of each server uses a whole core, so the kinds start one after the other.
-        for rabbit in rabbitmq.values():
-            rabbit.start()
-        postgresql[primary].initialise()
-        postgresql[primary].start()
-        wait_for_condition(postgresql[primary].is_ready, "PostgreSQL", machines[0])
-        postgresql[primary].execute(f"create role axis login replication password '{password}'")
+        for server in (*etcd.values(), postgresql[primary], *rabbitmq.values()):
+            server.start()
+        _wait_for_primary([postgresql[primary]])
         for name in MACHINE_NAMES[1:]:
-            postgresql[name].clone_primary(postgresql[primary])
             postgresql[name].start()
         for object_store in swift.values():
             object_store.start()
+        has_standby = partial(postgresql[primary].list_streaming_standbys, is_in_quorum=True)
+        wait_for_condition(lambda: bool(has_standby()), "replication", machines[0])
+        postgresql[primary].execute(f"create role axis login password '{password}'")
         postgresql[primary].execute("create database axis owner axis")
+        backup.start()
         wait_for_condition(partial(_try_create_bucket, swift[primary]), "Swift", machines[0])
         wait_for_condition(
             lambda: all(node.is_ready() for node in rabbitmq.values()), "RabbitMQ", machines[0]
@@ -239,11 +246,11 @@ def run_cluster(home: Path) -> Iterator[SimulatedCluster]:
             network=network,
             rabbitmq=rabbitmq,
             postgresql=postgresql,
+            etcd=etcd,
             swift=swift,
             units=units,
             primary=primary,
         )
-        cluster.require_sync_replication()
         cluster.wait_until_healthy()
         cluster.hub_urls = _provision_systems(units[primary], engine, settings.amqp.url)
         for unit in units.values():

@@ -1,17 +1,19 @@
 """The faults that a cluster test injects.
 
 Each function injects one fault and returns a repair function, which returns whether the fault
-really happened. Between the two calls, the installation has to work without the failed component. A
-fault includes the steps that an operator takes during it, such as promoting a standby.
+really happened. Between the two calls, the installation has to work without the failed component.
+Only Patroni promotes a standby.
 """
 
 from __future__ import annotations
 
+import os
 import shutil
+import signal
 from collections.abc import Callable, Mapping
 from datetime import UTC, datetime
 from pathlib import Path
-from time import monotonic
+from time import monotonic, sleep
 from typing import Final
 
 import sqlalchemy as sa
@@ -104,10 +106,7 @@ def kill_standby(cluster: SimulatedCluster) -> RepairFunction:
 
 
 def kill_primary(cluster: SimulatedCluster) -> RepairFunction:
-    """Kill the PostgreSQL primary and promote a standby.
-
-    This follows the documented failover procedure.
-    """
+    """Kill the PostgreSQL primary together with its Patroni."""
     before = cluster.primary
     cluster.postgresql[before].kill()
     cluster.fail_over()
@@ -117,6 +116,23 @@ def kill_primary(cluster: SimulatedCluster) -> RepairFunction:
         return cluster.primary != before
 
     return repair
+
+
+def stall_and_kill_primary(cluster: SimulatedCluster) -> RepairFunction:
+    """Kill the primary after its replication has stood still for three seconds."""
+    for (process_id,) in cluster.postgresql[cluster.primary].execute(
+        "select pid from pg_stat_replication"
+    ):
+        os.kill(process_id, signal.SIGSTOP)
+    sleep(3)
+    return kill_primary(cluster)
+
+
+def stop_etcd(cluster: SimulatedCluster) -> RepairFunction:
+    """Kill all of etcd for longer than the primary's lease lasts."""
+    repairs = [_kill_server(node) for node in cluster.etcd.values()]
+    sleep(20)
+    return lambda: sum(repair() for repair in repairs) == len(repairs)
 
 
 def disconnect_minority(cluster: SimulatedCluster) -> RepairFunction:
@@ -140,20 +156,14 @@ def disconnect_minority(cluster: SimulatedCluster) -> RepairFunction:
 
 
 def disconnect_primary(cluster: SimulatedCluster) -> RepairFunction:
-    """Disconnect the PostgreSQL primary from the network and promote a standby.
-
-    As the documented procedure says, the old primary is ended first. Without a standby it could not
-    complete a COMMIT anyway, but clients should not reach it either.
-    """
+    """Disconnect the machine of the PostgreSQL primary, on which everything keeps running."""
     name = cluster.primary
     machine = cluster.get_machine(name)
     machine.disconnect()
-    cluster.postgresql[name].kill()
     cluster.fail_over()
 
     def repair() -> bool:
         machine.reconnect()
-        cluster.rejoin(name)
         return cluster.primary != name
 
     return repair
@@ -165,16 +175,24 @@ def crash_worker_machine(cluster: SimulatedCluster) -> RepairFunction:
 
 
 def _crash_machine(cluster: SimulatedCluster, name: str) -> RepairFunction:
-    cluster.units[name].kill_all()
-    for server in (cluster.rabbitmq[name], cluster.postgresql[name], cluster.swift[name]):
+    if name in cluster.units:
+        cluster.units[name].kill_all()
+    for server in (
+        cluster.rabbitmq[name],
+        cluster.postgresql[name],
+        cluster.swift[name],
+        cluster.etcd[name],
+    ):
         server.kill()
     gone = not cluster.rabbitmq[name].is_running
 
     def repair() -> bool:
+        cluster.etcd[name].start()
         cluster.postgresql[name].start()
         cluster.rabbitmq[name].start()
         cluster.swift[name].start()
-        cluster.units[name].start()
+        if name in cluster.units:
+            cluster.units[name].start()
         return gone
 
     return repair
@@ -257,24 +275,9 @@ def _has_worked(cluster: SimulatedCluster, process: str, since: datetime) -> boo
 
 
 def crash_primary_machine(cluster: SimulatedCluster) -> RepairFunction:
-    """Kill all processes on the PostgreSQL primary's machine and promote a standby."""
-    name = cluster.primary
-    units = cluster.units.get(name)
-    if units is not None:
-        units.kill_all()
-    cluster.rabbitmq[name].kill()
-    cluster.swift[name].kill()
-    cluster.postgresql[name].kill()
+    """Kill all processes on the machine of the PostgreSQL primary."""
+    repair = _crash_machine(cluster, cluster.primary)
     cluster.fail_over()
-
-    def repair() -> bool:
-        cluster.swift[name].start()
-        cluster.rabbitmq[name].start()
-        cluster.rejoin(name)
-        if units is not None:
-            units.start()
-        return cluster.primary != name
-
     return repair
 
 
@@ -355,6 +358,8 @@ CLUSTER_FAULTS: Final[Mapping[str, Callable[[SimulatedCluster], RepairFunction]]
     "object store node killed": kill_swift,
     "PostgreSQL standby killed": kill_standby,
     "PostgreSQL primary killed, standby promoted": kill_primary,
+    "replication stalled, primary killed": stall_and_kill_primary,
+    "etcd stopped": stop_etcd,
     "minority cut off": disconnect_minority,
     "machine of the primary cut off": disconnect_primary,
     "machine lost": crash_worker_machine,

@@ -208,7 +208,7 @@ def cluster(
 
     The test starts a RabbitMQ cluster, PostgreSQL with two standbys, a three-node object store and
     two instances of each axis process, all in separate network namespaces. It requires Linux, root
-    privileges, HAProxy and about 3 GB of memory, and takes about 20 minutes.
+    privileges, HAProxy, Patroni, etcd and about 4 GB of memory, and takes about 30 minutes.
 
     The exit code is 1 if a package was lost or duplicated, or if another check failed. It is 3 if
     the test cannot run on this machine or a fault did not take effect.

@@ -1,4 +1,4 @@
-"""Run the RabbitMQ and PostgreSQL servers of a simulated machine.
+"""Run the servers of a simulated machine, such as RabbitMQ.
 
 Each server has its own folder and listens on the address of its machine. It stops when the test run
 ends, even if the run is killed. See ``axis/operations/embedded/keeper.py``.
@@ -7,36 +7,29 @@ ends, even if the run is killed. See ``axis/operations/embedded/keeper.py``.
 from __future__ import annotations
 
 import json
-import os
-import pwd
 import secrets
-import shutil
 import socket
 import subprocess
 from collections.abc import Callable, Sequence
 from pathlib import Path
-from signal import SIGINT, SIGTERM
+from signal import SIGTERM
 from time import monotonic, sleep
-from typing import Any, Final
+from typing import Final
 
 from adapters.tools.chaos.errors import ClusterError
-from adapters.tools.chaos.network import EXTERNAL_ADDRESS, SimulatedMachine
+from adapters.tools.chaos.network import SimulatedMachine
 from adapters.tools.chaos.shipped_files import read_shipped_file
-from adapters.tools.servers.postgresql import find_postgresql
 from axis.operations.embedded.lease import ProgramSpec, ServerLease
 from axis.operations.embedded.rabbitmq import find_epmd, find_rabbitmq
 
 START_TIMEOUT_S: Final = 120.0
-_PATH: Final = "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin"
+SEARCH_PATH: Final = "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin"
 SERVER_USER: Final = "axis"
-_SUPERUSER: Final = "postgres"
 
 #: In place of the guide's ``rabbitmqctl add_user`` and ``add_vhost``.
 _RABBITMQ_ACCOUNT: Final = (
     "default_user = {user}\ndefault_pass = {password}\ndefault_vhost = axis\n"
 )
-#: The three servers share one file system, on which a killed server must leave nothing behind.
-_POSTGRESQL_PATHS: Final = "unix_socket_directories = ''\ndynamic_shared_memory_type = mmap\n"
 
 
 def wait_for_condition(condition: Callable[[], bool], what: str, machine: SimulatedMachine) -> None:
@@ -178,14 +171,14 @@ class RabbitMQNode(ServerNode):
     def _list_programs(self) -> list[ProgramSpec]:
         env = self._build_environment()
         return [
-            self._build_program(find_epmd(_PATH), env=env),
+            self._build_program(find_epmd(SEARCH_PATH), env=env),
             self._build_program(str(find_rabbitmq() / "rabbitmq-server"), env=env),
         ]
 
     def _build_environment(self) -> dict[str, str]:
         folder = str(self.folder)
         return {
-            "PATH": _PATH,
+            "PATH": SEARCH_PATH,
             "HOME": f"{folder}/home",
             "LANG": "C.UTF-8",
             "LC_ALL": "C.UTF-8",
@@ -208,167 +201,6 @@ class RabbitMQNode(ServerNode):
 
 def _get_node_name(machine: SimulatedMachine) -> str:
     return f"axis@{machine.address}"
-
-
-class PostgreSQLNode(ServerNode):
-    """A PostgreSQL server, either the primary or a standby."""
-
-    name = "PostgreSQL"
-    stop_signal = SIGINT  # fast shutdown
-
-    def __init__(self, machine: SimulatedMachine, folder: Path, password: str) -> None:
-        super().__init__(machine, folder)
-        self.password = password
-        self.data = folder / "data"
-        self._account = pwd.getpwnam("postgres" if _has_os_account("postgres") else "nobody")
-        os.chown(folder, self._account.pw_uid, self._account.pw_gid)
-
-    def initialise(self) -> None:
-        """Create the data directory of a new primary."""
-        secret = self.folder / "password"
-        secret.write_text(self.password)
-        os.chown(secret, self._account.pw_uid, self._account.pw_gid)
-        secret.chmod(0o600)
-        self._run_as_postgres(
-            "initdb",
-            *("--pgdata", str(self.data), "--username", _SUPERUSER, "--pwfile", str(secret)),
-            *("--auth", "scram-sha-256", "--encoding", "UTF8", "--locale", "C"),
-            "--data-checksums",
-        )
-        with (self.data / "pg_hba.conf").open("a") as rules:
-            rules.write("host all,replication axis 10.0.0.0/24 scram-sha-256\n")
-            rules.write(f"host all {_SUPERUSER} {EXTERNAL_ADDRESS}/32 scram-sha-256\n")
-        self._configure()
-
-    def clone_primary(self, primary: PostgreSQLNode) -> None:
-        """Set this server up as a standby by copying the primary's data.
-
-        This server must be stopped.
-        """
-        shutil.rmtree(self.data, ignore_errors=True)
-        self._run_as_postgres(
-            "pg_basebackup",
-            *("--pgdata", str(self.data), "--write-recovery-conf", "--checkpoint", "fast"),
-            *("--dbname", self._build_conninfo(primary)),
-        )
-        self._configure()
-
-    def switch_primary(self, primary: PostgreSQLNode) -> None:
-        """Make this standby replicate from another primary, keeping its existing data."""
-        self.execute(f"alter system set primary_conninfo = '{self._build_conninfo(primary)}'")
-        self.execute("select pg_reload_conf()")
-
-    def promote(self) -> None:
-        """Promote this standby to primary and wait until the promotion is complete."""
-        self.execute("select pg_promote(true, 60)")
-
-    def require_sync_replication(self, standbys: Sequence[PostgreSQLNode]) -> None:
-        """Make each COMMIT wait for confirmation from one of the given standbys.
-
-        An empty list turns synchronous replication off.
-        """
-        names = ", ".join(standby.machine.name for standby in standbys)
-        setting = f"ANY 1 ({names})" if standbys else ""
-        self.execute(f"alter system set synchronous_standby_names = '{setting}'")
-        self.execute("select pg_reload_conf()")
-
-    def is_ready(self) -> bool:
-        """Return whether the server responds to queries."""
-        try:
-            self.execute("select 1")
-        except ClusterError:
-            return False
-        return True
-
-    def list_streaming_standbys(self) -> set[str]:
-        """Return the names of the standbys that are currently streaming from this server."""
-        return {
-            str(name)
-            for (name,) in self.execute(
-                "select application_name from pg_stat_replication where state = 'streaming'"
-            )
-        }
-
-    def get_received_position(self) -> int:
-        """Return the last WAL position that this standby has received, in bytes."""
-        ((bytes_,),) = self.execute(
-            "select pg_wal_lsn_diff(coalesce(pg_last_wal_receive_lsn(),"
-            " pg_last_wal_replay_lsn()), '0/0')"
-        )
-        return int(bytes_)
-
-    def execute(self, statement: str) -> list[tuple[Any, ...]]:
-        """Execute a statement and return its rows.
-
-        Raises:
-            ClusterError: the server does not answer, or refused the statement.
-        """
-        import psycopg
-
-        try:
-            with psycopg.connect(
-                host=self.machine.address,
-                user=_SUPERUSER,
-                password=self.password,
-                dbname="postgres",
-                autocommit=True,
-                connect_timeout=3,
-            ) as connection:
-                cursor = connection.execute(statement.encode())
-                return cursor.fetchall() if cursor.description else []
-        except psycopg.Error as error:
-            raise ClusterError(
-                what="PostgreSQL", machine=self.machine.name, reason=str(error).strip()
-            ) from error
-
-    def _build_conninfo(self, primary: PostgreSQLNode) -> str:
-        return (
-            f"host={primary.machine.address} user={SERVER_USER} password={self.password}"
-            f" dbname=postgres application_name={self.machine.name} connect_timeout=3"
-        )
-
-    def _configure(self) -> None:
-        with (self.data / "postgresql.conf").open("a") as configuration:
-            configuration.write(read_shipped_file("postgresql.conf", {}) + _POSTGRESQL_PATHS)
-
-    def _run_as_postgres(self, program: str, *arguments: str) -> None:
-        self._run(
-            *self._build_setpriv_prefix(),
-            str(find_postgresql() / program),
-            *arguments,
-            env=_ENVIRONMENT,
-        )
-
-    def _build_setpriv_prefix(self) -> list[str]:
-        account = self._account
-        return [
-            "setpriv",
-            f"--reuid={account.pw_uid}",
-            f"--regid={account.pw_gid}",
-            "--clear-groups",
-        ]
-
-    def _list_programs(self) -> list[ProgramSpec]:
-        # A killed postmaster leaves this file; the keeper has ensured that none still runs.
-        (self.data / "postmaster.pid").unlink(missing_ok=True)
-        arguments = [
-            *self._build_setpriv_prefix(),
-            str(find_postgresql() / "postgres"),
-            "-D",
-            str(self.data),
-        ]
-        return [self._build_program(*arguments, env=_ENVIRONMENT)]
-
-
-_ENVIRONMENT: Final = {"PATH": _PATH, "LANG": "C", "LC_ALL": "C", "TZ": "UTC"}
-
-
-def _has_os_account(account: str) -> bool:
-    try:
-        pwd.getpwnam(account)
-    except KeyError:
-        return False
-    return True
 
 
 def generate_password() -> str:

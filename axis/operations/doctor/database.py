@@ -17,6 +17,7 @@ from axis.store.checks import (
     find_privilege_mismatches,
     find_tables_without_trigger,
     select_server_info,
+    select_synchronous_standbys,
 )
 from axis.store.engine import (
     UNSAFE_SETTING_VALUES,
@@ -28,6 +29,7 @@ from axis.store.engine import (
 from axis.store.errors import SchemaOutdatedError
 
 _MIN_POSTGRES_VERSION: Final = 150000
+_REPLICATING_COMMITS: Final = frozenset({"on", "remote_apply"})
 _MAX_CONNECTION_USAGE: Final = 0.85
 
 
@@ -65,7 +67,14 @@ def check_durability(context: CheckContext, findings: CheckFindings) -> None:
     with transaction(context.engine) as connection:
         values = select_durability_settings(connection)
         server = select_server_info(connection)
+        standbys = select_synchronous_standbys(connection)
     findings.note(**values)
+    hosts = context.engine.url.normalized_query.get("host", ())
+    is_cluster = "," in ",".join(hosts or [context.engine.url.host or ""])
+    # Patroni sets "*" while it has no standby, and then the backup receiver counts as one.
+    has_quorum = standbys not in {"", "ANY 1 (*)", "*"}
+    if is_cluster and not (has_quorum and values["synchronous_commit"] in _REPLICATING_COMMITS):
+        findings.add(AxisError("doctor.replication-unsafe"))
     for setting, value in values.items():
         if value in UNSAFE_SETTING_VALUES.get(setting, ()):
             findings.add(AxisError("store.unsafe", setting=setting, got=value))

@@ -31,6 +31,7 @@ from axis.operations.doctor.values import (
 from axis.settings import AmqpSettings, DatabaseSettings, Settings
 from axis.store.checks import PostgresServerInfo
 from axis.store.engine import open_engine
+from axis.store.migrate import upgrade_schema
 from axis.trust.pki import init_authority
 from cli import axis
 from tests.operations.doctor.conftest import answer_of, codes, now
@@ -45,6 +46,20 @@ def test_a_new_installation_has_no_faults_except_missing_processes(settings: Set
     # No process runs here, and RabbitMQ was never used.
     assert {trouble.code for trouble in answers["clock"].troubles} == {"doctor.process-away"}
     assert {trouble.code for trouble in answers["queues"].troubles} == {"doctor.queue-absent"}
+
+
+def test_a_cluster_without_a_synchronous_standby_is_reported(postgresql_url) -> None:
+    url = sa.make_url(postgresql_url).set(drivername="postgresql+psycopg")
+    upgrade_schema(engine := open_engine(url.render_as_string(hide_password=False)))
+    engine.dispose()
+    hosts = {"host": [f"{url.host}:{url.port}"] * 2}
+    cluster = sa.URL.create(
+        url.drivername, url.username, url.password, None, None, url.database, hosts
+    )
+    for each, is_unsafe in ((url, False), (cluster, True)):
+        database = DatabaseSettings(url=each.render_as_string(hide_password=False))
+        (answer,) = run_checks(Settings(database=database), only=["durability"])
+        assert ("doctor.replication-unsafe" in {t.code for t in answer.troubles}) is is_unsafe
 
 
 def test_insecure_settings_are_found(settings: Settings) -> None:
