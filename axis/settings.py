@@ -91,6 +91,7 @@ class NotarySettings(SettingsSection, frozen=True):
 
     origin: str = "axis.example/ledger"  #: the ledger's name in checkpoints; never changes
     key: str = "notary.key"  #: path of the signing key (PEM, Ed25519), or a ``pkcs11:`` URI
+    previous_key: str = ""  #: the key before a key change; empty: ``key`` with ``.previous``
     tiles: str = "ledger"  #: folder of the logs as tiles, one folder for each year
     salt_key: str = "salt.key"  #: path of the 32-byte key that salts are derived from
     interval_ms: int = 200  #: how often new entries are appended to the log
@@ -102,6 +103,7 @@ class NotarySettings(SettingsSection, frozen=True):
     stop_after_s: float = 0.0  #: stop intake if the notary has not signed for this long; 0: never
     tsa_url: str = ""  #: URL of the timestamp authority (RFC 3161); empty: none
     tsa_roots: str = ""  #: PEM file of the trust anchors for the authority's tokens
+    tsa_crl_urls: tuple[str, ...] = ()  #: the CRLs of the authority's chain, for evidence records
     tsa_every_s: float = 60.0  #: how often a checkpoint is timestamped
 
 

@@ -130,6 +130,12 @@ def _open_s3(settings: Settings, root: Path) -> S3BodyStore:
     )
     if options.endpoint:
         overrides["endpoint"] = options.endpoint
+    if options.kms_key_id and not options.encryption.startswith("aws:kms"):
+        raise AxisError("body.store-settings", key="kms_key_id", reason="encryption is not aws:kms")
+    if options.encryption:
+        overrides["aws_server_side_encryption"] = options.encryption
+    if options.kms_key_id:
+        overrides["aws_sse_kms_key_id"] = options.kms_key_id
     client: dict[str, object] = {
         "timeout": _TRANSFER_TIMEOUT,
         "read_timeout": timedelta(seconds=options.timeout_s),

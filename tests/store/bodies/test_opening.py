@@ -144,6 +144,27 @@ def test_a_body_may_take_much_longer_than_the_service_may_be_silent(tmp_path: Pa
         assert b"".join(store.stream(hashlib.sha256(body).digest())) == body
 
 
+def test_every_write_asks_for_the_configured_encryption(tmp_path: Path) -> None:
+    pytest.importorskip("obstore")
+    seen = set()
+
+    class Handler(BaseHTTPRequestHandler):
+        def do_PUT(self) -> None:
+            self.rfile.read(int(self.headers["content-length"]))
+            name = "x-amz-server-side-encryption"
+            seen.add((self.headers[name], self.headers[f"{name}-aws-kms-key-id"]))
+            self.send_error(403)
+
+        def do_HEAD(self) -> None:
+            self.send_error(404)
+
+    with running(Handler) as endpoint:
+        settings = installation(tmp_path, endpoint=endpoint, encryption="aws:kms", kms_key_id="k1")
+        with pytest.raises(AxisError):
+            open_configured_body_store(settings).put(b"x")
+    assert seen == {("aws:kms", "k1")}
+
+
 def test_a_bucket_that_is_not_there_is_an_outage(in_bucket: Settings) -> None:
     bodies = structs.replace(in_bucket.bodies, url="s3://nobody-made-this")
     store = open_configured_body_store(structs.replace(in_bucket, bodies=bodies))
@@ -162,6 +183,7 @@ def test_a_bucket_that_is_not_there_is_an_outage(in_bucket: Settings) -> None:
         {"credentials": "absent"},
         {"credentials": "empty"},
         {"ca": "absent"},
+        {"kms_key_id": "without-encryption"},
     ],
 )
 def test_settings_that_name_no_store_are_refused(tmp_path: Path, wrong: dict[str, str]) -> None:
