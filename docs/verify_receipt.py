@@ -3,7 +3,7 @@
 
     python3 verify_receipt.py VERIFIER-KEY FILE.tlog-proof... [PACKAGE]
 
-VERIFIER-KEY is the line that ``axis ledger key`` prints (name+id+base64), or a file that holds it.
+VERIFIER-KEY is the output of ``axis ledger key`` (name+id+base64), or a file that holds it.
 The last argument is PACKAGE if it follows a receipt and its name does not end in .tlog-proof.
 Exit code 0: every entry is in the log that this key signed, its opened values are genuine, and at
 least one states the digest of PACKAGE, if given. Otherwise, it prints the reason and exits with 1.
@@ -47,8 +47,37 @@ def unbase64(text: str) -> bytes:
     return data
 
 
-def open_checkpoint(note: str, vkey: str) -> tuple[str, int, bytes]:
+def has_signed(key: bytes, signature: bytes, text: str) -> bool:
+    """Return whether an Ed25519 key has signed a text."""
+    try:
+        Ed25519PublicKey.from_public_bytes(key).verify(signature, text.encode())
+    except InvalidSignature:
+        return False
+    return True
+
+
+def list_keys(key: bytes, lines: list[str], at: tuple[int, int]) -> list[bytes]:
+    """Return the keys that may sign at a year and size, following the handovers in the lines."""
+    handovers = []
+    for line in lines:
+        if line.startswith("\u2014 axis-handover "):
+            blob = unbase64(line.split(" ")[2])
+            old, new, text = blob[:32], blob[32:64], f"axis-handover/v1\n{blob[:106].hex()}\n"
+            last = int.from_bytes(blob[64:66], "big"), int.from_bytes(blob[66:74], "big")
+            if has_signed(new, blob[106:170], text):
+                handovers.append((old, new, last, has_signed(old, blob[170:], text)))
+    for old, new, _, is_planned in handovers:
+        key = new if old == key and is_planned else key
+    keys = [key]
+    for old, new, last, _ in reversed(handovers):
+        if new == keys[-1] and at <= last:
+            keys.append(old)
+    return keys
+
+
+def open_checkpoint(note: str, vkey_file: str) -> tuple[str, int, bytes]:
     """Check the log's signature; return origin, size and root."""
+    vkey, *known = vkey_file.strip().splitlines()
     name, key_id, public = vkey.split("+", 2)
     key = unbase64(public)
     demand(len(key) == 33 and key[0] == 1, "the verifier key is not of type Ed25519")
@@ -59,21 +88,22 @@ def open_checkpoint(note: str, vkey: str) -> tuple[str, int, bytes]:
     text, gap, lines = note.rpartition("\n\n")
     demand(gap and lines.endswith("\n"), "the checkpoint has no signatures")
     text += "\n"
-    signed = False
-    for line in lines[:-1].split("\n"):
-        demand(line.startswith("\u2014 "), "a signature line is malformed")
-        signer, _, encoded = line[2:].partition(" ")
-        blob = unbase64(encoded)
-        if signer == name and blob[:4].hex() == key_id:
-            try:
-                Ed25519PublicKey.from_public_bytes(key[1:]).verify(blob[4:], text.encode())
-            except InvalidSignature as error:
-                raise InvalidError("the log's signature is wrong") from error
-            signed = True
-    demand(signed, "the log's signature is absent")
     origin, size, root = text.split("\n")[:3]
     demand(origin == name, "the checkpoint is another log's")
     demand(size.isdecimal() and size == str(int(size)), "the size is no number")
+    signatures, year = lines[:-1].split("\n"), name.rpartition("/")[2]
+    at = int(year) if year.isdecimal() else 0, int(size)
+    keys = list_keys(key[1:], [*known, *(line for line in signatures if line not in known)], at)
+    by_id = {sha256(name.encode() + b"\n\x01" + each)[:4]: each for each in keys}
+    signed = False
+    for line in signatures:
+        demand(line.startswith("\u2014 "), "a signature line is malformed")
+        signer, _, encoded = line[2:].partition(" ")
+        blob = unbase64(encoded)
+        if signer == name and blob[:4] in by_id:
+            demand(has_signed(by_id[blob[:4]], blob[4:], text), "the log's signature is wrong")
+            signed = True
+    demand(signed, "the log's signature is absent")
     demand(len(unbase64(root)) == 32, "the root has not 32 bytes")
     return origin, int(size), unbase64(root)
 
@@ -150,7 +180,7 @@ def main(words: list[str]) -> int:
         return 2
     vkey, receipts, package = words[1], words[2:], None
     if Path(vkey).is_file():
-        vkey = Path(vkey).read_text(encoding="utf-8").split()[0]
+        vkey = Path(vkey).read_text(encoding="utf-8")
     if len(receipts) > 1 and not receipts[-1].endswith(".tlog-proof"):
         package = Path(receipts.pop()).read_bytes()
     try:

@@ -134,6 +134,8 @@ def refresh_trust(
     home = places.home
     try:
         key = LogKey(read_configured_file(home, settings.log_key))
+        handovers = places.state / "handovers"
+        key.follow(handovers.read_text("utf-8") if handovers.exists() else None)
         token = read_configured_file(home, settings.token_file)
         ca = home / settings.ca if settings.ca else None
         with (
@@ -143,6 +145,8 @@ def refresh_trust(
             statement = client.run(_fetch_statement(key, settings.office, certificate_sha256))
             if statement is None:
                 return
+            if lines := key.undated.list_lines()[1:]:
+                _write_if_changed(handovers, "\n".join(lines).encode())
             if settings.trust_from_axis:
                 _save_authorities(statement, settings, places)
             _save_revocation_data(statement, _find_folder(settings, places, "crls"), client)
@@ -166,7 +170,10 @@ def _fetch_statement(
     )
     if response.status == 404:
         return None
-    return verify_statement(response.read(SignedStatement), key.undated, nonce=nonce, office=office)
+    signed = response.read(SignedStatement)
+    statement = verify_statement(signed, key.undated, nonce=nonce, office=office)
+    key.follow(signed.note)
+    return statement
 
 
 def _fetch_crl(digest: str) -> RequestFlow[bytes]:

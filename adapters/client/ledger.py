@@ -26,7 +26,8 @@ _YEAR_SUFFIX: Final = re.compile(r"/[0-9]{4}\Z")
 class LogKey:
     """The public key that verifies an installation's ledger.
 
-    The log's name ends with the year; the key stays the same over the years.
+    The log's name ends with the year; the key stays the same over the years. The object follows
+    planned key changes.
     """
 
     def __init__(self, text: str) -> None:
@@ -39,6 +40,10 @@ class LogKey:
 
     def __str__(self) -> str:
         return str(self._key)
+
+    def follow(self, note: str | None) -> None:
+        """Adopt the key changes that a note proves."""
+        self._key = self._key.follow(note or "")
 
     @property
     def name(self) -> str:
@@ -137,18 +142,19 @@ def update_trusted_checkpoint(
     if note is None:
         response = yield ClientRequest(method="GET", path="/v1/ledger/checkpoint")
         note = response.content.decode("utf-8", "replace")
-    log_key = key.of(note)
+    key.follow(memory.checkpoint(key.name))
+    log_key = key.of(note).follow(note)
     offered = verify_checkpoint(note, log_key).checkpoint
     last = memory.checkpoint(offered.origin)
     if last is None:
-        memory.keep_checkpoint(offered.origin, note)
+        _keep_checkpoint(key, memory, offered.origin, note)
         return offered
     saved = verify_checkpoint(last, log_key).checkpoint
     try:
         if offered.size >= saved.size:
             path = yield from _fetch_consistency_proof(offered.origin, saved.size, offered.size)
             accept_checkpoint(last, note, path, log_key)
-            memory.keep_checkpoint(offered.origin, note)
+            _keep_checkpoint(key, memory, offered.origin, note)
         else:
             # An older checkpoint is fine if the log still contains all that we saw: receipts end in
             # the one that witnesses cosigned. A log that was cut short cannot prove this.
@@ -158,6 +164,14 @@ def update_trusted_checkpoint(
         error.add_note(f"kept:\n{last}\noffered:\n{note}")
         raise
     return offered
+
+
+def _keep_checkpoint(key: LogKey, memory: ClientStateStore, origin: str, note: str) -> None:
+    known = key.undated.handovers
+    key.follow(note)
+    if key.undated.handovers != known:  # a key stays retired in the logs of later years
+        memory.keep_checkpoint(key.name, "\n".join(key.undated.list_lines()))
+    memory.keep_checkpoint(origin, note)
 
 
 def _fetch_extension_proof(origin: str, old: int, kept: int) -> RequestFlow[Sequence[bytes]]:

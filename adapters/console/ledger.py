@@ -6,9 +6,8 @@ from adapters.console.render import render_page
 from adapters.console.request import ConsoleRequest
 from adapters.console.response import ConsoleResponse
 from axis.errors import AxisError
-from axis.services.ledger.signing import get_log_origin, load_log_signer
+from axis.services.ledger.signing import get_log_origin, load_ledger_key
 from axis.services.ledger.status import get_ledger_status
-from axis.settings import Settings
 
 
 def show_ledger_status(visit: ConsoleRequest) -> ConsoleResponse:
@@ -21,15 +20,17 @@ def show_ledger_status(visit: ConsoleRequest) -> ConsoleResponse:
         "ledger.html",
         ledger=status,
         origin=get_log_origin(settings, status.log) if status.log else None,
-        fingerprint=_find_key_fingerprint(settings, status.log) if status.log else None,
+        fingerprint=_find_key_fingerprint(visit, status.log) if status.log else None,
         quorum=settings.notary.witness_quorum,
         is_late=status.is_late(visit.now),
     )
 
 
-def _find_key_fingerprint(settings: Settings, log: int) -> str | None:
+def _find_key_fingerprint(request: ConsoleRequest, log: int) -> str | None:
     """Return the fingerprint of the ledger key, or None while the key cannot be read."""
     try:
-        return load_log_signer(settings, log).verifier.fingerprint
+        return load_ledger_key(
+            request.installation.engine, request.installation.settings, log
+        ).fingerprint
     except AxisError:
         return None

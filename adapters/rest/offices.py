@@ -213,7 +213,9 @@ def _ensure_snapshot(call: RestRequest) -> tuple[Path, int]:
     path = folder / f"directory-{version}-{listed.directory.get_period_index(now)}-{hour}.axis"
     with _SNAPSHOT_LOCK:
         if not path.exists():
-            signed = sign_office_list(settings, listed.directory, listed.touched, now=now)
+            signed = sign_office_list(
+                settings, listed.directory, listed.touched, now=now, engine=call.installation.engine
+            )
             fresh = path.with_suffix(f".{os.getpid()}.new")
             fresh.write_bytes(signed.data)
             fresh.replace(path)

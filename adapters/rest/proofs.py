@@ -28,7 +28,7 @@ from axis.services.ledger.receipts import (
     RecipientReceiptsRequest,
     get_entry_receipt,
 )
-from axis.services.ledger.signing import get_tile_folder, load_log_signer
+from axis.services.ledger.signing import get_tile_folder, load_ledger_key
 from axis.services.search.trace.history import load_package_history
 from axis.services.search.trace.timeline import build_timelines
 from axis.trust.access.values import AccessScope
@@ -151,7 +151,7 @@ async def get_verifier_key(call: RestRequest) -> ApiResponse:
 
     def read() -> str:
         log = get_latest_log(installation.engine)
-        return f"{load_log_signer(installation.settings, log).verifier}\n"
+        return f"{load_ledger_key(installation.engine, installation.settings, log)}\n"
 
     return make_text_response(await installation.in_thread(read))
 

@@ -137,6 +137,7 @@ def verify(
         "seal_subject": evidence.seal_subject,
         "seal_expected": seal is not None,
         "page": evidence.statement is not None,
+        "key_retired": evidence.is_key_retired,
         "key_fingerprints": fingerprints,
         "packages": dict(evidence.packages),
         "receipts": [
@@ -190,6 +191,11 @@ def _print_verdict(
         print_result(
             "events that are missing because they had not been signed yet: {count}",
             count=statement.unsigned_entries,
+        )
+    if evidence.is_key_retired:
+        print_message(
+            "warning: the page was signed with a key that has been retired since; check that the "
+            "file is older than the key change"
         )
     if statement is None:
         print_message(

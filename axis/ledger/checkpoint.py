@@ -9,6 +9,7 @@ from dataclasses import dataclass
 from typing import Final
 
 from axis.errors import AxisError
+from axis.ledger.handover import iter_handovers
 from axis.ledger.merkle import HASH_BYTES
 from axis.ledger.note import SignedNote, VerifiedNoteSignature, VerifierKey, parse_note, verify_note
 
@@ -77,13 +78,18 @@ def verify_checkpoint(
 ) -> VerifiedCheckpoint:
     """Parse a checkpoint and verify its signatures, which must include the log's own.
 
+    The key's successor is accepted after a planned handover. A retired key is accepted only up to
+    its handover.
+
     Raises:
+        AxisError: ``ledger.key-replaced``: an unknown key claims to have replaced this lost key.
         AxisError: ``ledger.note-malformed``: the note cannot be read.
         AxisError: ``ledger.note-signature``: the log's signature is missing, or a signature by a
             known key is invalid.
         AxisError: ``ledger.checkpoint-malformed``: the text is not a checkpoint of this log.
     """
     parsed = parse_note(note)
+    log_key = _choose_key(parsed, log_key.follow(str(parsed)))
     verified = verify_note(parsed, (log_key, *others))
     if not any(signature.key == log_key for signature in verified):
         raise AxisError(
@@ -102,3 +108,21 @@ def verify_checkpoint(
         cosigners=tuple(v for v in verified if v.key != log_key),
         note=parsed,
     )
+
+
+def _choose_key(note: SignedNote, current: VerifierKey) -> VerifierKey:
+    """Return the key whose signature a checkpoint needs."""
+    signers = {(line.name, line.key_id) for line in note.signatures}
+    if (current.name, current.key_id) in signers:
+        return current
+    for handover, key in zip(current.handovers, current.list_retired(), strict=True):
+        if (key.name, key.key_id) in signers:
+            checkpoint, year = parse_checkpoint(note.text), key.name.rpartition("/")[2]
+            at = int(year) if year.isdecimal() else 0, checkpoint.size
+            last = handover.log, handover.size
+            if at < last or (at == last and checkpoint.root == handover.root):
+                return key
+    for claim in iter_handovers(map(str, note.signatures)):
+        if claim.retired == current.public:
+            raise AxisError("ledger.key-replaced")
+    return current

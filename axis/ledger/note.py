@@ -12,7 +12,7 @@ import base64
 import binascii
 import hashlib
 from collections.abc import Callable, Iterable
-from dataclasses import dataclass
+from dataclasses import dataclass, field, replace
 from datetime import UTC, datetime
 from typing import Final
 
@@ -21,6 +21,7 @@ from cryptography.hazmat.primitives.asymmetric.ed25519 import Ed25519PrivateKey,
 
 from axis.errors import AxisError
 from axis.ledger.errors import VerifierKeyError
+from axis.ledger.handover import Handover, extend_chain, is_handover_line, iter_handovers
 
 ED25519: Final = 0x01
 COSIGNATURE: Final = 0x04
@@ -41,6 +42,22 @@ class VerifierKey:
     name: str
     kind: int  #: ``ED25519`` or ``COSIGNATURE``
     public: bytes  #: 32 bytes
+    #: the known handovers that lead to this key, oldest first
+    handovers: tuple[Handover, ...] = field(default=(), compare=False, repr=False)
+
+    def follow(self, text: str) -> VerifierKey:
+        """Return the ledger's current key with its history, given any text with handover lines."""
+        offered = iter_handovers(text.splitlines()[-2 * MAX_SIGNATURES :])
+        public, handovers = extend_chain(self.public, self.handovers, offered)
+        return replace(self, public=public, handovers=handovers)
+
+    def list_lines(self) -> list[str]:
+        """Return the lines of a key file, which are the key and its handovers."""
+        return [str(self), *(handover.line for handover in self.handovers)]
+
+    def list_retired(self) -> list[VerifierKey]:
+        """Return the key that each of the handovers has retired."""
+        return [replace(self, public=each.retired, handovers=()) for each in self.handovers]
 
     @property
     def key_id(self) -> bytes:
@@ -128,6 +145,13 @@ class NoteSigner:
             else key.public_key().public_bytes_raw()
         )
         self.verifier = VerifierKey(name=name, kind=kind, public=public)
+        self.predecessor: NoteSigner | None = None  #: also signs notes, during an overlap
+
+    def sign_note(self, text: str) -> str:
+        """Return a signed note, which also has the handovers that lead to this key."""
+        signers = [self, self.predecessor] if self.predecessor else [self]
+        note = SignedNote(text=text, signatures=tuple(signer.sign(text) for signer in signers))
+        return str(note) + "".join(f"{each.line}\n" for each in self.verifier.handovers)
 
     def sign(self, text: str) -> SignatureLine:
         """Sign a text and return the signature line (type 0x01).
@@ -152,13 +176,16 @@ class NoteSigner:
 
 
 def parse_verifier_key(text: str) -> VerifierKey:
-    """Parse a verifier key in the form ``name+keyid+base64``.
+    """Parse a verifier key in the form ``name+keyid+base64``, which handover lines may follow.
 
     Raises:
         VerifierKeyError: the text is malformed, the type is unknown, or the id does not match the
             key.
     """
-    name, _, rest = text.strip().partition("+")
+    first, *others = text.strip().splitlines() or [""]
+    if not all(is_handover_line(line) for line in others if line.strip()):
+        raise VerifierKeyError(got=text)
+    name, _, rest = first.strip().partition("+")
     key_id, _, encoded = rest.partition("+")
     _check_key_name(name)
     try:
@@ -170,7 +197,7 @@ def parse_verifier_key(text: str) -> VerifierKey:
     verifier = VerifierKey(name=name, kind=key[0], public=key[1:])
     if verifier.key_id.hex() != key_id:
         raise VerifierKeyError(got=text)
-    return verifier
+    return verifier.follow(text)
 
 
 def parse_note(note: str | bytes) -> SignedNote:
@@ -220,6 +247,15 @@ def verify_note(note: SignedNote, keys: Iterable[VerifierKey]) -> list[VerifiedN
             "ledger.note-signature", name="–", reason="the note is not signed with any known key"
         )
     return list(verified.values())
+
+
+def verify_current_signature(note: SignedNote, key: VerifierKey) -> VerifierKey:
+    """Verify that a key or its successor has signed a note, and return the key that did.
+
+    Raises:
+        AxisError: ``ledger.note-signature``: it has not. A retired key does not count.
+    """
+    return verify_note(note, [key.follow(str(note))])[0].key
 
 
 def _verify_signature_line(

@@ -35,6 +35,7 @@ def accept_checkpoint(
         AxisError: ``ledger.not-consistent``: the proof does not show that the log was only
             extended.
     """
+    log_key = log_key.follow(last or "").follow(new)
     offered = verify_checkpoint(new, log_key)
     current = offered.checkpoint
     if last is None:

@@ -2,12 +2,21 @@
 
 from __future__ import annotations
 
+import json
+from collections.abc import Mapping
 from datetime import datetime
 from typing import Any, NamedTuple
 
 import sqlalchemy as sa
 
-from axis.store.tables.ledger import LEDGER_CHECKPOINT, LEDGER_COSIGNATURE, LEDGER_TIMESTAMP
+from axis.store.tables.ledger import (
+    LEDGER_CHECKPOINT,
+    LEDGER_COSIGNATURE,
+    LEDGER_HEAD,
+    LEDGER_KEY,
+    LEDGER_RECORD,
+    LEDGER_TIMESTAMP,
+)
 
 
 class SignedCheckpoint(NamedTuple):
@@ -171,9 +180,72 @@ def find_last_cosigned_checkpoint(
 
 
 def select_cosigned_note(connection: sa.Connection, checkpoint: SignedCheckpoint) -> str:
-    """Return a checkpoint's signed note with the signature lines of all its witnesses."""
-    lines = list_cosignatures(connection, checkpoint.log, checkpoint.size)
-    return checkpoint.note + "".join(f"{cosignature.line}\n" for cosignature in lines)
+    """Return a checkpoint's signed note with the lines of all later keys and of its witnesses."""
+    text, lines = checkpoint.note.partition("\n\n")[0] + "\n", list[str | None]()
+    for record in select_key_records(connection):
+        lines += [record.signatures.get(text), record.handover]
+    lines += [each.line for each in list_cosignatures(connection, checkpoint.log, checkpoint.size)]
+    missing = (line for line in lines if line and line not in checkpoint.note)
+    return checkpoint.note + "".join(f"{line}\n" for line in missing)
+
+
+def list_final_checkpoints(connection: sa.Connection) -> list[SignedCheckpoint]:
+    """Return the last checkpoint of each log, oldest first."""
+    logs = connection.scalars(sa.select(LEDGER_HEAD.c.log).order_by(LEDGER_HEAD.c.log)).all()
+    return [found for log in logs if (found := find_last_checkpoint(connection, log))]
+
+
+class KeyRecord(NamedTuple):
+    """A public key of the ledger, and how it took over."""
+
+    public: bytes
+    since: datetime
+    handover: str | None = None
+    overlap_until: datetime | None = None  #: until then, the key before it signs too
+    signatures: Mapping[str, str] = {}  #: its signature lines for earlier checkpoints, by text
+
+
+def select_key_records(connection: sa.Connection) -> list[KeyRecord]:
+    """Return the keys of the ledger, oldest first."""
+    return [
+        KeyRecord(bytes(r.public), r.since, r.handover, r.overlap_until, json.loads(r.signatures))
+        for r in connection.execute(sa.select(LEDGER_KEY).order_by(LEDGER_KEY.c.number))
+    ]
+
+
+def select_handover_lines(connection: sa.Connection) -> str:
+    """Return all handovers, one on each line."""
+    return "".join(f"{r.handover}\n" for r in select_key_records(connection) if r.handover)
+
+
+def insert_key_record(connection: sa.Connection, record: KeyRecord) -> None:
+    """Record the next key. The caller must hold the lock on the notary's row."""
+    values = record._asdict() | {"signatures": json.dumps(record.signatures)}
+    number = len(select_key_records(connection))
+    connection.execute(sa.insert(LEDGER_KEY).values(number=number, **values))
+
+
+class EvidenceRecord(NamedTuple):
+    """An RFC 4998 evidence record over the final checkpoint of a log."""
+
+    log: int
+    content: bytes
+    renewed_at: datetime
+    expires_at: datetime  #: of the certificate behind the newest timestamp
+    has_crls: bool  #: the newest timestamp has all its revocation data
+
+
+def find_evidence_record(connection: sa.Connection, log: int) -> EvidenceRecord | None:
+    """Return the newest version of a log's evidence record."""
+    c = LEDGER_RECORD.c
+    query = sa.select(*(c[name] for name in EvidenceRecord._fields)).where(c.log == log)
+    row = connection.execute(query.order_by(c.renewed_at.desc()).limit(1)).first()
+    return EvidenceRecord(*row) if row else None
+
+
+def insert_evidence_record(connection: sa.Connection, record: EvidenceRecord) -> None:
+    """Add a version of an evidence record."""
+    connection.execute(sa.insert(LEDGER_RECORD).values(**record._asdict()))
 
 
 def _row_to_checkpoint(row: sa.Row[Any]) -> SignedCheckpoint:

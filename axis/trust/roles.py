@@ -87,6 +87,7 @@ REQUIRED_ROLES: Final[Mapping[str, AdminRole]] = {
     "console account add": AdminRole.ADMINISTRATOR,
     "console account remove": AdminRole.ADMINISTRATOR,
     "console account reset": AdminRole.ADMINISTRATOR,
+    "notary rotate": AdminRole.ADMINISTRATOR,
     "admin add": AdminRole.ADMINISTRATOR,
     "admin role": AdminRole.ADMINISTRATOR,
     "admin remove": AdminRole.ADMINISTRATOR,
@@ -127,6 +128,7 @@ REQUIRED_READ_ROLES: Final[Mapping[str, AdminRole]] = {
 #: Marks the roles that only a console account has. No operating system account has such a name.
 CONSOLE_PREFIX: Final = "console:"
 _CREDENTIAL_COMMANDS: Final = frozenset({"console account add", "console account reset"})
+_ALWAYS_APPROVED: Final = ("notary rotate",)
 #: Commands that also do the work of others.
 _INCLUDED: Final = {"retry": ("release",)}
 
@@ -161,8 +163,10 @@ def requires_approval(commands: Iterable[str], words: Collection[str]) -> bool:
     requires approval as soon as anything does.
     """
     same = (name for command in commands for name in (command, *_INCLUDED.get(command, ())))
-    return bool(words) and any(
-        name in _CREDENTIAL_COMMANDS or requires_second_approval(name, words) for name in same
+    return any(
+        (bool(words) and name in _CREDENTIAL_COMMANDS)
+        or requires_second_approval(name, (*words, *_ALWAYS_APPROVED))
+        for name in same
     )
 
 

@@ -12,7 +12,12 @@ import hashlib
 import msgspec
 
 from axis.errors import AxisError
-from axis.ledger.note import NoteSigner, SignedNote, VerifierKey, parse_note, verify_note
+from axis.ledger.note import (
+    NoteSigner,
+    VerifierKey,
+    parse_note,
+    verify_current_signature,
+)
 from axis.structs import prepare_struct_type
 
 
@@ -43,9 +48,7 @@ def sign_statement(statement: TrustStatement, signer: NoteSigner, *, nonce: str)
     """Sign a trust statement together with the nonce of the request."""
     body = msgspec.json.encode(statement).decode()
     text = _build_note_text(body, nonce)
-    return SignedStatement(
-        statement=body, note=str(SignedNote(text=text, signatures=(signer.sign(text),)))
-    )
+    return SignedStatement(statement=body, note=signer.sign_note(text))
 
 
 def verify_statement(
@@ -61,7 +64,7 @@ def verify_statement(
     """
     try:
         note = parse_note(signed.note)
-        verify_note(note, [key])
+        verify_current_signature(note, key)
         statement = msgspec.json.decode(signed.statement, type=prepare_struct_type(TrustStatement))
     except (AxisError, msgspec.DecodeError) as error:
         raise AxisError("certificate.statement-invalid") from error

@@ -6,6 +6,7 @@ import os
 import shutil
 import subprocess
 import tarfile
+from datetime import UTC, datetime, timedelta
 
 import pytest
 import sqlalchemy as sa
@@ -15,12 +16,15 @@ import cli
 from adapters.agent.spool import AgentSpool, SendJob, SpooledDelivery
 from adapters.tools.servers.postgresql import find_postgresql
 from axis.ledger.entry import EntrySealer
+from axis.ledger.note import parse_verifier_key
 from axis.services.deliveries.mailbox import (
     confirm_delivery,
     fetch_delivery,
     list_pending_deliveries,
 )
 from axis.services.installation.key_files import read_key_file
+from axis.services.ledger.rotation import find_retiring_key, rotate_ledger_key
+from axis.settings import DatabaseSettings, NotarySettings, Settings
 from axis.store.bodies import DiskBodyStore
 from axis.store.engine import open_engine
 from tests.project.surface import describe_json, read_snapshot
@@ -31,6 +35,8 @@ INSTALLATIONS = [
     pytest.param(("11b8b0a-postgresql", "postgresql"), id="11b8b0a-postgresql"),
     pytest.param(("b09d604", "sqlite"), id="b09d604-sqlite"),
     pytest.param(("b09d604", "postgresql"), id="b09d604-postgresql"),
+    pytest.param(("4e83cd5", "sqlite"), id="4e83cd5-sqlite"),
+    pytest.param(("4e83cd5", "postgresql"), id="4e83cd5-postgresql"),
 ]
 PRESERVED = (
     "select id, system_id, digest, accepted, document_id, sign from package order by id",
@@ -117,7 +123,7 @@ def test_an_installation_of_an_earlier_release_is_upgraded_without_loss(stored):
     assert sign in stored.run("evidence", "verify", evidence, "--key", key)
 
 
-@pytest.mark.parametrize("stored", INSTALLATIONS[1:3], indirect=True)
+@pytest.mark.parametrize("stored", INSTALLATIONS[1:5], indirect=True)
 def test_the_spool_of_an_earlier_agent_can_be_read(stored):
     with AgentSpool(stored.folder / "agent" / ".agent" / "spool.db") as spool:
         assert spool.check_integrity() == "ok"
@@ -135,3 +141,29 @@ def test_the_json_output_of_commands_keeps_its_fields(stored):
         current.update(describe_json(command, output))
     assert recorded
     assert recorded - current == set()
+
+
+@pytest.mark.parametrize("is_lost", [False, True])
+@pytest.mark.parametrize("stored", INSTALLATIONS[4:5], indirect=True)
+def test_the_ledger_of_an_earlier_release_continues_under_a_new_key(stored, is_lost):
+    stored.run("db", "upgrade")
+    ((sign,),) = stored.query("select min(sign) from package where accepted and kind = 'document'")
+    before, after = (str(stored.folder / name) for name in ("before.zip", "after.zip"))
+    stored.run("evidence", "make", sign, "--output", before, "--why", "test")
+    old = stored.run("ledger", "key").strip()
+    notary = NotarySettings(origin=parse_verifier_key(old).name.rpartition("/")[0])
+    settings = Settings(
+        home=str(stored.home), database=DatabaseSettings(url=stored.url), notary=notary
+    )
+    if is_lost:
+        (stored.home / "notary.key").unlink()
+    retiring = find_retiring_key(stored.engine, settings, parse_verifier_key(old), is_lost=is_lost)
+    options = {"is_lost": is_lost, "overlap": timedelta(days=1), "now": datetime.now(UTC)}
+    sealer = EntrySealer(read_key_file(stored.home / "salt.key"))
+    rotate_ledger_key(stored.engine, settings, sealer, retiring, **options)
+    stored.run("ledger", "verify")
+    stored.run("evidence", "make", sign, "--output", after, "--why", "test")
+    (new := stored.folder / "new.key").write_text(stored.run("ledger", "key"), "utf-8")
+    for file, key in ((before, old), (before, str(new)), (after, str(new))):
+        assert sign in stored.run("evidence", "verify", file, "--key", key)
+    stored.run("evidence", "verify", after, "--key", old, exit_codes=(int(is_lost),))

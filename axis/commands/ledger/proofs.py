@@ -69,6 +69,9 @@ def key(session: CommandSession, log: int | None, as_json: bool) -> None:
     The key's name, ID and value are printed on one line. The key's fingerprint, which every
     evidence file shows for comparison, is printed on stderr.
 
+    After a key change, each further line is a handover that names a retired key. The option --json
+    lists the retired keys.
+
     \b
     Examples:
       axis ledger key > axis.vkey
@@ -77,9 +80,13 @@ def key(session: CommandSession, log: int | None, as_json: bool) -> None:
     vkey = get_local_verifier_key(session, resolve_log_year(session.engine, log))
     if as_json:
         row = {"name": vkey.name, "id": vkey.key_id.hex(), "key": str(vkey)}
-        print_json_object(row | {"fingerprint": vkey.fingerprint})
+        retired = [
+            {"key": str(old), "fingerprint": old.fingerprint, "log": last.log, "size": last.size}
+            for old, last in zip(vkey.list_retired(), vkey.handovers, strict=True)
+        ]
+        print_json_object(row | {"fingerprint": vkey.fingerprint, "retired": retired})
     else:
-        click.echo(str(vkey))
+        click.echo("\n".join(vkey.list_lines()))
         print_message("fingerprint of the ledger key: {fingerprint}", fingerprint=vkey.fingerprint)
 
 

@@ -145,7 +145,11 @@ def snapshot(session: CommandSession, target: Path, as_json: bool) -> None:
     offices = list_changed_offices(session.engine)
     count, version = len(offices.versions), offices.directory.version
     signed = sign_office_list(
-        session.settings, offices.directory, offices.versions, now=datetime.now(UTC)
+        session.settings,
+        offices.directory,
+        offices.versions,
+        now=datetime.now(UTC),
+        engine=session.engine,
     )
     target.write_bytes(signed.data)
     if as_json:

@@ -72,6 +72,7 @@ def open_ledger_log(
     note = source.read_checkpoint()
     if note is None:
         raise AxisError("ledger.no-checkpoint", log=year)
+    vkey = vkey.follow(note)
     return source, vkey, note, verify_checkpoint(note, vkey).checkpoint
 
 
@@ -84,9 +85,9 @@ def resolve_log_year(engine: Engine, log: int | None) -> int:
 
 def get_local_verifier_key(session: CommandSession, log: int) -> VerifierKey:
     """Return the verifier key of this installation's ledger log."""
-    from axis.services.ledger.signing import load_log_signer
+    from axis.services.ledger.signing import load_ledger_key
 
-    return load_log_signer(session.settings, log).verifier
+    return load_ledger_key(session.engine, session.settings, log)
 
 
 def load_verifier_key(key: str) -> VerifierKey:
@@ -101,11 +102,13 @@ def load_verifier_keys(keys: str) -> list[VerifierKey]:
 
     A file contains one key per line.
     """
+    from axis.ledger.handover import is_handover_line
     from axis.ledger.note import parse_verifier_key
 
     text = _read_key_text(keys)
     lines = [line for line in text.splitlines() if line.strip() and not line.startswith("#")]
-    return [parse_verifier_key(line) for line in lines or [keys]]
+    lines = [line for line in lines if not is_handover_line(line)]
+    return [parse_verifier_key(line).follow(text) for line in lines or [keys]]
 
 
 def _read_key_text(key: str) -> str:

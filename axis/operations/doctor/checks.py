@@ -288,6 +288,15 @@ ALL_CHECKS: Final = (
         needs=_NEEDS_DATABASE,
     ),
     HealthCheck(
+        name="records",
+        look=trust.check_evidence_records,
+        en="each closed year of the ledger has an evidence record that is renewed in time",
+        vi="mỗi năm đã khóa của sổ cái có bản ghi chứng cứ và được gia hạn kịp thời",
+        why_en="other programs reject a timestamp after its certificate has expired",
+        why_vi="các phần mềm khác không chấp nhận dấu thời gian sau khi chứng thư số hết hạn",
+        needs=_NEEDS_DATABASE,
+    ),
+    HealthCheck(
         name="witnesses",
         look=trust.check_witnesses,
         en="witnesses cosign the ledger, and there is no proof of conflicting ledger versions",

@@ -19,6 +19,7 @@ from cryptography.x509.ocsp import OCSPCertStatus
 from axis.directory.values import SystemState
 from axis.errors import AxisError
 from axis.operations.doctor.values import CheckContext, CheckFindings
+from axis.services.audit.renewal import list_record_problems
 from axis.services.certificates.registry import CertificatePathChecker
 from axis.services.certificates.trust_source import TrustSource
 from axis.services.ledger.cosigning import parse_witness
@@ -325,3 +326,9 @@ def _find_evidence_files(home: Path) -> list[Path]:
     """
     names = ("*.split.json", "*.rolled-back")
     return [path for name in names for below in ("", "*/") for path in home.glob(below + name)]
+
+
+def check_evidence_records(context: CheckContext, findings: CheckFindings) -> None:
+    """Check that the timestamps of closed years stay verifiable."""
+    for problem in list_record_problems(context.engine, context.settings, context.now()):
+        findings.add(problem)

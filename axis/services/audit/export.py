@@ -17,6 +17,7 @@ import msgspec
 import sqlalchemy as sa
 
 from axis.directory.snapshot import Directory
+from axis.durable import write_durably
 from axis.errors import AxisError, Lang
 from axis.ledger.canonical import encode_canonical
 from axis.ledger.note import VerifierKey
@@ -41,7 +42,6 @@ from axis.services.audit.manifest import (
 )
 from axis.services.audit.rows import ExportFilter, ExportRow
 from axis.services.ledger.checkpoints import require_latest_checkpoint, resolve_log_year
-from axis.services.ledger.tilefolder import write_durably
 from axis.settings import Settings
 from axis.store.checkpoints import find_first_checkpoint_above, find_last_checkpoint
 from axis.store.directory import load_directory
@@ -172,7 +172,7 @@ def export_audit_rows(
         max_rows=max_rows,
         stem=stem,
     )
-    signer, sealer = load_export_signer(settings, year), create_export_sealer(settings)
+    signer, sealer = load_export_signer(settings, year, engine), create_export_sealer(settings)
     # 2. Resume an interrupted run of the same export; complete parts are kept.
     if earlier and earlier.identity != parameters.identity:
         raise AxisError("audit.other-export", folder=str(folder))

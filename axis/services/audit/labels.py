@@ -62,6 +62,7 @@ EVENT_LABELS: Final[Mapping[LedgerEvent, tuple[str, str]]] = {
     LedgerEvent.LEGAL_HOLD: ("legal hold placed", "áp dụng lệnh bảo lưu"),
     LedgerEvent.LEGAL_HOLD_LIFTED: ("legal hold lifted", "gỡ lệnh bảo lưu"),
     LedgerEvent.LEDGER_CONTINUATION: ("ledger continued", "nối tiếp sổ cái"),
+    LedgerEvent.KEY_CHANGE: ("ledger key changed", "thay khóa sổ cái"),
     LedgerEvent.LEDGER_EXPORT: ("export for an auditor", "xuất dữ liệu kiểm toán"),
     LedgerEvent.ADMINISTRATIVE_ACT: ("administrative action", "thao tác quản trị"),
     LedgerEvent.READINGS_RECORDED: ("access log recorded", "ghi sổ nhật ký truy cập"),

@@ -3,18 +3,25 @@
 from __future__ import annotations
 
 import hashlib
+from datetime import UTC, datetime
 from pathlib import Path
 from typing import Final
 
 import msgspec
+import sqlalchemy as sa
 
+from axis.durable import write_durably
 from axis.errors import AxisError
 from axis.formats.bounded import read_file
 from axis.ledger.canonical import encode_canonical
-from axis.ledger.note import NoteSigner, SignedNote, VerifierKey, parse_note, verify_note
+from axis.ledger.note import (
+    NoteSigner,
+    VerifierKey,
+    parse_note,
+    verify_current_signature,
+)
 from axis.services.installation.key_files import read_signer
-from axis.services.ledger.signing import get_log_origin, load_named_signer
-from axis.services.ledger.tilefolder import write_durably
+from axis.services.ledger.signing import get_log_origin, load_current_signer
 from axis.settings import Settings
 from axis.structs import prepare_struct_type
 
@@ -45,7 +52,7 @@ class ExportManifest(msgspec.Struct, frozen=True):
     files: list[ExportFile]
 
 
-def load_export_signer(settings: Settings, log: int) -> NoteSigner:
+def load_export_signer(settings: Settings, log: int, engine: sa.Engine | None = None) -> NoteSigner:
     """Load the signer for export manifests, falling back to the notary's key.
 
     Raises:
@@ -54,7 +61,7 @@ def load_export_signer(settings: Settings, log: int) -> NoteSigner:
     name = f"{get_log_origin(settings, log)}/export"
     if settings.audit.key:
         return read_signer(settings.path(settings.audit.key), name)
-    return load_named_signer(settings, name)
+    return load_current_signer(engine, settings, name, datetime.now(UTC))
 
 
 def sign_manifest(folder: Path, manifest: ExportManifest, signer: NoteSigner) -> bytes:
@@ -63,9 +70,7 @@ def sign_manifest(folder: Path, manifest: ExportManifest, signer: NoteSigner) ->
     write_durably(folder / _MANIFEST_FILE, content)
     digest = hashlib.sha256(content).digest()
     text = _format_note_text(digest)
-    write_durably(
-        folder / _NOTE_FILE, str(SignedNote(text=text, signatures=(signer.sign(text),))).encode()
-    )
+    write_durably(folder / _NOTE_FILE, signer.sign_note(text).encode())
     return digest
 
 
@@ -81,7 +86,7 @@ def verify_export(folder: Path, key: VerifierKey) -> ExportManifest:
         note = parse_note(read_file(folder / _NOTE_FILE))
     except OSError as error:
         raise AxisError("audit.export-damaged", path=str(error.filename)) from error
-    verify_note(note, [key])
+    verify_current_signature(note, key)
     if note.text != _format_note_text(hashlib.sha256(content).digest()):
         raise AxisError("audit.export-damaged", path=str(folder / _MANIFEST_FILE))
     manifest = msgspec.json.decode(content, type=prepare_struct_type(ExportManifest))

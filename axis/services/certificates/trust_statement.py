@@ -13,7 +13,7 @@ from axis.directory.groups import OfficeGroups, list_office_groups
 from axis.directory.snapshot import Directory
 from axis.errors import AxisError, FaultCategory
 from axis.services.certificates.trust_source import TrustSource
-from axis.services.ledger.signing import load_named_signer
+from axis.services.ledger.signing import load_current_signer
 from axis.settings import Settings
 from axis.store.engine import open_read_connection
 from axis.store.trust import find_certificate_der
@@ -67,7 +67,7 @@ def build_trust_statement(
         else {},
     )
     try:
-        signer = load_named_signer(settings, settings.notary.origin)
+        signer = load_current_signer(source.engine, settings, settings.notary.origin, now)
         return sign_statement(statement, signer, nonce=nonce)
     except AxisError as error:
         raise AxisError("certificate.trust-unavailable") from error

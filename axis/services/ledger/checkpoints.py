@@ -11,6 +11,7 @@ from axis.errors import AxisError
 from axis.settings import Settings
 from axis.store.checkpoints import (
     SignedCheckpoint,
+    find_evidence_record,
     find_last_checkpoint,
     find_last_cosigned_checkpoint,
     find_last_timestamp,
@@ -127,3 +128,10 @@ def get_latest_timestamp(engine: sa.Engine, log: int | None = None) -> Timestamp
     if timestamp is None or timestamp.token is None or checkpoint is None:
         raise AxisError("ledger.no-timestamp", log=year)
     return TimestampedCheckpoint(year, timestamp.size, checkpoint.note, timestamp.token)
+
+
+def load_evidence_record(engine: sa.Engine, log: int) -> TimestampedCheckpoint | None:
+    """Return a closed log's final checkpoint, with its evidence record as the token."""
+    with transaction(engine) as connection:
+        record, final = find_evidence_record(connection, log), find_last_checkpoint(connection, log)
+    return record and final and TimestampedCheckpoint(log, final.size, final.note, record.content)

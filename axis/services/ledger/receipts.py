@@ -278,11 +278,16 @@ class ReceiptSource:
         )
 
     def iter_receipts(
-        self, entries: Iterable[StoredLedgerEntry], *, stamped: bool = False
+        self,
+        entries: Iterable[StoredLedgerEntry],
+        *,
+        stamped: bool = False,
+        within: SignedCheckpoint | None = None,
     ) -> Iterator[LedgerReceipt]:
         """Yield a receipt for each of the given ledger entries.
 
-        With ``stamped`` the earliest checkpoint with a time stamp is preferred.
+        With ``stamped`` the earliest checkpoint with a time stamp is preferred. ``within`` is a
+        checkpoint to use for all entries.
 
         Raises:
             DatabaseUnavailableError: the database cannot be reached.
@@ -296,7 +301,7 @@ class ReceiptSource:
             if (log := entry.log) is not None and (index := entry.leaf_index) is not None:
                 if stamped and (last is None or not last.applies_to(log, index)):
                     last = _StampedLookup(log, index, self._find_stamped_checkpoint(log, index))
-                signed = (last.signed if last else None) or self._find_checkpoint(log, index)
+                signed = within or (last and last.signed) or self._find_checkpoint(log, index)
             if entry.leaf_index is None or signed is None:
                 yield LedgerReceipt(entry=entry, proof=None)
                 continue

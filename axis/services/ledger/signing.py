@@ -5,18 +5,25 @@ A token is opened once per process. If it fails, it is opened again for the next
 
 from __future__ import annotations
 
+from contextlib import suppress
+from datetime import datetime
 from functools import lru_cache
 from pathlib import Path
 from typing import Final
 
+import sqlalchemy as sa
 from cryptography.hazmat.primitives.asymmetric.ed25519 import Ed25519PublicKey
+from msgspec import structs
 
 from axis.errors import AxisError
-from axis.ledger.note import ExternalSigningKey, NoteSigner
+from axis.ledger.handover import iter_handovers
+from axis.ledger.note import ED25519, ExternalSigningKey, NoteSigner, VerifierKey
 from axis.ledger.tokenuri import is_token_uri, parse_token_uri
 from axis.services.installation.key_files import create_notary_key, create_salt_key, read_signer
 from axis.services.ledger.tilefolder import TileFolder
 from axis.settings import Settings
+from axis.store.checkpoints import select_handover_lines, select_key_records
+from axis.store.engine import open_read_connection
 from axis.trust.token import TokenKey, open_token_key
 
 #: Folder for the last checkpoints that were signed with a token, which has no folder of its own.
@@ -67,6 +74,57 @@ def load_named_signer(settings: Settings, name: str) -> NoteSigner:
         raise AxisError("notary.key", path="the PKCS#11 token")
     held = ExternalSigningKey(public=opened.public.public_bytes_raw(), sign=opened.sign)
     return NoteSigner(name, held)
+
+
+def with_previous_key(settings: Settings) -> Settings:
+    """Return the settings in which the key from before a key change is the notary's key."""
+    key = settings.notary.key
+    default = f"{_TOKEN_STATE_NAME if is_token_uri(key) else key}.previous"
+    notary = structs.replace(settings.notary, key=settings.notary.previous_key or default)
+    return structs.replace(settings, notary=notary)
+
+
+def load_current_signer(
+    engine: sa.Engine | None, settings: Settings, name: str, now: datetime | None = None
+) -> NoteSigner:
+    """Load the notary's key with its history. With ``now``, the previous key may sign too.
+
+    Without a database, the history is unknown.
+
+    Raises:
+        AxisError: ``ledger.key-retired``: this machine does not have the current key.
+        AxisError: the key cannot be used; see :func:`load_named_signer`.
+    """
+    signer = load_named_signer(settings, name)
+    if engine is None:
+        return signer
+    with open_read_connection(engine) as connection:
+        records = select_key_records(connection)
+    if not records or not records[-1].handover:
+        return signer
+    if records[-1].public != signer.verifier.public:
+        raise AxisError("ledger.key-retired")
+    signer.verifier = signer.verifier.follow("\n".join(r.handover or "" for r in records))
+    if now and now < (records[-1].overlap_until or now):
+        with suppress(AxisError):  # the operator ends the overlap by deleting the key
+            previous = load_named_signer(with_previous_key(settings), name)
+            is_retired = previous.verifier in signer.verifier.list_retired()
+            signer.predecessor = previous if is_retired else None
+    return signer
+
+
+def load_ledger_key(engine: sa.Engine, settings: Settings, log: int) -> VerifierKey:
+    """Return the key that verifies a log, with its history.
+
+    Raises:
+        AxisError: the key has never been changed, and its file or token cannot be used.
+    """
+    with open_read_connection(engine) as connection:
+        lines = select_handover_lines(connection)
+    if handovers := list(iter_handovers(lines.splitlines())):
+        origin = get_log_origin(settings, log)
+        return VerifierKey(name=origin, kind=ED25519, public=handovers[-1].successor).follow(lines)
+    return load_log_signer(settings, log).verifier
 
 
 def get_signer_state_folder(settings: Settings) -> Path:

@@ -28,7 +28,7 @@ from axis.services.ledger.bodycheck import find_damaged_bodies
 from axis.services.ledger.tilefolder import TileFolder
 from axis.settings import Settings
 from axis.store.bodies import open_configured_body_store
-from axis.store.checkpoints import SignedCheckpoint, list_checkpoints
+from axis.store.checkpoints import SignedCheckpoint, list_checkpoints, select_handover_lines
 from axis.store.engine import open_engine, transaction
 from axis.store.ledger import select_raw_entries
 from axis.structs import prepare_struct_type
@@ -108,6 +108,7 @@ def verify_log(
     try:
         with transaction(engine) as connection:
             recorded = list_checkpoints(connection, log)
+            key = key.follow(select_handover_lines(connection))
     finally:
         engine.dispose()
     notes = [checkpoint.note for checkpoint in recorded[-1:]]

@@ -7,6 +7,7 @@ from dataclasses import dataclass
 from pathlib import Path
 from typing import NamedTuple
 
+from axis.durable import write_durably
 from axis.errors import AxisError
 from axis.ledger.checkpoint import verify_checkpoint
 from axis.ledger.errors import LedgerRollbackError
@@ -15,7 +16,6 @@ from axis.ledger.note import VerifierKey
 from axis.ledger.splitview import SplitViewProof, prove_split_view
 from axis.ledger.tiles import TileNodes
 from axis.ledger.view import accept_checkpoint
-from axis.services.ledger.tilefolder import write_durably
 from axis.services.ledger.tilesource import TileSource
 
 
@@ -47,6 +47,7 @@ def compare_checkpoints(
         AxisError: ``ledger.note-signature``: a checkpoint is not signed by the log.
         AxisError: ``ledger.tile-missing``: a tile is missing.
     """
+    key = key.follow(one + other)
     old, new = sorted(verify_checkpoint(note, key).checkpoint.size for note in (one, other))
     nodes = TileNodes(source.read, max(size, new))
     split = prove_split_view(one, other, nodes, key)
@@ -70,6 +71,7 @@ def check_log_growth(source: TileSource, key: VerifierKey, memory: Path) -> LogG
     note = source.read_checkpoint()
     if note is None:
         raise AxisError("ledger.no-checkpoint", log=key.name)
+    key = key.follow(last or "").follow(note)
     new = verify_checkpoint(note, key).checkpoint
     old = verify_checkpoint(last, key).checkpoint if last is not None else None
     nodes = TileNodes(source.read, new.size)

@@ -14,7 +14,7 @@ import sqlalchemy as sa
 from axis.errors import AxisError, FaultCategory
 from axis.ledger.errors import CosignersOverdueError
 from axis.services.ledger.cosigning import collect_cosignatures, parse_witness
-from axis.services.ledger.signing import get_tile_folder, has_signing_key, load_log_signer
+from axis.services.ledger.signing import get_tile_folder, has_signing_key, load_ledger_key
 from axis.services.ledger.timestamping import timestamp_latest_checkpoint
 from axis.settings import Settings
 from axis.store.checkpoints import find_first_checkpoint_above, find_last_cosigned_checkpoint
@@ -92,7 +92,7 @@ def run_witness_round(engine: sa.Engine, settings: Settings, now: Callable[[], d
         [parse_witness(text) for text in settings.notary.witnesses],
         log=log,
         folder=get_tile_folder(settings, log),
-        log_key=load_log_signer(settings, log).verifier,
+        log_key=load_ledger_key(engine, settings, log),
         now=now,
     )
     timestamp_latest_checkpoint(engine, settings, log=log, now=now)

@@ -7,10 +7,12 @@ from datetime import datetime, timedelta
 from typing import TYPE_CHECKING
 
 from axis.directory.listing import build_listing_entry, sign_listing
-from axis.services.ledger.signing import load_named_signer
+from axis.services.ledger.signing import load_current_signer
 
 if TYPE_CHECKING:
     from collections.abc import Mapping
+
+    import sqlalchemy as sa
 
     from axis.directory.snapshot import Directory
     from axis.settings import Settings
@@ -28,7 +30,12 @@ class SignedOfficeList:
 
 
 def sign_office_list(
-    settings: Settings, directory: Directory, versions: Mapping[str, int], *, now: datetime
+    settings: Settings,
+    directory: Directory,
+    versions: Mapping[str, int],
+    *,
+    now: datetime,
+    engine: sa.Engine | None = None,
 ) -> SignedOfficeList:
     """Build the list of all offices and sign it with the notary's key.
 
@@ -37,6 +44,7 @@ def sign_office_list(
         directory: the current directory.
         versions: office id → the version that last changed the office, for all offices.
         now: the time of signing; fractions of a second are left out.
+        engine: the database, without which the list has no handovers of the key.
 
     Raises:
         AxisError: the key cannot be used; for a key
@@ -49,7 +57,7 @@ def sign_office_list(
             build_listing_entry(directory, office_id, version, now)
             for office_id, version in versions.items()
         ),
-        load_named_signer(settings, settings.notary.origin),
+        load_current_signer(engine, settings, settings.notary.origin, now),
         version=directory.version,
         made_at=now,
         valid_until=valid_until,

@@ -99,6 +99,29 @@ LEDGER_TIMESTAMP = sa.Table(
     sa.Index("ix_ledger_timestamp_log", "log", "size"),
 )
 
+#: The public keys that have signed the ledger, in order.
+LEDGER_KEY = sa.Table(
+    "ledger_key",
+    METADATA,
+    sa.Column("number", sa.Integer, primary_key=True, autoincrement=False),
+    sa.Column("public", DigestType, nullable=False),
+    sa.Column("since", UtcTimestamp, nullable=False),
+    sa.Column("handover", sa.Text),  # null for the first key
+    sa.Column("overlap_until", UtcTimestamp),
+    sa.Column("signatures", sa.Text, nullable=False),  # JSON
+)
+
+#: Each version of the evidence record of a closed log.
+LEDGER_RECORD = sa.Table(
+    "ledger_record",
+    METADATA,
+    sa.Column("log", sa.SmallInteger, primary_key=True, autoincrement=False),
+    sa.Column("renewed_at", UtcTimestamp, primary_key=True),
+    sa.Column("content", sa.LargeBinary, nullable=False),  # RFC 4998, DER
+    sa.Column("expires_at", UtcTimestamp, nullable=False),
+    sa.Column("has_crls", sa.Boolean, nullable=False),
+)
+
 _REFUSE_CHANGE_FUNCTION_SQL: Final = """
 create or replace function ledger_refuse_change() returns trigger language plpgsql as
 $$ begin
@@ -174,6 +197,8 @@ INSERT_ONLY_TABLES: Final = (
     (LEDGER_CHECKPOINT, CHECKPOINT_KEYS),
     (LEDGER_COSIGNATURE, COSIGNATURE_KEYS),
     (LEDGER_TIMESTAMP, TIMESTAMP_KEYS),
+    (LEDGER_KEY, TIMESTAMP_KEYS),
+    (LEDGER_RECORD, ("log = new.log and renewed_at = new.renewed_at",)),
 )
 
 for _statement in EXPORT_FUNCTION_STATEMENTS:

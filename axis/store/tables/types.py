@@ -81,6 +81,7 @@ DOSSIER_CALL = sa.Table(
     sa.Column("received_at", UtcTimestamp, nullable=False),
     sa.Column("destination", sa.String(100), nullable=False),  # the code of the receiving office
     sa.Column("owner_id", sa.String(64), nullable=False),
+    sa.Column("has_arrived", sa.Boolean),  # set if this dossier has arrived before the whole call
     sa.Index("ix_dossier_call_package_id", "package_id"),
 )
 

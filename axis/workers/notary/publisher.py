@@ -15,17 +15,19 @@ from typing import NamedTuple
 
 import sqlalchemy as sa
 
+from axis.durable import write_durably
 from axis.errors import AxisError
 from axis.ledger.checkpoint import Checkpoint, verify_checkpoint
+from axis.ledger.handover import HANDOVER_NAME
 from axis.ledger.merkle import compute_root_hash, hash_leaf
 from axis.ledger.note import NoteSigner, SignedNote, parse_note
 from axis.ledger.tiles import TILE_WIDTH, TileNodes
-from axis.services.ledger.tilefolder import TileFolder, write_durably
+from axis.services.ledger.tilefolder import TileFolder
 from axis.store.checkpoints import (
     SignedCheckpoint,
     find_last_checkpoint,
     insert_checkpoint,
-    list_cosignatures,
+    select_cosigned_note,
 )
 from axis.store.engine import transaction
 from axis.store.ledger import find_log_size, list_leaves_in_range, require_notary_epoch
@@ -132,8 +134,9 @@ class LogPublisher(MerkleTreeBuilder):
             # Witnesses cosign published checkpoints; their signature lines are added as they
             # arrive.
             with transaction(self._engine) as connection:
-                lines = list_cosignatures(connection, self._log, self._signed.size)
-            self._publish(self._signed, "".join(f"{cosignature.line}\n" for cosignature in lines))
+                last = self._to_record(self._signed, self._signed_at or check_clock())
+                note = select_cosigned_note(connection, last)
+            self._publish(note)
             return 0
         if not self._tree.size:
             return 0
@@ -151,26 +154,25 @@ class LogPublisher(MerkleTreeBuilder):
         added = signed.size - self.size
         self._signed, self._signed_at, self._unrecorded = signed, now, None
         # 5. Publish it. After a crash here, the next round publishes it.
-        self._publish(signed)
+        self._publish(signed.note)
         return added
 
     def _sign(self) -> KnownCheckpoint:
         checkpoint = Checkpoint(
             origin=self._signer.verifier.name, size=self._tree.size, root=self._tree.root
         )
-        text = str(checkpoint)
-        note = str(SignedNote(text=text, signatures=(self._signer.sign(text),)))
+        note = self._signer.sign_note(str(checkpoint))
         return KnownCheckpoint(checkpoint.size, checkpoint.root, note, str(self._memory))
 
-    def _publish(self, signed: KnownCheckpoint, cosignatures: str = "") -> None:
-        note = signed.note + cosignatures
+    def _publish(self, note: str) -> None:
         if self._folder.read_checkpoint() != note:
             self._folder.write_checkpoint(note)
 
     def _record(self, connection: sa.Connection, signed: KnownCheckpoint, now: datetime) -> None:
-        insert_checkpoint(
-            connection, SignedCheckpoint(self._log, signed.size, signed.root, signed.note, now)
-        )
+        insert_checkpoint(connection, self._to_record(signed, now))
+
+    def _to_record(self, signed: KnownCheckpoint, now: datetime) -> SignedCheckpoint:
+        return SignedCheckpoint(self._log, signed.size, signed.root, signed.note, now)
 
     def _record_late(self, check_clock: Callable[[], datetime]) -> None:
         """Record a checkpoint that was signed before a crash but never saved to the database."""
@@ -201,12 +203,10 @@ class LogPublisher(MerkleTreeBuilder):
         return checkpoints
 
     def _with_own_signature_only(self, note: str) -> str:
-        """Return a checkpoint note with all signatures removed except this notary's own."""
-        whole, key = parse_note(note), self._signer.verifier
-        signatures = [
-            line for line in whole.signatures if (line.name, line.key_id) == (key.name, key.key_id)
-        ]
-        return str(SignedNote(text=whole.text, signatures=tuple(signatures[:1])))
+        """Return a checkpoint note without the signatures of witnesses."""
+        whole, names = parse_note(note), {self._signer.verifier.name, HANDOVER_NAME}
+        signatures = dict.fromkeys(line for line in whole.signatures if line.name in names)
+        return str(SignedNote(text=whole.text, signatures=tuple(signatures)))
 
     def _compute_root_at(self, size: int) -> bytes:
         return compute_root_hash(TileNodes(self._folder.read, self._tree.size), size)

@@ -11,9 +11,14 @@ import sqlalchemy as sa
 
 from axis.errors import AxisError
 from axis.ledger.checkpoint import verify_checkpoint
-from axis.services.ledger.signing import get_tile_folder, has_signing_key, load_log_signer
+from axis.ledger.handover import is_handover_line
+from axis.services.ledger.signing import get_tile_folder, has_signing_key, load_ledger_key
 from axis.settings import Settings
-from axis.store.checkpoints import find_last_checkpoint, list_cosignatures
+from axis.store.checkpoints import (
+    find_last_checkpoint,
+    list_final_checkpoints,
+    select_cosigned_note,
+)
 from axis.store.engine import transaction
 from axis.store.ledger import find_latest_log
 from axis.workers.notary.building import MerkleTreeBuilder
@@ -41,15 +46,13 @@ class StandbyNotary:
         with transaction(self._engine) as connection:
             log = find_latest_log(connection)
             signed = find_last_checkpoint(connection, log) if log is not None else None
-            lines = (
-                list_cosignatures(connection, signed.log, signed.size) if signed is not None else []
-            )
+            whole = select_cosigned_note(connection, signed) if signed else ""
         if log is None or signed is None:
             return 0
         # 1. Skip what this folder already has: on a shared disk the active notary has written it.
         folder, verifier = (
             get_tile_folder(self._settings, log),
-            load_log_signer(self._settings, log).verifier,
+            load_ledger_key(self._engine, self._settings, log),
         )
         note = folder.read_checkpoint()
         published = verify_checkpoint(note, verifier).checkpoint if note is not None else None
@@ -67,7 +70,23 @@ class StandbyNotary:
         if builder.root != signed.root:
             raise AxisError("notary.rewritten", size=signed.size, where="database")
         # 3. Write the checkpoint. From here on, this machine detects if a later one contradicts it.
-        folder.write_checkpoint(
-            signed.note + "".join(f"{cosignature.line}\n" for cosignature in lines)
-        )
+        folder.write_checkpoint(whole)
+        if _count_handovers(whole) != _count_handovers(note or ""):
+            publish_closed_logs(self._engine, self._settings, log)
         return signed.size - before
+
+
+def _count_handovers(note: str) -> int:
+    return sum(map(is_handover_line, note.splitlines()))
+
+
+def publish_closed_logs(engine: sa.Engine, settings: Settings, current: int) -> None:
+    """Add the signatures of later keys to the published final checkpoints of earlier years."""
+    with transaction(engine) as connection:
+        finals = [each for each in list_final_checkpoints(connection) if each.log < current]
+        notes = {each.log: select_cosigned_note(connection, each) for each in finals}
+    for log, note in notes.items():
+        folder = get_tile_folder(settings, log)
+        published = folder.read_checkpoint() or ""
+        if published != note and published.partition("\n\n")[0] == note.partition("\n\n")[0]:
+            folder.write_checkpoint(note)

@@ -18,10 +18,15 @@ from axis.services.ledger.signing import (
     get_signer_state_file,
     get_tile_folder,
     has_signing_key,
-    load_log_signer,
+    load_current_signer,
 )
 from axis.settings import Settings
-from axis.store.checkpoints import find_last_checkpoint
+from axis.store.checkpoints import (
+    KeyRecord,
+    find_last_checkpoint,
+    insert_key_record,
+    select_key_records,
+)
 from axis.store.engine import transaction
 from axis.store.ledger import (
     claim_notary_role,
@@ -32,6 +37,7 @@ from axis.store.ledger import (
 )
 from axis.workers.notary.clock_guard import ClockGuard
 from axis.workers.notary.publisher import LogPublisher
+from axis.workers.notary.standby import publish_closed_logs
 
 _LOG: Final = logging.getLogger(__name__)
 
@@ -56,6 +62,7 @@ class ActiveNotary:
         self._settings = settings
         self._clock = ClockGuard(now, elapsed)
         self._publisher: tuple[int, LogPublisher] | None = None
+        self._overlap_until: datetime | None = None  #: while the previous key signs too
         self._log: int | None = None  #: the log of the current year, once it is open
         with transaction(engine) as connection:
             self.epoch = claim_notary_role(connection, holder, now())
@@ -122,17 +129,28 @@ class ActiveNotary:
     def _publish(self, log: int) -> None:
         if not self._signs:
             return
-        if self._publisher is None or self._publisher[0] != log:
+        is_over = self._overlap_until and self._overlap_until <= self._clock.check(signed_at=None)
+        if self._publisher is None or self._publisher[0] != log or is_over:
             self._publisher = (log, self._open_publisher(log))
         publisher = self._publisher[1]
         publisher.advance(lambda: self._clock.check(signed_at=publisher.signed_at))
 
     def _open_publisher(self, log: int) -> LogPublisher:
-        return LogPublisher(
-            self._engine,
+        engine, settings, now = self._engine, self._settings, self._clock.check(signed_at=None)
+        signer = load_current_signer(engine, settings, get_log_origin(settings, log), now)
+        publisher = LogPublisher(
+            engine,
             log=log,
             epoch=self.epoch,
-            signer=load_log_signer(self._settings, log),
-            folder=get_tile_folder(self._settings, log),
-            memory=get_signer_state_file(self._settings, log),
+            signer=signer,
+            folder=get_tile_folder(settings, log),
+            memory=get_signer_state_file(settings, log),
         )
+        with transaction(engine) as connection:
+            require_notary_epoch(connection, self.epoch)
+            records = select_key_records(connection)
+            if not records:  # a successor must name this key, even if it is lost
+                insert_key_record(connection, KeyRecord(signer.verifier.public, now))
+            self._overlap_until = records[-1].overlap_until if signer.predecessor else None
+        publish_closed_logs(engine, settings, log)
+        return publisher

@@ -28,6 +28,7 @@ from axis.operations.alerts.watch import HealthMonitor
 from axis.services.accounts.access_log_days import record_daily_digests
 from axis.services.attachments.inspection.quarantine import apply_recent_blocks
 from axis.services.attachments.inspection.signatures import SignatureChecker
+from axis.services.audit.renewal import renew_evidence_records
 from axis.services.certificates.trust_source import open_trust_source
 from axis.services.deliveries.due import DeliveryScheduler
 from axis.services.deliveries.notification import DeliveryNotifier, list_systems_to_notify
@@ -134,7 +135,11 @@ class SchedulerProcess:
             while await asyncio.to_thread(reports.run_round):  # noqa: ASYNC110  not a busy wait
                 await asyncio.sleep(1)
 
+        async def renew_records() -> None:
+            await asyncio.to_thread(renew_evidence_records, self._engine, settings, self._clock())
+
         works = [
+            _run_periodically("evidence records", renew_records, every_s=3600),
             _run_periodically("upkeep", maintain, every_s=settings.trust.fetch_every_s),
             _run_periodically(
                 "OCSP", fetch_responses, every_s=min(OCSP_EVERY_S, settings.trust.fetch_every_s)

@@ -12,7 +12,7 @@ import zipfile
 from base64 import b64decode, b64encode
 from collections.abc import Iterator
 from dataclasses import dataclass
-from datetime import UTC, datetime
+from datetime import UTC, datetime, timedelta
 from pathlib import Path
 
 import pytest
@@ -20,12 +20,14 @@ from axe_playwright_python.sync_playwright import Axe
 from playwright.sync_api import Browser, Page, expect
 
 from axis import VIETNAM_TIMEZONE
+from axis.ledger.entry import EntrySealer
 from axis.ledger.note import NoteSigner
 from axis.services.audit.evidence import create
 from axis.services.audit.evidence.container import PAGE_PATH, SIGNATURES_PATH
 from axis.services.audit.evidence.create import create_evidence_package
 from axis.services.audit.evidence.page import EmbeddedFiles, parse_statement, render_page
 from axis.services.audit.evidence.seal import append_ledger_signature
+from axis.services.ledger.rotation import find_retiring_key, rotate_ledger_key
 from axis.services.ledger.signing import load_log_signer
 from tests.adapters.console.conftest import browser
 from tests.support.attachments import PROGRAM, build_zip
@@ -361,3 +363,23 @@ def test_without_javascript_the_page_is_red(browser: Browser, html: bytes, tmp_p
         reader = Reader(context.new_page(), tmp_path)
         assert reader.open(html) == "not-run"
         assert reader.is_red()
+
+
+@pytest.fixture(scope="module", autouse=True)
+def rotated(tmp_path_factory: pytest.TempPathFactory, case: Case) -> list[tuple[bytes, str]]:
+    """Pages made after a planned and after a forced key change, with their keys' fingerprints."""
+    case, pages = build_case(tmp_path_factory.mktemp("rotated")), []
+    engine, settings = case.world.engine, case.world.axis.settings
+    for is_lost in (False, True):
+        old = find_retiring_key(engine, settings, None, is_lost=is_lost)
+        options = {"is_lost": is_lost, "overlap": timedelta(days=1), "now": datetime.now(UTC)}
+        key = rotate_ledger_key(engine, settings, EntrySealer(b"k" * 32), old, **options)
+        pages.append((read_container(make_container(case))[PAGE_PATH], key.fingerprint))
+    engine.dispose()
+    return pages
+
+
+def test_the_page_follows_key_changes(reader: Reader, rotated: list[tuple[bytes, str]]) -> None:
+    for page, fingerprint in rotated:
+        assert reader.open(page) == "valid"
+        assert reader.page.inner_text("#fingerprint") == fingerprint

@@ -51,7 +51,7 @@ from axis.services.audit.evidence.statement import (
 )
 from axis.services.audit.evidence.xades import sign_digests
 from axis.services.ledger.receipts import ReceiptSource
-from axis.services.ledger.signing import load_log_signer
+from axis.services.ledger.signing import get_log_origin, load_current_signer
 from axis.services.ledger.timestamping import request_timestamp
 from axis.services.search.trace.history import DocumentHistory, load_unambiguous_history
 from axis.settings import Settings
@@ -176,7 +176,8 @@ class _EvidenceBuilder:
                 self.unsigned_entries += 1
                 continue
             if entry.log not in self.signers:
-                self.signers[entry.log] = load_log_signer(self.settings, entry.log)
+                origin = get_log_origin(self.settings, entry.log)
+                self.signers[entry.log] = load_current_signer(self.engine, self.settings, origin)
             if proof.checkpoint not in self.checkpoints:
                 verify_checkpoint(proof.checkpoint, self.signers[entry.log].verifier)
                 self.checkpoints[proof.checkpoint] = (entry.log, proof.index)
@@ -256,6 +257,10 @@ class _EvidenceBuilder:
         for name, content in materials.collect_timestamps(
             engine, self.checkpoints.values()
         ).items():
+            self.container.add(name, content)
+        source = ReceiptSource(engine, self.settings)
+        for name, content in materials.iter_evidence_records(source, history.entries):
+            self.check_cancelled()
             self.container.add(name, content)
         keys = [signer.verifier for signer in self.signers.values()]
         for name, content in materials.iter_trust_material(

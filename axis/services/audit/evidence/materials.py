@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import hashlib
-from collections.abc import Iterable, Iterator, Mapping
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 from contextlib import suppress
 
 import msgspec
@@ -12,17 +12,23 @@ from cryptography.hazmat.primitives.serialization import Encoding
 
 from axis.delivery.values import Package
 from axis.errors import AxisError
-from axis.ledger.entry import parse_leaf
+from axis.ledger.entry import StoredLedgerEntry, parse_leaf
 from axis.ledger.events import LedgerEvent
 from axis.ledger.note import VerifierKey
 from axis.services.certificates.trust_source import open_trust_source
 from axis.services.certificates.trust_statement import collect_ocsp_responses
 from axis.services.ledger.cosigning import parse_witness
+from axis.services.ledger.receipts import ReceiptSource
 from axis.services.ledger.timestamping import load_timestamp_roots
 from axis.services.search.trace.history import DocumentHistory
 from axis.settings import Settings
 from axis.store.attachments import read_report_files
-from axis.store.checkpoints import find_covering_timestamp, find_last_checkpoint
+from axis.store.checkpoints import (
+    find_covering_timestamp,
+    find_evidence_record,
+    find_last_checkpoint,
+    select_cosigned_note,
+)
 from axis.store.engine import transaction
 from axis.store.revocation import find_crl, list_crl_versions
 from axis.store.trust import select_certificate_ders
@@ -64,6 +70,26 @@ def collect_timestamps(engine: sa.Engine, positions: Iterable[tuple[int, int]]) 
                 files[f"{name}.tsr"] = timestamp.token
                 files[f"{name}.checkpoint"] = checkpoint.note.encode()
     return files
+
+
+def iter_evidence_records(
+    source: ReceiptSource, entries: Sequence[StoredLedgerEntry]
+) -> Iterator[tuple[str, bytes]]:
+    """Yield each closed year's evidence record, its checkpoint, and the entries' proofs in it."""
+    for log in sorted({entry.log for entry in entries if entry.log}):
+        with transaction(source.engine) as connection:
+            record, final = (
+                find_evidence_record(connection, log),
+                find_last_checkpoint(connection, log),
+            )
+            note = select_cosigned_note(connection, final) if final else ""
+        if record is None or final is None:
+            continue
+        yield f"records/{log}.ers", record.content
+        yield f"records/{log}.checkpoint", final.note.encode()
+        own = (entry for entry in entries if entry.log == log)
+        for receipt in source.iter_receipts(own, within=final._replace(note=note)):
+            yield f"records/{receipt.name}", str(receipt.proof).encode()
 
 
 def load_signing_certificates(

@@ -26,6 +26,7 @@ Có thể kiểm chứng từng phần mà không cần phần mềm Trục:
   signatures/   kết quả kiểm tra chữ ký số của tệp PDF và dữ liệu thu hồi đã dùng
   timestamps/   dấu thời gian RFC 3161; kiểm chứng bằng lệnh
                 openssl ts -verify -data X.checkpoint -in X.tsr -CAfile CHỨNG-THƯ-GỐC
+  records/      bản ghi chứng cứ RFC 4998 của các năm đã khóa sổ và biên nhận tương ứng
   trust/        khóa công khai, chứng thư số và danh sách thu hồi
 Thư mục không có dữ liệu thì không xuất hiện trong gói.
 
@@ -51,6 +52,7 @@ You can verify the parts without the axis:
   signatures/   signature reports for the PDF files and the revocation data used
   timestamps/   RFC 3161 timestamps; verify them with
                 openssl ts -verify -data X.checkpoint -in X.tsr -CAfile ROOTS
+  records/      RFC 4998 evidence records of closed years, and receipts for their checkpoints
   trust/        public keys, certificates and CRLs
 Folders without content are left out.
 """

@@ -17,7 +17,8 @@ from cryptography import x509
 from axis.errors import AxisError
 from axis.formats.bounded import read_file
 from axis.ledger.events import LedgerEvent
-from axis.ledger.note import VerifierKey
+from axis.ledger.evidence_record import verify_evidence_record
+from axis.ledger.note import VerifierKey, parse_note
 from axis.ledger.receipt import VerifiedReceipt, verify_receipt
 from axis.ledger.timestamp import verify_timestamp_response
 from axis.services.audit.evidence.container import (
@@ -65,6 +66,7 @@ class EvidenceVerification:
     reports: Mapping[str, SignatureReport]  #: the PDF signature reports, by their SHA-256
     #: None for a file without a page, whose seal the ledger key has not signed either
     statement: EvidenceStatement | None
+    is_key_retired: bool = False  #: the page was signed with a key that has been replaced since
 
 
 def verify_evidence(
@@ -93,7 +95,7 @@ def verify_evidence(
         AxisError: a receipt or timestamp in it is invalid.
         OSError: the file cannot be opened.
     """
-    keys, known_witnesses = list(log_keys), list(witnesses)
+    keys, known_witnesses, roots = list(log_keys), list(witnesses), list(tsa_roots)
     with _open_seekable(content) as source, open_container(source) as container:
         # 1. The seal, which must cover every file.
         digests = {name: container.digests[name] for name in list_sealed_files(container.digests)}
@@ -109,7 +111,12 @@ def verify_evidence(
             if name.endswith(".tlog-proof")
         }
         # 3. The page with its code, and the seal itself, which the ledger key must have signed.
+        notes = "".join({str(receipt.signed.note) for receipt in receipts.values()})
+        keys = [key.follow(notes) for key in keys]
         statement = _verify_page(container, signatures, keys)
+        finals = {
+            name: receipts.pop(name) for name in list(receipts) if name.startswith("records/")
+        }
         # 4. The packages, attachments and reports, and the timestamps.
         packages = statement.packages if statement else ()
         unpacked = {item.file for package in packages for item in package.attachments}
@@ -132,9 +139,12 @@ def verify_evidence(
             packages={
                 n: digest.hex() for n, digest in digests.items() if n.startswith("packages/")
             },
-            stamped=_verify_timestamps(container, list(tsa_roots)),
+            stamped=_verify_timestamps(container, roots)
+            | _verify_records(container, finals, roots),
             reports=_read_reports(container, receipts.values()),
             statement=statement,
+            is_key_retired=statement is not None
+            and not any(str(k) in statement.keys for k in keys),
         )
 
 
@@ -168,10 +178,14 @@ def _verify_page(
             if name.lower().endswith(_PAGE_EXTENSIONS):
                 raise AxisError("evidence.signature", reason=f"the ledger key did not sign {name}")
         return None
-    verify_ledger_signature(SIGNATURES_PATH, signatures, keys)
+    # The file may be older than a key change, in which case only its timestamps prove that.
+    keys = [*keys, *(retired for key in keys for retired in key.list_retired())]
+    keys = [verify_ledger_signature(SIGNATURES_PATH, signatures, keys)]
     page = container.read(PAGE_PATH, MAX_SIGNED_FILE_BYTES)
     verify_ledger_signature(PAGE_PATH, page, keys)
     statement = parse_statement(page)
+    if str(keys[0]) not in statement.keys:
+        raise AxisError("evidence.signature", reason=f"{PAGE_PATH} names another ledger key")
     if container.digests.get(MANIFEST_PATH, b"").hex() != statement.manifest_sha256:
         raise AxisError("evidence.signature", reason=f"the ledger key did not sign {MANIFEST_PATH}")
     return statement
@@ -262,4 +276,26 @@ def _verify_timestamps(
         )
         for name in container.digests
         if roots and name.endswith(".tsr")
+    }
+
+
+def _verify_records(
+    container: ContainerReader,
+    receipts: Mapping[str, VerifiedReceipt],
+    roots: Sequence[x509.Certificate],
+) -> dict[str, datetime]:
+    """Verify the evidence records, and that their receipts are proofs for their checkpoints."""
+    notes = {
+        name: container.read(name.removesuffix(".ers") + ".checkpoint")
+        for name in container.digests
+        if name.startswith("records/") and name.endswith(".ers")
+    }
+    texts = {parse_note(note).text for note in notes.values()}
+    for name, receipt in receipts.items():
+        if receipt.signed.note.text not in texts:
+            raise AxisError("evidence.container-malformed", reason=f"no record covers {name}")
+    return {
+        name: verify_evidence_record(container.read(name), note, roots, strip_malformed_extensions)
+        for name, note in notes.items()
+        if roots
     }

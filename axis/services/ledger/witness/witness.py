@@ -60,7 +60,9 @@ class CheckpointWitness:
             with transaction(self._records) as connection:
                 stored_note = get_last_cosigned_note(connection, key.name)
                 last = parse_checkpoint(parse_note(stored_note).text) if stored_note else None
-                checkpoint = validate_checkpoint_request(request, key, last)
+                checkpoint = validate_checkpoint_request(
+                    request, key.follow(stored_note or ""), last
+                )
                 save_last_checkpoint(connection, key.name, request.note, now)
         except InconsistentCheckpointError as error:
             # 3. The log signed a contradictory checkpoint: store it as evidence.

@@ -41,6 +41,8 @@ async function supportsEd25519() {
   }
 }
 
+const toFingerprint = (key) => hashToHex(fromHex(SPKI_PREFIX), key).toUpperCase();
+
 /** The ledger's key. The logs of all years have the same key under different names. */
 class LedgerKey {
   /** Without `canVerify`, every signature passes, and the caller must not report success. */
@@ -50,14 +52,15 @@ class LedgerKey {
     ensure(typed[0] === 1 && parsed.every((key) => key[3] === parsed[0][3]), "badPage");
     this.ids = new Map(parsed.map((key) => [key[1], key[2]]));
     this.publicKey = typed.subarray(1);
-    this.fingerprint = hashToHex(fromHex(SPKI_PREFIX), this.publicKey).toUpperCase();
+    this.fingerprint = toFingerprint(this.publicKey);
+    this.trusted = new Set([this.fingerprint]); // also the keys that have handed over to this one
     this.canVerify = canVerify;
     this.checkpoints = new Map();
   }
 
-  async hasSigned(text, signature) {
+  async hasSigned(text, signature, publicKey = this.publicKey) {
     if (!this.canVerify) return true;
-    const key = await crypto.subtle.importKey("raw", this.publicKey, ED25519, false, ["verify"]);
+    const key = await crypto.subtle.importKey("raw", publicKey, ED25519, false, ["verify"]);
     return crypto.subtle.verify(ED25519, key, signature, utf8(text));
   }
 
@@ -70,17 +73,41 @@ class LedgerKey {
     return match !== null && this.hasSigned(text, fromHex(match[1]));
   }
 
+  /** Returns this key, and the keys before it that had not been retired at a size of a log. */
+  async listKeys(handovers, log, size) {
+    const keys = [this.publicKey];
+    let key = this.publicKey, isPlanned = true, isEarlier = true;
+    for (const blob of handovers.reverse()) {
+      const text = `axis-handover/v1\n${toHex(blob.subarray(0, 106))}\n`;
+      if (toHex(blob.subarray(32, 64)) !== toHex(key)) continue;
+      if (!(await this.hasSigned(text, blob.subarray(106, 170), key))) continue;
+      key = blob.subarray(0, 32);
+      const view = new DataView(blob.buffer);
+      isEarlier &&= log < view.getUint16(64) || (log === view.getUint16(64) && size <= view.getBigUint64(66));
+      isPlanned &&= blob.length > 170 && (await this.hasSigned(text, blob.subarray(170), key));
+      if (isEarlier) keys.push(key);
+      if (isPlanned) this.trusted.add(toFingerprint(key));
+    }
+    return keys;
+  }
+
   /** Verifies the log's signature on a checkpoint, and returns its origin, size and root. */
   async openCheckpoint(note, file) {
     if (this.checkpoints.has(note)) return this.checkpoints.get(note);
     const gap = note.lastIndexOf("\n\n");
     const text = note.slice(0, gap + 1);
     const [origin, size, root] = text.split("\n");
-    const signature = note.slice(gap + 2).split("\n")
-      .filter((line) => line.startsWith(`— ${origin} `))
-      .map((line) => fromBase64(line.slice(origin.length + 3)))
-      .find((blob) => toHex(blob.subarray(0, 4)) === this.ids.get(origin));
-    ensure(signature && (await this.hasSigned(text, signature.subarray(4))), "badCheckpoint", file);
+    const listBlobs = (name) => note.slice(gap + 2).split("\n")
+      .filter((line) => line.startsWith(`— ${name} `))
+      .map((line) => fromBase64(line.slice(name.length + 3)));
+    const keys = await this.listKeys(listBlobs("axis-handover"), Number(origin.split("/").pop()), Number(size));
+    let isSigned = false;
+    for (const key of this.ids.has(origin) ? keys : []) {
+      const id = hashToHex(utf8(`${origin}\n`), [1], key).slice(0, 8);
+      const blob = listBlobs(origin).find((each) => toHex(each.subarray(0, 4)) === id);
+      isSigned ||= blob !== undefined && (await this.hasSigned(text, blob.subarray(4), key));
+    }
+    ensure(isSigned, "badCheckpoint", file);
     this.checkpoints.set(note, { origin, size: Number(size), root: toHex(fromBase64(root)) });
     return this.checkpoints.get(note);
   }

@@ -57,7 +57,7 @@ class EvidencePage {
     if (this.error) return ["invalid", "invalid", explain(this.error), say("invalidAdvice")];
     if (!this.isSupported) return ["unverified", "unsupported", say("unsupportedDetail")];
     if (this.selectionError) return ["invalid", "mismatch", explain(this.selectionError)];
-    if (this.entered.length >= FINGERPRINT_DIGITS && this.entered !== this.evidence.key.fingerprint) {
+    if (this.entered.length >= FINGERPRINT_DIGITS && !this.evidence.key.trusted.has(this.entered)) {
       return ["invalid", "otherKey", say("otherKeyDetail")];
     }
     const { count = 0, hasContainer = false } = this.selection ?? {};
@@ -81,7 +81,7 @@ class EvidencePage {
       fingerprint && element("p", { class: "key" }, element("strong", {}, say("fingerprint")),
         element("code", { id: "fingerprint" }, joinNodes(
           fingerprint.match(/.{16}/g).map((row) => element("span", {}, row.match(/..../g).join(" "))), " ")),
-        say(this.entered === fingerprint ? "sameKey" : "compare"))));
+        say(this.evidence.key.trusted.has(this.entered) ? "sameKey" : "compare"))));
   }
 
   draw() {
