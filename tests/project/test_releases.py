@@ -6,6 +6,7 @@ import os
 import shutil
 import subprocess
 import tarfile
+from contextlib import nullcontext
 from datetime import UTC, datetime, timedelta
 
 import pytest
@@ -15,6 +16,7 @@ from click.testing import CliRunner
 import cli
 from adapters.agent.spool import AgentSpool, SendJob, SpooledDelivery
 from adapters.tools.servers.postgresql import find_postgresql
+from axis.errors import AxisError
 from axis.ledger.entry import EntrySealer
 from axis.ledger.note import parse_verifier_key
 from axis.services.deliveries.mailbox import (
@@ -166,4 +168,5 @@ def test_the_ledger_of_an_earlier_release_continues_under_a_new_key(stored, is_l
     (new := stored.folder / "new.key").write_text(stored.run("ledger", "key"), "utf-8")
     for file, key in ((before, old), (before, str(new)), (after, str(new))):
         assert sign in stored.run("evidence", "verify", file, "--key", key)
-    stored.run("evidence", "verify", after, "--key", old, exit_codes=(int(is_lost),))
+    with pytest.raises(AxisError) if is_lost else nullcontext():
+        stored.run("evidence", "verify", after, "--key", old)

@@ -163,8 +163,10 @@ def disconnect_primary(cluster: SimulatedCluster) -> RepairFunction:
     cluster.fail_over()
 
     def repair() -> bool:
+        # A paused node of RabbitMQ 3.10 can hang while it rejoins, so the manual restarts it.
+        restart = _kill_server(cluster.rabbitmq[name])
         machine.reconnect()
-        return cluster.primary != name
+        return restart() and cluster.primary != name
 
     return repair
 
