@@ -16,6 +16,7 @@ import base64
 import hashlib
 import json
 import sys
+from datetime import datetime
 from pathlib import Path
 
 from cryptography.exceptions import InvalidSignature
@@ -56,16 +57,18 @@ def has_signed(key: bytes, signature: bytes, text: str) -> bool:
     return True
 
 
-def list_keys(key: bytes, lines: list[str], at: tuple[int, int]) -> list[bytes]:
-    """Return the keys that may sign at a year and size, following the handovers in the lines."""
+def list_keys(key: bytes, lines: list[str], at: tuple[int, int], time: float) -> list[bytes]:
+    """Return the keys that may sign at a year, size and time, according to the handovers."""
     handovers = []
     for line in lines:
         if line.startswith("\u2014 axis-handover "):
             blob = unbase64(line.split(" ")[2])
-            old, new, text = blob[:32], blob[32:64], f"axis-handover/v1\n{blob[:106].hex()}\n"
+            old, new, text = blob[:32], blob[32:64], f"axis-handover/v1\n{blob[:114].hex()}\n"
             last = int.from_bytes(blob[64:66], "big"), int.from_bytes(blob[66:74], "big")
-            if has_signed(new, blob[106:170], text):
-                handovers.append((old, new, last, has_signed(old, blob[170:], text)))
+            if time >= int.from_bytes(blob[106:114], "big") + 1:
+                last = 0, 0
+            if has_signed(new, blob[114:178], text):
+                handovers.append((old, new, last, has_signed(old, blob[178:], text)))
     for old, new, _, is_planned in handovers:
         key = new if old == key and is_planned else key
     keys = [key]
@@ -75,7 +78,7 @@ def list_keys(key: bytes, lines: list[str], at: tuple[int, int]) -> list[bytes]:
     return keys
 
 
-def open_checkpoint(note: str, vkey_file: str) -> tuple[str, int, bytes]:
+def open_checkpoint(note: str, vkey_file: str, time: float = 0) -> tuple[str, int, bytes]:
     """Check the log's signature; return origin, size and root."""
     vkey, *known = vkey_file.strip().splitlines()
     name, key_id, public = vkey.split("+", 2)
@@ -93,7 +96,9 @@ def open_checkpoint(note: str, vkey_file: str) -> tuple[str, int, bytes]:
     demand(size.isdecimal() and size == str(int(size)), "the size is no number")
     signatures, year = lines[:-1].split("\n"), name.rpartition("/")[2]
     at = int(year) if year.isdecimal() else 0, int(size)
-    keys = list_keys(key[1:], [*known, *(line for line in signatures if line not in known)], at)
+    keys = list_keys(
+        key[1:], [*known, *(line for line in signatures if line not in known)], at, time
+    )
     by_id = {sha256(name.encode() + b"\n\x01" + each)[:4]: each for each in keys}
     signed = False
     for line in signatures:
@@ -141,10 +146,11 @@ def verify(content: bytes, vkey: str, package: bytes | None = None) -> dict[str,
     demand(index.isdecimal() and index == str(int(index)), "the index is no number")
     extra = json.loads(unbase64(lines[1][len("extra ") :]))
     entry = extra["entry"].encode("utf-8")
-    origin, size, root = open_checkpoint(checkpoint, vkey)
+    facts = json.loads(entry)
+    time = datetime.fromisoformat(facts["time"]).timestamp()
+    origin, size, root = open_checkpoint(checkpoint, vkey, time)
     path = [unbase64(line) for line in lines[3:]]
     check_inclusion(sha256(b"\x00" + entry), int(index), size, path, root)
-    facts = json.loads(entry)
     for name, (salt, value) in extra["open"].items():
         array = json.dumps([salt, name, value], ensure_ascii=False, separators=(",", ":"))
         demand(

@@ -18,7 +18,7 @@ from cryptography.hazmat.primitives.asymmetric.ed25519 import Ed25519PublicKey
 
 HANDOVER_NAME: Final = "axis-handover"
 _LINE_PREFIX: Final = f"— {HANDOVER_NAME} "
-_FACTS: Final = struct.Struct(">32s32sHQ32s")
+_FACTS: Final = struct.Struct(">32s32sHQ32sQ")
 _SIGNATURE_BYTES: Final = 64
 
 
@@ -30,6 +30,7 @@ class Handover(NamedTuple):
     log: int
     size: int
     root: bytes
+    seconds: int  #: its Unix time
     is_planned: bool  #: the retired key has signed it too, and not only the successor
     line: str
 
@@ -37,10 +38,10 @@ class Handover(NamedTuple):
 def create_handover_line(
     retired: bytes,
     successor: bytes,
-    last: tuple[int, int, bytes],
+    last: tuple[int, int, bytes, int],
     signers: Iterable[Callable[[str], bytes]],
 ) -> str:
-    """Return a handover at a log, size and root. The successor signs first."""
+    """Return a handover at a log, size, root and Unix time. The successor signs first."""
     facts = _FACTS.pack(retired, successor, *last)
     signatures = b"".join(sign(_format_text(facts)) for sign in signers)
     return _LINE_PREFIX + base64.b64encode(facts + signatures).decode()
@@ -61,12 +62,12 @@ def _verify_line(line: str) -> Handover | None:
     with suppress(ValueError, struct.error, InvalidSignature):
         blob = base64.b64decode(line.removeprefix(_LINE_PREFIX), validate=True)
         facts, rest = blob[: _FACTS.size], blob[_FACTS.size :]
-        retired, successor, log, size, root = _FACTS.unpack(facts)
+        retired, successor, log, size, root, seconds = _FACTS.unpack(facts)
         message = _format_text(facts).encode()
         Ed25519PublicKey.from_public_bytes(successor).verify(rest[:_SIGNATURE_BYTES], message)
         if second := rest[_SIGNATURE_BYTES:]:
             Ed25519PublicKey.from_public_bytes(retired).verify(second, message)
-        return Handover(retired, successor, log, size, root, bool(second), line)
+        return Handover(retired, successor, log, size, root, seconds, bool(second), line)
     return None
 
 

@@ -55,6 +55,10 @@ class VerifierKey:
         """Return the lines of a key file, which are the key and its handovers."""
         return [str(self), *(handover.line for handover in self.handovers)]
 
+    def add_handovers(self, note: str) -> str:
+        """Return a note with the known handovers that it lacks, so that storing it keeps them."""
+        return note + "".join(f"{each.line}\n" for each in self.handovers if each.line not in note)
+
     def list_retired(self) -> list[VerifierKey]:
         """Return the key that each of the handovers has retired."""
         return [replace(self, public=each.retired, handovers=()) for each in self.handovers]

@@ -10,6 +10,7 @@ from __future__ import annotations
 import hashlib
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass
+from datetime import UTC, datetime
 
 import msgspec
 
@@ -102,6 +103,14 @@ def verify_receipt(
     signed = verify_proof(proof, hash_leaf(entry), log_key, others)
     # 3. The values match the entry's commitments.
     leaf = parse_leaf(entry)
+    for handover in log_key.follow(proof.checkpoint).handovers:
+        is_newer = (
+            leaf.time
+            > f"{datetime.fromtimestamp(min(handover.seconds, 2**33), UTC):%Y-%m-%dT%H:%M:%S}~"
+        )
+        if is_newer and handover.retired == signed.log_key.public:
+            reason = "the checkpoint is not signed with the ledger's key"
+            raise AxisError("ledger.note-signature", name=log_key.name, reason=reason)
     fields = msgspec.to_builtins(leaf)
     for name, (salt, value) in extra.open.items():
         if name not in COMMITMENT_NAMES or compute_commitment(salt, name, value) != fields.get(

@@ -17,7 +17,7 @@ import msgspec
 import sqlalchemy as sa
 
 from axis.directory.snapshot import Directory
-from axis.durable import write_durably
+from axis.durable import replace_durably, write_durably
 from axis.errors import AxisError, Lang
 from axis.ledger.canonical import encode_canonical
 from axis.ledger.note import VerifierKey
@@ -236,7 +236,7 @@ def _write_part_files(
             (folder / f".{name}").unlink()
             return
         start = counter.last + 1 if counter.count == parameters.part_rows else parameters.size
-        (folder / f".{name}").replace(folder / name)
+        replace_durably(folder / f".{name}", folder / name)
         digest = hash_file(folder / name)
         files.append(ExportFile(name=name, rows=counter.count, sha256=digest, until=start))
         state = _ExportProgress(

@@ -95,6 +95,7 @@ def _iter_closed_logs(
         if record and newest and newest.at > record.renewed_at:  # the authority may have changed
             is_due |= newest.expires_at > record.expires_at
         is_due |= bool(record and not record.has_crls and settings.notary.tsa_crl_urls)
+        is_due &= record is None or now < record.expires_at  # a late token would break the chain
         yield checkpoint, record, is_due and bool(settings.notary.tsa_url)
 
 
@@ -108,9 +109,11 @@ def _renew(
     roots = load_timestamp_roots(settings)
     tokens = parse_evidence_record(record.content) if record else []
     if record:
-        tokens[-1], has_crls = _complete_token(tokens[-1], roots, crls)
+        completed, has_crls = _complete_token(tokens[-1], roots, crls)
+        if has_crls or not record.has_crls:
+            tokens[-1] = completed
         # The data cannot be added later, because the next token covers this one.
-        if not has_crls and record.expires_at - now > _LAST_CHANCE:
+        if urls and not (has_crls or record.has_crls) and record.expires_at - now > _LAST_CHANCE:
             raise AxisError("doctor.record-incomplete", log=record.log)
     covered = tokens[-1] if tokens else checkpoint.note.encode()
     token = extract_timestamp_token(request_timestamp(settings, covered))

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import shutil
 from collections.abc import Callable
 from contextlib import suppress
 from dataclasses import replace
@@ -11,7 +10,7 @@ from uuid import NAMESPACE_URL, uuid5
 
 import sqlalchemy as sa
 
-from axis.durable import sync_folder
+from axis.durable import write_durably
 from axis.errors import AxisError
 from axis.ledger.checkpoint import verify_checkpoint
 from axis.ledger.entry import EntrySealer, LedgerEntry
@@ -45,6 +44,8 @@ from axis.store.ledger import append_ledger_entries, claim_notary_role
 
 #: The first year for which a log can exist.
 _FIRST_LOG = 2020
+#: An entry carries the time of the machine that made it, whose clock may be ahead.
+_CLOCK_TOLERANCE = timedelta(minutes=10)
 
 
 def find_retiring_key(
@@ -109,11 +110,19 @@ def rotate_ledger_key(
             raise AxisError("ledger.key-unknown")
         finals = dict(_load_final_checkpoints(connection, settings, retiring, now.year))
         last = verify_checkpoint(finals[max(finals)], _rename(retiring, settings, max(finals)))
+        held = {signer.verifier for signer in _load_signers(settings, retiring.name)}
+        until = records[-1].overlap_until if records else None
+        if not is_lost and until and now < until and held & {*retiring.list_retired()}:
+            raise AxisError("ledger.overlap-running", day=f"{until:%Y-%m-%d}")
+        signed_at = require_latest_checkpoint(connection, log).signed_at
         # 3. Replace the key file.
+        if is_lost:
+            _move_damaged_key_aside(settings, retiring.name, now)
         _install_successor(settings, retiring)
         new, *old = _load_signers(settings, retiring.name)
         signers = [new, *(() if is_lost else (s for s in old if s.verifier == retiring))]
-        position = max(finals), last.checkpoint.size, last.checkpoint.root
+        seconds = int((max(now, signed_at) + _CLOCK_TOLERANCE).timestamp())
+        position = max(finals), last.checkpoint.size, last.checkpoint.root, seconds
         line = create_handover_line(
             retiring.public,
             new.verifier.public,
@@ -175,6 +184,15 @@ def _load_signers(settings: Settings, name: str) -> list[NoteSigner]:
     return signers
 
 
+def _move_damaged_key_aside(settings: Settings, name: str, now: datetime) -> None:
+    if has_signing_key(settings) and not is_token_uri(settings.notary.key):
+        try:
+            load_named_signer(settings, name)
+        except AxisError:
+            path = settings.path(settings.notary.key)
+            path.rename(f"{path}.damaged-{now:%Y%m%d%H%M%S}")
+
+
 def _install_successor(settings: Settings, retiring: VerifierKey) -> None:
     """Make ``[notary] key`` a key that has never signed the ledger."""
     previous, notary = with_previous_key(settings), settings.notary
@@ -192,4 +210,5 @@ def _install_successor(settings: Settings, retiring: VerifierKey) -> None:
     # The saved checkpoints detect a rollback, so they follow a key that has another place.
     before, after = get_signer_state_folder(previous), get_signer_state_folder(settings)
     if before.is_dir() and not after.exists():
-        sync_folder(shutil.copytree(before, after))
+        for file in before.iterdir():
+            write_durably(after / file.name, file.read_bytes())

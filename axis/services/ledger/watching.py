@@ -86,7 +86,7 @@ def check_log_growth(source: TileSource, key: VerifierKey, memory: Path) -> LogG
         if last is not None:
             _save_contradiction_proof(error, last, note, nodes, key, memory)
         raise
-    write_durably(memory, note.encode())
+    write_durably(memory, key.add_handovers(note).encode())
     return LogGrowth(new.size, new.size - (old.size if old else 0))
 
 

@@ -64,9 +64,11 @@ class ActiveNotary:
         self._publisher: tuple[int, LogPublisher] | None = None
         self._overlap_until: datetime | None = None  #: while the previous key signs too
         self._log: int | None = None  #: the log of the current year, once it is open
-        with transaction(engine) as connection:
-            self.epoch = claim_notary_role(connection, holder, now())
         self._signs = has_signing_key(settings)
+        with transaction(engine) as connection:
+            if not self._signs and select_key_records(connection):  # a standby may have the key
+                raise AxisError("ledger.key-retired")
+            self.epoch = claim_notary_role(connection, holder, now())
         if not self._signs:
             _LOG.warning(
                 "no signing key is configured; ledger entries will be sequenced but not signed"

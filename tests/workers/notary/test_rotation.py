@@ -22,7 +22,7 @@ from axis.services.installation.key_files import create_notary_key
 from axis.services.ledger.entries import list_entries
 from axis.services.ledger.receipts import ReceiptSource
 from axis.services.ledger.rotation import find_retiring_key, rotate_ledger_key
-from axis.services.ledger.signing import get_tile_folder, load_ledger_key
+from axis.services.ledger.signing import get_tile_folder, load_ledger_key, load_log_signer
 from axis.services.ledger.verification import verify_log
 from axis.settings import DatabaseSettings, NotarySettings, Settings
 from axis.store.engine import transaction
@@ -147,6 +147,30 @@ def test_a_running_notary_and_an_outdated_machine_sign_nothing_more(ledger, tmp_
     assert get_code(ledger.append) == "ledger.key-retired"
 
 
+def test_a_retired_key_cannot_date_an_entry_after_its_handover(ledger, tmp_path):
+    receipt, old = ledger.append(), load_log_signer(ledger.settings, 2026)
+    (new,) = make_signers(1)
+    script = [sys.executable, CHECKOUT / "docs/verify_receipt.py", "key", "a.tlog-proof"]
+    for seconds, is_valid in ((0, False), (2**32, True)):
+        keys, signs = (old.verifier.public, new.verifier.public), [lambda text: new.sign(text).blob]
+        key = new.verifier.follow(
+            create_handover_line(*keys, (2026, 500, bytes(32), seconds), signs)
+        )
+        (tmp_path / "key").write_text("\n".join(key.list_lines()), "utf-8")
+        assert is_accepted(script, receipt, tmp_path) is is_valid
+        assert verify_receipt(receipt, key) if is_valid else get_code(verify_receipt, receipt, key)
+
+
+def test_a_damaged_key_is_replaced_but_not_one_that_is_still_needed(ledger, tmp_path):
+    ledger.append()
+    (tmp_path / "notary.key").unlink()
+    assert get_code(ledger.append) == "ledger.key-retired"
+    (tmp_path / "notary.key").touch(0o600)
+    ledger.rotate(is_lost=True)
+    ledger.rotate()
+    assert get_code(ledger.rotate) == "ledger.overlap-running"
+
+
 def test_a_change_that_was_interrupted_is_completed(ledger, tmp_path):
     receipt = ledger.append()
     (tmp_path / "notary.key").replace(tmp_path / "notary.key.previous")
@@ -193,7 +217,7 @@ def make_signers(count: int, log: int = 2026) -> list[NoteSigner]:
 def hand_over(old: NoteSigner, new: NoteSigner, size: int, *signers: NoteSigner) -> str:
     signs = [lambda text, each=each: each.sign(text).blob for each in signers]
     keys = old.verifier.public, new.verifier.public
-    return create_handover_line(*keys, (2026, size, bytes(32)), signs) + "\n"
+    return create_handover_line(*keys, (2026, size, bytes(32), 0), signs) + "\n"
 
 
 def sign(signer: NoteSigner, size: int) -> str:

@@ -143,9 +143,16 @@ def verify_evidence(
             | _verify_records(container, finals, roots),
             reports=_read_reports(container, receipts.values()),
             statement=statement,
-            is_key_retired=statement is not None
-            and not any(str(k) in statement.keys for k in keys),
+            is_key_retired=statement is not None and not _is_signed_by(keys, signatures),
         )
+
+
+def _is_signed_by(keys: Sequence[VerifierKey], signatures: bytes) -> bool:
+    try:
+        verify_ledger_signature(SIGNATURES_PATH, signatures, keys)
+    except AxisError:
+        return False
+    return True
 
 
 def _open_seekable(content: bytes | Path) -> IO[bytes]:

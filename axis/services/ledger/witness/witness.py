@@ -60,10 +60,11 @@ class CheckpointWitness:
             with transaction(self._records) as connection:
                 stored_note = get_last_cosigned_note(connection, key.name)
                 last = parse_checkpoint(parse_note(stored_note).text) if stored_note else None
-                checkpoint = validate_checkpoint_request(
-                    request, key.follow(stored_note or ""), last
-                )
-                save_last_checkpoint(connection, key.name, request.note, now)
+                for name in self._logs:  # a key stays retired in the logs of other years
+                    if name.rpartition("/")[0] == key.name.rpartition("/")[0]:
+                        key = key.follow(get_last_cosigned_note(connection, name) or "")
+                checkpoint = validate_checkpoint_request(request, key, last)
+                save_last_checkpoint(connection, key.name, key.add_handovers(request.note), now)
         except InconsistentCheckpointError as error:
             # 3. The log signed a contradictory checkpoint: store it as evidence.
             with transaction(self._records) as connection:

@@ -78,13 +78,13 @@ class LedgerKey {
     const keys = [this.publicKey];
     let key = this.publicKey, isPlanned = true, isEarlier = true;
     for (const blob of handovers.reverse()) {
-      const text = `axis-handover/v1\n${toHex(blob.subarray(0, 106))}\n`;
+      const text = `axis-handover/v1\n${toHex(blob.subarray(0, 114))}\n`;
       if (toHex(blob.subarray(32, 64)) !== toHex(key)) continue;
-      if (!(await this.hasSigned(text, blob.subarray(106, 170), key))) continue;
+      if (!(await this.hasSigned(text, blob.subarray(114, 178), key))) continue;
       key = blob.subarray(0, 32);
       const view = new DataView(blob.buffer);
       isEarlier &&= log < view.getUint16(64) || (log === view.getUint16(64) && size <= view.getBigUint64(66));
-      isPlanned &&= blob.length > 170 && (await this.hasSigned(text, blob.subarray(170), key));
+      isPlanned &&= blob.length > 178 && (await this.hasSigned(text, blob.subarray(178), key));
       if (isEarlier) keys.push(key);
       if (isPlanned) this.trusted.add(toFingerprint(key));
     }
