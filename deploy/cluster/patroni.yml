@@ -1,4 +1,4 @@
-# Patroni 4 on the machine 10.0.0.11. Install as /etc/axis/patroni.yml, readable only by postgres.
+# Patroni 4 on the machine 10.0.0.11. Install as /etc/patroni/patroni.yml, readable only by postgres.
 # On each other machine, change the name and the three addresses that are marked.
 scope: axis
 name: axis1  # this machine
@@ -7,22 +7,22 @@ restapi:
   listen: 10.0.0.11:8008  # this machine
   connect_address: 10.0.0.11:8008  # this machine
   # The API can trigger a failover, so it accepts only the certificates of the cluster.
-  certfile: /etc/axis/cluster/node.pem
-  keyfile: /etc/axis/cluster/node.key
-  cafile: /etc/axis/cluster/ca.pem
+  certfile: /etc/patroni/tls/node.pem
+  keyfile: /etc/patroni/tls/node.key
+  cafile: /etc/patroni/tls/ca.pem
   verify_client: required
 
 ctl:
-  certfile: /etc/axis/cluster/node.pem
-  keyfile: /etc/axis/cluster/node.key
-  cacert: /etc/axis/cluster/ca.pem
+  certfile: /etc/patroni/tls/node.pem
+  keyfile: /etc/patroni/tls/node.key
+  cacert: /etc/patroni/tls/ca.pem
 
 etcd3:
   hosts: [10.0.0.11:2379, 10.0.0.12:2379, 10.0.0.13:2379]
   protocol: https
-  cert: /etc/axis/cluster/node.pem
-  key: /etc/axis/cluster/node.key
-  cacert: /etc/axis/cluster/ca.pem
+  cert: /etc/patroni/tls/node.pem
+  key: /etc/patroni/tls/node.key
+  cacert: /etc/patroni/tls/ca.pem
 
 bootstrap:
   initdb: [data-checksums, encoding: UTF8, locale: C.UTF-8]
@@ -48,6 +48,8 @@ bootstrap:
         max_connections: 300
         # A standby can catch up after a night's outage.
         wal_keep_size: 8GB
+        # A dead backup server must not fill the disks. After a longer outage, take a new base backup.
+        max_slot_wal_keep_size: 32GB
         wal_receiver_status_interval: 1
         wal_receiver_timeout: 5000
         wal_sender_timeout: 5000

@@ -75,7 +75,7 @@ class EtcdNode(ServerNode):
                 "NAME=axis1": f"NAME={get_member_name(machine)}",
                 f"URLS=https://{_FIRST_ADDRESS}": f"URLS=https://{machine.address}",
                 "/var/lib/etcd": str(folder),
-                "/etc/axis/cluster": str(certificates),
+                "/etc/patroni/tls": str(certificates),
             },
         )
         self._settings = dict(line.split("=", 1) for line in text.splitlines() if line[0] != "#")
@@ -101,7 +101,7 @@ class PostgreSQLNode(ServerNode):
         replacements = {
             "name: axis1": f"name: {get_member_name(machine)}",
             f": {_FIRST_ADDRESS}:": f": {machine.address}:",
-            "/etc/axis/cluster": str(certificates),
+            "/etc/patroni/tls": str(certificates),
             "/var/lib/postgresql": str(folder),
             "/usr/lib/postgresql/15/bin": str(find_postgresql()),
             "/var/run/postgresql": "''\n    dynamic_shared_memory_type: mmap",

@@ -72,7 +72,7 @@ def check_durability(context: CheckContext, findings: CheckFindings) -> None:
     hosts = context.engine.url.normalized_query.get("host", ())
     is_cluster = "," in ",".join(hosts or [context.engine.url.host or ""])
     # Patroni sets "*" while it has no standby, and then the backup receiver counts as one.
-    has_quorum = standbys not in {"", "ANY 1 (*)", "*"}
+    has_quorum = bool(standbys) and "*" not in standbys and "axis_backup" not in standbys
     if is_cluster and not (has_quorum and values["synchronous_commit"] in _REPLICATING_COMMITS):
         findings.add(AxisError("doctor.replication-unsafe"))
     for setting, value in values.items():
