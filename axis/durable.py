@@ -34,7 +34,10 @@ def open_durably(
             file.flush()
             os.fsync(file.fileno())
         if is_exclusive:
-            path.touch(mode or 0o666, exist_ok=False)  # not every file system has hard links
+            try:
+                os.link(part, path)
+            except OSError:  # it exists, or the file system has no hard links
+                path.touch(mode or 0o666, exist_ok=False)
         part.replace(path)
     finally:
         part.unlink(missing_ok=True)
@@ -46,6 +49,14 @@ def write_durably(place: Path, content: bytes, *, mode: int | None = None) -> No
     """Replace a file with the given content. See :func:`open_durably`."""
     with open_durably(place, mode=mode) as file:
         file.write(content)
+
+
+def replace_durably(source: Path, target: Path) -> None:
+    """Give a complete file that a library has written its final name."""
+    with source.open("r+b") as file:
+        os.fsync(file.fileno())
+    source.replace(target)
+    sync_folder(target.parent)
 
 
 def create_folder(folder: Path) -> None:

@@ -15,6 +15,7 @@ from functools import lru_cache
 from pathlib import Path
 from typing import Final
 
+from axis.durable import write_durably
 from axis.trust.errors import TokenUnavailableError
 
 #: Lines that this process could not write anywhere, by PIN file.
@@ -125,13 +126,9 @@ def _read_lines_or_empty(record: Path) -> list[str]:
 
 def _write_lines(record: Path, lines: list[str]) -> bool:
     """Atomically overwrite a file with the given lines, and return whether it succeeded."""
-    new = record.with_name(f".{record.name}.{secrets.token_hex(4)}")
     try:
-        new.touch(mode=0o600, exist_ok=False)
-        new.write_text("".join(f"{line}\n" for line in lines), "ascii", "replace")
-        new.replace(record)
+        text = "".join(f"{line}\n" for line in lines)
+        write_durably(record, text.encode("ascii", "replace"), mode=0o600)
     except OSError:
-        with suppress(OSError):
-            new.unlink()
         return False
     return True

@@ -30,6 +30,7 @@ from cryptography.hazmat.primitives.serialization import (
 )
 from cryptography.x509.oid import NameOID
 
+from axis.durable import write_durably
 from axis.errors import AxisError
 from axis.trust.algorithms import PublicKey
 from axis.trust.certificates import Certificate, load_certificate, parse_der_certificate
@@ -232,10 +233,7 @@ def write_crls(folder: Path, *, now: datetime, days: int = 30) -> None:
         crl = make_crl(
             authority, key, revoked if role == "issuing" else (), now=now, fresh_for=timedelta(days)
         )
-        target = folder / "crls" / f"{role}.crl"
-        part = target.with_suffix(".part")
-        part.write_bytes(crl.public_bytes(Encoding.DER))
-        part.replace(target)
+        write_durably(folder / "crls" / f"{role}.crl", crl.public_bytes(Encoding.DER))
 
 
 def make_crl(

@@ -24,6 +24,7 @@ from urllib.parse import urljoin, urlsplit
 from cryptography import x509
 from cryptography.hazmat.primitives.serialization import Encoding
 
+from axis.durable import write_durably
 from axis.errors import AxisError, Refusal
 from axis.services.installation.http import close_on_http_error
 from axis.trust.material import read_crl
@@ -128,10 +129,7 @@ def _save_crl(url: str, crl: x509.CertificateRevocationList, target: Path) -> bo
             if old == crl:
                 return False
             check_crl_replacement(url, crl, old)
-        # Atomic: readers see either the old list or the new one.
-        temporary = target.with_suffix(".part")
-        temporary.write_bytes(crl.public_bytes(Encoding.DER))
-        temporary.replace(target)
+        write_durably(target, crl.public_bytes(Encoding.DER))
     except (OSError, ValueError) as error:
         raise build_crl_error(url, f"the CRL could not be saved: {error}") from error
     return True

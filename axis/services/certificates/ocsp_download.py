@@ -22,6 +22,7 @@ from cryptography.hazmat.primitives import hashes
 from cryptography.hazmat.primitives.serialization import Encoding
 from cryptography.x509 import ocsp
 
+from axis.durable import write_durably
 from axis.errors import AxisError, Refusal
 from axis.services.certificates.crl_download import (
     DownloadFailedError,
@@ -205,11 +206,7 @@ def download_ocsp_responses(
 
     def save(response: VerifiedOcspResponse) -> None:
         target = folder / get_response_filename(response.link.fingerprint)
-        temporary = target.with_suffix(
-            ".part"
-        )  # readers see either the old response or the new one
-        temporary.write_bytes(response.der)
-        temporary.replace(target)
+        write_durably(target, response.der)
 
     for certificate in certificates:
         try:

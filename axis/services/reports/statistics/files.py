@@ -14,6 +14,7 @@ import msgspec
 import sqlalchemy as sa
 
 from axis import VIETNAM_TIMEZONE
+from axis.durable import replace_durably
 from axis.errors import AxisError, Lang
 from axis.formats.writing import create_workbook, write_csv, write_sheet
 from axis.services.reports.columns import LEVEL_NAMES
@@ -85,7 +86,7 @@ def write_statistics_file(
         else:
             with partial.open("wb") as file:
                 file.writelines(msgspec.json.encode(row) + b"\n" for row in rows)
-        partial.replace(path)
+        replace_durably(partial, path)
     except OSError as error:
         reason = error.strerror or str(error)
         raise AxisError("report.file-unwritable", path=str(path), reason=reason) from error
