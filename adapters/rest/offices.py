@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import hashlib
-import os
 import threading
 from collections.abc import AsyncIterator
 from datetime import datetime, timedelta
@@ -29,6 +28,7 @@ from axis.directory.errors import OfficeUnknownError, RecipientNotYetError, Reci
 from axis.directory.listing import Entry, build_listing_entry, build_listing_page
 from axis.directory.snapshot import Directory
 from axis.directory.values import HeldAddress, ResolvedAddress
+from axis.durable import write_durably
 from axis.errors import AxisError
 from axis.services.offices.signed_list import sign_office_list
 from axis.trust.access.values import AccessScope
@@ -216,9 +216,7 @@ def _ensure_snapshot(call: RestRequest) -> tuple[Path, int]:
             signed = sign_office_list(
                 settings, listed.directory, listed.touched, now=now, engine=call.installation.engine
             )
-            fresh = path.with_suffix(f".{os.getpid()}.new")
-            fresh.write_bytes(signed.data)
-            fresh.replace(path)
+            write_durably(path, signed.data)
             for old in set(folder.glob("directory-*.axis")) - {path}:
                 old.unlink(missing_ok=True)
     return path, version

@@ -6,6 +6,7 @@ changes nothing, so importing a file twice is safe.
 
 from __future__ import annotations
 
+import re
 from collections.abc import Callable, Collection, Mapping, Sequence
 from dataclasses import dataclass, field
 from datetime import datetime
@@ -47,6 +48,7 @@ from axis.directory.values import (
     OfficeState,
     ParentFact,
     StandingFact,
+    from_micros,
     to_micros,
 )
 from axis.errors import AxisError, Refusal
@@ -164,6 +166,13 @@ _SUBORDINATE_LEVELS: Final = (OfficeLevel.DISTRICT, OfficeLevel.COMMUNE)
 _MAX_DEPTH: Final = 32
 
 
+_EMAIL: Final = re.compile(r"\w@[\w-]+\.\w")
+
+
+def _get_name_key(name: str) -> str:
+    return name.casefold().replace("uỷ", "ủy").replace("ủy ban nhân dân", "ubnd")
+
+
 class _ImportPlanner:
     """A planner that compares imported rows with the directory and collects problems."""
 
@@ -179,6 +188,7 @@ class _ImportPlanner:
         self.problems = problems
         self.now = now
         self.remarks: list[Refusal] = []
+        self._sibling_names: dict[str, dict[str, str]] = {}
         self.by_code: dict[str, list[OfficeRow]] = {}
         for row in rows:
             self.by_code.setdefault(row.code, []).append(row)
@@ -196,6 +206,7 @@ class _ImportPlanner:
             if known is None:
                 facts += _build_office_facts(row, parent_id)
                 self._refuse_used_codes(row)
+                self._warn_if_doubtful(row, parent_id)
                 if not row.parent_code and row.level in _SUBORDINATE_LEVELS:
                     orphans.append(row)
             else:
@@ -207,6 +218,36 @@ class _ImportPlanner:
         elif orphans:
             self.remarks.append(AxisError("directory.no-parents", count=len(orphans)).refusal)
         return facts, unchanged
+
+    def _warn_if_doubtful(self, row: OfficeRow, parent_id: str | None) -> None:
+        """Remark on the values of a new, open office that are allowed but probably mistaken."""
+        if row.end <= self.now:
+            return
+        email = row.line.cells.get("email", "")
+        if email and not _EMAIL.search(email):
+            self._add_warning(row, "email", "directory.odd-email", got=email)
+        is_commune = re.search(
+            r"\b(xã|phường|đặc khu)\b(?! hội)", row.name.lower().replace("thị xã", "")
+        )
+        if row.level is OfficeLevel.DISTRICT and is_commune:
+            self._add_warning(row, "level", "directory.odd-level", name=row.name)
+        if parent_id is None:
+            return
+        if parent_id not in self._sibling_names:
+            at = from_micros(self.now)
+            assert at is not None  # noqa: S101  the present is no open end
+            siblings = (
+                self.directory.get_office(key, at)
+                for key in self.directory.iter_children(parent_id, at)
+            )
+            self._sibling_names[parent_id] = {
+                _get_name_key(each.name): each.code
+                for each in siblings
+                if each and each.state != OfficeState.CLOSED
+            }
+        other = self._sibling_names[parent_id].setdefault(_get_name_key(row.name), row.code)
+        if other != row.code:
+            self._add_warning(row, "name", "directory.same-name", name=row.name, other=other)
 
     def _find_existing(self, row: OfficeRow) -> OfficeRecord | None:
         """Find the existing office whose code and validity period match an imported row."""

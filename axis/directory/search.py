@@ -12,6 +12,7 @@ from copy import copy
 from datetime import datetime
 from typing import Final
 
+from axis.directory.loose_names import list_loose_terms, squeeze_name
 from axis.directory.snapshot import Directory
 from axis.directory.values import Office, OfficeState
 from axis.formats.spelling import fold_diacritics
@@ -23,13 +24,14 @@ _MAX_SORTED_MATCHES: Final = 4_000
 class OfficeNameIndex:
     """A word index for searching office names in a directory snapshot."""
 
-    __slots__ = ("_by_word", "_directory", "_order", "_words")
+    __slots__ = ("_by_word", "_directory", "_letters", "_order", "_words")
 
     def __init__(self, directory: Directory) -> None:
         self._directory = directory
         self._by_word = _index_words(directory, (r.office_id for r in directory.iter_records()))
         self._words = sorted(self._by_word)
         self._order: list[str] | None = None  #: all ids by shortest name, sorted on first use
+        self._letters: dict[str, str] | None = None  #: the squeezed names, built on first use
 
     def advance(self, directory: Directory, changed_ids: Collection[str]) -> OfficeNameIndex:
         """Return the index of a later snapshot that differs only in the given offices."""
@@ -48,6 +50,8 @@ class OfficeNameIndex:
             kept = self._by_word.get(word, set()) - old.get(word, set())
             kept.update(new.get(word, ()))
             self._by_word[word] = kept
+        if self._letters is not None:
+            self._letters = self._letters | {key: self._squeeze_names(key) for key in changed_ids}
         if self._order is not None:
             self._order = [key for key in self._order if key not in changed_ids]
             for office_id in filter(directory.get_record, changed_ids):
@@ -71,6 +75,12 @@ class OfficeNameIndex:
             fact.office_id for fact in holders if within is None or fact.office_id in within
         )
         named = self._match_name(text) if within is None else self._match_name(text) & within
+        if terms := list_loose_terms(text, has_matches=bool(named or coded)):
+            named |= (
+                self._match_loosely(terms)
+                if within is None
+                else self._match_loosely(terms) & within
+            )
         named.difference_update(coded)
         exact = list(self._iter_offices(coded, at, closed=closed))
         if len(named) <= max(limit, _MAX_SORTED_MATCHES):
@@ -112,6 +122,19 @@ class OfficeNameIndex:
         if not words:
             return set()
         return set.intersection(*(set[str]().union(*self._iter_prefix_matches(w)) for w in words))
+
+    def _match_loosely(self, terms: list[str]) -> set[str]:
+        if self._letters is None:
+            everyone = (record.office_id for record in self._directory.iter_records())
+            self._letters = {key: self._squeeze_names(key) for key in everyone}
+        found = self._letters
+        for term in terms:
+            found = {key: letters for key, letters in found.items() if term in letters}
+        return set(found)
+
+    def _squeeze_names(self, office_id: str) -> str:
+        record = self._directory.get_record(office_id)
+        return " ".join(squeeze_name(fact.name) for fact in record.names) if record else ""
 
     def _iter_prefix_matches(self, prefix: str) -> Iterator[set[str]]:
         index = bisect_left(self._words, prefix)

@@ -149,7 +149,7 @@ _DECORATED_CODE: Final = re.compile(r"[-–•*\s]*(?:[^()]*\((?=\S*\d)(\S+)\)|(
 #: Patterns for the prefix ``Số:``, for ``12 / BC - UBND`` and for ``12/2025/NQ-HĐND``.
 _NUMBER_PREFIX: Final = re.compile(r"\s*(?:số\s*:?)?\s*", re.IGNORECASE)
 _SPACED_SEPARATOR: Final = re.compile(r"\s*([-/–])\s*")
-_NUMBER_WITH_NOTATION: Final = re.compile(r"(\w+(?:/\d{4})?)/(\D.*)")
+_NUMBER_WITH_NOTATION: Final = re.compile(r"(\w[-–.\w]*(?:/\d{4})?)/(\D.*)")
 #: A question mark inside a word, left by a program that could not encode a character.
 _LOST_CHARACTER: Final = re.compile(r"[^\W\d_]\?+[^\W\d_]")
 

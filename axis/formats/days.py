@@ -74,6 +74,18 @@ def normalize_date(text: str, *, month_first: bool = False) -> str:
     return date(year, month, day).isoformat()
 
 
+def parse_typed_date(text: str) -> date:
+    """Parse a date that a person has typed into a form, with the day before the month.
+
+    Raises:
+        ValueError: it is no plausible date. Digits without separators are ambiguous.
+    """
+    day = date.fromisoformat(normalize_date(text))
+    if text.strip().isdecimal() or "W" in text or not 1900 < day.year < 3000:
+        raise ValueError(text)
+    return day
+
+
 def normalize_datetime(text: str) -> str:
     """Convert a Vietnamese date and optional time (``14h30 1/7/2025``) to ISO 8601.
 

@@ -1,11 +1,14 @@
 """The name index gives the same results however it was built, also for very common words."""
 
+import sqlite3
 from datetime import UTC, datetime
 
 import pytest
 
+from adapters.agent.recipients import rebuild_index, search_index
 from axis.directory.change import DirectoryChange, DirectoryFacts
 from axis.directory.importing import plan_office_import
+from axis.directory.listing import Entry
 from axis.directory.reorganisations import OfficeReorganisation
 from axis.directory.search import OfficeNameIndex
 from axis.directory.snapshot import Directory
@@ -54,3 +57,24 @@ def test_updated_index_equals_a_new_one_and_leaves_the_old_one_unchanged(directo
         assert len(list(current.iter_children(province, NOW))) == len(current) - 1
     assert first.search("xa", NOW) == original
     assert list(directory.iter_children(province, NOW)) == children
+
+
+@pytest.mark.parametrize(
+    ("name", "texts"),
+    [
+        ("Sở Giáo dục và Đào tạo", ["Sở GD&ĐT", "so gd-dt", "sở GD & ĐT", "sgddt"]),
+        ("Phòng GD&ĐT Vinh", ["phong gddt", "giao duc vinh"]),
+        ("Sở Nội vụ", ["snv"]),
+        ("UBND xã Ea H'leo", ["ea hleo", "Ea H’Leo", "eahleo", "uy ban nhan dan ea h leo"]),
+        ("UBND phường Pleiku", ["plei ku", "plei-ku"]),
+    ],
+)
+def test_punctuation_and_spacing_do_not_hide_an_office(directory, name, texts):
+    added = directory.advance(plan_import(directory, [f"H41.A,{name},commune,H41"]), 9)
+    index, connection = OfficeNameIndex(added), sqlite3.connect(":memory:")
+    rebuild_index(
+        connection, [Entry(office_id="a", version=1, state="active", code="A", name=name)], []
+    )
+    for text in texts:
+        assert [each.name for each in index.search(text, NOW)] == [name], text
+        assert [each.name for each in search_index(connection, text, limit=5, near="")] == [name]
