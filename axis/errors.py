@@ -85,7 +85,12 @@ class Refusal:
         If the error code is unknown to this release, return the code itself.
         """
         entry = self._find_entry()
-        return entry.text(lang).format_map(_DisplayFacts(self, lang)) if entry else self.code
+        if entry is None:
+            return self.code
+        template = _COUNTED_NOUN.sub(
+            lambda m: m[1] + "s" * (self.facts.get(m[2]) != 1), entry.text(lang)
+        )
+        return template.format_map(_DisplayFacts(self, lang))
 
     def hint(self, lang: Lang = "en") -> str:
         """Return the suggested next step in the given language."""
@@ -123,6 +128,7 @@ class Refusal:
 
 
 #: A placeholder in a message template, and the punctuation that introduces the details.
+_COUNTED_NOUN: Final = re.compile(r"(\{(\w+)\} [a-z ]+)\(s\)")
 _PLACEHOLDER: Final = re.compile(r"\{\w+\}")
 _DETAILS_SEPARATOR: Final = re.compile(r": | \(|; ")
 
@@ -300,6 +306,8 @@ class _DisplayFacts(dict[str, Fact]):
             return _ABSENT_LABELS[self.lang]
         if key in _TIMESTAMP_FACTS:
             return format_vietnam_time(value, self.lang)
+        if self.lang == "vi" and key in ("hours", "usual"):
+            return str(value).replace(".", ",")
         if self.lang == "vi" and isinstance(value, str):
             return translate_detail(self.code, key, value)
         return value

@@ -70,6 +70,7 @@ class DeliveryFilter:
     #: held, parked, for a queue that rejects notices, or overdue and not registered
     in_need: LateThresholds | None = None
     overdue: LateThresholds | None = None
+    is_urgent: bool = False  #: only the express lane
     failures: FailureScope | None = None  #: for reports only; actions never set it
     #: the receiving offices to which the account is limited; this is not a user's criterion
     within: frozenset[str] | None = None
@@ -93,6 +94,7 @@ class DeliveryMatch:
     document_id: str | None
     kind: str | None = None
     status_code: str | None = None  #: the status code, if the package is a status
+    subject: str | None = None
 
 
 def select_deliveries(
@@ -104,7 +106,7 @@ def select_deliveries(
     """
     query = (
         sa.select(DELIVERY, PACKAGE.c.sign, PACKAGE.c.sender, PACKAGE.c.document_id)
-        .add_columns(PACKAGE.c.kind, PACKAGE.c.status_code.label("says"))
+        .add_columns(PACKAGE.c.kind, PACKAGE.c.status_code.label("says"), PACKAGE.c.subject)
         .join(PACKAGE, PACKAGE.c.id == DELIVERY.c.package_id)
         .limit(limit)
     )
@@ -124,6 +126,7 @@ def select_deliveries(
             document_id=row.document_id,
             kind=row.kind,
             status_code=row.says,
+            subject=row.subject,
         )
         for part in queries
         for row in connection.execute(part)
@@ -266,6 +269,16 @@ def build_delivery_conditions(chosen: DeliveryFilter) -> list[sa.ColumnElement[b
     return conditions
 
 
+def count_unfetched_deliveries(connection: sa.Connection, late: LateThresholds) -> dict[str, int]:
+    """Count by system the overdue deliveries that only their receiving system delays."""
+    states = DeliveryState.ROUTED, DeliveryState.OFFERED, DeliveryState.FETCHED
+    chosen = DeliveryFilter(states=states, overdue=late)
+    query = sa.select(DELIVERY.c.system_id, sa.func.count()).group_by(DELIVERY.c.system_id)
+    conditions = build_delivery_conditions(chosen)
+    conditions += [_build_state_filter(UNFINISHED_STATE_VALUES), ~build_registered_filter()]
+    return {key: count for key, count in connection.execute(query.where(*conditions)) if key}
+
+
 def build_overdue_filter(late: LateThresholds) -> sa.ColumnElement[bool]:
     """Build an SQL condition for deliveries whose deadline has passed, in any state."""
     is_urgent = DELIVERY.c.lane == PriorityLane.EXPRESS.value
@@ -349,6 +362,8 @@ def _build_shared_conditions(chosen: DeliveryFilter) -> list[sa.ColumnElement[bo
         conditions.append(build_membership_filter(DELIVERY.c.office_id, chosen.within))
     if chosen.cause is not None:
         conditions.append(_build_cause_expression() == chosen.cause)
+    if chosen.is_urgent:
+        conditions.append(DELIVERY.c.lane == PriorityLane.EXPRESS.value)
     if chosen.before is not None:
         conditions.append(DELIVERY.c.routed_at < chosen.before)
     if chosen.package_id is not None:

@@ -19,6 +19,7 @@ from axis.errors import AxisError
 from axis.operations.doctor.values import CheckContext, CheckFindings
 from axis.services.attachments.inspection.clamd import ClamdScanner
 from axis.services.attachments.inspection.scanner_samples import build_samples
+from axis.services.deliveries.stuck import compute_late_thresholds
 from axis.services.deliveries.summary import summarize_all_deliveries
 from axis.services.packages.dossier_calls import list_refused_calls
 from axis.services.systems.reachability import SilentSystem, list_silent_systems
@@ -29,6 +30,7 @@ from axis.store.checks import (
     list_failing_systems,
     list_recent_send_times,
 )
+from axis.store.delivery_search import count_unfetched_deliveries
 from axis.store.engine import transaction
 from axis.store.lock import is_role_lock_held
 from axis.store.notifications import select_systems_by_method
@@ -160,27 +162,41 @@ def check_systems(context: CheckContext, findings: CheckFindings) -> None:
         silent = list_silent_systems(connection, context.settings.clock, now=now)
         served = sum(count_system_offices(connection, now).values()) if silent else 0
         by_amqp = sorted(select_systems_by_method(connection, ReceiveMethod.AMQP))
-        known = {*sent, *by_amqp, *(f.system_id for f in failed), *(s.system_id for s in silent)}
+        unfetched = count_unfetched_deliveries(
+            connection, compute_late_thresholds(context.settings, now)
+        )
+        peers = select_systems_by_method(connection, ReceiveMethod.PEER)  # links have own alerts
+        known = {
+            *unfetched,
+            *sent,
+            *by_amqp,
+            *(f.system_id for f in failed),
+            *(s.system_id for s in silent),
+        }
         names = {key: found.name or key for key, found in find_systems(connection, known).items()}
 
+    days = WorkdayCalendar.from_settings(context.settings.workdays)
+    connections = list(_iter_connection_problems(silent, names, served=served, now=now, days=days))
+    reported = {system.system_id for system in silent}
+
     def add(code: str, system_id: str, **facts: Any) -> None:
+        """Add a system's first problem only, because the later ones follow from it."""
+        if system_id in reported:
+            return
+        reported.add(system_id)
         findings.add(
             AxisError(code, system=system_id, name=names.get(system_id, system_id), **facts)
         )
 
-    for system in failed:
-        add(
-            "doctor.system-failing",
-            system.system_id,
-            way=system.way,
-            failures=system.failures,
-            reason=system.reason,
-        )
     for system_id in _find_missing_accounts(context, by_amqp):
         add("doctor.system-without-account", system_id)
+    for system in failed:
+        facts = {"way": system.way, "failures": system.failures, "reason": system.reason}
+        add("doctor.system-failing", system.system_id, **facts)
+    for system_id in sorted(unfetched.keys() - peers):
+        add("doctor.system-not-fetching", system_id, count=unfetched[system_id])
     findings.note(systems=len(sent), silent_offices=sum(system.offices for system in silent))
-    days = WorkdayCalendar.from_settings(context.settings.workdays)
-    for problem in _iter_connection_problems(silent, names, served=served, now=now, days=days):
+    for problem in connections:
         findings.add(problem)
     for system_id, timestamps in sent.items():
         silence = find_unusual_silence(
@@ -212,23 +228,28 @@ def _iter_connection_problems(
         return
     offices = sum(system.offices for system in silent)
     listed = ", ".join(names[system.system_id] for system in silent[:_MAX_NAMED])
+    hours = [
+        compute_working_time(system.since, now, days) // timedelta(hours=1) for system in silent
+    ]
+    has_own_alert = len(silent) == 1 and bool(silent[0].urgent or hours[0])
+    is_general = 2 * offices > served and not has_own_alert
     yield AxisError(
-        "doctor.most-disconnected" if 2 * offices > served else "doctor.systems-disconnected",
+        "doctor.most-disconnected" if is_general else "doctor.systems-disconnected",
         count=len(silent),
         offices=offices,
         total=served,
         names=listed + (", …" if len(silent) > _MAX_NAMED else ""),
     )
-    for system in silent:
+    for system, silent_hours in zip(silent, hours, strict=True):
         key, name = system.system_id, names[system.system_id]
         if system.urgent:
             yield AxisError("doctor.urgent-waiting", system=key, name=name, count=system.urgent)
-        if hours := compute_working_time(system.since, now, days) // timedelta(hours=1):
+        elif silent_hours and not is_general:
             yield AxisError(
                 "doctor.system-unreached",
                 system=key,
                 name=name,
-                hours=hours,
+                hours=silent_hours,
                 offices=system.offices,
             )
 

@@ -44,6 +44,19 @@ UNCONNECTED = "000.09.09.H41"
 MONDAY = datetime(2026, 3, 2, 1, tzinfo=UTC)  # 8:00 in Hà Nội
 
 
+def insert_deliveries(axis, at, *deliveries):
+    """Store a package with a delivery for each tuple of system, state and reason."""
+    package = {"id": uuid4(), "system_id": "vpcp", "digest": b"d" * 32, "size_bytes": 1}
+    package |= {"door": "test", "received_at": at, "decided_at": at, "accepted": True}
+    common = {"package_id": package["id"], "office_id": "o", "lane": "normal", "routed_at": at}
+    with transaction(axis.engine) as connection:
+        connection.execute(sa.insert(PACKAGE).values(package))
+        for position, (system_id, state, reason) in enumerate(deliveries):
+            row = {"id": uuid4(), "position": position, "address": "ab"[position], "state": state}
+            row |= {"system_id": system_id, "held_reason": reason, "last_entry": uuid4()}
+            connection.execute(sa.insert(DELIVERY).values(common | row))
+
+
 def test_offices_without_a_connected_system_are_named(axis: Installation) -> None:
     found = answer_of(axis.settings, "offices")
     assert found.verdict is CheckStatus.REMARK
@@ -69,6 +82,17 @@ def test_systems_that_answer_no_connection_check_are_found_in_working_hours(
     assert trouble.code == "doctor.system-unreached"
     assert trouble.facts == {"system": "khac", "name": "khac", "hours": 9, "offices": 3}
     assert answer.facts["silent_offices"] == 3
+
+
+def test_a_system_that_leaves_documents_unfetched_is_reported_once(axis: Installation) -> None:
+    insert_deliveries(axis, now(), ("khac", "routed", None))
+    late = now() + timedelta(days=9)
+    assert codes(axis.settings, "systems") == []
+    found = codes(axis.settings, "systems", now=lambda: late)
+    assert found == ["doctor.system-unreached", "doctor.systems-disconnected"]
+    with transaction(axis.engine) as connection:
+        save_last_requests(connection, {"khac": LastSystemActivity(at=late, door="rest")})
+    assert codes(axis.settings, "systems", now=lambda: late) == ["doctor.system-not-fetching"]
 
 
 def test_disconnected_systems_are_reported_on_a_weekend(axis: Installation) -> None:
@@ -150,50 +174,8 @@ def test_paths_that_the_time_does_not_suffice_for_are_counted(axis: Installation
 
 def test_parked_and_unannounced_deliveries_are_found(axis: Installation) -> None:
     assert codes(axis.settings, "deliveries") == []
-    at, package = now() - timedelta(hours=3), uuid4()
-    with transaction(axis.engine) as connection:
-        connection.execute(
-            sa.insert(PACKAGE).values(
-                id=package,
-                system_id="vpcp",
-                digest=b"d" * 32,
-                size_bytes=1,
-                door="test",
-                received_at=at,
-                decided_at=at,
-                accepted=True,
-            )
-        )
-        common = {
-            "package_id": package,
-            "office_id": "o",
-            "lane": "normal",
-            "routed_at": at,
-            "last_entry": uuid4(),
-        }
-        connection.execute(
-            sa.insert(DELIVERY),
-            [
-                {
-                    **common,
-                    "id": uuid4(),
-                    "position": 0,
-                    "address": "a",
-                    "system_id": "nghean",
-                    "state": "routed",
-                    "held_reason": None,
-                },
-                {
-                    **common,
-                    "id": uuid4(),
-                    "position": 1,
-                    "address": "b",
-                    "system_id": "khac",
-                    "state": "parked",
-                    "held_reason": "not-confirmed",
-                },
-            ],
-        )
+    at = now() - timedelta(hours=3)
+    insert_deliveries(axis, at, ("nghean", "routed", None), ("khac", "parked", "not-confirmed"))
     answer = answer_of(axis.settings, "deliveries")
     assert {trouble.code for trouble in answer.troubles} == {
         "doctor.parked-deliveries",
