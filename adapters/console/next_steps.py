@@ -78,6 +78,9 @@ _STEPS_BY_ERROR_CODE: Final[Mapping[str, _NextStepTemplate]] = {
         "Xem chứng thư số", "View certificates", "/certificates"
     ),
     "doctor.system-failing": _SHOW_SYSTEMS_STEP,
+    "doctor.system-not-fetching": _NextStepTemplate(
+        "Xem các lượt chuyển phát này", "View these deliveries", "/stuck", "system", "system"
+    ),
     "doctor.system-quiet": _SHOW_SYSTEMS_STEP,
     "doctor.system-unreached": _NextStepTemplate(
         "Xem các cơ quan mất kết nối", "View disconnected offices", "/reach", "system", "system"
@@ -110,7 +113,7 @@ _STEPS_BY_ERROR_CODE: Final[Mapping[str, _NextStepTemplate]] = {
 
 #: Error messages for form fields, keyed by the field's name or by its expected format.
 _FIELD_ERROR_MESSAGES: Final[Mapping[str, tuple[str, str]]] = {
-    "YYYY-MM-DD": ("ngày không hợp lệ", "the date is not valid"),
+    "dd/mm/yyyy": ("ngày không hợp lệ (ngày/tháng/năm)", "the date is not valid (day/month/year)"),
     "redirect": (
         (
             "cần nhập mã định danh của cơ quan nhận mới khi chuyển hướng và để trống với các "

@@ -3,8 +3,12 @@
 from __future__ import annotations
 
 from collections.abc import Iterable
+from datetime import datetime, timedelta
 from typing import TYPE_CHECKING, Any, NamedTuple
 
+from adapters.console.admin.actions import build_command
+from adapters.console.admin.approvals import list_visible_requests
+from adapters.console.admin.system_access import list_visible_certificates, list_visible_enrollments
 from adapters.console.connections import load_visible_connections, summarize_connections
 from adapters.console.naming import get_current_directory, make_office_lookup_by_id
 from adapters.console.next_steps import NextStepLink, find_next_step
@@ -19,18 +23,23 @@ from axis.delivery.lanes import PriorityLane
 from axis.delivery.workdays import WorkdayCalendar
 from axis.directory.values import OfficeLevel
 from axis.errors import FaultCategory, Refusal, load_error_catalogue
+from axis.services.accounts.admin_actions import begin_admin_action
 from axis.services.accounts.console_accounts import ConsoleAccountKind
 from axis.services.deliveries.backlog import list_largest_backlogs
 from axis.services.deliveries.stuck import DeliveryFilter
 from axis.services.deliveries.summary import summarize_all_deliveries
 from axis.services.deliveries.totals import DeliveryGrouping
+from axis.services.installation.alarms import acknowledge_alarm, list_alarms
 from axis.services.reports.health import load_axis_health
 from axis.services.reports.statistics.traffic import TrafficTotals, load_traffic_overview
+from axis.services.systems.enrollment.steps import get_display_state
+from axis.trust.roles import requires_approval
 
 if TYPE_CHECKING:
     from axis.store.alarms import AlarmRecord
     from axis.store.statistics import TrafficCount
 
+_EXPIRY_NOTICE = timedelta(days=30)
 _MAX_REFUSALS = 5
 _MAX_LISTED_OFFICES = 8
 
@@ -42,6 +51,7 @@ class AlarmRow(NamedTuple):
     refusal: Refusal
     step: NextStepLink | None
     is_warning: bool
+    acknowledged_by: str | None = None
 
 
 def show_overview(visit: ConsoleRequest) -> ConsoleResponse:
@@ -93,7 +103,7 @@ def _load_national_values(request: ConsoleRequest, backlog: int) -> dict[str, An
     These are not recorded by province, so an account that is limited to a province gets none.
     """
     if request.scope is not None:
-        return {"found": None, "trends": {}, "alarms_by_code": []}
+        return {"found": None, "trends": {}, "alarms_by_code": [], "work": _load_own_work(request)}
     days = WorkdayCalendar.from_settings(request.installation.settings.workdays)
     found = load_traffic_overview(request.installation.engine, now=request.now, days=days)
     by_code: dict[str, list[AlarmRow]] = {}
@@ -111,16 +121,68 @@ def _load_national_values(request: ConsoleRequest, backlog: int) -> dict[str, An
     }
 
 
+def _load_own_work(request: ConsoleRequest) -> dict[str, Any]:
+    """Return a province's expiring certificates, and its waiting enrollments and approvals."""
+    now, name = request.now, make_office_lookup_by_id(get_current_directory(request), request.now)
+    last_days: dict[str, datetime] = {}
+    for certificate in list_visible_certificates(request):
+        for binding in () if certificate.revoked_at else certificate.bindings:
+            if request.scope and binding.office_id in request.scope:
+                end = min(certificate.not_after, binding.valid_to or certificate.not_after)
+                last_days[binding.office_id] = max(end, last_days.get(binding.office_id, end))
+    return {
+        "expiring": sorted(
+            (end, name(key)) for key, end in last_days.items() if abs(end - now) < _EXPIRY_NOTICE
+        ),
+        "enrollments": sum(
+            get_display_state(e, now) == "requested" for e in list_visible_enrollments(request)
+        ),
+        "approvals": sum(
+            each.approved is None
+            or (each.approved and each.who == request.person.name and not each.carried_out_at)
+            for each in list_visible_requests(request)
+        ),
+    }
+
+
+def handle_acknowledgement(request: ConsoleRequest) -> ConsoleResponse:
+    """Acknowledge an alarm, which stops its reminders until its cause is gone."""
+    engine, code, subject = (
+        request.installation.engine,
+        request.text("code"),
+        request.text("subject", most=512),
+    )
+    command = build_command(request, "alert ack", {"code": code, "subject": subject})
+    two_persons = requires_approval(
+        [command.command], request.installation.settings.people.two_persons
+    )
+    begin_admin_action(
+        engine, request.installation.sealer, command, two_persons=two_persons, now=request.now
+    )
+    acknowledge_alarm(engine, code, subject, who=request.person.name, why=None, now=request.now)
+    return redirect(request.link("/"))
+
+
 def _build_alarm_rows(request: ConsoleRequest, records: Iterable[AlarmRecord]) -> list[AlarmRow]:
     """Build the alarm table rows, ordered newest first with warnings at the end.
 
     The time of an alarm's last occurrence is ignored, so that the order is stable while users read.
     """
     catalogue, rows = load_error_catalogue(), []
+    known, _ = list_alarms(request.installation.engine, now=request.now)
+    acknowledged = {(a.code, a.subject): state.acked_by for a, state in known if state}
     for record in records:
         refusal = Refusal(code=record.code, fault=FaultCategory.OUTAGE, facts=record.facts)
         is_warning = record.code in catalogue and catalogue[record.code].verdict == "warning"
-        rows.append(AlarmRow(record, refusal, find_next_step(request, refusal), is_warning))
+        rows.append(
+            AlarmRow(
+                record,
+                refusal,
+                find_next_step(request, refusal),
+                is_warning,
+                acknowledged.get((record.code, record.subject)),
+            )
+        )
     return sorted(
         rows, key=lambda row: (row.is_warning, -row.record.first_at.timestamp(), row.record.subject)
     )

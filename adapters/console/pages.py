@@ -74,6 +74,12 @@ PAGE_ROUTES: Final = (
     PageRoute("/signout", signin.handle_sign_out, _POST_METHODS, is_scoped=True),
     PageRoute("/account", signin.handle_account_page, _GET_METHODS | _POST_METHODS, is_scoped=True),
     PageRoute("/", overview.show_overview, is_scoped=True),
+    PageRoute(
+        "/alerts/ack",
+        overview.handle_acknowledgement,
+        _POST_METHODS,
+        kinds=(ConsoleAccountKind.OPERATOR,),
+    ),
     PageRoute("/wall", overview.show_wall_display, kinds=_STAFF, is_scoped=True),
     PageRoute("/search", search.show_search_page, is_scoped=True),
     PageRoute("/document/{package_id}", document.show_document, is_scoped=True),

@@ -21,6 +21,7 @@ from adapters.console.response import ConsoleResponse
 from adapters.gateway.refusals import get_http_status, redact_refusal
 from axis import VIETNAM_TIMEZONE
 from axis.errors import AxisError, Lang, Refusal
+from axis.formats.days import parse_typed_date
 from axis.formats.sanitizing import redact_url_to_host, strip_control_chars
 from axis.services.accounts.console_accounts import ConsoleAccountKind
 from axis.services.accounts.errors import SessionExpiredError
@@ -38,10 +39,17 @@ MENU_ENTRIES: Final = (
     ("/systems", "Hệ thống", "Systems"),
     ("/certificates", "Chứng thư số", "Certificates"),
     ("/ledger", "Sổ cái", "Ledger"),
-    ("/reports", "Báo cáo", "Reports"),
+    ("/reports", "Thống kê", "Statistics"),
     ("/downloads", "Tải báo cáo", "Downloads"),
     ("/admin", "Quản trị", "Administration"),
 )
+#: The headings of the menu's groups, by the path of each group's first entry.
+_MENU_GROUPS: Final = {
+    "/": ("Theo dõi văn bản", "Documents"),
+    "/offices": ("Mạng lưới", "Network"),
+    "/ledger": ("Kiểm tra và báo cáo", "Audit and reports"),
+    "/admin": ("Thay đổi", "Changes"),
+}
 
 
 def render_page(
@@ -52,11 +60,14 @@ def render_page(
     settings = visit.installation.settings.console
 
     user = visit.signed_in
-    menu = [
-        (path, say(vi, en), _is_current_menu_entry(visit.path, path))
-        for path, vi, en in MENU_ENTRIES
-        if _is_in_menu(visit, path)
-    ]
+    menu: dict[str, list[tuple[str, str, bool]]] = {}
+    group = ""
+    for path, vi, en in MENU_ENTRIES:
+        group = say(*_MENU_GROUPS[path]) if path in _MENU_GROUPS else group
+        if _is_in_menu(visit, path):
+            menu.setdefault(group, []).append(
+                (path, say(vi, en), _is_current_menu_entry(visit.path, path))
+            )
     text = (
         _get_jinja_environment()
         .get_template(template)
@@ -132,6 +143,14 @@ def format_short_datetime(at: datetime | None) -> str:
 def format_time_of_day(at: datetime) -> str:
     """Format the time of day in Vietnam's time zone."""
     return at.astimezone(VIETNAM_TIMEZONE).strftime("%H:%M")
+
+
+def format_typed_date(value: date | str | None) -> str:
+    """Format the value of a date field as dd/mm/yyyy. Other text stays as it was typed."""
+    try:
+        return format_date(parse_typed_date(str(value)))
+    except ValueError:
+        return str(value or "")
 
 
 def format_date(on: date | datetime | None) -> str:
@@ -251,6 +270,7 @@ def create_template_environment(loader: BaseLoader) -> Environment:
         "clock": format_time_of_day,
         "commands": highlight_commands,
         "day": format_date,
+        "typed_day": format_typed_date,
         "dialled": extract_phone_number,
         "number": format_number,
         "rough_span": format_rough_duration,

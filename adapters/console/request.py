@@ -21,6 +21,7 @@ from axis import VIETNAM_TIMEZONE
 from axis.delivery.values import Package
 from axis.directory.scope import ProvinceScope
 from axis.errors import AxisError, Lang
+from axis.formats.days import parse_typed_date
 from axis.services.accounts.access_log import DocumentAccess
 from axis.services.accounts.console_accounts import ConsoleAccountKind
 from axis.services.accounts.errors import SessionExpiredError
@@ -158,15 +159,15 @@ class ConsoleRequest:
         Raises:
             AxisError: ``http.parameter``: it is not a date.
         """
-        text = self.text(name, most=10)
+        text = self.text(name, most=40)
         if not text:
             return None
         try:
-            found = date.fromisoformat(text)
+            found = parse_typed_date(text)
         except ValueError as error:
-            raise AxisError("http.parameter", name=name, reason="YYYY-MM-DD") from error
+            raise AxisError("http.parameter", name=name, reason="dd/mm/yyyy") from error
         if not 1990 <= found.year <= 2200:
-            raise AxisError("http.parameter", name=name, reason="YYYY-MM-DD")
+            raise AxisError("http.parameter", name=name, reason="dd/mm/yyyy")
         return found
 
     def get_day_boundary(self, name: str, *, after: bool = False) -> datetime | None:

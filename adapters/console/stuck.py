@@ -196,13 +196,16 @@ def show_action_preview(visit: ConsoleRequest) -> ConsoleResponse:
     Nothing is changed. A link to this page selects all deliveries that match a filter. The form on
     the list page selects the checked deliveries.
     """
-    action_request = _parse_action_request(visit, is_draft=visit.method != "POST")
+    action_request = _parse_action_request(
+        visit, is_draft=visit.method != "POST" or visit.text("step") == "edit"
+    )
     selection = _select_deliveries(visit)
     authorize_command(
         visit.installation.engine, _build_authorization_request(visit, action_request, selection)
     )
     visit.log_access(delivery_ids=visit.get_uuids("id", most=MAX_SELECTED_DELIVERIES))
-    cause = {**DELIVERY_CAUSES, **WAITING_CAUSES}.get(visit.text("cause"))
+    by_office = _find_successor_ids(visit, selection)
+    target = find_code_holders(visit, action_request.to or "")
     name = make_office_lookup_by_code(get_current_directory(visit), visit.now)
     shown = {match.delivery.package_id for match in selection.deliveries[:_MAX_GROUPS]}
     return render_page(
@@ -214,34 +217,32 @@ def show_action_preview(visit: ConsoleRequest) -> ConsoleResponse:
         contacts=visit.link("/stuck/contacts", **get_filter_fields(visit)),
         count=len(selection.deliveries),
         order=action_request,
-        reason=action_request.why or (cause.get_text(visit.lang) if cause else ""),
+        seen=selection.digest.hex(),
+        is_outdated=bool(visit.text("seen", most=64)),
+        is_successor=all(target & ids for ids in by_office),
         act_word=get_action_description(action_request.act, visit.lang),
         fields=selection.fields,
         to=name(action_request.to) if action_request.to else None,
-        successors=_list_successors(visit, selection)
-        if action_request.act is OperatorAction.REDIRECT
-        else [],
+        successors=_name_offices(visit, set().union(*by_office)),
         gone=selection.asked - len(selection.deliveries),
         most=MAX_DELIVERIES_PER_ACTION if selection.asked >= MAX_DELIVERIES_PER_ACTION else None,
     )
 
 
-def _list_successors(request: ConsoleRequest, selection: DeliverySelection) -> list[OfficeLabel]:
-    """Return the successors of the addressed offices as suggested redirect targets."""
-    directory = get_current_directory(request)
-    records = map(
-        directory.get_record, {match.delivery.office_id for match in selection.deliveries}
-    )
-    found = {
-        fact.successor_id
-        for record in records
-        if record is not None
-        for fact in record.successions
-        if fact.successor_id not in (None, record.office_id)
-    }
-    name = make_office_lookup_by_id(directory, request.now)
+def _find_successor_ids(request: ConsoleRequest, selection: DeliverySelection) -> list[set[str]]:
+    """Return the ids of the successors of each addressed office."""
+    addressed = {match.delivery.office_id for match in selection.deliveries}
+    records = map(get_current_directory(request).get_record, addressed)
+    return [
+        {fact.successor_id for fact in record.successions if fact.successor_id} - addressed
+        for record in filter(None, records)
+    ]
+
+
+def _name_offices(request: ConsoleRequest, office_ids: set[str]) -> list[OfficeLabel]:
+    name = make_office_lookup_by_id(get_current_directory(request), request.now)
     within = get_recipient_limit(request)
-    return sorted(name(key) for key in found if key and (within is None or key in within))
+    return sorted(name(key) for key in office_ids if within is None or key in within)
 
 
 def _list_polling_system_names(
@@ -263,6 +264,8 @@ def handle_operator_action(visit: ConsoleRequest) -> ConsoleResponse:
     """Execute an operator action on the selected deliveries and record it."""
     action_request = _parse_action_request(visit)
     selection = _select_deliveries(visit)
+    if visit.text("seen", most=64) not in ("", selection.digest.hex()):
+        return show_action_preview(visit)
     installation = visit.installation
     admin_command = _build_authorization_request(visit, action_request, selection)
     begin_admin_action(
@@ -292,6 +295,8 @@ def handle_operator_action(visit: ConsoleRequest) -> ConsoleResponse:
         visit,
         "done.html",
         order=action_request,
+        to=action_request.to
+        and make_office_lookup_by_code(get_current_directory(visit), visit.now)(action_request.to),
         done=result,
         refused=refused,
         most=_MAX_SAMPLE_DELIVERIES,
@@ -353,6 +358,11 @@ class DeliverySelection:
     arguments: Mapping[str, object]  #: for the records of the action
     fields: Sequence[tuple[str, str]]  #: the form fields that select them again
 
+    @property
+    def digest(self) -> bytes:
+        """Identifies the deliveries, because a filter selects others as time passes."""
+        return sha256(b"".join(sorted(key.bytes for key in self.ids))).digest()
+
 
 def _select_deliveries(request: ConsoleRequest) -> DeliverySelection:
     """Return the deliveries that the user selected, or else all that match the filter.
@@ -406,8 +416,7 @@ def _build_authorization_request(
         command=command,
         arguments=arguments,
         why=order.why,
-        # A filter selects other deliveries as time passes.
-        effect=sha256(b"".join(sorted(key.bytes for key in selection.ids))).digest(),
+        effect=selection.digest,
         is_console=True,
     )
 

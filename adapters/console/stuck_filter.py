@@ -59,6 +59,7 @@ def parse_delivery_filter(request: ConsoleRequest) -> DeliveryFilter:
         package_id=parse_uuid_parameter("package", package) if package else None,
         before=request.now - timedelta(hours=AGE_FILTER_HOURS[age]) if age else None,
         overdue=late if request.get_choice("overdue", ("yes",)) else None,
+        is_urgent=bool(request.get_choice("urgent", ("yes",))),
         within=get_recipient_limit(request),
     )
     if chosen.to_facts() and request.get_choice("need", ("yes",)):

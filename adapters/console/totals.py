@@ -90,7 +90,7 @@ def get_filter_fields(visit: ConsoleRequest) -> dict[str, str]:
 #: The query fields of the stuck page that restrict which deliveries it lists.
 _FILTER_FIELDS = (
     *("document", "office", "receiver", "province", "system"),
-    *("state", "cause", "older", "overdue", "package", "need"),
+    *("state", "cause", "older", "overdue", "package", "need", "urgent"),
 )
 
 #: For each grouping, the query field that restricts the page to one group.

@@ -43,4 +43,4 @@ def check_page(page: Page, name: str) -> None:
     found += Axe().run(page, options={"runOnly": ["color-contrast"]}).response["violations"]
     page.emulate_media(color_scheme="light")
     violations = [(item["id"], [node["target"] for node in item["nodes"]][:5]) for item in found]
-    assert violations == [], name
+    assert violations == [], (name, violations)

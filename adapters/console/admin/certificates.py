@@ -75,7 +75,10 @@ def describe_certificate(
     say = request.say
     validity = f"{format_date(certificate.not_before)} – {format_date(certificate.not_after)}"
     return [
-        (say("Chủ thể", "Subject"), certificate.subject),
+        (
+            say("Chủ thể", "Subject"),
+            certificate.subject.replace("2.5.4.97=", say("Mã tổ chức=", "Organisation id=")),
+        ),
         (say("Tổ chức cấp", "Issuer"), get_common_name(certificate.issuer)),
         (say("Thời hạn hiệu lực", "Validity"), validity),
         (say("Số sê-ri", "Serial number"), certificate.serial),

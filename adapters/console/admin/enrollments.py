@@ -113,9 +113,9 @@ def _prepare_new(request: ConsoleRequest, given: FormInput) -> ActionPlan:
         systems = plan_commune_systems(directory, code, now)
     for each, each_system in systems.items():
         require_own_office(request, each)
-        _require_usable_system(request, each_system)
+        require_usable_system(request, each_system)
         checks.check_enrollment_offer(directory, each, each_system, now)
-    url, ca = _read_url(request, given), given.files.get("ca")
+    url, ca = read_axis_url(request, given), given.files.get("ca")
     authorities = parse_certificates(ca.content, source=ca.name) if ca else []
     bundle = prepare_enrollment_bundle(engine, settings, office=code, url=url, ca=authorities)
 
@@ -123,17 +123,16 @@ def _prepare_new(request: ConsoleRequest, given: FormInput) -> ActionPlan:
         by = request.person.name
         offered = steps.offer_enrollments(engine, systems, by=by, now=now, days=days)
         codes = {each: token.text for each, token in offered.items()}
-        name = say("TỆP", "FILE") if is_many else f"{office.code}.toml"
         return ActionResult(
             message=say(
-                f"Đã tạo gói đăng ký kết nối. Cơ quan cần chạy lệnh “axis agent enroll {name}”, "
-                "sau đó bạn phê duyệt yêu cầu của cơ quan.",
-                f"The enrollment bundle was created. The office must run “axis agent enroll "
-                f"{name}”, and you then approve its request.",
+                "Đã tạo gói đăng ký kết nối. Hãy gửi gói cho cơ quan. Cơ quan chọn gói trong Hộp "
+                "thư văn bản rồi gọi điện đọc mã vân tay, và bạn phê duyệt yêu cầu.",
+                "The enrollment bundle was created. Send it to the office, which chooses it in its "
+                "mailbox and calls you with its fingerprint. You then approve its request.",
             ),
             download=UploadedFile(f"{office.code}.zip", bundle.encode_archive(codes))
             if is_many
-            else UploadedFile(name, bundle.encode(codes[code])),
+            else UploadedFile(f"{office.code}.toml", bundle.encode(codes[code])),
             links=[_build_list_link(request)],
         )
 
@@ -157,7 +156,7 @@ def _prepare_new(request: ConsoleRequest, given: FormInput) -> ActionPlan:
     )
 
 
-def _read_url(request: ConsoleRequest, given: FormInput) -> str:
+def read_axis_url(request: ConsoleRequest, given: FormInput) -> str:
     """Return the address that is written into the bundle. The axis never contacts it."""
     url = given["url"] or request.installation.settings.gateway.url
     if not url:
@@ -175,7 +174,7 @@ def _prepare_approve(request: ConsoleRequest, given: FormInput) -> ActionPlan:
     say, engine, now = request.say, request.installation.engine, request.now
     enrollment = _require_enrollment(request, given["enrollment_id"])
     system_id, fingerprint = enrollment.system_id, given["fingerprint"]
-    _require_usable_system(request, system_id)
+    require_usable_system(request, system_id)
 
     def certify(_: EnrollmentRecord) -> Certificate:
         if "certificate" not in given.files:
@@ -204,8 +203,8 @@ def _prepare_approve(request: ConsoleRequest, given: FormInput) -> ActionPlan:
         ]
         return ActionResult(
             message=say(
-                f"Đã phê duyệt. {named} cần chạy lại lệnh đăng ký để hoàn tất.",
-                f"The request was approved. {named} must run its command again to finish.",
+                f"Đã phê duyệt. Hộp thư của {named} sẽ tự hoàn tất việc đăng ký.",
+                f"The request was approved. The mailbox of {named} finishes by itself.",
             ),
             links=[*earlier, build_system_link(request, system_id), _build_list_link(request)],
         )
@@ -268,7 +267,7 @@ def _require_enrollment(request: ConsoleRequest, enrollment_id: str) -> Enrollme
     raise AxisError("console.enrollment-unknown", id=enrollment_id)
 
 
-def _require_usable_system(request: ConsoleRequest, system_id: str) -> None:
+def require_usable_system(request: ConsoleRequest, system_id: str) -> None:
     """Check that an enrollment joins no system that the account does not administer."""
     if system_id in list_managed_systems(request):
         return
@@ -300,9 +299,10 @@ _URL_FIELD: Final = FormField(
     "url",
     ("Địa chỉ của Trục", "Address of the axis"),
     required=False,
+    is_needed=lambda request: not request.installation.settings.gateway.url,
     help=(
-        "Địa chỉ mà cơ quan dùng để kết nối. Để trống nếu dùng địa chỉ công khai đã cấu hình.",
-        "The office connects to this URL. Leave it empty to use the configured public address.",
+        "Địa chỉ mà cơ quan dùng để kết nối. Mặc định là địa chỉ công khai, nếu đã cấu hình.",
+        "The office connects to this URL. The default is the public address, if one is configured.",
     ),
 )
 _CERTIFICATE_FIELD: Final = FormField(
@@ -310,6 +310,10 @@ _CERTIFICATE_FIELD: Final = FormField(
     ("Tệp chứng thư số", "Certificate file"),
     FieldKind.FILE,
     required=False,
+    is_needed=lambda request: any(
+        each.id == request.text("enrollment_id") and each.certificate_der is None
+        for each in list_visible_enrollments(request)
+    ),
     help=(
         "Chỉ cần khi cơ quan gửi yêu cầu cấp chứng thư số (CSR).",
         "This is needed only if the office sent a certificate signing request (CSR).",

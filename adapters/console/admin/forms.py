@@ -5,7 +5,7 @@ from __future__ import annotations
 import hashlib
 import json
 from collections.abc import Callable, Collection, Mapping, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from datetime import date
 from enum import StrEnum
 from typing import Any, Final
@@ -48,6 +48,8 @@ class FormField:
     lookup: str = ""
     is_list: bool = False  #: whether ``lookup`` completes the last of several values
     max_length: int = 200
+    #: returns whether a field that is optional in general must be filled in on this page
+    is_needed: Callable[[ConsoleRequest], bool] | None = field(default=None, kw_only=True)
     accept: str = ""  #: file name extensions that the browser offers, such as ``.csv,.xlsx``
     maximum: int = 1_000_000
     #: returns the part of an uploaded file that the form uses, or raises AxisError; no other part
@@ -162,4 +164,4 @@ class AdminForm:
     @property
     def has_files(self) -> bool:
         """Whether the form uploads a file."""
-        return any(field.kind is FieldKind.FILE for field in self.fields)
+        return any(each.kind is FieldKind.FILE for each in self.fields)

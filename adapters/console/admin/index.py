@@ -7,6 +7,7 @@ from typing import Final
 from adapters.console.admin import (
     accounts,
     certificates,
+    communes,
     credentials,
     enrollments,
     quarantine,
@@ -37,6 +38,7 @@ ADMIN_FORMS: Final[tuple[AdminForm, ...]] = (
     *systems.FORMS,
     *credentials.FORMS,
     *certificates.FORMS,
+    *communes.FORMS,
     *enrollments.FORMS,
     *accounts.FORMS,
     *quarantine.FORMS,

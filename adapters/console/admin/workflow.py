@@ -167,9 +167,33 @@ def _render_form(
         max_megabytes=MAX_UPLOAD_BYTES // 2**20,
         refusal=refusal,
         problems=problems,
+        wrong=refusal and _find_wrong_field(request, fields, problems[0] if problems else refusal),
+        column_name=_name_column,
         find_step=partial(find_next_step, request),
         most=MAX_ROWS_SHOWN,
     )
+
+
+def _find_wrong_field(
+    request: ConsoleRequest, fields: Sequence[FormField], refusal: Refusal
+) -> str:
+    """Return the name of the field whose label, name, value or file an error mentions."""
+    facts = {str(value).casefold() for value in refusal.facts.values() if value}
+    uploads = [field for field in fields if field.name in request.files]
+    for field in fields:
+        texts = request.say(*field.label), field.name, _get_entered_text(request, field).strip()
+        if not facts.isdisjoint(text.casefold() for text in texts):
+            return field.name
+    is_about_file = refusal.place or any(f.name.casefold() in facts for f in request.files.values())
+    return uploads[0].name if uploads and is_about_file else ""
+
+
+def _name_column(number: int | None) -> str:
+    """Return a column's letters, as a spreadsheet shows them."""
+    if not number:
+        return "–"
+    rest, last = divmod(number - 1, 26)
+    return (_name_column(rest) if rest else "") + chr(ord("A") + last)
 
 
 def _render_preview(

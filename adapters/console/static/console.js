@@ -1,6 +1,19 @@
 /* Optional enhancements: the "select all" checkbox and the date slider. Pages work without them. */
 "use strict";
 
+// A browser cuts pasted text at maxlength without a word, so refuse the form instead.
+for (const field of document.querySelectorAll("[maxlength]")) {
+  const limit = field.maxLength;
+  field.removeAttribute("maxlength");
+  field.addEventListener("input", () => {
+    const length = [...field.value].length;
+    const text = document.documentElement.lang === "vi"
+      ? `Ô này nhận tối đa ${limit} ký tự, nhưng đang có ${length} ký tự.`
+      : `This field takes at most ${limit} characters, but has ${length}.`;
+    field.setCustomValidity(length > limit ? text : "");
+  });
+}
+
 for (const all of document.querySelectorAll("input[data-marks]")) {
   const marked = () => [...all.form.elements[all.dataset.marks + ""].length === undefined
     ? [all.form.elements[all.dataset.marks]]

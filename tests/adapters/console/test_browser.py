@@ -157,6 +157,7 @@ def test_two_clicks_help_all_deliveries_with_one_cause(visitor: Visitor) -> None
     assert UNCONNECTED in download.value.path().read_text(encoding="utf-8")
     page = visitor.go("/stuck?state=routed&cause=waits-routed&by=cause")
     page.get_by_role("link", name="thử lại").click()
+    page.get_by_label("Lý do").fill("đã gọi điện")
     page.get_by_role("button", name="Xác nhận").click()
     expect(page.get_by_role("status")).to_contain_text("lượt chuyển phát")
 

@@ -199,7 +199,7 @@ def test_wrong_input_returns_to_its_form(console: AdminConsole) -> None:
         assert page.find("//section[div[@role='alert']]/@id") == [file]
     page = download(client, "audit-export", until="", why='"><b>12/QĐ', province=H14)
     kept = dict(page.find("//section[@id='audit-export']/form")[0].form_values())
-    assert (kept["from"], kept["why"], kept["province"]) == (str(DAY), '"><b>12/QĐ', H14)
+    assert (kept["from"], kept["why"], kept["province"]) == (f"{DAY:%d/%m/%Y}", '"><b>12/QĐ', H14)
 
 
 def test_a_file_over_the_limit_is_refused_with_a_command_that_works(

@@ -376,7 +376,7 @@ def test_a_command_for_two_persons_waits_for_the_second(operator: Caller) -> Non
     try:
         answer = caller.post("/stuck/act", form)
         assert (answer.status_code, _code(answer)) == (422, "admin.approval-needed")
-        assert "axis admin approve" in caller.http.get("/").text
+        assert "Chờ người thứ hai phê duyệt" in caller.http.get("/").text
     finally:
         world.installation.settings = settings
     assert world.deliveries("known")[UNCONNECTED] == held
@@ -484,7 +484,9 @@ def test_an_alarm_leads_to_the_page_that_helps_and_names_people_know(operator: C
         save_alarm(connection, refusal, "khac", at=datetime.now(UTC))
     page = operator.http.get("/").text
     assert "eOffice Cao Bằng (phục vụ 57 cơ quan) không phản hồi" in page
-    assert "<code>axis reach --state silent</code>" in page
+    assert "axis reach" not in page
+    operator.post("/alerts/ack", {"code": refusal.code, "subject": "khac"})
+    assert "đã tiếp nhận xử lý" in (page := operator.http.get("/").text)
     assert 'href="/console/reach?system=khac"' in page
     assert "UBND tỉnh Cao Bằng" in operator.http.get("/reach?system=khac").text
     assert "eOffice Cao Bằng" in operator.http.get("/wall").text

@@ -97,7 +97,7 @@ def test_an_action_on_another_provinces_delivery_changes_nothing(
 def test_only_successors_in_the_province_are_suggested(troubles: Troubles) -> None:
     def suggest(role: str) -> set[str]:
         page = troubles.users[role].get("/stuck/preview", act="redirect", cause="divided")
-        return set(page.find("//datalist/option/@value"))
+        return set(page.find("//*[@id='successors']/button/@value"))
 
     assert suggest("national") == {SUCCESSOR, FOREIGN_COMMUNE}
     assert suggest("operator") == {SUCCESSOR}
@@ -113,6 +113,25 @@ def test_registrars_and_auditors_cannot_act(troubles: Troubles, role: str) -> No
     for path in ("/stuck/preview", "/stuck/act"):
         assert post(user, path, act="release", id=str(parked.id)).codes == ["signin.forbidden"]
     assert troubles.delivery("parked", H41) == parked
+
+
+def test_a_redirection_names_its_target_before_it_can_be_confirmed(own_troubles: Troubles) -> None:
+    user, fields = own_troubles.users["national"], {"act": "redirect", "cause": "divided"}
+    assert not user.get("/stuck/preview", **fields).find("//*[@name='seen']")
+    for to, paragraphs in ((H14, 2), (SUCCESSOR, 1)):
+        page = user.get("/stuck/preview", to=to, **fields)
+        assert len(page.find("//*[@id='effect']/p")) == paragraphs
+        assert page.find("//*[@id='effect']//bdi/text()") not in ([], [to])
+    outdated = post(user, "/stuck/act", to=SUCCESSOR, seen="0", **fields)
+    assert own_troubles.delivery("divided", DIVIDED).state == "held"
+    post(
+        user,
+        "/stuck/act",
+        to=SUCCESSOR,
+        seen=outdated.find("//*[@name='seen']/@value")[0],
+        **fields,
+    )
+    assert own_troubles.delivery("divided", SUCCESSOR).state == "routed"
 
 
 def test_actions_stay_within_the_province(own_troubles: Troubles) -> None:

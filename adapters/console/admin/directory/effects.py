@@ -161,7 +161,7 @@ class DirectoryComparison:
                 ("Chứng thư số của cơ quan chấm dứt hoạt động", "Certificates of closing offices"),
                 (
                     OFFICE_LABEL,
-                    ("Dấu vân tay", "Fingerprint"),
+                    ("Mã vân tay", "Fingerprint"),
                     ("Được ký đến ngày", "Usable until"),
                 ),
                 certificates,

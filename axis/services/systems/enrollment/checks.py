@@ -54,9 +54,11 @@ def check_enrollment_request(
         raise AxisError(
             "enrollment.state", id=enrollment.id, got=enrollment.state, expected="requested"
         )
-    expected = compute_key_fingerprint(enrollment.spki)
-    if not hmac.compare_digest(expected.encode(), fingerprint.strip().lower().encode()):
-        raise AxisError("enrollment.fingerprint", expected=expected, got=fingerprint)
+    expected = compute_key_fingerprint(enrollment.spki).replace("-", "")
+    if not hmac.compare_digest(
+        expected.encode(), "".join(filter(str.isalnum, fingerprint.lower())).encode()
+    ):
+        raise AxisError("enrollment.fingerprint", got=fingerprint)
     own_certificate = enrollment.certificate_der
     certificate = (
         parse_der_certificate(own_certificate)

@@ -205,7 +205,7 @@ def test_wrong_list_gets_row_and_cause_and_changes_nothing(console):
     text = "Mã;Tên;Cấp;Cấp trên\nH41.5;Xã Năm;xã;H41\nH41.6;Xã Sáu;thôn;H41\nH41.1;Xã Khác;xã;H41\n"
     page = registrar.preview(IMPORT, files=upload("source", text), step="confirm")
     assert page.codes == ["directory.refused", "directory.unknown-value", "directory.differs"]
-    assert [row[:2] for row in read_rows(page)] == [["3", "3"], ["4", "2"]]
+    assert [row[:2] for row in read_rows(page)] == [["3", "C"], ["4", "B"]]
     for content in ("code,name,level\n", "%PDF-1.4\0\0"):
         assert registrar.preview(IMPORT, files=upload("source", content)).status == 422
     assert load(console).version == version

@@ -6,6 +6,7 @@ from adapters.console.admin import certificates, credentials, enrollments, syste
 from axis.directory.values import ReceiveMethod
 from axis.services.certificates.registry import register_certificate
 from axis.services.systems.credentials import list_client_certificates, list_secrets, list_tokens
+from axis.services.systems.dossier_grants import list_dossier_grants
 from axis.services.systems.enrollment.request import compute_key_fingerprint
 from axis.services.systems.registry import add_system
 from axis.services.systems.webhooks.endpoints import set_webhook
@@ -63,8 +64,25 @@ def list_system_attempts(console, system_id, own_office):
         "client-certificate/release": {"digest": digest},
     }
     forms = {form.path for form in (*systems.FORMS, *credentials.FORMS)} - {"/admin/system/add"}
+    forms -= {
+        f"/admin/system/dossiers/{verb}" for verb in ("grant", "revoke")
+    }  # they change offices
     assert {f"/admin/{path}" for path in attempts} == forms
     return [(path, values | {"system_id": system_id}) for path, values in attempts.items()]
+
+
+def test_province_changes_dossier_grants_of_its_own_offices_only(console, national):
+    grant, revoke = "/admin/system/dossiers/grant", "/admin/system/dossiers/revoke"
+    national.carry_out(grant, system_id="khac", office=f"{H14}, {COMMUNE}")
+    nghe_an, values = console.sign_in("tu", province=H41), {"office": H14}
+    attempts = [
+        ("system/dossiers/grant", values | {"system_id": "nghean"}, FORBIDDEN),
+        ("system/dossiers/revoke", values | {"system_id": "khac"}, FORBIDDEN),
+    ]
+    assert_refused(console, nghe_an, attempts)
+    nghe_an.carry_out(revoke, system_id="khac", office=COMMUNE)
+    grants = list_dossier_grants(console.axis.engine, now())
+    assert [(system_id, office.code) for system_id, office in grants] == [("khac", H14)]
 
 
 def test_province_changes_no_foreign_shared_unassigned_or_peer_system(console, national):
