@@ -207,6 +207,8 @@ COMMANDS: Final[Mapping[str, CommandTableEntry]] = {
         "status": "adapters.agent.command:status",
         "list": "adapters.agent.command:list_",
         "doctor": "adapters.agent.command:doctor",
+        "backup": "adapters.agent.command:backup",
+        "restore": "adapters.agent.command:restore",
     },
     "bench": {
         "day": "adapters.tools.bench.commands.day:day",

@@ -1,4 +1,4 @@
-"""The commands ``axis agent enroll|run|open|vxp|status|list|doctor`` of the office agent."""
+"""The ``axis agent`` commands."""
 
 from __future__ import annotations
 
@@ -313,6 +313,77 @@ def status(document: str, code: str, said: str | None, folder: Path, as_json: bo
         print_json_object({"job": job.id, "document": delivery.target, "status_code": code})
     else:
         print_message(f"{code}: {delivery.target}")
+
+
+_password_option = click.option(
+    "--password-file",
+    type=_EXISTING_FILE,
+    help="File with the password of the private keys. Without it, the keys are left out.",
+)
+
+
+@click.command
+@click.argument("file", type=click.Path(dir_okay=False, path_type=Path))
+@_add_folder_option
+@_password_option
+@json_option
+def backup(file: Path, folder: Path, password_file: Path | None, as_json: bool) -> None:
+    """Write the mailbox's registers, drafts and documents to the ZIP file FILE.
+
+    The agent can keep running.
+
+    \b
+    Examples:
+      axis agent backup /media/usb/truc.zip --folder /srv/truc
+      axis agent backup truc.zip --password-file password.txt
+    """
+    from adapters.agent.backup import iter_backup
+    from adapters.agent.context import AgentContext
+    from axis.durable import open_durably
+    from axis.formats.decoding import read_text
+
+    agent, password = (
+        AgentContext(folder),
+        read_text(password_file).strip() if password_file else None,
+    )
+    with open_durably(file, mode=0o600) as output:
+        output.writelines(iter_backup(agent.places, agent.settings, password))
+    if as_json:
+        print_json_object({"file": str(file), "keys": password is not None})
+    else:
+        print_line(str(file))
+
+
+@click.command
+@click.argument("file", type=_EXISTING_FILE)
+@_add_folder_option
+@_password_option
+@json_option
+def restore(file: Path, folder: Path, password_file: Path | None, as_json: bool) -> None:
+    """Restore the backup FILE into a folder that has no documents yet.
+
+    \b
+    Examples:
+      axis agent restore truc.zip --folder /srv/truc
+      axis agent restore truc.zip --folder /srv/truc --password-file password.txt
+    """
+    from adapters.agent.backup import restore_backup
+    from adapters.agent.folders import AgentFolders
+    from adapters.agent.run import lock_agent_folder
+    from axis.formats.decoding import read_text
+
+    password = read_text(password_file).strip() if password_file else None
+    (places := AgentFolders(folder.absolute())).prepare()
+    with lock_agent_folder(places):
+        has_keys = restore_backup(file, places, password)
+    if as_json:
+        print_json_object({"folder": str(places.home), "keys": has_keys})
+    elif has_keys:
+        print_message("the mailbox and its keys are restored; start the agent")
+    else:
+        print_message(
+            "the mailbox is restored without keys; enroll this folder unless it is enrolled"
+        )
 
 
 @click.command("list")

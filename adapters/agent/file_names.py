@@ -65,6 +65,14 @@ def make_safe_file_name(
         number += 1
 
 
+def shorten_in_the_middle(name: str) -> str:
+    """Shorten a long name so that its end, which often tells annexes apart, is kept."""
+    name = normalize_file_name(name)
+    if len(name) <= MAX_NAME_LENGTH and len(name.encode()) <= MAX_NAME_BYTES:
+        return name
+    return f"{name[:55].encode()[:80].decode(errors='ignore')}…{name[-30:]}"
+
+
 def format_local_date(instant: object) -> str:
     """Convert an ISO 8601 timestamp to a date in the Vietnamese time zone.
 

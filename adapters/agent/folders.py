@@ -197,6 +197,19 @@ def is_link(path: Path) -> bool:
     return stat.S_ISLNK(status.st_mode) or getattr(status, "st_reparse_tag", 0) == _JUNCTION_TAG
 
 
+def open_regular_file(path: Path) -> IO[bytes]:
+    """Open a file in a folder that clerks can write to. A link must not expose the key to them.
+
+    Raises:
+        FileNotFoundError: the file is missing, or is reached through a link.
+    """
+    file = path.open("rb")
+    if not os.path.samestat(os.fstat(file.fileno()), path.lstat()) or is_link(path.parent):
+        file.close()
+        raise FileNotFoundError(path)
+    return file
+
+
 def remove_path(path: Path) -> None:
     """Remove a file or folder if it exists."""
     if path.is_dir():

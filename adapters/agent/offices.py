@@ -75,6 +75,11 @@ class OfficeDirectoryCache:
         """Whether the local copy is stale and due for a refresh."""
         return time.monotonic() - self._refreshed_at > self._fresh_s
 
+    def expire(self, max_age_s: float) -> None:
+        """Make the copy stale if it is older than the given age."""
+        if time.monotonic() - self._refreshed_at > max_age_s:
+            self._refreshed_at = float("-inf")
+
     @property
     def is_empty(self) -> bool:
         """Whether the directory has never been downloaded completely."""
@@ -146,9 +151,17 @@ class OfficeDirectoryCache:
 
     def find_office_name(self, code: str) -> str | None:
         """Return the name of the office with the given code, or None."""
+        entry = self.find_entries([code]).get(code)
+        return entry.name if entry else None
+
+    def find_entries(self, codes: Sequence[str]) -> dict[str, Entry]:
+        """Return the offices with the given current codes, preferring open ones."""
+        query = "select value from office where code in (select value from json_each(?))"
+        decoder = msgspec.json.Decoder(prepare_struct_type(Entry))
         with closing(self._connect()) as connection:
-            row = connection.execute("select value from office where code = ?", (code,)).fetchone()
-        return msgspec.json.decode(row[0], type=prepare_struct_type(Entry)).name if row else None
+            rows = connection.execute(query, (msgspec.json.encode(codes).decode(),))
+            entries = [decoder.decode(value) for (value,) in rows]
+        return {entry.code: entry for entry in sorted(entries, key=_is_addressable)}
 
     def _connect(self) -> sqlite3.Connection:
         # Pages of a list are read by different threads, but never by two at once.

@@ -46,6 +46,7 @@ from adapters.agent.reporting import (
 from adapters.agent.retry import compute_retry_time
 from adapters.agent.settings import AgentSettings
 from adapters.agent.spool import AgentSpool, SendJob, SpooledDelivery, SpooledDeliveryState
+from adapters.agent.tracking import find_office_names
 from adapters.agent.unpack import extract_attachments
 from adapters.client import Client, Delivery, Received
 from adapters.client.errors import ProblemError
@@ -306,6 +307,7 @@ class InboxReceiver:
             lang,
             received.instead,
             is_reopened=delivery.is_reopened,
+            names=self._find_names(envelope),
         ) + (self._notes.fetch_section(delivery.id) if files else b"")
         if delivery.target is None:
             name = find_unused_name(
@@ -334,6 +336,11 @@ class InboxReceiver:
         self._spool.put(delivery)
         return delivery
 
+    def _find_names(self, envelope: Envelope) -> dict[str, str]:
+        """Return the directory's names of a package's sender and of its first recipients."""
+        codes = [envelope.sender.organ_id, *envelope.addresses[:3]]
+        return find_office_names(self._client, self._spool, codes)
+
     def _save_status(
         self, delivery: SpooledDelivery, envelope: StatusEnvelope, body: bytes
     ) -> bool:
@@ -356,7 +363,9 @@ class InboxReceiver:
                 write_file_atomically(folder / f"{name}.edxml", body)
                 write_file_atomically(
                     folder / f"{name}.txt",
-                    staff_notes.render_status_note(envelope, self._settings.lang),
+                    staff_notes.render_status_note(
+                        envelope, self._settings.lang, self._find_names(envelope)
+                    ),
                 )
                 return True
         return False

@@ -17,11 +17,12 @@ import msgspec
 
 from axis.directory.codes import get_equivalent_code, list_code_corrections
 from axis.directory.listing import Entry
+from axis.directory.loose_names import ABBREVIATIONS, list_loose_terms, squeeze_name
 from axis.directory.values import GroupEntry, OfficeLevel, OfficeState
 from axis.formats.spelling import fold_diacritics
 
 #: Increase this when the tables or the abbreviations change, so that indexes are rebuilt.
-INDEX_FORMAT: Final = 2
+INDEX_FORMAT: Final = 3
 MAX_QUERY_CHARS: Final = 200  #: the rest of a longer search text is ignored
 
 _SCHEMA_SQL: Final = """
@@ -32,7 +33,7 @@ drop table if exists name_words;
 drop table if exists all_words;
 create table recipient (
     id integer primary key, code text not null, name text not null, parent_name text not null,
-    member_count integer, region text not null, is_open integer not null
+    member_count integer, region text not null, is_open integer not null, letters text not null
 ) strict;
 create table recipient_code (code text primary key, id integer not null) strict, without rowid;
 create table word (text text primary key) strict, without rowid;
@@ -47,34 +48,6 @@ _COLUMNS: Final = "r.code, r.name, r.parent_name, r.member_count"
 _REGION_MARKER: Final = "§"
 #: The region of ministries and groups, which are near to every office.
 _NATIONAL_REGION: Final = _REGION_MARKER
-_ABBREVIATIONS: Final = {
-    "bhxh": "bao hiem xa hoi",
-    "bql": "ban quan ly",
-    "cntt": "cong nghe thong tin",
-    "gddt": "giao duc va dao tao",
-    "gtvt": "giao thong van tai",
-    "hcm": "ho chi minh",
-    "hdnd": "hoi dong nhan dan",
-    "kbnn": "kho bac nha nuoc",
-    "khcn": "khoa hoc va cong nghe",
-    "khdt": "ke hoach va dau tu",
-    "mttq": "mat tran to quoc",
-    "nhnn": "ngan hang nha nuoc",
-    "nnmt": "nong nghiep va moi truong",
-    "ptnt": "phat trien nong thon",
-    "pvhcc": "phuc vu hanh chinh cong",
-    "tand": "toa an nhan dan",
-    "thcs": "trung hoc co so",
-    "thpt": "trung hoc pho thong",
-    "tnmt": "tai nguyen va moi truong",
-    "tp": "thanh pho",
-    "tphcm": "thanh pho ho chi minh",
-    "ubnd": "uy ban nhan dan",
-    "vhttdl": "van hoa the thao va du lich",
-    "vksnd": "vien kiem sat nhan dan",
-    "vp": "van phong",
-    "vpcp": "van phong chinh phu",
-}
 
 
 @dataclass(frozen=True, slots=True)
@@ -116,9 +89,18 @@ def rebuild_index(
     for statement in _SCHEMA_SQL.split(";"):  # executescript would commit the transaction
         connection.execute(statement)
     connection.executemany(
-        "insert into recipient values (?, ?, ?, ?, ?, ?, ?)",
+        "insert into recipient values (?, ?, ?, ?, ?, ?, ?, ?)",
         (
-            (key, r.code, r.name, "".join(r.parents[:1]), r.member_count, r.region, r.is_open)
+            (
+                key,
+                r.code,
+                r.name,
+                "".join(r.parents[:1]),
+                r.member_count,
+                r.region,
+                r.is_open,
+                " ".join(map(_squeeze_name, (r.name, *r.parents))),
+            )
             for key, r in enumerate(recipients)
         ),
     )
@@ -148,7 +130,18 @@ def search_index(
     """Return the open offices and the groups that match a search text, best match first."""
     text = text[:MAX_QUERY_CHARS].encode(errors="replace").decode().strip()
     found: dict[RecipientChoice, None] = {}
-    for source, parameters in _iter_searches(connection, text, near):
+
+    def iter_searches() -> Iterator[tuple[str, tuple[str, ...]]]:
+        yield from _iter_searches(connection, text, near)
+        if terms := list_loose_terms(text, has_matches=bool(found)):
+            where = "recipient r where is_open" + " and instr(letters, ?)" * len(terms)
+            order = "order by region not in (?, ?), id"
+            yield (
+                f"{where} {order}",
+                (*terms, _find_region(connection, near) or "", _NATIONAL_REGION),
+            )
+
+    for source, parameters in iter_searches():
         if len(found) >= limit:
             break
         rows = connection.execute(f"select {_COLUMNS} from {source} limit ?", (*parameters, limit))  # noqa: S608
@@ -265,11 +258,12 @@ def _assign_codes(recipients: Sequence[_IndexedRecipient]) -> dict[str, int]:
 def _build_words(name: str) -> str:
     """Return a name's folded words in full, followed by the abbreviations that apply to it."""
     full = f" {_expand_abbreviations(' '.join(map(_fold_word, name.split())).split())} "
-    return full + " ".join(short for short, long in _ABBREVIATIONS.items() if long in full)
+    return full + " ".join(short for short, long in ABBREVIATIONS.items() if long in full)
 
 
+_squeeze_name = lru_cache(maxsize=8192)(squeeze_name)
 _fold_word = lru_cache(maxsize=8192)(fold_diacritics)
 
 
 def _expand_abbreviations(words: Iterable[str]) -> str:
-    return " ".join(_ABBREVIATIONS.get(word, word) for word in words)
+    return " ".join(ABBREVIATIONS.get(word, word) for word in words)

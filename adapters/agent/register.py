@@ -7,6 +7,7 @@ own data: whether it has been read, and its incoming number.
 
 from __future__ import annotations
 
+import math
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
 from datetime import UTC, datetime
@@ -18,7 +19,7 @@ from msgspec.structs import replace
 from adapters.agent.spool import AgentSpool, SendJob, decode_record
 from adapters.agent.summary import DocumentSummary
 from axis import VIETNAM_TIMEZONE
-from axis.envelope.values import StatusCode, StatusEnvelope
+from axis.envelope.values import PRIORITY_NAMES, StatusCode, StatusEnvelope
 from axis.errors import AxisError
 from axis.formats.spelling import fold_diacritics
 from axis.structs import prepare_struct_type
@@ -38,6 +39,24 @@ _MAX_SEARCH_TEXT: Final = 1200
 _MAX_SEARCH_WORDS: Final = 12
 
 
+#: The conditions of the work lists. The parameter is today's date.
+WORK_LISTS: Final = {
+    "unregistered": "is_untouched and ? is not null",
+    "urgent": "is_urgent and ? is not null",
+    "due": "due_on >= ?",
+    "overdue": "due_on < ?",
+}
+
+
+class Correction(msgspec.Struct, frozen=True, array_like=True):
+    """A change that the clerk made to a value in the register."""
+
+    at: datetime
+    field: str
+    old: str
+    new: str
+
+
 class RegisterEntry(msgspec.Struct, frozen=True, kw_only=True, omit_defaults=True):
     """A line of the incoming or outgoing register."""
 
@@ -55,6 +74,19 @@ class RegisterEntry(msgspec.Struct, frozen=True, kw_only=True, omit_defaults=Tru
     stands_alone: bool = False  #: it is an update that has brought this office the document
     next_arrival: str = ""  #: the entry that took its place when the axis reopened the delivery
     folder: str | None = None  #: the name of its folder in ``inbox``, if it has a next arrival
+    remark: str = ""  #: the clerk's own note, which is printed but never sent
+    paper_state: str = ""  #: only for a document on paper: ``03``, ``06`` or ``cancelled``
+    corrections: tuple[Correction, ...] = ()
+
+    @property
+    def is_paper(self) -> bool:
+        """Whether the document arrived or left on paper, and so has no delivery or send job."""
+        return bool(self.paper_state)
+
+    @property
+    def year(self) -> int:
+        """The year in whose numbering it counts."""
+        return self.at.astimezone(VIETNAM_TIMEZONE).year
 
     @property
     def delivery_id(self) -> str:
@@ -150,19 +182,66 @@ class DocumentRegister:
         return list(self._select(where, entry_id))
 
     def list_page(
-        self, direction: Direction, *, text: str = "", offset: int = 0, limit: int
+        self,
+        direction: Direction,
+        *,
+        text: str = "",
+        offset: int = 0,
+        limit: int,
+        period: tuple[float, float] = (-math.inf, math.inf),
+        work: str = "",
     ) -> RegisterPage:
-        """Return the entries that contain all words of a text, ignoring case and diacritics."""
+        """Return the entries that contain all words of a text, ignoring case and diacritics.
+
+        Only entries between the timestamps of ``period`` count, and those of a work list if
+        ``work`` names one.
+        """
         words = fold_diacritics(text).split()[:_MAX_SEARCH_WORDS]
-        matches = "from register where direction = ?" + " and instr(search, ?)" * len(words)
-        values = (direction, *(f" {word}" for word in words))
-        page = f"select rowid {matches} order by rank, at desc limit ? offset ?"
-        where = f"where rowid in ({page}) order by rank, at desc"
+        key, table = ("id", "register_work") if work else ("rowid", "register")
+        matches = f"from {table} where direction = ? and +at >= ? and +at < ?"
+        matches += " and instr(search, ?)" * len(words)
+        values: list[object] = [direction, *period, *(f" {word}" for word in words)]
+        if work:
+            matches += f" and {WORK_LISTS[work]}"
+            values.append(str(datetime.now(VIETNAM_TIMEZONE).date()))
+        page = f"select {key} {matches} order by rank, at desc limit ? offset ?"
+        where = f"where {key} in ({page}) order by rank, at desc"
         entries = list(self._select(where, *values, limit, offset))
         if offset == 0 and len(entries) < limit:
             return RegisterPage(entries=entries, total=len(entries))
         total = self._execute(f"select count(*) {matches}", values).fetchone()[0]
         return RegisterPage(entries=entries, total=total)
+
+    def list_urgent(self, *, limit: int) -> list[RegisterEntry]:
+        """Return the newest urgent documents that nobody has registered or answered yet."""
+        where = (
+            "where direction = 'in' and rank in (?, ?) and exists (select 1 from register_work w "
+            "where w.id = register.id and is_untouched) order by rank, at desc limit ?"
+        )
+        return list(self._select(where, RANK_ALARM, RANK_URGENT, limit))
+
+    def list_years(self, direction: Direction) -> range:
+        """Return the years from this one back to that of the first entry."""
+        query, now = (
+            "select min(at) from register where direction = ?",
+            datetime.now(VIETNAM_TIMEZONE),
+        )
+        first = self._execute(query, (direction,)).fetchone()[0]
+        return range(
+            now.year,
+            (datetime.fromtimestamp(first, VIETNAM_TIMEZONE) if first else now).year - 1,
+            -1,
+        )
+
+    def suggest_outgoing_number(self) -> int:
+        """Return the number after the highest among this year's latest outgoing documents."""
+        query = (
+            "select max(cast(sign as integer)) from (select sign, year "
+            "from register where direction = 'out' order by at desc limit 10) where year = ?"
+        )
+        return (
+            int(self._execute(query, (datetime.now(VIETNAM_TIMEZONE).year,)).fetchone()[0] or 0) + 1
+        )
 
     def list_alarms(self, direction: Direction, *, limit: int) -> list[RegisterEntry]:
         """Return the newest entries that need attention at once."""
@@ -192,7 +271,7 @@ class DocumentRegister:
     def get_next_number(self, entry: RegisterEntry) -> int:
         """Return the next incoming number of the year in which a document arrived."""
         query = "select max(number) from register where year = ? and number is not null"
-        return int(self._execute(query, (_get_year(entry),)).fetchone()[0] or 0) + 1
+        return int(self._execute(query, (entry.year,)).fetchone()[0] or 0) + 1
 
     def assign_number(self, entry_id: str, *, number: int | None = None, handler: str = "") -> None:
         """Give an incoming document the stated or the next number, unless it has one.
@@ -204,11 +283,36 @@ class DocumentRegister:
             entry = self.find(entry_id)
             if entry is None or entry.number is not None or not entry.is_document:
                 return
-            free = self.get_next_number(entry)
-            if next(self._select("where year = ? and number = ?", _get_year(entry), number), None):
-                raise AxisError("agent.number-taken", got=number, expected=free)
+            self.check_number_is_free(entry, number := number or self.get_next_number(entry))
             now = datetime.now(UTC)
-            self._save(replace(entry, number=number or free, handler=handler, registered_at=now))
+            self._save(replace(entry, number=number, handler=handler, registered_at=now))
+
+    def check_number_is_free(self, entry: RegisterEntry, number: int | None) -> None:
+        """Raise ``agent.number-taken`` if another document of the entry's year has the number."""
+        where = "where year = ? and number = ? and id <> ?"
+        if next(self._select(where, entry.year, number, entry.id), None):
+            raise AxisError("agent.number-taken", got=number, expected=self.get_next_number(entry))
+
+    def has_numbers(self) -> bool:
+        """Return whether any document of any year has an incoming number."""
+        query = "select 1 from register indexed by register_number where number is not null"
+        return self._execute(query).fetchone() is not None
+
+    def correct(self, entry: RegisterEntry) -> None:
+        """Save the clerk's changes to an entry, and add each of them to its history.
+
+        Raises:
+            AxisError: ``agent.number-taken``: another document has its number.
+        """
+        with self._spool.transaction():
+            self.check_number_is_free(entry, entry.number)
+            old, now = _describe_values(self.find(entry.id) or entry), datetime.now(UTC)
+            made = (
+                Correction(now, k, old[k], v)
+                for k, v in _describe_values(entry).items()
+                if v != old[k]
+            )
+            self._save(replace(entry, corrections=(*entry.corrections, *made)))
 
     def mark_read(self, entry_id: str) -> None:
         """Record that a clerk has seen an incoming document."""
@@ -341,7 +445,11 @@ class DocumentRegister:
         is_urgent = entry.summary.priority > 0
         if not entry.is_read:
             return RANK_ALARM if is_urgent else RANK_UNREAD
-        is_open = is_urgent and not entry.next_arrival and not self.list_statuses(entry.id)
+        is_open = (
+            is_urgent
+            and not (entry.next_arrival or entry.is_paper)
+            and not self.list_statuses(entry.id)
+        )
         return RANK_URGENT if is_open else RANK_NORMAL
 
     def _save(self, entry: RegisterEntry) -> None:
@@ -355,7 +463,7 @@ class DocumentRegister:
                 entry.direction,
                 self._compute_rank(entry),
                 entry.at.timestamp(),
-                _get_year(entry),
+                entry.year,
                 entry.number,
                 names[0] if names else entry.summary.document_id,
                 entry.summary.sign,
@@ -370,13 +478,31 @@ class DocumentRegister:
         return (decode_record(row[0], RegisterEntry) for row in rows)
 
 
-def _get_year(entry: RegisterEntry) -> int:
-    return entry.at.astimezone(VIETNAM_TIMEZONE).year
+def _describe_values(entry: RegisterEntry) -> dict[str, str]:
+    """Return the values that a clerk can correct, as text."""
+    summary = entry.summary
+    values = msgspec.structs.asdict(summary) | {
+        "offices": "; ".join(
+            each.name for each in (summary.sender, *summary.recipients) if each.name
+        ),
+        "booked_on": entry.at.astimezone(VIETNAM_TIMEZONE).date(),
+        **{name: getattr(entry, name) for name in ("number", "handler", "remark", "paper_state")},
+    }
+    del values["sender"], values["recipients"]
+    return {name: str(value or "") for name, value in values.items()}
 
 
 def _build_search_text(entry: RegisterEntry) -> str:
     summary = entry.summary
     offices = (summary.sender,) if entry.direction == "in" else summary.recipients[:20]
     texts = [str(entry.number or ""), summary.sign, summary.type_name, summary.signer]
-    texts += [entry.handler, summary.subject, *(f"{each.name} {each.code}" for each in offices)]
+    texts += [
+        names[1] for level, names in enumerate(PRIORITY_NAMES) if 0 < level == summary.priority
+    ]
+    texts += [
+        entry.handler,
+        entry.remark,
+        summary.subject,
+        *(f"{each.name} {each.code}" for each in offices),
+    ]
     return " " + fold_diacritics(" ".join(texts)[:_MAX_SEARCH_TEXT])

@@ -83,6 +83,13 @@ class OfficeAgent(AgentContext):
             if revocation_list.refusal is not None:
                 log.warning("could not download a CRL", extra={"url": revocation_list.url})
 
+    def refresh_directory(self) -> None:
+        """Refresh the copy of the directory if it is stale and the axis answers."""
+        with _log_errors("refreshing the directory"), self.open_spool() as spool:
+            if self.directory.is_stale:
+                with self.create_client(spool, patience_s=2.0) as client:
+                    self.directory.refresh(client)
+
     def renew_credentials(self) -> None:
         """Renew the token and the certificate if they expire soon."""
         self._renewal_awaits_pin = self.needs_pin
@@ -195,13 +202,15 @@ class OfficeAgent(AgentContext):
 
     def _run_index_loop(self, stop: threading.Event) -> None:
         """Keep the data current that only the web mailbox needs."""
+        from adapters.agent.web.work_lists import include_earlier_entries, refresh_work_lists
+
         while not stop.is_set():
-            with _log_errors("refreshing the directory"), self.open_spool() as spool:
-                if self.directory.is_stale:
-                    with self.create_client(spool, patience_s=2.0) as client:
-                        self.directory.refresh(client)
+            self.refresh_directory()
             with _log_errors("filling the registers"), self.open_spool() as spool:
                 backfill_registers(spool, self.places, stop)
+                include_earlier_entries(spool)
+                while refresh_work_lists(spool) and not stop.wait(0.05):
+                    pass  # the pause lets other threads write
             stop.wait(self.settings.track_s)
 
     def _run_settle_loop(self, stop: threading.Event) -> None:

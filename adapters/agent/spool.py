@@ -60,6 +60,16 @@ create table if not exists register_status (
     id text primary key, entry_id text not null, value blob not null
 ) strict;
 create index if not exists register_status_entry on register_status (entry_id);
+create index if not exists register_time on register (direction, at);
+create table if not exists register_stale (id text primary key) strict;
+create trigger if not exists register_saved after insert on register when new.direction = 'in' begin
+    insert or ignore into register_stale
+    select new.id union select target_id from register_link where entry_id = new.id;
+end;
+create table if not exists register_work (
+    id text primary key, direction text not null, rank integer not null, at real not null,
+    is_untouched integer not null, is_urgent integer not null, due_on text, search text not null
+) strict;
 """
 
 

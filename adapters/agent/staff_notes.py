@@ -233,12 +233,15 @@ def render_received_note(
     instead: ProvenRedirection | None = None,
     *,
     is_reopened: bool = False,
+    names: Mapping[str, str] | None = None,
 ) -> bytes:
     """Render the text that describes a received document to staff.
 
-    ``instead`` is given if the document was addressed to another office.
+    ``instead`` is given if the document was addressed to another office. ``names`` are the
+    directory's, because a package can state any name.
     """
-    lines: list[tuple[str, str | None]] = [("from", _format_sender(envelope))]
+    names = names or {}
+    lines: list[tuple[str, str | None]] = [("from", _format_sender(envelope, names))]
     end = None
     if isinstance(envelope, DocumentEnvelope):
         date, due = envelope.promulgation_info.promulgation_date, envelope.due_date
@@ -248,7 +251,7 @@ def render_received_note(
             ("subject", envelope.subject),
             ("due", due.raw if due and envelope.due_on else None),
             ("priority", _format_priority(envelope.priority, lang)),
-            ("to", ", ".join(f"{r.organ_name or r.organ_id}" for r in envelope.recipients)),
+            ("to", ", ".join(names.get(r.organ_id) or r.organ_id for r in envelope.recipients)),
             *(("files", name) for name in files),
         ]
         if envelope.business and envelope.business.doc_type is not BusinessType.NEW:
@@ -360,11 +363,13 @@ def render_reported_note(code: str, number: int | None, lang: Lang) -> bytes:
     return f"\ufeff{format_status_code(code, lang)}{line}".encode()
 
 
-def render_status_note(envelope: StatusEnvelope, lang: Lang) -> bytes:
+def render_status_note(
+    envelope: StatusEnvelope, lang: Lang, names: Mapping[str, str] | None = None
+) -> bytes:
     """Render the text that describes a recipient's status report to staff."""
     lines = [
         ("status", format_status_code(envelope.status_code, lang)),
-        ("from", _format_sender(envelope)),
+        ("from", _format_sender(envelope, names or {})),
         ("at", envelope.timestamp.raw),
         ("said", envelope.description),
     ]
@@ -397,8 +402,8 @@ def _format_recipient(recipient: RecipientStatus, names: Mapping[str, str], lang
     return f"{_format_office(recipient.address, names.get(recipient.address))}: {state}"
 
 
-def _format_sender(envelope: Envelope) -> str:
-    return _format_office(envelope.sender.organ_id, envelope.sender.organ_name)
+def _format_sender(envelope: Envelope, names: Mapping[str, str]) -> str:
+    return _format_office(envelope.sender.organ_id, names.get(envelope.sender.organ_id))
 
 
 def _format_office(code: str, name: str | None) -> str:

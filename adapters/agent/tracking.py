@@ -33,7 +33,7 @@ from adapters.agent.settings import AgentSettings
 from adapters.agent.spool import AgentSpool, SendJob, SpooledDelivery, StaffNote
 from adapters.client import Client
 from adapters.client.errors import ProblemError
-from adapters.client.values import Submission
+from adapters.client.values import RecipientStatus, Submission
 from axis.delivery.states import FINAL_STATES, DeliveryState
 from axis.envelope.values import StatusCode
 from axis.errors import AxisError
@@ -75,6 +75,26 @@ def fetch_office_names(
                 if name != spool.find_office_name(code):
                     spool.save_office_name(code, name)
     return names
+
+
+def find_office_names(client: Client, spool: AgentSpool, codes: Sequence[str]) -> dict[str, str]:
+    """Return the cached names of offices, and fetch the missing ones."""
+    known = {code: spool.find_office_name(code) for code in codes[:_MAX_NAMED_RECIPIENTS]}
+    fetched = fetch_office_names(client, spool, [c for c, name in known.items() if name is None])
+    return {code: name or fetched.get(code, "") for code, name in known.items()}
+
+
+def _list_needing_delivery(sent: Submission) -> list[RecipientStatus]:
+    """Return the recipients, except those for which a change has taken effect without them."""
+    settled = {
+        code
+        for recipient in (sent.document["recipients"] if sent.document else ())
+        for request in recipient["requests"]
+        if (request["package_id"], request["kind"], request["outcome"])
+        == (str(sent.package_id), "recall", "stopped")
+        for code in recipient["addresses"]
+    }
+    return [each for each in sent.recipients if each.address not in settled]
 
 
 def list_recipient_states(sent: Submission) -> tuple[dict[str, Any], ...]:
@@ -207,9 +227,11 @@ class DeliveryTracker:
     def _write_notes(self, job: SendJob, sent: Submission) -> SendJob:
         """Write a package's delivery states to files for staff and return the updated job."""
         lang = self._settings.lang
-        failed = [each for each in sent.recipients if each.state in _FAILED_STATES]
-        blocked = [each for each in sent.recipients if each.state in _BLOCKED_STATES]
-        names = self._find_names([each.address for each in (*failed, *blocked, *sent.recipients)])
+        recipients = _list_needing_delivery(sent)
+        failed = [each for each in recipients if each.state in _FAILED_STATES]
+        blocked = [each for each in recipients if each.state in _BLOCKED_STATES]
+        codes = [each.address for each in (*failed, *blocked, *sent.recipients)]
+        names = find_office_names(self._client, self._spool, codes)
         note = None
         if failed or blocked:
             error = AxisError(
@@ -229,12 +251,6 @@ class DeliveryTracker:
                 staff_notes.render_accepted_note(job, sent, names, lang, problem=note),
             )
         return replace(job, told=note, shown_states=sent.recipient_states)
-
-    def _find_names(self, codes: Sequence[str]) -> Mapping[str, str]:
-        known = {code: self._spool.find_office_name(code) for code in codes[:_MAX_NAMED_RECIPIENTS]}
-        missing = [code for code, name in known.items() if name is None]
-        fetched = fetch_office_names(self._client, self._spool, missing)
-        return {code: name or fetched.get(code, "") for code, name in known.items()}
 
     def _write_notice(self, job: SendJob, told: StaffNote) -> SendJob:
         if job.notice is None:

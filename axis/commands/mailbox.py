@@ -21,6 +21,7 @@ from axis.commands.support.output import (
 from axis.commands.support.renamed_options import RenamedOption
 from axis.commands.support.selection import DELIVERY_ID_TYPE, validate_system_option
 from axis.commands.support.session import CommandSession
+from axis.durable import open_durably
 
 if TYPE_CHECKING:
     from axis.ledger.entry import EntrySealer
@@ -280,10 +281,8 @@ def _download_attachments(
         )
         folder.mkdir(parents=True, exist_ok=True)
         target = folder / make_safe_filename(attachment.name, number)
-        partial = target.with_name(f"{target.name}.part")
-        with partial.open("wb") as opened:
+        with open_durably(target) as opened:
             opened.writelines(chunks)
-        partial.replace(target)
         downloaded.append(
             {
                 "content_id": attachment.content_id,

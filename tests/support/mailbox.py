@@ -6,16 +6,22 @@ import threading
 import time
 from collections.abc import Iterator
 from contextlib import contextmanager, suppress
+from datetime import UTC, datetime
 from pathlib import Path
 from uuid import uuid4
 
 import httpx
+from cryptography.hazmat.primitives.serialization import Encoding
 from lxml import html
 
 from adapters.agent.folders import AgentFolders
 from adapters.agent.run import OfficeAgent
+from adapters.agent.web.routes import build_mailbox_routes
+from adapters.agent.web.server import serve_mailbox
 from adapters.agent.web.sessions import create_signin_link
 from axis.errors import AxisError
+from axis.trust.keys import write_key
+from axis.trust.pki import KeyKind, init_authority, issue_certificate
 
 #: Settings with which an agent reacts and stops quickly.
 QUICK = {"poll_s": 0.5, "look_s": 0.1, "track_s": 0.3}
@@ -130,3 +136,21 @@ def sign_in(home: Path) -> Iterator[Clerk]:
 def open_mailbox(home: Path, kind: type[OfficeAgent] = OfficeAgent) -> Iterator[Clerk]:
     with run_agent(kind(home)), sign_in(home) as clerk:
         yield clerk
+
+
+@contextmanager
+def serve_offline(home: Path) -> Iterator[OfficeAgent]:
+    """Serve the mailbox of an agent whose workers do not run, so that it needs no axis."""
+    if not (home / "agent.toml").exists():
+        now = datetime.now(UTC)
+        init_authority(home / "trust", name="Test", now=now)
+        key, certificate = issue_certificate(
+            home / "trust", name="H41", code="H41", now=now, kind=KeyKind.P256
+        )
+        (home / "keys").mkdir()
+        write_key(home / "keys/office.key", key)
+        (home / "keys/office.pem").write_bytes(certificate.x509.public_bytes(Encoding.PEM))
+        (home / "agent.toml").write_text('url = "https://axis.invalid"\noffice = "H41"\n')
+    agent = OfficeAgent(home)
+    with serve_mailbox(agent.places, build_mailbox_routes(), agent):
+        yield agent

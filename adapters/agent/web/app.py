@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import hmac
 from collections.abc import Sequence
 from importlib.resources import files
 from typing import Final
@@ -56,8 +57,16 @@ def create_app(site: MailboxSite, routes: Sequence[Route]) -> ASGIApp:
                 headers = MutableHeaders(scope=message)
                 for name, value in _DEFAULT_HEADERS.items():
                     headers.setdefault(name, value)
+                if headers.get("location", "").startswith("/"):
+                    headers["location"] = scope["mailbox_root"] + headers["location"]
             await send(message)
 
+        root = site.sessions.root
+        has_root = hmac.compare_digest(
+            scope["path"][: len(root)].encode(errors="replace"), root.encode()
+        )
+        scope["mailbox_root"] = root if has_root else ""
+        scope["path"] = scope["path"][len(scope["mailbox_root"]) :] or "/"
         is_own = _is_own_request(scope, f"{LOOPBACK_ADDRESS}:{site.port}")
         refusal = PlainTextResponse("Use `axis agent open` to open the mailbox.", 403)
         await (app if is_own else refusal)(scope, receive, send_with_headers)
@@ -87,10 +96,18 @@ def _open_session(request: MailboxRequest) -> Response:
     if secret is None and not request.is_signed_in:
         raise AxisError("agent.session")
     # A redirect would still count as coming from the site on which the user clicked the link.
-    response = Response(media_type="text/html", headers={"refresh": "0; url=/"})
+    # A script, unlike a browser, shows its cookies to no other program and needs no secret path.
+    is_browser = request.http.headers.get("user-agent", "").startswith("Mozilla/")
+    root = site.sessions.root if is_browser else ""
+    response = Response(media_type="text/html", headers={"refresh": f"0; url={root}/"})
     if secret is not None:
         response.set_cookie(
-            site.cookie_name, secret, max_age=SESSION_LIFETIME_S, httponly=True, samesite="strict"
+            site.cookie_name,
+            secret,
+            max_age=SESSION_LIFETIME_S,
+            path=f"{root}/",
+            httponly=True,
+            samesite="strict",
         )
     return response
 

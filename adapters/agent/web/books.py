@@ -1,21 +1,23 @@
-"""Download the registers of a period as XLSX or PDF."""
+"""Download the registers of a period as XLSX or PDF, and a backup of the mailbox."""
 
 from __future__ import annotations
 
 import tempfile
-from collections.abc import Iterator, Sequence
+from collections.abc import Callable, Iterator
 from datetime import UTC, date, datetime, time, timedelta
+from functools import lru_cache
 from pathlib import Path
 
 from starlette.background import BackgroundTask
-from starlette.responses import FileResponse, Response
+from starlette.responses import FileResponse, Response, StreamingResponse
 from starlette.routing import Route
 
 from adapters.agent import register_export as export
+from adapters.agent.backup import iter_backup
+from adapters.agent.register import RegisterEntry
 from adapters.agent.summary import NamedOffice
-from adapters.agent.web.compose import parse_day
 from adapters.agent.web.labels import MailboxLabels
-from adapters.agent.web.listing import find_office_names
+from adapters.agent.web.listing import find_office_names, parse_day
 from adapters.agent.web.progress import get_incoming_state, load_outgoing_progress
 from adapters.agent.web.request import MailboxRequest, create_route, render_page
 from axis import VIETNAM_TIMEZONE
@@ -24,7 +26,11 @@ from axis.errors import AxisError
 
 def build_book_routes() -> list[Route]:
     """Return the routes of the download page."""
-    return [create_route("/registers", _show_form), create_route("/registers/file", _download)]
+    return [
+        create_route("/registers", _show_form),
+        create_route("/registers/file", _download),
+        create_route("/backup", _download_backup, method="POST"),
+    ]
 
 
 def _show_form(request: MailboxRequest, error: AxisError | None = None) -> Response:
@@ -40,7 +46,10 @@ def _show_form(request: MailboxRequest, error: AxisError | None = None) -> Respo
 
 
 def _download(request: MailboxRequest) -> Response:
-    first, last = parse_day(request.text("from")), parse_day(request.text("until"))
+    try:
+        first, last = parse_day(request.text("from")), parse_day(request.text("until"))
+    except AxisError as error:
+        return _show_form(request, error)
     if first is None or last is None or last < first:
         return _show_form(request, AxisError("agent.period"))
     heading = export.RegisterHeading(
@@ -59,19 +68,31 @@ def _download(request: MailboxRequest) -> Response:
     return FileResponse(path, filename=path.name, background=BackgroundTask(folder.cleanup))
 
 
+def _download_backup(request: MailboxRequest) -> Response:
+    name = f"sao-luu-hop-thu-{_get_day(datetime.now(UTC))}.zip"
+    return StreamingResponse(
+        iter_backup(request.agent.places, request.agent.settings),
+        media_type="application/zip",
+        headers={"content-disposition": f'attachment; filename="{name}"'},
+    )
+
+
 def _iter_incoming_rows(
     request: MailboxRequest, start: datetime, end: datetime
 ) -> Iterator[export.IncomingRegisterRow]:
-    labels = MailboxLabels(request.lang)
+    labels, name = MailboxLabels(request.lang), _create_namer(request)
     for entry in request.register.iter_registered(start, end):
         summary, state = entry.summary, get_incoming_state(request.spool, entry)
         remarks = [labels.priority(summary.priority)] if summary.priority else []
-        remarks += [labels.state(state)] if state in ("recalled", "replaced", "02") else []
+        remarks += (
+            [labels.state(state)] if state in ("recalled", "replaced", "02", "cancelled") else []
+        )
+        remarks += _list_own_remarks(request, entry)
         forwarded_at = entry.registered_at if entry.handler else None
         yield export.IncomingRegisterRow(
             arrived_on=_get_day(entry.at),
             number=entry.number or 0,
-            author=_name_offices(request, [summary.sender]),
+            author=name((summary.sender,)),
             sign=summary.sign,
             issued_on=summary.issued_on,
             type_name=summary.type_name,
@@ -86,10 +107,10 @@ def _iter_outgoing_rows(
     request: MailboxRequest, start: datetime, end: datetime
 ) -> Iterator[export.OutgoingRegisterRow]:
     """Yield the documents that the axis has accepted."""
-    labels = MailboxLabels(request.lang)
+    labels, name = MailboxLabels(request.lang), _create_namer(request)
     for entry in request.register.iter_outgoing(start, end):
         summary, progress = entry.summary, load_outgoing_progress(request.spool, entry)
-        if not summary.is_document or progress.job.package_id is None:
+        if not summary.is_document or not (progress.job.package_id or entry.is_paper):
             continue
         remarks = [labels.priority(summary.priority)] if summary.priority else []
         remarks += [
@@ -97,23 +118,32 @@ def _iter_outgoing_rows(
             for state, count in progress.counts.items()
             if state in ("recalled", "replaced", "failed", "02")
         ]
+        remarks += [labels.state("cancelled")] if "cancelled" in progress.counts else []
+        remarks += _list_own_remarks(request, entry)
         yield export.OutgoingRegisterRow(
             sign=summary.sign,
             issued_on=summary.issued_on,
             type_name=summary.type_name,
             subject=summary.subject,
             signer=summary.signer,
-            recipients=_name_offices(request, summary.recipients),
+            recipients=name(summary.recipients),
             sent_on=_get_day(entry.at),
             remark="; ".join(remarks),
         )
 
 
-def _name_offices(request: MailboxRequest, offices: Sequence[NamedOffice]) -> str:
-    """Join the names that the offices had in the package, or else those in the directory."""
-    unnamed = [office for office in offices if not office.name]
-    names = find_office_names(request, unnamed) if unnamed else {}
-    return "; ".join(office.name or names[office.code] for office in offices)
+def _list_own_remarks(request: MailboxRequest, entry: RegisterEntry) -> list[str]:
+    paper = request.say("Bản giấy", "On paper") if entry.is_paper else ""
+    return list(filter(None, (paper, entry.remark)))
+
+
+def _create_namer(request: MailboxRequest) -> Callable[[tuple[NamedOffice, ...]], str]:
+    @lru_cache(maxsize=1024)
+    def name(offices: tuple[NamedOffice, ...]) -> str:
+        names = find_office_names(request, offices)
+        return "; ".join(names.get(office.code, office.name) for office in offices)
+
+    return name
 
 
 def _get_day(at: datetime) -> date:

@@ -6,7 +6,9 @@ import dataclasses
 import os
 import shutil
 import tempfile
-from datetime import UTC, date, datetime
+import threading
+from datetime import UTC, datetime
+from functools import partial
 from pathlib import Path
 from typing import Final
 from uuid import uuid4
@@ -18,13 +20,17 @@ from starlette.routing import Route
 
 from adapters.agent.completeness import find_file_problem
 from adapters.agent.compose import MAX_FILE_BYTES
-from adapters.agent.file_names import make_safe_file_name
+from adapters.agent.file_names import make_safe_file_name, shorten_in_the_middle
+from adapters.agent.folders import open_regular_file
 from adapters.agent.offices import RecipientChoice
 from adapters.agent.spool import SendJob
 from adapters.agent.summary import CHANGE_ACTIONS, DocumentSummary
 from adapters.agent.web.drafts import Draft, DraftFields, list_drafts
 from adapters.agent.web.files import serve_document_file
+from adapters.agent.web.incoming import list_incoming_files
 from adapters.agent.web.labels import DOCUMENT_TYPES
+from adapters.agent.web.listing import parse_day
+from adapters.agent.web.numbering import save_paper_entry
 from adapters.agent.web.request import (
     REQUEST_TIMEOUT_S,
     MailboxRequest,
@@ -34,11 +40,16 @@ from adapters.agent.web.request import (
 )
 from adapters.gateway.request_body import get_content_length, read_body_chunks
 from axis import VIETNAM_TIMEZONE
+from axis.durable import open_durably
 from axis.envelope.limits import PackageLimits
 from axis.envelope.values import PRIORITY_NAMES
 from axis.errors import AxisError
 
 _REFERRING_ACTIONS: Final = CHANGE_ACTIONS | {"reply"}
+_PAPER_ACTIONS: Final = frozenset({"paper-in", "paper-out"})
+_MAX_PASTED_NAMES: Final = 100
+_SEARCHED_DIRECTORY_AGE_S: Final = 10.0
+_SAVE_LOCK: Final = threading.Lock()
 #: The agent needs room for the upload, its copy in the spool, and its copy in ``sent``.
 _COPIES_ON_DISK: Final = 3
 
@@ -50,6 +61,9 @@ def build_compose_routes() -> list[Route]:
         create_route("/recipients", _search_recipients),
         create_route("/drafts/{id}", _show_saved_form),
         create_route("/drafts/{id}", _save_form, method="POST"),
+        create_route("/drafts/{id}/save", partial(_save_form, is_automatic=True), method="POST"),
+        create_route("/incoming/{id}/forward", _forward, method="POST"),
+        create_route("/drafts/{id}/files/first", _move_file, method="POST"),
         create_route("/drafts/{id}/delete", _delete_draft, method="POST"),
         create_route("/drafts/{id}/files", _show_files, method="POST", read_body=_receive_file),
         create_route("/drafts/{id}/files/remove", _remove_file, method="POST"),
@@ -104,7 +118,8 @@ def render_form(
     request: MailboxRequest, draft: Draft, fields: DraftFields, error: AxisError | None = None
 ) -> Response:
     """Render the compose form, with an error if the entries were refused."""
-    others = list_drafts(request.agent.places, request.spool)
+    others, saved = list_drafts(request.agent.places, request.spool), draft.load_fields()
+    free = shutil.disk_usage(request.agent.places.home).free
     return render_page(
         request,
         "compose.html",
@@ -112,6 +127,11 @@ def render_form(
         error=error,
         draft=draft,
         fields=fields,
+        base=saved.version if saved else "",
+        tab=uuid4().hex,
+        is_registered=request.register.find(draft.id) is not None,
+        next_number=request.register.suggest_outgoing_number(),
+        max_bytes=min(MAX_FILE_BYTES, free // _COPIES_ON_DISK),
         earlier=load_earlier_document(request, fields),
         recipients=find_recipients(request, fields),
         files=draft.describe_files(),
@@ -137,6 +157,8 @@ def _prefill(request: MailboxRequest) -> DraftFields:
     fields = DraftFields(action=action, entry_id=entry_id)
     earlier = load_earlier_document(request, fields)
     today = datetime.now(UTC).astimezone(VIETNAM_TIMEZONE).date()
+    if action == "paper-in":
+        return DraftFields(action=action, booked_on=today)
     if earlier is not None and action != "reply":
         fields = replace(_copy_details(earlier, fields), reason="")
         return replace(fields, sign="", issued_on=today) if action == "replace" else fields
@@ -146,7 +168,7 @@ def _prefill(request: MailboxRequest) -> DraftFields:
         issued_on=today, place=usual.place, signer=usual.signer, position=usual.position
     )
     if earlier is None:
-        return fields
+        return replace(fields, action=action, booked_on=today) if action == "paper-out" else fields
     return replace(fields, action=action, entry_id=entry_id, recipients=(earlier.sender.code,))
 
 
@@ -168,39 +190,65 @@ def _show_saved_form(request: MailboxRequest) -> Response:
     return render_form(request, draft, draft.load_fields() or _prefill(request))
 
 
-def _save_form(request: MailboxRequest) -> Response:
-    draft = _get_unsent_draft(request)
-    texts = ("sign", "type_name", "place", "subject", "signer", "position", "reason")
-    action, levels = request.text("action"), [str(n) for n in range(len(PRIORITY_NAMES))]
-    fields = DraftFields(
-        action=action if action in _REFERRING_ACTIONS else "new",
-        entry_id=request.text("entry"),
-        recipients=tuple(dict.fromkeys(request.text("recipients").split())),
-        issued_on=parse_day(request.text("issued_on")),
-        due_on=parse_day(request.text("due_on")),
-        priority=int(request.text("priority")) if request.text("priority") in levels else 0,
-    )
-    fields = replace(fields, **{name: request.text(name) for name in texts})
-    earlier = load_earlier_document(request, fields)
-    if earlier is not None and fields.action in ("recall", "update"):
-        fields = replace(fields, sign=earlier.sign, issued_on=earlier.issued_on)
-    draft.save_fields(fields)
+def _save_form(request: MailboxRequest, *, is_automatic: bool = False) -> Response:
+    """Save whatever was typed. When the clerk submits it, go on to the preview or the register."""
+    draft, fields = _get_unsent_draft(request), _read_fields(request)
+    try:
+        with _SAVE_LOCK:
+            saved = draft.load_fields()
+            if (
+                saved
+                and fields.tab not in ("", saved.tab)
+                and request.text("base") != saved.version
+            ):
+                raise AxisError("agent.other-tab")
+            draft.save_fields(fields)
+        if is_automatic:
+            return Response(status_code=204)
+        if fields.is_paper and not fields.mistyped:
+            return save_paper_entry(request, draft, fields)
+    except AxisError as error:
+        return render_form(request, draft, fields, error)
     return redirect(f"/drafts/{draft.id}/preview")
 
 
-def parse_day(text: str) -> date | None:
-    """Parse the value of a date field, which may be empty.
+def _read_fields(request: MailboxRequest) -> DraftFields:
+    texts = ("sign", "type_name", "place", "subject", "signer", "position", "reason")
+    action, levels = request.text("action"), [str(n) for n in range(len(PRIORITY_NAMES))]
+    days, mistyped = {}, {}
+    for name in ("issued_on", "due_on", "booked_on"):
+        try:
+            days[name] = parse_day(request.text(name))
+        except AxisError:
+            mistyped[name] = request.text(name)
+    fields = DraftFields(
+        action=action if action in _REFERRING_ACTIONS | _PAPER_ACTIONS else "new",
+        entry_id=request.text("entry"),
+        recipients=tuple(dict.fromkeys(request.text("recipients").split())),
+        priority=int(request.text("priority")) if request.text("priority") in levels else 0,
+        mistyped=mistyped,
+    )
+    typed = {name: request.text(name) for name in (*texts, "offices", "number", "handler", "tab")}
+    fields = replace(fields, **typed, **days)
+    earlier = load_earlier_document(request, fields)
+    if earlier is not None and fields.action in ("recall", "update"):
+        return replace(fields, sign=earlier.sign, issued_on=earlier.issued_on)
+    return fields
 
-    Raises:
-        AxisError: ``agent.date``: it is not a plausible date.
-    """
-    try:
-        day = date.fromisoformat(text) if text else None
-    except ValueError as error:
-        raise AxisError("agent.date", got=text[:40]) from error
-    if day is not None and not 1900 < day.year < 3000:
-        raise AxisError("agent.date", got=text)
-    return day
+
+def _forward(request: MailboxRequest) -> Response:
+    """Start a new document that carries the attachments of an incoming one."""
+    entry, places = request.get_entry("in"), request.agent.places
+    draft, summary = Draft(places, uuid4().hex), entry.summary
+    for file in (each for each in list_incoming_files(request, entry) if each.is_attachment):
+        with tempfile.TemporaryDirectory(dir=places.staging) as folder:
+            with open_regular_file(file.path) as source, open_durably(Path(folder, "copy")) as copy:
+                shutil.copyfileobj(source, copy)
+            draft.add_file(Path(folder, "copy"), file.name)
+    subject = f"Chuyển văn bản số {summary.sign}: {summary.subject}"
+    details = {"subject": subject, "type_name": "Phiếu chuyển", "priority": summary.priority}
+    draft.save_fields(replace(_prefill(request), **details))
+    return redirect(f"/drafts/{draft.id}")
 
 
 def _delete_draft(request: MailboxRequest) -> Response:
@@ -209,17 +257,35 @@ def _delete_draft(request: MailboxRequest) -> Response:
 
 
 def _search_recipients(request: MailboxRequest) -> Response:
-    agent = request.agent
-    found = agent.directory.search_recipients(request.text("q")[:200], near=agent.settings.office)
+    """Suggest recipients for one name, or for each name of a pasted list."""
+    agent, text = request.agent, request.text("q")
+
+    def search(text: str, limit: int) -> list[RecipientChoice]:
+        return agent.directory.search_recipients(text, limit=limit, near=agent.settings.office)
+
+    parts = [text]
+    if ";" in text or ("," in text and not search(text, 1)):
+        parts = [part.strip(" -.") for part in text.split(";" if ";" in text else ",")]
+    parts = list(filter(None, parts))
+    limit = 3 if len(parts) > 1 else 20
+    found = {part: search(part, limit) for part in parts[:_MAX_PASTED_NAMES]}
+    if not all(found.values()) and not agent.connection.outage:  # the office may be new
+        agent.directory.expire(_SEARCHED_DIRECTORY_AGE_S)
+        agent.refresh_directory()
+        found = {part: choices or search(part, limit) for part, choices in found.items()}
     return render_page(
-        request, "recipient_choices.html", choices=found, is_empty=agent.directory.is_empty
+        request,
+        "recipient_choices.html",
+        choices=list(dict.fromkeys(choice for choices in found.values() for choice in choices)),
+        missing=[part for part in parts if not found.get(part)] if len(parts) > 1 else [],
+        is_empty=agent.directory.is_empty,
     )
 
 
 async def _receive_file(request: MailboxRequest) -> None:
     """Stream the request's body into the draft, with constant memory."""
     places, http = request.agent.places, request.http
-    name = make_safe_file_name(request.text("name"), otherwise="tep")
+    name = make_safe_file_name(shorten_in_the_middle(request.text("name")), otherwise="tep")
     draft = await run_in_threadpool(_check_upload, request, name)
     with tempfile.TemporaryDirectory(dir=places.staging) as folder:
         path = Path(folder, name)
@@ -259,6 +325,11 @@ def _get_unsent_draft(request: MailboxRequest) -> Draft:
 
 def _remove_file(request: MailboxRequest) -> Response:
     _get_unsent_draft(request).remove_file(request.text("name"))
+    return _show_files(request)
+
+
+def _move_file(request: MailboxRequest) -> Response:
+    _get_unsent_draft(request).move_to_front(request.text("name"))
     return _show_files(request)
 
 

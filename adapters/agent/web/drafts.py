@@ -2,9 +2,11 @@
 
 from __future__ import annotations
 
+import filecmp
 import hashlib
 import re
 import shutil
+import threading
 import time
 from collections.abc import Mapping
 from datetime import date
@@ -13,15 +15,17 @@ from typing import Final
 
 import msgspec
 
+from adapters.agent.file_names import make_safe_file_name
 from adapters.agent.folders import AgentFolders, write_file_atomically
 from adapters.agent.spool import AgentSpool, SendJob
 from adapters.agent.summary import DocumentSummary
 from adapters.agent.web.files import DocumentFile, list_document_files
 from adapters.agent.web.labels import DOCUMENT_TYPES
-from axis.durable import sync_folder
+from axis.durable import create_folder, sync_folder
 from axis.errors import AxisError
 from axis.structs import prepare_struct_type
 
+_FILES_LOCK: Final = threading.Lock()
 _DRAFT_ID: Final = re.compile(r"[0-9a-f]{32}")
 #: Files that were uploaded for a form that was never saved are deleted after this time.
 _ABANDONED_AFTER_S: Final = 7 * 86400
@@ -30,7 +34,7 @@ _ABANDONED_AFTER_S: Final = 7 * 86400
 class DraftFields(msgspec.Struct, frozen=True, kw_only=True):
     """The clerk's entries in the compose form."""
 
-    action: str = "new"  #: ``new``, ``reply``, ``recall``, ``update`` or ``replace``
+    action: str = "new"  #: ``new``, ``reply``, ``recall``, ``update``, ``replace`` or ``paper-…``
     entry_id: str = ""  #: the register entry that is answered or changed
     recipients: tuple[str, ...] = ()
     sign: str = ""
@@ -43,6 +47,22 @@ class DraftFields(msgspec.Struct, frozen=True, kw_only=True):
     priority: int = 0
     due_on: date | None = None
     reason: str = ""
+    offices: str = ""  #: the sender or the recipients of a document on paper
+    booked_on: date | None = None  #: when that document arrived or left
+    number: str = ""  #: its incoming number
+    handler: str = ""
+    mistyped: dict[str, str] = {}  #: the text of the date fields that hold no date
+    tab: str = ""  #: the page that saved these entries
+
+    @property
+    def is_paper(self) -> bool:
+        """Whether the entries describe a document that arrived or left on paper."""
+        return self.action.startswith("paper-")
+
+    @property
+    def version(self) -> str:
+        """A value that changes with the entries."""
+        return hashlib.sha256(msgspec.json.encode(self)).hexdigest()
 
 
 class Draft:
@@ -57,7 +77,8 @@ class Draft:
         if not _DRAFT_ID.fullmatch(draft_id):
             raise AxisError("agent.no-page")
         self.id = draft_id
-        self.folder = places.state / "drafts" / draft_id
+        self._paper = places.state / "paper" / draft_id
+        self.folder = self._paper if self._paper.exists() else places.state / "drafts" / draft_id
         self.form_path = self.folder / "to-khai-hop-thu.json"
 
     def load_fields(self) -> DraftFields | None:
@@ -83,18 +104,37 @@ class Draft:
         return list_document_files(paths, [path.name for path in paths])
 
     def add_file(self, upload: Path, name: str) -> None:
-        """Move an uploaded file into the draft. It replaces a file of the same name."""
-        earlier = [path for path in self.list_files() if path.name == name]
-        parent = earlier[0].parent if earlier else self.folder / "files" / str(time.time_ns())
-        parent.mkdir(parents=True, exist_ok=True)
-        upload.replace(parent / name)
-        sync_folder(parent)
+        """Move an uploaded file into the draft, under a name that no other file has."""
+        with _FILES_LOCK:
+            others = self.list_files()
+            if any(p.name == name and filecmp.cmp(p, upload, shallow=False) for p in others):
+                return
+            name = make_safe_file_name(name, otherwise="tep", taken=[p.name for p in others])
+            last = int(others[-1].parent.name) if others else 0
+            create_folder(parent := self.folder / "files" / str(max(time.time_ns(), last + 1)))
+            upload.replace(parent / name)
+            sync_folder(parent)
+
+    def move_to_front(self, name: str) -> None:
+        """Make an attachment the main document."""
+        with _FILES_LOCK:
+            paths = self.list_files()
+            for path in (path for path in paths if path.name == name):
+                path.parent.rename(path.parent.with_name(str(int(paths[0].parent.name) - 1)))
 
     def remove_file(self, name: str) -> None:
-        """Remove an attachment, if it exists."""
-        for path in self.list_files():
-            if path.name == name:
+        """Remove an attachment, if it exists. The scan of a registered document is only hidden."""
+        for path in (path for path in self.list_files() if path.name == name):
+            if self.folder == self._paper:
+                path.parent.rename(self.folder / f"removed-{time.time_ns()}")
+            else:
                 shutil.rmtree(path.parent)
+
+    def keep_for_paper(self) -> None:
+        """Keep the entries and scans for good, because their document is in the register."""
+        create_folder(self._paper.parent)
+        self.folder = self.folder.rename(self._paper)
+        sync_folder(self._paper.parent)
 
     def compute_version(self) -> str:
         """Return a value that changes with the draft, so that only the previewed state is sent."""
@@ -102,8 +142,9 @@ class Draft:
         return hashlib.sha256(msgspec.json.encode((self.load_fields(), files))).hexdigest()
 
     def delete(self) -> None:
-        """Delete the draft with its files."""
-        shutil.rmtree(self.folder, ignore_errors=True)
+        """Delete the draft with its files, unless its document is in the register."""
+        if self.folder != self._paper:
+            shutil.rmtree(self.folder, ignore_errors=True)
 
 
 def list_drafts(places: AgentFolders, spool: AgentSpool) -> list[tuple[Draft, DraftFields]]:

@@ -12,7 +12,7 @@ from urllib.parse import quote
 from starlette.responses import Response, StreamingResponse
 
 from adapters.agent.file_names import make_safe_file_name
-from adapters.agent.folders import is_link
+from adapters.agent.folders import is_link, open_regular_file
 from adapters.agent.outbox import FORM_SUFFIXES, is_generated_by_agent
 from axis.errors import AxisError
 
@@ -73,12 +73,10 @@ def serve_document_file(files: Sequence[DocumentFile], name: str, *, inline: boo
     path = next((file.path for file in files if file.name == name), None)
     if path is None:
         raise AxisError("agent.no-page")
-    file = path.open("rb")
-    # Clerks can write to the folders, and a link must not expose the agent's key to them.
-    opened = os.fstat(file.fileno())
-    if not os.path.samestat(opened, path.lstat()) or is_link(path.parent):
-        file.close()
-        raise AxisError("agent.no-page")
+    try:
+        file = open_regular_file(path)
+    except FileNotFoundError as error:
+        raise AxisError("agent.no-page") from error
     is_shown = inline and b"%PDF-" in file.read(1024)
     return stream_file(file, name, "application/pdf" if is_shown else None)
 

@@ -20,6 +20,7 @@ from adapters.agent.reporting import (
     queue_status_job,
 )
 from adapters.agent.spool import AgentSpool, SendJob, SpooledDelivery
+from adapters.agent.web.drafts import Draft
 from adapters.agent.web.files import (
     DocumentFile,
     list_document_files,
@@ -27,6 +28,7 @@ from adapters.agent.web.files import (
     serve_document_file,
 )
 from adapters.agent.web.listing import find_office_names, load_register_page
+from adapters.agent.web.numbering import correct_entry, read_number, read_short_text
 from adapters.agent.web.progress import (
     find_due_date,
     get_incoming_state,
@@ -40,7 +42,6 @@ from axis.envelope.values import StatusCode
 from axis.errors import AxisError
 
 _NEED_A_REASON: Final = frozenset({StatusCode.REFUSED, StatusCode.CHANGE_REFUSED})
-_MAX_NUMBER: Final = 9_999_999
 
 
 def build_incoming_routes() -> list[Route]:
@@ -50,16 +51,20 @@ def build_incoming_routes() -> list[Route]:
         create_route("/incoming/{id}", _show_document),
         create_route("/incoming/{id}/files/{name}", _serve_file),
         create_route("/incoming/{id}/status", _report_status, method="POST"),
+        create_route("/incoming/{id}/correct", _correct, method="POST"),
+        create_route("/incoming/register", _register_several, method="POST"),
     ]
 
 
-def _show_register(request: MailboxRequest) -> Response:
+def _show_register(request: MailboxRequest, error: AxisError | None = None) -> Response:
     page, spool = load_register_page(request, "in"), request.spool
     unavailable = spool.list_due(SpooledDelivery, ("suspect", "known", "kept"), math.inf, limit=20)
     return render_page(
         request,
         "incoming.html",
         page=page,
+        status=422 if error else 200,
+        error=error or page.error,
         rows=[
             (entry, get_incoming_state(spool, entry), find_due_date(spool, entry))
             for entry in page.entries
@@ -87,7 +92,7 @@ def _show_document(request: MailboxRequest, error: AxisError | None = None) -> R
         state=get_incoming_state(spool, entry),
         allowed=list_allowed_statuses(spool, entry),
         next_number=register.get_next_number(entry),
-        files=_list_files(request, entry),
+        files=list_incoming_files(request, entry),
         reports=read_attachment_reports(spool, entry.delivery_id),
         statuses=[(status, spool.find(SendJob, status.id)) for status in statuses],
         related=related,
@@ -103,25 +108,50 @@ def _find_answer(spool: AgentSpool, change: RegisterEntry) -> ReportedStatus | N
 
 
 def _serve_file(request: MailboxRequest) -> Response:
-    files = _list_files(request, request.get_entry("in"))
+    files = list_incoming_files(request, request.get_entry("in"))
     name = request.http.path_params["name"]
     return serve_document_file(files, name, inline=bool(request.text("view")))
 
 
-def _list_files(request: MailboxRequest, entry: RegisterEntry) -> list[DocumentFile]:
+def list_incoming_files(request: MailboxRequest, entry: RegisterEntry) -> list[DocumentFile]:
+    """Return the files in a document's folder, or the scans of a document on paper."""
+    if entry.is_paper:
+        return Draft(request.agent.places, entry.id).describe_files()
     delivery = request.spool.find(SpooledDelivery, entry.delivery_id)
     name = entry.folder or (delivery.target if delivery else None)
     folder = request.agent.places.inbox / name if name else None
     return list_document_files(list_folder(folder), entry.summary.attachments)
 
 
-def _report_status(request: MailboxRequest) -> Response:
-    """Queue a status. A repeated click finds that it is no longer allowed, and does nothing."""
-    entry, spool = request.get_entry("in"), request.spool
+def _correct(request: MailboxRequest) -> Response:
     try:
-        with spool.transaction():
-            allowed = list_allowed_statuses(spool, request.get_entry("in"))
-            for code in (code for code in allowed if code == request.text("code")):
+        with request.spool.transaction():
+            correct_entry(request, entry := request.get_entry("in"))
+    except AxisError as error:
+        return _show_document(request, error)
+    return redirect(f"/incoming/{entry.id}")
+
+
+def _register_several(request: MailboxRequest) -> Response:
+    """Register the marked documents in the order of their arrival, or none of them."""
+    try:
+        with request.spool.transaction():
+            entries = [request.get_entry("in", key) for key in set(request.fields.get("entry", ()))]
+            if not entries:
+                raise AxisError("agent.nothing-marked")
+            for entry in sorted(entries, key=lambda each: each.at):
+                _queue_status(request, entry, StatusCode.REGISTERED)
+                request.register.mark_read(entry.id)
+    except AxisError as error:
+        return _show_register(request, error)
+    return redirect("/incoming")
+
+
+def _report_status(request: MailboxRequest) -> Response:
+    try:
+        with request.spool.transaction():
+            entry = request.get_entry("in")
+            for code in (code for code in StatusCode if code == request.text("code")):
                 _queue_status(request, entry, code)
     except AxisError as error:
         return _show_document(request, error)
@@ -129,18 +159,19 @@ def _report_status(request: MailboxRequest) -> Response:
 
 
 def _queue_status(request: MailboxRequest, entry: RegisterEntry, code: StatusCode) -> None:
+    """Queue a status. A repeated click does nothing, but other entries from an old page fail."""
     agent, spool, comment = request.agent, request.spool, request.text("comment")
+    if code not in list_allowed_statuses(spool, entry):
+        sent = [each.comment for each in list_sent_statuses(spool, entry) if each.code is code]
+        saved = {"comment": sent[-1:], "handler": [entry.handler], "number": [str(entry.number)]}
+        if not sent or any(request.text(name) not in ("", *saved[name]) for name in saved):
+            raise AxisError("agent.entry-changed")
+        return
     if len(comment) > MAX_COMMENT_LENGTH or (code in _NEED_A_REASON and not comment):
         raise AxisError("agent.reason-required", expected=MAX_COMMENT_LENGTH)
     if code is StatusCode.REGISTERED:
-        number = request.text("number") or None
-        if number and not (number.isdecimal() and 0 < int(number[:9]) <= _MAX_NUMBER):
-            raise AxisError("agent.number-invalid", expected=_MAX_NUMBER)
-        request.register.assign_number(
-            entry.id,
-            number=int(number[:9]) if number else None,
-            handler=request.text("handler")[:200],
-        )
+        number, handler = read_number(request, entry), read_short_text(request, "handler")
+        request.register.assign_number(entry.id, number=number, handler=handler)
     job = create_status_job(
         name_unambiguously(spool, _load_delivery(request, entry)),
         code,

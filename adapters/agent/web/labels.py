@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 from dataclasses import dataclass
 from typing import Final, NamedTuple
 
@@ -39,6 +40,8 @@ STATE_LABELS: Final = {
     "stopped": StateLabel("Đã thu hồi trước khi đến", "Recalled before delivery", "confirmed"),
     "pending": StateLabel("Chờ nơi nhận trả lời", "Awaiting an answer", "held"),
     "moot": StateLabel("Không cần trả lời", "No answer needed", "ended"),
+    "paper": StateLabel("Gửi bản giấy", "Sent on paper", "confirmed"),
+    "cancelled": StateLabel("Đã hủy do nhập nhầm", "Entered by mistake", "ended"),
     "02": StateLabel("Trả lại", "Returned", "failed"),
     "03": StateLabel("Đã vào sổ", "Registered", "confirmed"),
     "04": StateLabel("Đã phân công", "Assigned", "confirmed"),
@@ -61,6 +64,25 @@ _DRAFT_TITLES: Final = {
     "recall": ("Thu hồi văn bản", "Recall of"),
     "update": ("Cập nhật văn bản", "Update of"),
     "replace": ("Thay thế văn bản", "Replacement of"),
+    "paper-in": ("Vào sổ văn bản đến bản giấy", "Register a paper document that arrived"),
+    "paper-out": ("Vào sổ văn bản đi bản giấy", "Register a paper document that was sent"),
+}
+_FIELD_LABELS: Final = {
+    "number": ("Số đến", "Incoming number"),
+    "handler": ("Đơn vị hoặc người nhận", "Passed to"),
+    "remark": ("Ghi chú nội bộ", "Internal note"),
+    "paper_state": ("Trạng thái", "State"),
+    "offices": ("Nơi gửi hoặc nơi nhận", "Sender or recipients"),
+    "booked_on": ("Ngày đến hoặc ngày gửi", "Date of arrival or sending"),
+    "sign": ("Số, ký hiệu", "Number and notation"),
+    "type_name": ("Loại văn bản", "Kind"),
+    "issued_on": ("Ngày ban hành", "Date of issue"),
+    "place": ("Nơi ban hành", "Place of issue"),
+    "subject": ("Trích yếu", "Subject"),
+    "signer": ("Người ký", "Signer"),
+    "position": ("Chức vụ", "Position"),
+    "priority": ("Độ khẩn", "Urgency"),
+    "due_on": ("Hạn xử lý", "Due date"),
 }
 #: The kinds of administrative documents in Decree 30/2020. A kind's position is its edXML code.
 DOCUMENT_TYPES: Final = (
@@ -70,6 +92,17 @@ DOCUMENT_TYPES: Final = (
     "Giấy ủy quyền", "Giấy mời", "Giấy giới thiệu", "Giấy nghỉ phép", "Phiếu gửi", "Phiếu chuyển",
     "Phiếu báo", "Thư công",
 )  # fmt: skip
+#: The abbreviations of these kinds in a document's notation, in the same order.
+_TYPE_ABBREVIATIONS: Final = (
+    "NQ QĐ CT QC QYĐ TC TB HD CTR KH PA ĐA DA BC BB TTR HĐ CV CĐ BGN BTT GUQ GM GGT GNP PG PC PB"
+)
+
+
+def find_type_in_number(sign: str) -> str | None:
+    """Return the kind of document that a number such as ``15/BC-UBND`` or ``12-KH/ĐU`` states."""
+    types = dict(zip(_TYPE_ABBREVIATIONS.split(), DOCUMENT_TYPES, strict=False))
+    found = re.search(r"\d\w?\s*[-/]\s*([^\W\d]+)\s*[-/]", sign)
+    return types.get(found[1].upper()) if found else None
 
 
 @dataclass(frozen=True, slots=True)
@@ -93,6 +126,18 @@ class MailboxLabels:
     def draft_title(self, action: str) -> str:
         """Return the heading of the compose form."""
         return _DRAFT_TITLES[action][self.lang == "en"]
+
+    def field(self, name: str) -> str:
+        """Return the name of a value that can be corrected."""
+        return _FIELD_LABELS[name][self.lang == "en"]
+
+    def value(self, name: str, text: str) -> str:
+        """Return an earlier or a corrected value as the pages show it."""
+        if name == "priority":
+            return self.priority(int(text or 0))
+        if name.endswith("_on"):
+            return "/".join(reversed(text.split("-"))) or "–"
+        return self.state(text) if name == "paper_state" else text or "–"
 
     def report(self, report: AttachmentReport) -> list[str]:
         """Return the lines that describe an attachment's signatures."""

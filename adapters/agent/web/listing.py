@@ -2,13 +2,20 @@
 
 from __future__ import annotations
 
+import math
 from collections.abc import Iterable, Sequence
+from contextlib import suppress
 from dataclasses import dataclass
+from datetime import date, datetime, time
 from typing import Final
 
-from adapters.agent.register import Direction, RegisterEntry
+from adapters.agent.register import WORK_LISTS, Direction, RegisterEntry
 from adapters.agent.summary import NamedOffice
 from adapters.agent.web.request import MailboxRequest
+from adapters.agent.web.work_lists import refresh_work_lists
+from axis import VIETNAM_TIMEZONE
+from axis.errors import AxisError
+from axis.formats.days import parse_typed_date
 
 _PAGE_SIZE: Final = 50
 
@@ -21,21 +28,67 @@ class ListedPage:
     total: int
     number: int
     last: int
+    error: AxisError | None = None  #: why the filters cannot be applied
 
 
 def load_register_page(request: MailboxRequest, direction: Direction) -> ListedPage:
-    """Return the page that the parameters ``q`` and ``page`` select."""
+    """Return the page that the parameters select."""
+    try:
+        return _load_page(request, direction)
+    except AxisError as error:
+        return ListedPage(entries=(), total=0, number=1, last=1, error=error)
+
+
+def _load_page(request: MailboxRequest, direction: Direction) -> ListedPage:
+    refresh_work_lists(request.spool)
+    text, year = request.text("q")[:200], request.text("year")
+    firsts, lasts = [parse_day(request.text("from"))], [parse_day(request.text("until"))]
+    if year.isdecimal() and len(year) == 4:
+        firsts.append(parse_day(f"1/1/{year}"))
+        lasts.append(parse_day(f"31/12/{year}"))
+    with suppress(ValueError):
+        firsts.append(day := parse_typed_date(text))
+        lasts.append(day)
+        text = ""
+    first, last = max(filter(None, firsts), default=None), min(filter(None, lasts), default=None)
+    period = (
+        datetime.combine(first, time.min, VIETNAM_TIMEZONE).timestamp() if first else -math.inf,
+        datetime.combine(last, time.max, VIETNAM_TIMEZONE).timestamp() if last else math.inf,
+    )
     wanted = request.text("page")
     number = max(1, int(wanted)) if wanted.isdecimal() and len(wanted) < 8 else 1
     found = request.register.list_page(
-        direction, text=request.text("q")[:200], offset=(number - 1) * _PAGE_SIZE, limit=_PAGE_SIZE
+        direction,
+        text=text,
+        period=period,
+        work=request.text("work") if request.text("work") in WORK_LISTS else "",
+        offset=(number - 1) * _PAGE_SIZE,
+        limit=_PAGE_SIZE,
     )
-    last = max(1, -(-found.total // _PAGE_SIZE))
-    return ListedPage(entries=found.entries, total=found.total, number=number, last=last)
+    pages = max(1, -(-found.total // _PAGE_SIZE))
+    return ListedPage(entries=found.entries, total=found.total, number=number, last=pages)
 
 
 def find_office_names(request: MailboxRequest, offices: Iterable[NamedOffice]) -> dict[str, str]:
-    """Return names by code. The directory comes first, because a sender can claim any name."""
-    names = {office.code: office.name or office.code for office in offices}
-    found = request.agent.directory.find_recipients(list(names))
-    return names | {code: office.name for code, office in found.items()}
+    """Return the directory's names by code. A sender can claim any name, so a claim is marked."""
+    claim = request.say("{} (tự khai: {})", "{} (self-declared: {})")
+    claims = {each.code: each.name for each in offices if each.code}
+    found = request.agent.directory.find_recipients(list(claims))
+    return {
+        code: found[code].name
+        if code in found
+        else request.spool.find_office_name(code) or (claim.format(code, name) if name else code)
+        for code, name in claims.items()
+    }
+
+
+def parse_day(text: str) -> date | None:
+    """Parse the value of a date field, which may be empty.
+
+    Raises:
+        AxisError: ``agent.date``: it is not a plausible date.
+    """
+    try:
+        return parse_typed_date(text) if text else None
+    except ValueError as error:
+        raise AxisError("agent.date", got=text[:40]) from error

@@ -9,6 +9,7 @@ from adapters.agent.register import RegisterEntry
 from adapters.agent.sending import list_unsent_items
 from adapters.agent.spool import SendJob
 from adapters.agent.summary import NamedOffice
+from adapters.agent.web.drafts import Draft
 from adapters.agent.web.files import (
     DocumentFile,
     list_document_files,
@@ -16,9 +17,11 @@ from adapters.agent.web.files import (
     serve_document_file,
 )
 from adapters.agent.web.listing import find_office_names, load_register_page
+from adapters.agent.web.numbering import correct_entry
 from adapters.agent.web.progress import load_outgoing_progress
 from adapters.agent.web.request import MailboxRequest, create_route, redirect, render_page
 from axis.delivery.causes import DELIVERY_CAUSES
+from axis.errors import AxisError
 
 
 def build_outgoing_routes() -> list[Route]:
@@ -28,6 +31,7 @@ def build_outgoing_routes() -> list[Route]:
         create_route("/outgoing/{id}", _show_document),
         create_route("/outgoing/{id}/files/{name}", _serve_file),
         create_route("/outgoing/{id}/dismiss", _dismiss_problems, method="POST"),
+        create_route("/outgoing/{id}/correct", _correct, method="POST"),
     ]
 
 
@@ -40,13 +44,14 @@ def _show_register(request: MailboxRequest) -> Response:
         request,
         "outgoing.html",
         page=page,
+        error=page.error,
         rows=[load_outgoing_progress(request.spool, entry) for entry in page.entries],
         names=find_office_names(request, first_recipients),
         blocked=blocked,
     )
 
 
-def _show_document(request: MailboxRequest) -> Response:
+def _show_document(request: MailboxRequest, error: AxisError | None = None) -> Response:
     register, entry = request.register, request.get_entry("out")
     register.request_tracking(entry.id)
     request.agent.tracking_requested.set()
@@ -57,6 +62,8 @@ def _show_document(request: MailboxRequest) -> Response:
     return render_page(
         request,
         "outgoing_document.html",
+        status=422 if error else 200,
+        error=error,
         entry=entry,
         progress=progress,
         names=find_office_names(request, [*reached, *entry.summary.recipients]),
@@ -78,12 +85,22 @@ def _serve_file(request: MailboxRequest) -> Response:
 def _list_files(request: MailboxRequest, entry: RegisterEntry) -> list[DocumentFile]:
     """Return the files in the job's result folder, or its source files while it is waiting."""
     places, job = request.agent.places, request.spool.find(SendJob, entry.id)
-    assert job is not None  # noqa: S101  an entry is saved together with its job
+    if job is None:  # a document on paper
+        return Draft(places, entry.id).describe_files()
     parent = places.rejected if job.is_refused else places.sent
     paths = list_folder(parent / job.target if job.target else None)
     if not paths and job.state != "done":
         paths = [places.home / source.path for source in job.sources]
     return list_document_files(paths, entry.summary.attachments)
+
+
+def _correct(request: MailboxRequest) -> Response:
+    try:
+        with request.spool.transaction():
+            correct_entry(request, entry := request.get_entry("out"))
+    except AxisError as error:
+        return _show_document(request, error)
+    return redirect(f"/outgoing/{entry.id}")
 
 
 def _dismiss_problems(request: MailboxRequest) -> Response:

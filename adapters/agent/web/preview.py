@@ -22,7 +22,10 @@ from adapters.agent.web.compose import (
     render_form,
 )
 from adapters.agent.web.drafts import Draft, DraftFields, build_package_form
+from adapters.agent.web.labels import find_type_in_number
+from adapters.agent.web.listing import find_office_names
 from adapters.agent.web.request import MailboxRequest, create_route, redirect, render_page
+from axis.directory.listing import Entry
 from axis.envelope.form import compose_envelope, parse_form
 from axis.errors import AxisError
 
@@ -43,6 +46,8 @@ def _show_preview(request: MailboxRequest, error: AxisError | None = None) -> Re
     fields = draft.load_fields()
     if fields is None or request.spool.find(SendJob, draft.id) is not None:
         return redirect(f"/drafts/{draft.id}")
+    if fields.is_paper and not fields.mistyped:
+        return redirect(f"/drafts/{draft.id}")
     version = draft.compute_version()
     try:
         _encode_form(request, draft, fields)
@@ -59,7 +64,11 @@ def _show_preview(request: MailboxRequest, error: AxisError | None = None) -> Re
         fields=fields,
         version=version,
         earlier=earlier,
-        removed=[each.name or each.code for each in before if each.code not in fields.recipients],
+        removed=find_office_names(
+            request, (e for e in before if e.code not in fields.recipients)
+        ).values(),
+        stated_type=find_type_in_number(fields.sign),
+        unreachable=_list_unreachable(request, fields),
         recipients=find_recipients(request, fields),
         files=draft.describe_files(),
         reports=[check_attachment(p, agent.settings, agent.places) for p in draft.list_files()],
@@ -76,6 +85,8 @@ def _encode_form(request: MailboxRequest, draft: Draft, fields: DraftFields) -> 
     earlier = load_earlier_document(request, fields)
     names = {each.code: each.name for each in find_recipients(request, fields) if each.name}
     keys = build_package_form(fields, earlier, names)
+    for text in fields.mistyped.values():
+        raise AxisError("agent.date", got=text[:40])
     if not fields.recipients:
         raise AxisError("agent.no-recipients")
     if not (draft.list_files() or fields.action == "recall" or {"added", "removed"} & set(keys)):
@@ -91,13 +102,21 @@ def _encode_form(request: MailboxRequest, draft: Draft, fields: DraftFields) -> 
     return data
 
 
+def _list_unreachable(request: MailboxRequest, fields: DraftFields) -> list[Entry]:
+    """Return the recipients that are closed or have no system."""
+    directory = request.agent.directory
+    codes = [each.code for each in directory.find_recipients(fields.recipients).values()]
+    return [entry for entry in directory.find_entries(codes).values() if entry.system is None]
+
+
 def _find_same_number(request: MailboxRequest, fields: DraftFields) -> str | None:
     """Return the id of a document that was sent with the same number in the same year."""
     if fields.action in ("recall", "update") or fields.issued_on is None:
         return None
     for entry in request.register.find_documents("out", fields.sign):
         issued_on, job = entry.summary.issued_on, request.spool.find(SendJob, entry.id)
-        if issued_on and issued_on.year == fields.issued_on.year and job and not job.is_refused:
+        is_sent = not job.is_refused if job else entry.paper_state != "cancelled"
+        if issued_on and issued_on.year == fields.issued_on.year and is_sent:
             return entry.id
     return None
 

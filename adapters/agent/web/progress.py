@@ -70,6 +70,8 @@ class OutgoingProgress:
     @property
     def counts(self) -> Mapping[str, int]:
         """The number of recipients in each state, or the package's own state with a count of 0."""
+        if self.entry.is_paper:
+            return {"cancelled" if self.entry.paper_state == "cancelled" else "paper": 0}
         if self.job.package_id is None:
             return {"unsent" if self.job.is_refused else "queued": 0}
         return Counter(each.state for each in self.recipients) or {"accepted": 0}
@@ -81,6 +83,8 @@ def load_outgoing_progress(spool: AgentSpool, entry: RegisterEntry) -> OutgoingP
     The states are those that the axis has last reported. A status is shown from its own arrival,
     because it carries the recipient's comment.
     """
+    if entry.is_paper:
+        return OutgoingProgress(entry=entry, job=SendJob(id=entry.id, name=""), recipients=())
     register, job = DocumentRegister(spool), spool.find(SendJob, entry.id)
     assert job is not None  # noqa: S101  an entry is saved together with its job
     recipients, statuses = _list_deliveries(job), register.list_statuses(entry.id)
@@ -184,6 +188,8 @@ def _describe_status(status: ReportedStatus) -> RecipientProgress:
 
 def get_incoming_state(spool: AgentSpool, entry: RegisterEntry) -> str:
     """Return the state of an incoming document."""
+    if entry.is_paper:
+        return entry.paper_state
     if not entry.is_read:
         return "unread"
     agreed = list_agreed_changes(spool, entry)
@@ -223,7 +229,7 @@ _SHOWN_CODES: Final = frozenset(StatusCode) - {StatusCode.ARRIVED, StatusCode.RE
 
 def list_allowed_statuses(spool: AgentSpool, entry: RegisterEntry) -> list[StatusCode]:
     """Return the statuses that the clerk can report about an incoming document now."""
-    if entry.next_arrival:
+    if entry.next_arrival or entry.is_paper:
         return []
     sent = set(list_sent_codes(spool, entry))
     answers = [StatusCode.CHANGE_AGREED, StatusCode.CHANGE_REFUSED]

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import hmac
 import logging
+import re
 from collections.abc import Awaitable, Callable
 from contextlib import ExitStack
 from dataclasses import dataclass
@@ -23,11 +24,13 @@ from adapters.agent.register import RANK_ALARM, RANK_UNREAD, DocumentRegister, R
 from adapters.agent.spool import AgentSpool
 from adapters.agent.web.labels import MailboxLabels
 from adapters.agent.web.sessions import SessionStore, derive_form_token
+from adapters.agent.web.work_lists import refresh_work_lists
 from adapters.console.files import get_static_url
 from adapters.console.render import create_template_environment
 from adapters.console.request import UploadedFile
 from adapters.console.uploads import read_form_with_files
 from adapters.gateway.refusals import get_http_status
+from axis.directory.values import OfficeState
 from axis.errors import AxisError, Lang
 from axis.formats.sanitizing import strip_control_chars
 
@@ -40,6 +43,9 @@ log = logging.getLogger(__name__)
 REQUEST_TIMEOUT_S: Final = 60.0
 _LANGUAGE_COOKIE: Final = "axis-mailbox-language"
 _MAX_URGENT_NOTICES: Final = 3
+_DIRECTORY_AGE_S: Final = 300.0  #: its maximum age while a page is open
+#: A path in a template. Users' text cannot match, because its quotation marks are escaped.
+_OWN_PATH: Final = re.compile(r' (?:href|action|src)="(?=/)')
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -198,10 +204,14 @@ def render_page(
     agent = request.site.agent if request.is_signed_in else None
     shared: dict[str, Any] = {"error": None}
     if agent is not None:
+        refresh_work_lists(request.spool)
+        agent.directory.expire(_DIRECTORY_AGE_S)
+        own = agent.directory.find_entries([agent.settings.office]).get(agent.settings.office)
         shared |= {
+            "is_office_closed": own is not None and own.state == OfficeState.CLOSED,
             "unread_count": request.register.count("in", up_to_rank=RANK_UNREAD),
             "problem_count": request.register.count("out", up_to_rank=RANK_ALARM),
-            "urgent": request.register.list_alarms("in", limit=_MAX_URGENT_NOTICES),
+            "urgent": request.register.list_urgent(limit=_MAX_URGENT_NOTICES),
         }
     page = _get_environment().get_template(template)
     text = page.render(
@@ -218,6 +228,7 @@ def render_page(
         now=datetime.now(UTC),
         **shared | values,
     )
+    text = _OWN_PATH.sub(rf"\g<0>{request.http.scope.get('mailbox_root', '')}", text)
     return HTMLResponse(text.encode(errors="replace"), status)
 
 

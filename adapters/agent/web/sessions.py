@@ -65,6 +65,11 @@ class SessionStore:
         self._places = places
         self._folder = places.state / "sessions"
         self._folder.mkdir(exist_ok=True)
+        root_file = places.state / "mailbox-root"
+        if not root_file.exists():
+            write_file_atomically(root_file, f"/s/{secrets.token_hex(16)}".encode())
+        #: The secret path of the pages. Browsers send a cookie to every port, but only in its path.
+        self.root = root_file.read_text(encoding="ascii")
         for path in places.outbox.glob(f"{_TICKET_PREFIX}*"):
             with suppress(OSError):
                 path.unlink()

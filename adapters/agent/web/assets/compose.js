@@ -15,6 +15,39 @@ const preview = document.getElementById("preview");
 // The agent escapes all values in the fragments that it returns.
 const parse = (html) => new DOMParser().parseFromString(html, "text/html").body;
 
+// The address names the draft, so that Back and reloading return to it.
+history.replaceState(null, "", draftUrl + location.search);
+const saved = document.getElementById("saved");
+let saving = null;
+let isChanged = false;
+
+async function postDraft() {
+  isChanged = false;
+  const body = new URLSearchParams(new FormData(form));
+  // With keepalive, which allows only a small body, the request outlives the page.
+  const options = { method: "POST", body, keepalive: String(body).length < 30000 };
+  const response = await fetch(`${draftUrl}/save`, options).catch(() => null);
+  const error = response && !response.ok && parse(await response.text()).querySelector("#error");
+  saved.className = response?.ok ? "" : "notice bad";
+  saved.replaceChildren(...error ? error.childNodes : [response?.ok ? saved.dataset.saved : saved.dataset.failed]);
+}
+
+function saveDraft() {
+  isChanged = true;
+  saving ??= (async () => {
+    while (isChanged) await postDraft();
+    saving = null;
+  })();
+}
+
+form.addEventListener("input", (event) => event.target.name && saveDraft());
+form.addEventListener("submit", (event) => {
+  if (!saving) return;
+  event.preventDefault();
+  saving.then(() => form.submit());
+});
+window.addEventListener("beforeunload", () => isChanged && postDraft());
+
 function saveRecipients() {
   const codes = [...chosen.children].map((item) => item.dataset.code);
   form.elements.recipients.value = codes.join(" ");
@@ -23,9 +56,16 @@ function saveRecipients() {
 
 search.addEventListener("input", async () => {
   const text = search.value.trim();
-  const html = text ? await (await fetch(`/recipients?q=${encodeURIComponent(text)}`)).text() : "";
+  const html = text ? await (await fetch(`${root}/recipients?q=${encodeURIComponent(text)}`)).text() : "";
   const page = parse(html);
   if (text === search.value.trim()) choices.replaceChildren(...page.querySelectorAll("#error, body > ul, body > p"));
+});
+search.addEventListener("paste", (event) => {
+  const lines = event.clipboardData.getData("text").trim().split(/\s*[\r\n]\s*/);
+  if (lines.length < 2) return;
+  event.preventDefault();
+  search.value = lines.join("; ");
+  search.dispatchEvent(new Event("input"));
 });
 search.addEventListener("keydown", (event) => {
   if (event.key !== "Enter" && event.key !== "ArrowDown") return;
@@ -49,14 +89,19 @@ choices.addEventListener("click", (event) => {
     item.append(name, remove);
     chosen.append(item);
   }
-  choices.replaceChildren();
-  search.value = "";
+  choice.parentElement.remove();
+  if (!/[;,]/.test(search.value) || !choices.querySelector("button, p")) {
+    choices.replaceChildren();
+    search.value = "";
+  }
   search.focus();
   saveRecipients();
+  saveDraft();
 });
 chosen.addEventListener("click", (event) => {
   event.target.closest("button")?.parentElement.remove();
   saveRecipients();
+  saveDraft();
 });
 saveRecipients();
 
@@ -74,6 +119,7 @@ function changeFiles(path, body, line) {
       if (request.status === 200) {
         files.replaceChildren(...page.childNodes);
         line.remove();
+        saveDraft();
       } else {
         line.className = "notice bad";
         line.replaceChildren(...page.querySelector("#error")?.childNodes ?? [`${line.textContent} ${drop.dataset.failed}`]);
@@ -93,6 +139,11 @@ function attach(list) {
   for (const line of uploads.querySelectorAll(".notice")) line.remove();
   for (const file of list) {
     const line = document.createElement("div");
+    if (file.size > Number(drop.dataset.maxBytes)) {
+      Object.assign(line, { className: "notice bad", textContent: `${file.name}: ${drop.dataset.tooLarge}` });
+      uploads.append(line);
+      continue;
+    }
     const bar = document.createElement("progress");
     bar.setAttribute("aria-label", file.name);
     line.append(file.name, bar);
@@ -109,8 +160,9 @@ document.getElementById("file-input").addEventListener("change", (event) => {
   event.target.value = "";
 });
 files.addEventListener("click", (event) => {
-  const name = event.target.closest("button")?.parentElement.dataset.name;
-  if (name) changeFiles("/files/remove", new URLSearchParams({ form: formToken, name }), document.createElement("div"));
+  const button = event.target.closest("button");
+  const name = button?.parentElement.dataset.name;
+  if (name) changeFiles(`/files/${button.dataset.action}`, new URLSearchParams({ form: formToken, name }), document.createElement("div"));
 });
 // A file that is dropped beside the area would otherwise replace the page.
 for (const kind of ["dragover", "dragleave", "drop"]) {

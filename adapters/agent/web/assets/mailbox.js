@@ -2,6 +2,13 @@
 "use strict";
 
 const REFRESH_MS = 4000;
+// The pages are under a secret path. Only this port can read its storage.
+const root = document.querySelector("meta[name=mailbox-root]")?.content;
+const knownRoot = localStorage.getItem("root");
+if (root) localStorage.setItem("root", root);
+else if (root === undefined && knownRoot && !location.pathname.startsWith("/s/")) {
+  location.replace(knownRoot + (location.pathname === "/open" ? "/" : location.pathname + location.search));
+}
 const notices = document.getElementById("notices");
 const title = document.title;
 // A page that answered a form, or has no live region of its own, only asks for the notices.
@@ -9,14 +16,14 @@ const isLivePage = notices?.dataset.refreshable === "yes"
   && document.querySelector("main [data-live]:not(#notices)") !== null;
 
 function replaceRegion(region, fresh) {
-  if (region.isEqualNode(fresh) || region.matches(":has(:is(input, select, textarea):focus)")) return;
+  if (region.isEqualNode(fresh) || region.matches(":has(:is(input, select, textarea):focus, input:checked)")) return;
   const focused = region.contains(document.activeElement) && document.activeElement.getAttribute("href");
   region.replaceChildren(...fresh.childNodes);
   if (focused) region.querySelector(`[href="${CSS.escape(focused)}"]`)?.focus({ preventScroll: true });
 }
 
 async function refresh() {
-  const response = await fetch(isLivePage ? location.href : "/status").catch(() => null);
+  const response = await fetch(isLivePage ? location.href : `${root}/status`).catch(() => null);
   document.getElementById("agent-away").hidden = response !== null && response.status !== 401;
   if (!response?.ok) return;
   const page = new DOMParser().parseFromString(await response.text(), "text/html");
@@ -40,7 +47,7 @@ function announce() {
     if (announced.includes(id)) continue;
     announced.push(id);
     const notification = new Notification(line.textContent, { tag: id, requireInteraction: true });
-    notification.addEventListener("click", () => window.open(`/incoming/${id}`));
+    notification.addEventListener("click", () => window.open(`${root}/incoming/${id}`));
   }
   localStorage.setItem("announced", JSON.stringify(announced.slice(-100)));
 }
@@ -55,7 +62,7 @@ if (notify && window.Notification?.permission === "default") {
 
 // Signing a large document takes a while. The agent ignores a second click in any case.
 document.addEventListener("submit", (event) => {
-  if (event.target.method === "post") event.submitter?.setAttribute("aria-busy", "true");
+  if (event.target.method === "post" && !("download" in event.target.dataset)) event.submitter?.setAttribute("aria-busy", "true");
 });
 window.addEventListener("pageshow", () => {
   for (const button of document.querySelectorAll("[aria-busy]")) button.removeAttribute("aria-busy");

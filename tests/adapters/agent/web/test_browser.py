@@ -75,9 +75,9 @@ def test_two_offices_enroll_send_register_reply_and_recall(browser, world, confi
             start_agent(stack, browser, tmp_path / name, problems) for name in ("centre", "commune")
         ]
         for page, office in zip(pages, (G22, UNSERVED), strict=True):
-            page.click("a[href='/?source=new']")
+            page.click("a[href$='/?source=new']")
             page.set_input_files("[name=bundle]", bundle_of(world, config, tmp_path, office))
-            page.click("form[action='/enroll'] button")
+            page.click("form[action$='/enroll'] button")
             page.wait_for_selector("[data-stage=waiting]")
             (request,) = (each for each in listed(config) if each["state"] == "requested")
             proof = ("--fingerprint", page.inner_text("#fingerprint"))
@@ -88,7 +88,7 @@ def test_two_offices_enroll_send_register_reply_and_recall(browser, world, confi
             page.wait_for_url(re.compile("/incoming$"))
 
         # The centre sends an urgent, signed document to an office that it finds by name.
-        centre.click("nav a[href='/compose']")
+        centre.click("nav a[href$='/compose']")
         seal = issue_certificate(
             world.anchors, name="Văn phòng Chính phủ", code=G22, now=datetime.now(UTC)
         )
@@ -141,12 +141,12 @@ def test_two_offices_enroll_send_register_reply_and_recall(browser, world, confi
         check_page(commune, "mailbox-answer")
         press(commune, "Đồng ý")
         wait_for_state(centre, "15")
-        centre.click("nav a[href='/outgoing']")
+        centre.click("nav a[href$='/outgoing']")
         wait_for_state(centre, "recalled", within="tbody")
         assert centre.locator("tbody tr").count() == 2
         check_page(centre, "mailbox-outgoing")
 
-        commune.click("nav a[href='/registers']")
+        commune.click("nav a[href$='/registers']")
         check_page(commune, "mailbox-registers")
         with commune.expect_download() as download:
             press(commune, "Tải tệp PDF")

@@ -12,7 +12,6 @@ from uuid import uuid4
 
 import httpx
 import pytest
-from cryptography.hazmat.primitives.serialization import Encoding
 
 from adapters.agent.register import DocumentRegister, RegisterEntry
 from adapters.agent.run import OfficeAgent
@@ -22,28 +21,15 @@ from adapters.agent.web.routes import build_mailbox_routes
 from adapters.agent.web.server import serve_mailbox
 from adapters.agent.web.sessions import SESSION_LIFETIME_S, create_signin_link
 from axis.errors import AxisError
-from axis.trust.keys import write_key
-from axis.trust.pki import KeyKind, init_authority, issue_certificate
 from tests.adapters.agent.commands import call
-from tests.support.mailbox import PDF, get_error, parse, sign_in
+from tests.support.mailbox import PDF, get_error, parse, serve_offline, sign_in
 
 TEXT = {"a.txt": b"text"}
 
 
 @pytest.fixture(scope="module")
 def agent(tmp_path_factory):
-    """An agent whose workers do not run, so that it needs no axis."""
-    home, now = tmp_path_factory.mktemp("agent"), datetime.now(UTC)
-    init_authority(home / "trust", name="Test", now=now)
-    key, certificate = issue_certificate(
-        home / "trust", name="H41", code="H41", now=now, kind=KeyKind.P256
-    )
-    (home / "keys").mkdir()
-    write_key(home / "keys/office.key", key)
-    (home / "keys/office.pem").write_bytes(certificate.x509.public_bytes(Encoding.PEM))
-    (home / "agent.toml").write_text('url = "https://axis.invalid"\noffice = "H41"\n')
-    agent = OfficeAgent(home)
-    with serve_mailbox(agent.places, build_mailbox_routes(), agent):
+    with serve_offline(tmp_path_factory.mktemp("agent")) as agent:
         yield agent
 
 
