@@ -24,8 +24,7 @@ class BodiesSettings(SettingsSection, frozen=True):
     region: str = "us-east-1"  #: region that requests are signed for
     credentials: str = ""  #: path of an AWS credentials file; empty: the ``AWS_…`` variables
     ca: str = ""  #: PEM file of additional CAs trusted for the S3 service's certificate
-    #: server-side encryption to request for each object; empty: the bucket's default
-    encryption: Literal["", "AES256", "aws:kms", "aws:kms:dsse"] = ""
+    encryption: Literal["", "AES256", "aws:kms", "aws:kms:dsse"] = ""  #: empty: the bucket's own
     kms_key_id: str = ""  #: the key for ``aws:kms``; empty: the service's default key
     timeout_s: float = 30.0  #: a request fails if the service sends nothing for this long
 

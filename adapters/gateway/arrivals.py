@@ -26,6 +26,7 @@ FULL_ROUND_INTERVAL_S: Final = 5.0
 
 #: The time of the newest open delivery in each lane that has one.
 MailboxMarks = Mapping[PriorityLane, object]
+MailboxPosition = MailboxMarks
 MailboxPositionQuery = Callable[[Collection[str] | None], Awaitable[Mapping[str, MailboxMarks]]]
 
 

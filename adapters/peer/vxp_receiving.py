@@ -166,7 +166,7 @@ class VxpReceiver:
             for item in (item for item in items if item.doc_id not in problems):
                 file, earlier = files[item.doc_id], state.list_earlier_problems(item)
                 file.seek(0)
-                if earlier and await asyncio.to_thread(
+                if len(earlier) > 0 and await asyncio.to_thread(
                     vxp_receiving.must_wait_for_earlier, engine, settings, file.read, earlier
                 ):
                     why = AxisError("peer.awaits-earlier").refusal

@@ -165,7 +165,7 @@ class VxpSender:
             with SpooledTemporaryFile(SPOOLED_BYTES) as file:
                 digest = await asyncio.to_thread(self._write_file, item, file)
                 # A crash from here on leaves the attempt uncertain, like a lost response.
-                record, is_partial = await asyncio.to_thread(
+                attempt, is_partial = await asyncio.to_thread(
                     vxp_sending.begin_attempt,
                     engine,
                     sealer,
@@ -180,8 +180,9 @@ class VxpSender:
                     doc_id = await client.send(file, sender=package.sender or "", kind=kind, to=to)
                 except AxisError as error:
                     if _is_certain(error):
-                        await asyncio.to_thread(vxp_sending.record_failed_attempt, engine, record)
+                        await asyncio.to_thread(vxp_sending.record_failed_attempt, engine, attempt)
                     raise
+            record = attempt
         await asyncio.to_thread(
             vxp_sending.record_doc_id, engine, sealer, outgoing, record, doc_id, now=self.clock()
         )

@@ -174,9 +174,9 @@ class DossierService:
 
     async def _get_directory(self) -> Directory:
         offices = self._installation.offices
-        return (
-            offices.get_if_fresh() or await self._installation.in_thread(offices.current)
-        ).directory
+        if (listed := offices.get_if_fresh()) is None:
+            listed = await self._installation.in_thread(offices.current)
+        return listed.directory
 
     async def _store_calls(
         self, batch: Sequence[IncomingCall]

@@ -33,6 +33,7 @@ from axis.delivery.dossiers import DossierStep
 from axis.errors import AxisError
 from axis.formats.decoding import read_text
 from axis.settings import Settings
+from axis.structs import prepare_struct_type
 
 #: The callers limit their requests, and ``_post`` limits the time of each.
 _POOL: Final = httpx.Limits(max_connections=None, max_keepalive_connections=16)
@@ -206,7 +207,9 @@ class PortalEndpoint:
                     if len(received) > limit:
                         raise EndpointUnavailableError(cause=f"> {limit} B")
             # Only the top level is decoded, because a catalogue can be large.
-            raw = msgspec.json.decode(received.removeprefix(BOM_UTF8), type=dict[str, msgspec.Raw])
+            raw = msgspec.json.decode(
+                received.removeprefix(BOM_UTF8), type=prepare_struct_type(dict[str, msgspec.Raw])
+            )
             fields = {
                 k: msgspec.json.decode(v) if k in _READ_FIELDS else None for k, v in raw.items()
             }

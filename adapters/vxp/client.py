@@ -22,6 +22,7 @@ from adapters.vxp.hashfile import format_short_hex
 from adapters.vxp.signature import HEADER_PREFIX, compute_header_hmac
 from axis import VIETNAM_TIMEZONE
 from axis.errors import AxisError
+from axis.structs import prepare_struct_type
 
 #: No list has pages. That of 123,000 offices has about 25 MB.
 MAX_LIST_BYTES: Final = 128 * 1024 * 1024
@@ -158,7 +159,9 @@ class VxpClient:
                 text += chunk
                 _check_size(len(text), limit)
         try:
-            response = msgspec.json.decode(text.decode("utf-8-sig", "replace"), type=_Response)
+            response = msgspec.json.decode(
+                text.decode("utf-8-sig", "replace"), type=prepare_struct_type(_Response)
+            )
         except (msgspec.DecodeError, RecursionError) as error:
             raise self._build_error(operation, "the response is not the expected JSON") from error
         number = str(response.ErrorCode or "0")

@@ -16,6 +16,7 @@ from axis.errors import Refusal
 from axis.store.bulk import build_upsert
 from axis.store.tables.delivery import PACKAGE
 from axis.store.tables.peers import PEER, PEER_HELD_ITEM, PEER_SEND
+from axis.structs import prepare_struct_type
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -104,7 +105,10 @@ def select_held_items(connection: sa.Connection, system_id: str | None = None) -
     query = sa.select(PEER_HELD_ITEM).order_by(PEER_HELD_ITEM.c.since)
     query = query.where(PEER_HELD_ITEM.c.system_id == system_id) if system_id else query
     return [
-        HeldItem(**row._asdict() | {"refusal": msgspec.convert(row.refusal, Refusal)})
+        HeldItem(
+            **row._asdict()
+            | {"refusal": msgspec.convert(row.refusal, prepare_struct_type(Refusal))}
+        )
         for row in connection.execute(query)
     ]
 

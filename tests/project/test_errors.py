@@ -145,6 +145,7 @@ _NOT_PROSE = {
     "[audit] people",
     "vi, en",
     "axis relay",
+    "axis ledger verify",
     "deadline.by = due",
 }
 

@@ -19,6 +19,7 @@ TAKEN_BACK = {
     "fetch": "it stays in the inbox until it is confirmed",
     "confirm": "a document that was confirmed can be asked for again",
     "hold": "hold --lift",
+    "attachment recheck": "it only repeats the checks",
     "attachment unblock": "attachment block",
     "alert ack": "the next alarm of the kind is told again",
     "alert silence": "alert silence --end",

@@ -28,6 +28,7 @@ MAY = {
     "axis/envelope/form.py": "form from which the writer makes edXML",
     "adapters/agent/compose.py": "makes edXML of a folder's files",
     "adapters/vxp/kinds.py": "the two types that VXP knows by its words",
+    "axis/services/peers/vxp_sending.py": "VXP lists a status without its subject",
     "adapters/portal/packages.py": "writer of the packages that carry Portal calls",
     "axis/services/packages/dossier_calls.py": "applies the rules that only Portal calls have",
     "axis/store/dossiers.py": "queries for those rules and for the forwarder",

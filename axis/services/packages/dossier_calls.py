@@ -11,7 +11,7 @@ import hashlib
 from collections.abc import Collection, Iterable, Sequence
 from dataclasses import dataclass, replace
 from datetime import datetime, timedelta
-from typing import Final
+from typing import TYPE_CHECKING, Final
 from uuid import UUID
 from zlib import crc32
 
@@ -36,12 +36,14 @@ from axis.directory.snapshot import Directory
 from axis.envelope.basics import PORTAL_CALL_TYPE
 from axis.envelope.values import CustomMessage
 from axis.errors import AxisError
-from axis.services.packages.validation import ValidatedPackage
 from axis.store import dossiers
 from axis.store.bodies import BodyStore
 from axis.store.engine import open_read_connection, transaction
 from axis.store.packages import lock_document_ids
 from axis.store.pending_packages import insert_pending_packages
+
+if TYPE_CHECKING:
+    from axis.services.packages.validation import ValidatedPackage
 
 #: A call that the relay has refused is reported and validated again for this long.
 REFUSED_CALL_PERIOD: Final = timedelta(days=7)

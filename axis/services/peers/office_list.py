@@ -26,6 +26,7 @@ from axis.store.directory_groups import load_office_groups
 from axis.store.engine import transaction
 from axis.store.peers import PeerRecord, select_peers
 from axis.store.vxp_links import save_office_list_state
+from axis.structs import prepare_struct_type
 
 #: A list with a smaller share of the last list's offices is taken to be incomplete.
 MIN_LIST_SHARE: Final = 0.9
@@ -47,7 +48,7 @@ class OfficeListState(msgspec.Struct, frozen=True, kw_only=True):
 
 def get_office_list_state(peer: PeerRecord) -> OfficeListState:
     """Return the result of a link's last synchronisation."""
-    return msgspec.convert(peer.office_list or {}, OfficeListState)
+    return msgspec.convert(peer.office_list or {}, prepare_struct_type(OfficeListState))
 
 
 def load_office_list_state(engine: sa.Engine, system_id: str) -> OfficeListState:

@@ -164,7 +164,7 @@ def must_wait_for_earlier(
     """
     match _read_envelope(read, settings):
         case DocumentEnvelope(is_change=True) as change:
-            references = [change.business.document_id]
+            references: list[str | None] = [change.business.document_id]
         case StatusEnvelope(status_code=code) as status if code in SENDER_STATUSES:
             references = [status.response_for.document_id, status.response_for.code]
         case _:
@@ -198,7 +198,7 @@ def _find_missed_recipient(
             return AxisError("peer.not-served", address=code).refusal
         system = directory.get_office_system(resolved.office_id, now)
         is_local = isinstance(resolved, HeldAddress) or not directory.is_peer(
-            system and system.system_id
+            system.system_id if system else None
         )
         # A change or a status reaches only the offices that it still concerns.
         may_skip = is_local and (is_change(package) or package.status_code is not None)

@@ -66,7 +66,7 @@ def _find_office(
 def _get_last_state(directory: Directory, office_id: str, now: datetime) -> Office | None:
     record = directory.get_record(office_id)
     end = max((fact.end for fact in record.standings), default=0) if record else 0
-    return directory.get_office(office_id, from_micros(min(end - 1, to_micros(now))))
+    return directory.get_office(office_id, from_micros(min(end - 1, to_micros(now))) or now)
 
 
 def _describe(system_id: str, office: Office, is_granted: bool) -> RightChange:

@@ -2,7 +2,7 @@
 
 import pytest
 
-from adapters.portal import services
+from adapters.portal import app, services
 from tests.support.portal import DSTCODE, PATH, code_of, configure, dump_database
 
 pytestmark = pytest.mark.system
@@ -52,6 +52,13 @@ async def test_a_refused_call_causes_no_request(axis, portal, connect):
         *("portal.foreign-office", "portal.foreign-dossier", "portal.foreign-dossier"),
     ]
     assert (portal.logins, portal.other_calls) == (0, [])
+
+
+async def test_a_call_that_takes_too_long_is_answered(axis, portal, connect, monkeypatch):
+    async with connect(axis) as (_, province, _):
+        assert (await province.call("LayThuTuc", maTTHC="1"))["result"]
+        monkeypatch.setattr(app, "RESPONSE_LIMIT_S", 0)
+        assert (await province.call("LayThuTuc", maTTHC="2"))["code"] == "portal.pending"
 
 
 async def test_a_write_whose_answer_is_lost_is_sent_once(axis, portal, connect):

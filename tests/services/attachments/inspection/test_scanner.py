@@ -63,6 +63,15 @@ def test_the_doctor_names_what_the_daemon_would_pass_unscanned(tmp_path_factory)
         assert diagnose(address)[0] == {"plain"}
 
 
+def test_the_doctor_reports_a_daemon_that_finds_nothing(tmp_path_factory):
+    found = set()
+    for option in ("ScanArchive no\n", "MaxFileSize 1\n"):
+        with running_clamd(tmp_path_factory.mktemp("clam"), option) as (_, address):
+            settings = Settings(attachments=AttachmentSettings(clamd=address))
+            found |= {each.code for each in run_checks(settings, ["scanner"])[0].troubles}
+    assert found == {"doctor.scanner-blind", "doctor.scanner-format", "doctor.scanner-setting"}
+
+
 def test_a_paused_or_broken_daemon_is_an_outage_and_not_a_finding(tmp_path_factory):
     def scan(timeout_s):
         return ClamdScanner(address, timeout_s=timeout_s).scan([b"clean"])
