@@ -3,9 +3,7 @@
 from __future__ import annotations
 
 import io
-import shutil
 from collections.abc import Collection, Iterator, Mapping
-from dataclasses import replace
 from functools import partial
 from pathlib import Path
 from typing import IO
@@ -15,10 +13,9 @@ from lxml import etree
 from adapters.agent.file_names import MAX_NAME_LENGTH, make_safe_file_name
 from adapters.agent.folders import FileContent
 from axis.envelope.base64 import decode_base64_chunks
-from axis.envelope.errors import EnvelopeError
 from axis.envelope.executables import FILE_HEAD_BYTES
 from axis.envelope.tree import EDXML_NAMESPACE, parse_tree
-from axis.envelope.unzip import DEFAULT_ZIP_LIMITS, ZipLimits, is_zip_wrapped, unwrap_zip
+from axis.envelope.unzip import DEFAULT_ZIP_LIMITS, AttachmentUnwrapper, ZipLimits, is_zip_wrapped
 from axis.envelope.values import CustomMessage, DocumentEnvelope
 
 
@@ -41,7 +38,7 @@ def extract_attachments(
         limits: the resource limits for unzipping the attachments.
         most: maximum length of a name, excluding its extension.
     """
-    inside, unwrapping = dict(_iter_inline_attachments(body)), _AttachmentUnzipper(limits)
+    inside, unwrapping = dict(_iter_inline_attachments(body)), AttachmentUnwrapper(limits)
     found: dict[str, FileContent] = {}
     names = {attachment.content_id: attachment.attachment_name for attachment in envelope.manifest}
     names |= {content_id: None for content_id in inside if content_id not in names}
@@ -53,7 +50,7 @@ def extract_attachments(
         if content is not None:
             with _open_content(content) as file:
                 is_packed = is_zip_wrapped(file.read(FILE_HEAD_BYTES), name)
-            found[safe] = partial(unwrapping.write, content) if is_packed else content
+            found[safe] = partial(_unwrap, unwrapping, content) if is_packed else content
     return found
 
 
@@ -76,28 +73,6 @@ def _find_child_text(element: etree._Element, name: str) -> str | None:
     return element.findtext(f"{{{EDXML_NAMESPACE}}}{name}")
 
 
-class _AttachmentUnzipper:
-    """Extracts attachments that the sender wrapped in individual ZIP files.
-
-    The limits of :mod:`axis.envelope.unzip` apply to all attachments of a package together. An
-    attachment that exceeds them is written unchanged.
-    """
-
-    def __init__(self, limits: ZipLimits) -> None:
-        self._limits = limits
-        self._left = limits.total_bytes
-
-    def write(self, content: bytes | Path, file: IO[bytes]) -> None:
-        """Unzip one attachment to a file in chunks."""
-        limits = replace(self._limits, total_bytes=self._left)
-        with _open_content(content) as wrapper:
-            try:
-                _, pieces = unwrap_zip(wrapper, limits)
-                for piece in pieces:
-                    file.write(piece)
-                self._left -= file.tell()
-            except EnvelopeError:
-                file.seek(0)
-                file.truncate()
-                wrapper.seek(0)
-                shutil.copyfileobj(wrapper, file)
+def _unwrap(unwrapper: AttachmentUnwrapper, content: bytes | Path, file: IO[bytes]) -> None:
+    with _open_content(content) as wrapper:
+        unwrapper.write(wrapper, file)

@@ -33,6 +33,7 @@ from adapters.gateway.calls import SystemActivityRecorder
 from adapters.gateway.connection_checks import PendingConnectionChecks
 from adapters.gateway.content import ContentCache
 from adapters.gateway.offices import GatewayDirectoryCache
+from adapters.gateway.unpacking import PackageUnpacker
 from adapters.gateway.verdicts import POLL_AFTER_S, VerdictWaiter
 from axis.broker.notices import IntakeNotice, VerdictNotice, decode_result, encode_notice
 from axis.broker.topology import INTAKE_QUEUE
@@ -144,6 +145,7 @@ class GatewayServices:
             self._wrap_in_thread(partial(find_delivery_bodies, engine))
         )
         self.content = ContentCache(self.bodies, self.in_thread)
+        self.unpacker = PackageUnpacker(self)
         self.own_deliveries: BatchExecutor[DeliveryBodyRequest, DeliveryWithBody] = BatchExecutor(
             self._wrap_in_thread(partial(find_own_deliveries, engine))
         )
@@ -178,8 +180,7 @@ class GatewayServices:
         """The object that seals new ledger entries.
 
         Raises:
-            AxisError: ``ledger.key-unreadable``: the salt key is missing; ``axis ledger init``
-                makes one.
+            AxisError: ``ledger.key-unreadable``: the salt key is missing.
         """
         return open_sealer(self.settings)
 

@@ -67,6 +67,7 @@ HTTP_STATUS_BY_CODE: Final[Mapping[str, int]] = {
     "part.not-brought": 404,
     "part.too-large": 413,
     "part.unknown": 404,
+    "attachment.no-such-number": 404,
     "part.upload-gone": 404,
     "part.upload-offset": 409,
 }

@@ -21,10 +21,12 @@ from adapters.gateway.limits import GatewayRateLimiter
 from adapters.rest import (
     about,
     attachments,
+    composing,
     detached_attachments,
     groups,
     offices,
     proofs,
+    reading,
     receiving,
     sending_table,
     statistics,
@@ -61,6 +63,8 @@ def build_operation_table(*, submitting: int = 1, prefix: str = "") -> tuple[Api
     """
     table = (
         *sending_table.build_sending_operations(RestSubmissionHandler(submitting)),
+        *composing.OPERATIONS,
+        *reading.OPERATIONS,
         *detached_attachments.OPERATIONS,
         *attachments.OPERATIONS,
         *uploads.OPERATIONS,

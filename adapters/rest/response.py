@@ -17,6 +17,7 @@ from starlette.types import Scope, Send
 
 from adapters.gateway.admission import get_ticket
 from adapters.gateway.content import MAX_BUFFERED_BYTES, MAX_CACHED_FILE_BYTES
+from adapters.gateway.unpacking import TemporaryContent
 from adapters.rest.request import RestRequest
 from axis.errors import AxisError
 
@@ -124,10 +125,12 @@ async def make_body_response(
     *,
     media_type: str,
     headers: Mapping[str, str] | None = None,
+    source: tuple[TemporaryContent, int] | None = None,
 ) -> ApiResponse:
     """Build a response that streams stored content or the requested byte range of it.
 
-    The bytes are first compared with their digest, so that damaged ones are not sent.
+    Stored bytes are first compared with their digest, so that damaged ones are not sent. With
+    ``source``, the bytes come from that temporary content and offset instead.
 
     Raises:
         BodyMissingError, BodyCorruptError: the stored bytes are missing or damaged.
@@ -150,6 +153,11 @@ async def make_body_response(
     else:
         fields["content-range"] = f"bytes {first}-{end - 1}/{size}"
     status = 206 if span is not None else 200
+    if source is not None:
+        content, offset = source
+        get_ticket(call.scope).start_download()
+        pieces = content.stream(installation.in_thread, offset + first, offset + end)
+        return ApiResponse(status=status, body=pieces, length=end - first, headers=fields)
     if size <= MAX_BUFFERED_BYTES:
         body = await installation.read_body(digest)
         return ApiResponse(status=status, body=body[first:end], headers=fields)

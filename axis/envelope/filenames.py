@@ -8,6 +8,7 @@ from __future__ import annotations
 
 import re
 import unicodedata
+from collections.abc import Sequence
 from typing import Final
 
 MAX_FILENAME_BYTES: Final = 150  #: maximum length of the name in UTF-8, including its extension
@@ -36,3 +37,12 @@ def make_safe_filename(name: str | None, number: int) -> str:
     room = MAX_FILENAME_BYTES - len(dot + ending)
     stem = stem.encode()[:room].decode(errors="ignore").rstrip(" .")
     return f"{number:03d}-{stem or 'attachment'}{dot}{ending}"
+
+
+def make_safe_filenames(names: Sequence[str | None]) -> list[str]:
+    """Return safe and distinct file names, which are numbered only if they could collide."""
+    numbered = [make_safe_filename(name, number) for number, name in enumerate(names, 1)]
+    plain = [name.partition("-")[2] for name in numbered]
+    # A download in progress has the name of its file and ".part".
+    keys = {unicodedata.normalize("NFKC", name).casefold().removesuffix(".part") for name in plain}
+    return plain if len(keys) == len(plain) else numbered

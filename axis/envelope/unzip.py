@@ -9,11 +9,12 @@ result, entries must not share bytes, and nested archives are opened only to a l
 from __future__ import annotations
 
 import re
+import shutil
 import struct
 import zipfile
 import zlib
 from collections.abc import Iterator
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from pathlib import PurePosixPath
 from typing import IO, Final, NoReturn
 
@@ -297,6 +298,29 @@ def unwrap_zip(
     if len(archive.entries) != 1:
         _raise_zip_error("entries", "1", len(archive.entries))
     return archive.entries[0], archive.unpack(archive.entries[0])
+
+
+class AttachmentUnwrapper:
+    """Extracts the attachments of one package that the sender wrapped in individual ZIP files.
+
+    The limits apply to all of them together. An attachment that exceeds them is written unchanged.
+    """
+
+    def __init__(self, limits: ZipLimits = DEFAULT_ZIP_LIMITS) -> None:
+        self._limits = limits
+        self._left = limits.total_bytes
+
+    def write(self, wrapper: IO[bytes], file: IO[bytes]) -> None:
+        """Unzip one attachment to an empty file in chunks."""
+        try:
+            for piece in unwrap_zip(wrapper, replace(self._limits, total_bytes=self._left))[1]:
+                self._left -= len(piece)
+                file.write(piece)
+        except EnvelopeError:
+            file.seek(0)
+            file.truncate()
+            wrapper.seek(0)
+            shutil.copyfileobj(wrapper, file)
 
 
 def _raise_form_error(error: Exception) -> NoReturn:

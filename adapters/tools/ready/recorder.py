@@ -31,8 +31,8 @@ _MAX_RESPONSE_BYTES: Final = 1000
 #: Parameters of the VXP API that identify the subject of a request.
 _RECORDED_PARAMETERS: Final = ("messagetype", "docId", "status")
 _TEXT_MEDIA_TYPES: Final = (b"application/json", b"application/problem+json")
-#: The path of a request that fetches the body of a delivery through the HTTP API.
-_BODY_PATH_PATTERN: Final = re.compile(r"/v1/deliveries/([0-9a-f-]{36})/body")
+#: The path of a request that fetches a delivery through the HTTP API.
+_BODY_PATH_PATTERN: Final = re.compile(r"/v1/deliveries/([0-9a-f-]{36})/(?:body|header|files/\d+)")
 _VXP_FETCH_OPERATIONS: Final = ("getEdoc", "downloadEdoc")
 #: Paths of requests that submit a package.
 _SUBMIT_PATHS: Final = ("/v1/packages", "/vxp/sendEdoc", "/sendEdoc")

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import mimetypes
 import sys
 from pathlib import Path
 from typing import TYPE_CHECKING
@@ -127,13 +126,11 @@ def new(
       axis envelope new --form directive.toml --attachment 7816.pdf --output directive.edxml
       axis envelope new --type status --from H41 --about-office G22 --about ID --status 03
     """
-    import hashlib
     from datetime import UTC, datetime
 
-    from axis.envelope.form import compose_envelope, parse_form
-    from axis.envelope.package import parse_package
-    from axis.envelope.writer import SdkProfile, encode_package
-    from axis.errors import AxisError
+    from axis.envelope.composing import FileToAttach, compose_package
+    from axis.envelope.form import parse_form
+    from axis.envelope.writer import SdkProfile
     from axis.formats.forms import read_form_bytes
 
     given: dict[str, object] = {key: value for key, value in options.items() if value is not None}
@@ -145,16 +142,9 @@ def new(
     text = read_form_bytes(form_file) if form_file else b""
     form = parse_form(text, given, source=str(form_file or "axis envelope new"))
     contents = read_files(files, _get_package_limits(session).package_bytes)
-    for file, data in zip(files, contents, strict=True):
-        if not data:
-            raise AxisError("attachment.empty", file=str(file))
-    attached = [
-        (file.name, mimetypes.guess_type(file.name)[0], hashlib.sha256(data).digest())
-        for file, data in zip(files, contents, strict=True)
-    ]
-    envelope, ids = compose_envelope(form, attached, now=datetime.now(UTC))
-    body = encode_package(envelope, dict(zip(ids, contents, strict=True)), order=SdkProfile(order))
-    parse_package(body, _get_package_limits(session))
+    attached = [FileToAttach(file.name, data) for file, data in zip(files, contents, strict=True)]
+    limits, now = _get_package_limits(session), datetime.now(UTC)
+    body = compose_package(form, attached, limits, now=now, order=SdkProfile(order))
     if out is None:
         sys.stdout.buffer.write(body)
     else:

@@ -7,6 +7,7 @@ it was active stay readable.
 
 from __future__ import annotations
 
+import copy
 import hashlib
 from collections.abc import Iterable, Mapping
 from dataclasses import dataclass
@@ -47,6 +48,8 @@ class TypeVersionState(StrEnum):
 @dataclass(frozen=True, slots=True)
 class TypeRegistryEntry:
     """A registered version of a message type, with its state and files."""
+
+    _reads_inactive = False
 
     state: TypeVersionState
     files: Mapping[str, bytes]
@@ -115,11 +118,17 @@ class TypeRegistry:
         active = ", ".join(self.active())
         if entry is None:
             raise TypeUnknownError(expected=active, got="/".join(key))
-        if entry.state is not TypeVersionState.ACTIVE:
+        if entry.state is not TypeVersionState.ACTIVE and not self._reads_inactive:
             raise EnvelopeError(
                 "type.not-active", type="/".join(key), state=entry.state.value, expected=active
             )
         return self.type_of(*key).read(tree, skeleton, scan, limits)
+
+    def including_inactive(self) -> TypeRegistry:
+        """Return a registry that also reads stored messages of versions that have been retired."""
+        registry = copy.copy(self)
+        registry._reads_inactive = True  # noqa: SLF001  the same class
+        return registry
 
     def type_of(self, name: str, version: str) -> MessageType:
         """Return the given version of a message type, whether or not it is active.

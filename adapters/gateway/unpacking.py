@@ -1,0 +1,209 @@
+"""Unpack a stored package once for all of its readers, into a temporary file without a name."""
+
+from __future__ import annotations
+
+import asyncio
+import hashlib
+import threading
+import weakref
+from collections import OrderedDict
+from collections.abc import AsyncIterator, Awaitable, Callable, Iterable, Iterator, Sequence
+from dataclasses import dataclass, replace
+from tempfile import SpooledTemporaryFile
+from typing import TYPE_CHECKING, Any, Final, TypeVar
+from uuid import UUID
+
+from adapters.gateway.content import MAX_BUFFERED_BYTES
+from axis.envelope.executables import FILE_HEAD_BYTES
+from axis.envelope.filenames import make_safe_filenames
+from axis.envelope.limits import DEFAULT_LIMITS
+from axis.envelope.package import parse_package
+from axis.envelope.reader import iter_inline_contents
+from axis.envelope.unzip import AttachmentUnwrapper, is_zip_wrapped
+from axis.errors import AxisError
+from axis.services.deliveries.detached_attachments import list_attachments_by_package
+
+if TYPE_CHECKING:
+    from adapters.gateway.installation import GatewayServices
+    from axis.envelope.values import Envelope
+    from axis.store.detached_attachments import PackageAttachmentRecord
+
+MAX_CACHED_PACKAGES: Final = 64
+MAX_CACHED_BYTES: Final = 256 * 1024 * 1024
+#: An unpacked package is discarded after this time (s), so that no copy outlives a purge for long.
+CACHED_FOR_S: Final = 300.0
+#: Packages that are unpacked or composed at once. Each is in memory meanwhile.
+MAX_OPEN_PACKAGES: Final = 2
+_PIECE_BYTES: Final = 64 * 1024
+
+T = TypeVar("T")
+
+
+class TemporaryContent:
+    """Bytes that are written once and then streamed by any number of requests."""
+
+    def __init__(self) -> None:
+        self._file = SpooledTemporaryFile(MAX_BUFFERED_BYTES)  # noqa: SIM115  closed with its last user
+        self._lock = threading.Lock()
+        self.size = 0
+        weakref.finalize(self, self._file.close)
+
+    def append(self, pieces: Iterable[bytes]) -> bytes:
+        """Add bytes at the end and return their SHA-256 digest."""
+        hasher = hashlib.sha256()
+        for piece in pieces:
+            hasher.update(piece)
+            self.size += self._file.write(piece)
+        return hasher.digest()
+
+    def read(self, first: int, end: int) -> bytes:
+        """Return a range of the bytes."""
+        with self._lock:
+            self._file.seek(first)
+            return self._file.read(end - first)
+
+    async def stream(
+        self, in_thread: Callable[..., Awaitable[Any]], first: int, end: int
+    ) -> AsyncIterator[bytes]:
+        """Yield a range of the bytes with constant memory."""
+        for at in range(first, end, _PIECE_BYTES):
+            yield await in_thread(self.read, at, min(at + _PIECE_BYTES, end))
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class UnpackedFile:
+    """An attachment as a plain file."""
+
+    content_id: str
+    name: str | None  #: as the sender wrote it
+    content_type: str | None
+    description: str | None
+    file_name: str  #: safe, and unique within the package
+    digest: bytes
+    size_bytes: int
+    offset: int | None  #: in the package's temporary content; None: it is in the body store
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class UnpackedPackage:
+    """The envelope of a package, the names of its offices, and its attachments."""
+
+    envelope: Envelope
+    office_names: dict[str, str]  #: by code, for the codes that the directory knows
+    files: Sequence[UnpackedFile]
+    content: TemporaryContent
+
+
+class PackageUnpacker:
+    """The recently read packages of a gateway process. It does not check access rights."""
+
+    def __init__(self, installation: GatewayServices) -> None:
+        self._installation = installation
+        self._places = asyncio.Semaphore(MAX_OPEN_PACKAGES)
+        self._cached: OrderedDict[UUID, UnpackedPackage] = OrderedDict()
+        self._loading: dict[UUID, asyncio.Future[UnpackedPackage]] = {}
+
+    async def run(self, function: Callable[..., T], *args: object) -> T:
+        """Call, in a thread, a function that holds a whole package in memory.
+
+        Raises:
+            AxisError: ``http.no-temporary-space``: the temporary folder cannot be written.
+        """
+        async with self._places:
+            try:
+                return await self._installation.in_thread(function, *args)
+            except OSError as error:
+                raise AxisError("http.no-temporary-space") from error
+
+    async def unpack(self, package_id: UUID, digest: bytes) -> UnpackedPackage:
+        """Return a stored package in its unpacked form.
+
+        Raises:
+            AxisError: the content is missing or damaged, or it was refused as malformed.
+        """
+        if package_id in self._cached:
+            self._cached.move_to_end(package_id)
+            return self._cached[package_id]
+        if package_id not in self._loading:
+            self._loading[package_id] = asyncio.ensure_future(self._load(package_id, digest))
+        return await asyncio.shield(self._loading[package_id])
+
+    async def _load(self, package_id: UUID, digest: bytes) -> UnpackedPackage:
+        cached = self._cached
+        try:
+            cached[package_id] = package = await self.run(self._unpack, package_id, digest)
+        finally:
+            del self._loading[package_id]
+        asyncio.get_running_loop().call_later(CACHED_FOR_S, cached.pop, package_id, None)
+        while len(cached) > MAX_CACHED_PACKAGES or (
+            len(cached) > 1 and sum(p.content.size for p in cached.values()) > MAX_CACHED_BYTES
+        ):
+            cached.popitem(last=False)
+        return package
+
+    def _unpack(self, package_id: UUID, digest: bytes) -> UnpackedPackage:
+        installation = self._installation
+        body = installation.bodies.read(digest)
+        parsed = parse_package(
+            body,
+            replace(DEFAULT_LIMITS, package_bytes=len(body)),  # the limit may have been lowered
+            attachments_apart=True,
+            lean=True,
+            types=installation.types.get_value().including_inactive(),
+        )
+        envelope, content, unwrapper = parsed.envelope, TemporaryContent(), AttachmentUnwrapper()
+        contents = iter_inline_contents(envelope.attachments, parsed.tree, parsed.skeleton)
+        inline = dict(zip((a.content_id for a in envelope.attachments), contents, strict=True))
+        stored = list_attachments_by_package(installation.engine, [package_id]).get(package_id, ())
+        detached = {part.content_id: part for part in stored}
+        listed = [
+            entry
+            for entry in (*envelope.manifest, *envelope.attachments)
+            if entry.content_id in inline or entry.content_id in detached
+        ]
+        first = {entry.content_id: entry for entry in reversed(listed)}
+        entries = [first[key] for key in dict.fromkeys(entry.content_id for entry in listed)]
+        names, files = make_safe_filenames([entry.attachment_name for entry in entries]), []
+        for entry, file_name in zip(entries, names, strict=True):
+            name, start = entry.attachment_name, content.size
+            part = None if entry.content_id in inline else detached[entry.content_id]
+            head, read = self._open_part(part) if part else inline[entry.content_id]
+            if is_zip_wrapped(head, name):
+                sha256, part = content.append(_iter_unwrapped(unwrapper, read())), None
+            else:
+                sha256 = part.digest if part else content.append(read())
+            files.append(
+                UnpackedFile(
+                    content_id=entry.content_id,
+                    name=name,
+                    content_type=entry.content_type,
+                    description=entry.description,
+                    file_name=file_name,
+                    digest=sha256,
+                    size_bytes=part.size_bytes if part else content.size - start,
+                    offset=None if part else start,
+                )
+            )
+        directory, now = installation.offices.current().directory, installation.now()
+        codes = (envelope.sender.organ_id, *envelope.addresses)
+        known = {str(code): found.name for code in codes if (found := directory.find(code, now))}
+        return UnpackedPackage(envelope=envelope, office_names=known, files=files, content=content)
+
+    def _open_part(
+        self, part: PackageAttachmentRecord
+    ) -> tuple[bytes, Callable[[], Iterator[bytes]]]:
+        bodies = self._installation.bodies
+        head = next(bodies.stream(part.digest, verify=False), b"")[:FILE_HEAD_BYTES]
+        return head, lambda: bodies.stream(part.digest)
+
+
+def _iter_unwrapped(unwrapper: AttachmentUnwrapper, pieces: Iterable[bytes]) -> Iterator[bytes]:
+    with (
+        SpooledTemporaryFile(MAX_BUFFERED_BYTES) as wrapper,
+        SpooledTemporaryFile(MAX_BUFFERED_BYTES) as plain,
+    ):
+        for piece in pieces:
+            wrapper.write(piece)
+        unwrapper.write(wrapper, plain)
+        plain.seek(0)
+        yield from iter(lambda: plain.read(_PIECE_BYTES), b"")

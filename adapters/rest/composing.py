@@ -1,0 +1,119 @@
+"""The REST operation that writes an unsigned package from JSON fields. It stores nothing."""
+
+from __future__ import annotations
+
+import asyncio
+from typing import Annotated, Any, Final
+
+import msgspec
+
+from adapters.gateway.unpacking import TemporaryContent
+from adapters.rest.operation import EDXML_MEDIA_TYPE, ApiContent, ApiOperation
+from adapters.rest.request import RestRequest, parse_sha256_parameter
+from adapters.rest.response import ApiResponse
+from axis.envelope.composing import FileToAttach, compose_package
+from axis.envelope.form import PackageForm, parse_form
+from axis.envelope.limits import PackageLimits
+from axis.errors import AxisError
+from axis.formats.forms import MAX_FORM_BYTES
+from axis.structs import describe_json_error, prepare_struct_type
+from axis.trust.access.values import AccessScope
+
+#: Base64 has no braces, so this bounds the objects that decoding a request can create.
+_MAX_JSON_OBJECTS: Final = 20_000
+
+
+class FileToCompose(msgspec.Struct, frozen=True, kw_only=True, forbid_unknown_fields=True):
+    """An attachment with its content, or with its digest if it is uploaded separately."""
+
+    name: Annotated[str, msgspec.Meta(min_length=1)]
+    content: bytes | None = None  #: in Base64
+    sha256: str | None = None
+
+
+class Composing(msgspec.Struct, frozen=True, kw_only=True, forbid_unknown_fields=True):
+    """The fields and attachments of a new package."""
+
+    form: PackageForm
+    attachments: list[FileToCompose] = []
+
+
+class _RawComposing(msgspec.Struct, frozen=True, kw_only=True, forbid_unknown_fields=True):
+    form: msgspec.Raw
+    attachments: list[FileToCompose] = []
+
+
+async def compose(call: RestRequest) -> ApiResponse:
+    """Return the unsigned package for a form and its attachments."""
+    installation = call.installation
+    call.require_media_type("application/json")
+    request = TemporaryContent()
+    async for piece in call.iter_body(limit=installation.settings.limits.package_bytes):
+        try:
+            await asyncio.to_thread(request.append, [piece])
+        except OSError as error:
+            raise AxisError("http.no-temporary-space") from error
+    package = await installation.unpacker.run(_compose, call, request)
+    body = package.stream(installation.in_thread, 0, package.size)
+    return ApiResponse(body=body, length=package.size, headers={"content-type": EDXML_MEDIA_TYPE})
+
+
+def _compose(call: RestRequest, request: TemporaryContent) -> TemporaryContent:
+    form, files = _decode_request(request.read(0, request.size))
+    code = form.sender if isinstance(form.sender, str) else form.sender.organ_id
+    sender = call.installation.offices.current().directory.find(code, call.now)
+    limits = PackageLimits(package_bytes=call.installation.settings.limits.package_bytes)
+    body = compose_package(
+        form, files, limits, now=call.now, sender_name=sender.name if sender else None
+    )
+    (package := TemporaryContent()).append([body])
+    return package
+
+
+def _decode_request(text: bytes) -> tuple[PackageForm, list[FileToAttach]]:
+    if text.count(b"{") > _MAX_JSON_OBJECTS:
+        raise AxisError("http.parameter", name="body", reason="the value is too long")
+    try:
+        request = msgspec.json.decode(text, type=prepare_struct_type(_RawComposing))
+        if len(request.form) > MAX_FORM_BYTES:
+            raise AxisError("http.parameter", name="form", reason="the value is too long")
+        fields = msgspec.json.decode(request.form, type=dict[str, Any])
+    except (msgspec.MsgspecError, UnicodeDecodeError, RecursionError) as error:
+        raise AxisError("http.parameter", name="body", reason=describe_json_error(error)) from error
+    files = []
+    for file in request.attachments:
+        if (file.content is None) == (file.sha256 is None):
+            raise AxisError("http.parameter", name=file.name[:80], reason="give content or sha256")
+        digest = None if file.sha256 is None else parse_sha256_parameter("sha256", file.sha256)
+        files.append(FileToAttach(file.name, file.content, digest))
+    given = {key: value for key, value in fields.items() if value is not None}
+    return parse_form(msgspec.json.encode(given).decode(), {}, source="form"), files
+
+
+OPERATIONS: Final = (
+    ApiOperation(
+        method="POST",
+        path="/compose",
+        name="composePackage",
+        group="Sending",
+        summary="Write an unsigned package from JSON fields, without storing it",
+        description="Before you sign the package, check its recipients, number and attachments.",
+        handler=compose,
+        scope=AccessScope.SEND,
+        body=ApiContent(
+            meaning="The keys of `axis envelope new --form`, and the attachments",
+            shape=Composing,
+            example={
+                "form": {
+                    "sender": "000.00.00.G22",
+                    "recipients": ["000.00.00.H41"],
+                    "number": "7816/VPCP-TTĐT",
+                    "subject": "V/v kết nối",
+                    "signer": "Nguyễn Văn A",
+                },
+                "attachments": [{"name": "a.txt", "content": "VsSDbiBi4bqjbg=="}],
+            },
+        ),
+        answers={200: ApiContent(meaning="The unsigned package", media=(EDXML_MEDIA_TYPE,))},
+    ),
+)
