@@ -1,10 +1,10 @@
 #!/bin/sh
 # Registers a test system with two offices in the trial installation started by "./run serve".
 # Writes the files that a client needs to var/practice: an access token, each office's certificate
-# and private key, the ledger's public key and two unsigned packages.
+# and private key, the ledger's public key and two sample files.
 set -eu
 cd "$(dirname "$0")/.."
-if [ -s var/practice/second.edxml ]; then
+if [ -s var/practice/attachment.txt ]; then
     echo "var/practice already exists; to generate new keys, delete it and run this script again"
     exit 0
 fi
@@ -45,8 +45,7 @@ for file in pem key; do
 done
 ./run axis system token new practice > var/practice/token.txt
 ./run axis ledger key > var/practice/axis.vkey
-echo "Nội dung văn bản" > var/practice/attachment.txt
-./run axis envelope new --from P01 --to P02 --number 1 --notation CV-P01 --subject "Văn bản đầu tiên" --signer "Nguyễn Văn A" --attachment var/practice/attachment.txt --output var/practice/first.edxml
-./run axis envelope new --from P01 --to P02 --number 2 --notation CV-P01 --subject "Văn bản có tệp lớn" --signer "Nguyễn Văn A" --attachment var/practice/attachment.txt | sed 's/cid:001-[0-9a-f]*/cid:1/' > var/practice/second.edxml
+echo "Nội dung văn bản" > var/practice/letter.txt
+seq 900000 > var/practice/attachment.txt # 6 MB
 url=$(sed -n 's|.*listens on ||p' var/log/serve.log | tail -n 1)
 echo "the files for your first client are in var/practice; the axis is available at $url"

@@ -9,6 +9,7 @@ methods. Their logic is in :mod:`.flows`, which does no I/O.
 from __future__ import annotations
 
 from adapters.client.asynchronous import AsyncClient
+from adapters.client.documents import Document
 from adapters.client.errors import ProblemError, UnreachableError
 from adapters.client.synchronous import Client
 from adapters.client.trust import Trust
@@ -19,6 +20,7 @@ __all__ = [
     "AsyncClient",
     "Client",
     "Delivery",
+    "Document",
     "ProblemError",
     "Receipt",
     "Received",

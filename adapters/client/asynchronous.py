@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import tempfile
 from asyncio import to_thread as in_thread
-from collections.abc import AsyncIterator, Collection, Sequence
+from collections.abc import AsyncIterator, Collection, Mapping, Sequence
 from dataclasses import replace
 from datetime import UTC, datetime
 from pathlib import Path
@@ -15,8 +15,9 @@ from uuid import UUID
 import httpx
 from tenacity import AsyncRetrying
 
-from adapters.client import flows, ledger
+from adapters.client import documents, flows, ledger
 from adapters.client.digests import hash_content
+from adapters.client.documents import Document
 from adapters.client.exchange import (
     CHUNK_BYTES,
     MAX_RESPONSE_BYTES,
@@ -102,6 +103,21 @@ class AsyncClient:
         await self._http.aclose()
 
     # --- sending ---
+
+    async def compose(
+        self, form: Mapping[str, Any], files: Sequence[Path] = (), *, signer: Signer | None = None
+    ) -> bytes:
+        """Return the signed package for the keys of a form. Large files are uploaded as well.
+
+        The axis writes the package. It is signed only if it has the requested recipients, number
+        and attachments. Keep the result and pass it to :meth:`submit`.
+
+        Raises:
+            ProblemError: a field is invalid.
+            AxisError: ``client.compose-mismatch`` or ``client.no-signer``.
+        """
+        key = signer or self.setup.demand_signer()
+        return await self.run(documents.compose_document(form, files, key, self.setup.memory))
 
     async def submit(
         self,
@@ -287,6 +303,13 @@ class AsyncClient:
                     )
             found[signed.content_id] = path
         return replace(received, parts=found)
+
+    async def read(self, of: Submission | Delivery, folder: Path) -> Document:
+        """Return the fields of a package, and save its attachments in a subfolder of ``folder``.
+
+        This counts as a fetch, but unlike :meth:`fetch` it relies on the axis's verification.
+        """
+        return await self.run(documents.read_document(get_api_path_and_body(of)[0], folder))
 
     async def confirm(self, delivery: Delivery | UUID) -> None:
         """Confirm that a delivery has been stored.

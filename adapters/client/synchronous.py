@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import tempfile
-from collections.abc import Collection, Iterator, Sequence
+from collections.abc import Collection, Iterator, Mapping, Sequence
 from dataclasses import replace
 from datetime import UTC, datetime
 from pathlib import Path
@@ -14,8 +14,9 @@ from uuid import UUID
 import httpx
 from tenacity import Retrying
 
-from adapters.client import flows, ledger
+from adapters.client import documents, flows, ledger
 from adapters.client.digests import hash_content
+from adapters.client.documents import Document
 from adapters.client.exchange import (
     CHUNK_BYTES,
     MAX_RESPONSE_BYTES,
@@ -100,6 +101,21 @@ class Client:
         self._http.close()
 
     # --- sending ---
+
+    def compose(
+        self, form: Mapping[str, Any], files: Sequence[Path] = (), *, signer: Signer | None = None
+    ) -> bytes:
+        """Return the signed package for the keys of a form. Large files are uploaded as well.
+
+        The axis writes the package. It is signed only if it has the requested recipients, number
+        and attachments. Keep the result and pass it to :meth:`submit`.
+
+        Raises:
+            ProblemError: a field is invalid.
+            AxisError: ``client.compose-mismatch`` or ``client.no-signer``.
+        """
+        key = signer or self.setup.demand_signer()
+        return self.run(documents.compose_document(form, files, key, self.setup.memory))
 
     def submit(
         self,
@@ -272,6 +288,13 @@ class Client:
                     self.run(flows.fetch_detached_attachment(delivery.delivery_id, signed, part))
             found[signed.content_id] = path
         return replace(received, parts=found)
+
+    def read(self, of: Submission | Delivery, folder: Path) -> Document:
+        """Return the fields of a package, and save its attachments in a subfolder of ``folder``.
+
+        This counts as a fetch, but unlike :meth:`fetch` it relies on the axis's verification.
+        """
+        return self.run(documents.read_document(get_api_path_and_body(of)[0], folder))
 
     def confirm(self, delivery: Delivery | UUID) -> None:
         """Confirm that a delivery has been stored.

@@ -3,6 +3,7 @@ using System.Collections.Generic;
 using System.IO;
 using System.Linq;
 using System.Runtime.Serialization;
+using System.Text;
 using System.Threading;
 using System.Threading.Tasks;
 
@@ -16,6 +17,9 @@ namespace Axis.Client
     /// </remarks>
     public sealed class AxisClient : IDisposable
     {
+        /// <summary>If the files are larger than this together, they are uploaded as detached attachments.</summary>
+        private const int MaxInlineBytes = 5 * 1024 * 1024;
+
         private static readonly TimeSpan Again = TimeSpan.FromSeconds(2);
 
         private readonly Http http;
@@ -55,6 +59,32 @@ namespace Axis.Client
         public void Dispose() => http.Dispose();
 
         // --- sending ---
+
+        /// <summary>Returns the signed package for a form, if the axis wrote what was asked for. Large files are uploaded as well.</summary>
+        public async Task<byte[]> ComposeAsync(
+            Form form, IReadOnlyList<string> files, Signer signer, CancellationToken cancellationToken = default)
+        {
+            var digests = await Task.Run(() => files.Select(file => Memory.Hex(Memory.Sha256(file))).ToList(), cancellationToken)
+                .ConfigureAwait(false);
+            var isDetached = files.Sum(file => new FileInfo(file).Length) > MaxInlineBytes;
+            var attachments = files.Select((file, at) => new Dictionary<string, string>
+            {
+                ["name"] = Path.GetFileName(file),
+                [isDetached ? "sha256" : "content"] = isDetached ? digests[at] : Convert.ToBase64String(File.ReadAllBytes(file)),
+            });
+            var json = Json.Format(new Dictionary<string, object> { ["form"] = form, ["attachments"] = attachments });
+            var headers = new Dictionary<string, string> { ["Content-Type"] = "application/json" };
+            var answer = await http.SendAsync("POST", "/v1/compose", cancellationToken, headers, Encoding.UTF8.GetBytes(json))
+                .ConfigureAwait(false);
+            var ids = Envelope.CheckComposed(answer.Body, form, digests, isDetached);
+            var detached = new Dictionary<string, string>();
+            for (var at = 0; isDetached && at < files.Count; at++)
+            {
+                await UploadAsync(files[at], cancellationToken).ConfigureAwait(false);
+                detached[ids[at]] = files[at];
+            }
+            return signer.Sign(answer.Body, detached);
+        }
 
         /// <summary>Sends a signed package. Its state may still be <c>waiting</c>: see <see cref="VerdictAsync"/>.</summary>
         public async Task<Submission> SubmitAsync(byte[] signed, CancellationToken cancellationToken = default)
@@ -178,6 +208,20 @@ namespace Axis.Client
             return new Received(delivery, file, parts);
         }
 
+        /// <summary>Returns the fields of a delivery, and saves its attachments in a subfolder. This counts as a fetch.</summary>
+        public async Task<Document> ReadAsync(Delivery delivery, string folder, CancellationToken cancellationToken = default)
+        {
+            var before = failed;
+            failed = true; // until all is here
+            var document = await ReadAsync("deliveries", delivery.DeliveryId, folder, cancellationToken).ConfigureAwait(false);
+            failed = before;
+            return document;
+        }
+
+        /// <summary>Returns the fields of a package that we sent, and saves its attachments in a subfolder.</summary>
+        public Task<Document> ReadAsync(Submission sent, string folder, CancellationToken cancellationToken = default) =>
+            ReadAsync("packages", sent.PackageId, folder, cancellationToken);
+
         /// <summary>Confirms that our system has stored the package. From then on the axis does not offer it again.</summary>
         public Task ConfirmAsync(Delivery delivery, CancellationToken cancellationToken = default) =>
             EndAsync(delivery, "confirm", null, cancellationToken);
@@ -228,6 +272,20 @@ namespace Axis.Client
         }
 
         // --- internal ---
+
+        private async Task<Document> ReadAsync(string kind, string id, string folder, CancellationToken cancellationToken)
+        {
+            var document = await http.GetAsync<Document>($"/v1/{kind}/{id}/header?wait=20", cancellationToken).ConfigureAwait(false);
+            var number = 0;
+            foreach (var each in document.Attachments)
+            {
+                Directory.CreateDirectory(Path.Combine(folder, id));
+                each.File = Path.Combine(folder, id, Path.GetFileName(each.FileName));
+                await transfers.DownloadAsync($"/v1/{kind}/{id}/files/{++number}", each.File, each.Sha256, each.SizeBytes, cancellationToken)
+                    .ConfigureAwait(false);
+            }
+            return document;
+        }
 
         /// <summary>Forgets a package that has its verdict, and throws where that is a refusal.</summary>
         private Submission Judged(Submission found)

@@ -103,6 +103,42 @@ namespace Axis.Client
             return Write(document);
         }
 
+        /// <summary>Throws unless a composed package has the offices, number and files (by SHA-256) that were asked for.</summary>
+        /// <returns>The ContentIds of the files.</returns>
+        internal static List<string> CheckComposed(byte[] unsigned, Form form, IList<string> digests, bool isDetached)
+        {
+            var document = Parse(unsigned);
+            var json = Plain(Json.Format(form));
+            form.TryGetValue("recipients", out var recipients);
+            var asked = (recipients as IEnumerable<object> ?? new object[0])
+                .Select(office => Plain(office is System.Collections.IDictionary map ? map["organ_id"] : office));
+            Require("recipients", new HashSet<string>(asked).SetEquals(All(document, "To").Select(to => Plain(Child(to, "OrganId"))))
+                && All(document, "OrganId").All(code => json.Contains("\"" + Plain(code.InnerText) + "\"")));
+            var number = new[] { "number", "notation" }.Where(form.ContainsKey).Select(key => Plain(form[key])).Where(text => text != "");
+            Require("number", string.Join("/", number) == Plain(string.Concat(All(document, "CodeNumber")
+                .Select(found => found.InnerText + "/" + Child((XmlElement)found.ParentNode, "CodeNotation")))));
+            var ids = digests.Select((digest, at) => $"{at + 1:000}-{digest.Substring(0, 24)}").ToList();
+            var inline = All(document, "Attachment").Select(file => Child(file, "ContentId")
+                + Memory.Hex(Memory.Sha256(Convert.FromBase64String(Child(file, "ContentTransferEncoded")))));
+            Require("attachments", All(document, "Reference").Select(file => Child(file, "ContentId")).SequenceEqual(ids.Select(id => "cid:" + id))
+                && (isDetached ? !inline.Any() : inline.SequenceEqual(ids.Zip(digests, (id, digest) => "cid:" + id + digest))));
+            return ids;
+        }
+
+        private static void Require(string key, bool isSame)
+        {
+            if (!isSame)
+            {
+                throw new AxisException(
+                    "client.compose-mismatch",
+                    "the composed package was not signed, because it differs from the request in: " + key,
+                    "write each office code and the number exactly, without other text; if they are exact, notify the axis operator");
+            }
+        }
+
+        private static string Plain(object value) =>
+            string.Concat($"{value}".Normalize().ToUpperInvariant().Where(letter => !char.IsWhiteSpace(letter)));
+
         internal static List<XmlElement> All(XmlDocument document, string name) =>
             document.GetElementsByTagName(name, Qcvn).Cast<XmlElement>().ToList();
 

@@ -1,6 +1,11 @@
+using System;
+using System.Collections;
+using System.Globalization;
 using System.IO;
+using System.Linq;
 using System.Runtime.Serialization;
 using System.Runtime.Serialization.Json;
+using System.Text.RegularExpressions;
 
 namespace Axis.Client
 {
@@ -18,6 +23,25 @@ namespace Axis.Client
             {
                 return null;
             }
+        }
+
+        /// <summary>Returns the JSON for dictionaries, lists, whole numbers, booleans and null. Other values become strings.</summary>
+        internal static string Format(object value)
+        {
+            if (value == null || value is bool || value is int || value is long)
+            {
+                return value == null ? "null" : Convert.ToString(value, CultureInfo.InvariantCulture).ToLowerInvariant();
+            }
+            if (value is IDictionary map)
+            {
+                return "{" + string.Join(",", map.Keys.Cast<object>().Select(key => Format(key) + ":" + Format(map[key]))) + "}";
+            }
+            if (value is IEnumerable list && !(value is string))
+            {
+                return "[" + string.Join(",", list.Cast<object>().Select(Format)) + "]";
+            }
+            var text = (value as DateTime?)?.ToString("yyyy-MM-dd", CultureInfo.InvariantCulture) ?? value.ToString();
+            return "\"" + Regex.Replace(text, @"[""\\\x00-\x1f]", found => "\\u" + ((int)found.Value[0]).ToString("x4")) + "\"";
         }
 
         internal static byte[] Write<T>(T value)

@@ -1,16 +1,18 @@
 import { createWriteStream } from "node:fs";
-import { mkdir, open, rename, rm, stat } from "node:fs/promises";
-import { join } from "node:path";
+import { mkdir, open, readFile, rename, rm, stat } from "node:fs/promises";
+import { basename, join } from "node:path";
 import { Readable } from "node:stream";
 import { pipeline } from "node:stream/promises";
 import { setTimeout as pause } from "node:timers/promises";
-import { recall, status } from "./envelope.js";
+import { checkComposed, recall, status } from "./envelope.js";
 import { AxisError, Http } from "./http.js";
 import { absent, Memory, sha256, sha256File } from "./memory.js";
 
 const PIECE_BYTES = 4 * 1024 * 1024;
 /** A transfer is given up after so many interruptions in a row without one more byte. */
 const MOST_INTERRUPTIONS = 5;
+/** If the files are larger than this together, they are uploaded as detached attachments. */
+const MAX_INLINE_BYTES = 5 * 1024 * 1024;
 const AGAIN_MS = 2000;
 const TUS = { "tus-resumable": "1.0.0" };
 
@@ -28,6 +30,25 @@ export class AxisClient {
   }
 
   // --- sending ---
+
+  async compose(form, files, signer) {
+    const digests = [];
+    let size = 0;
+    for (const file of files) {
+      digests.push((await sha256File(file)).toString("hex"));
+      size += (await stat(file)).size;
+    }
+    const isDetached = size > MAX_INLINE_BYTES;
+    const attachments = [];
+    for (const [at, file] of files.entries())
+      attachments.push({ name: basename(file), ...(isDetached ? { sha256: digests[at] } : { content: await readFile(file, "base64") }) });
+    const request = { headers: { "content-type": "application/json" }, body: JSON.stringify({ form, attachments }) };
+    const { body } = await this.#http.send("POST", "/v1/compose", request);
+    const ids = checkComposed(body, form, digests, isDetached);
+    if (!isDetached) return signer.sign(body);
+    for (const file of files) await this.upload(file);
+    return signer.sign(body, Object.fromEntries(ids.map((id, at) => [id, files[at]])));
+  }
 
   async submit(signed) {
     const digest = sha256(signed);
@@ -118,6 +139,10 @@ export class AxisClient {
     return this.#step(this.#bring(delivery, folder));
   }
 
+  async read(about, folder) {
+    return this.#step(this.#read(about, folder));
+  }
+
   async confirm(delivery) {
     await this.#step(this.#http.send("POST", `/v1/deliveries/${delivery.deliveryId}/confirm`));
   }
@@ -198,6 +223,19 @@ export class AxisClient {
       await this.#download(`${path}/parts/${encodeURIComponent(part.contentId)}`, parts[part.contentId], part);
     }
     return { delivery, file, parts };
+  }
+
+  async #read({ deliveryId, packageId }, folder) {
+    const path = deliveryId ? `/v1/deliveries/${deliveryId}` : `/v1/packages/${packageId}`;
+    const document = await this.#get(`${path}/header?wait=20`);
+    const own = join(folder, deliveryId ?? packageId);
+    for (const [at, attachment] of document.attachments.entries()) {
+      await mkdir(own, { recursive: true });
+      attachment.file = join(own, basename(attachment.fileName));
+      attachment.signatures = attachment.report?.signatures ?? [];
+      await this.#download(`${path}/files/${at + 1}`, attachment.file, attachment);
+    }
+    return document;
   }
 
   async #get(path) {

@@ -2,6 +2,7 @@
 import { DOMParser } from "@xmldom/xmldom";
 import { ExclusiveCanonicalization } from "xml-crypto";
 import { AxisError } from "./http.js";
+import { sha256 } from "./memory.js";
 
 const QCVN = "http://www.mic.gov.vn/TBT/QCVN_102_2016";
 
@@ -79,6 +80,36 @@ export function status(about, code, description) {
       `${leaf("StatusCode", code)}${leaf("Description", description)}${leaf("Timestamp", time)}` +
       "</MessageHeader></edXMLHeader></edXMLEnvelope></edXML>",
   );
+}
+
+/** Throws unless a composed package has the offices, number and files (by SHA-256) that were asked for. Returns their ContentIds. */
+export function checkComposed(unsigned, form, digests, isDetached) {
+  const document = parse(unsigned);
+  const plain = (value) => String(value).normalize("NFC").toUpperCase().replace(/\s/g, "");
+  const set = (values) => [...new Set(values.map(plain))].sort().join();
+  const each = (name, read) => all(document, name).map(read);
+  const ids = digests.map((digest, at) => `${String(at + 1).padStart(3, "0")}-${digest.slice(0, 24)}`);
+  const content = (file) => sha256(Buffer.from(text(file, "ContentTransferEncoded"), "base64")).toString("hex");
+  const asked = plain(JSON.stringify(form));
+  const checks = {
+    recipients:
+      set(each("To", (to) => text(to, "OrganId"))) === set([form.recipients ?? []].flat().map((to) => to.organ_id ?? to)) &&
+      all(document, "OrganId").every((code) => asked.includes(`"${plain(code.textContent)}"`)),
+    number:
+      plain(each("CodeNumber", (number) => `${number.textContent}/${text(number.parentNode, "CodeNotation")}`)) ===
+      plain([form.number, form.notation].filter(Boolean).join("/")),
+    attachments:
+      `${each("Reference", (file) => text(file, "ContentId"))}` === `${ids.map((id) => `cid:${id}`)}` &&
+      `${each("Attachment", (file) => text(file, "ContentId") + content(file))}` ===
+        `${isDetached ? [] : ids.map((id, at) => `cid:${id}${digests[at]}`)}`,
+  };
+  const key = Object.keys(checks).find((name) => !checks[name]);
+  if (!key) return ids;
+  throw new AxisError({
+    code: "client.compose-mismatch",
+    text: `the composed package was not signed, because it differs from the request in: ${key}`,
+    hint: "write each office code and the number exactly, without other text; if they are exact, notify the axis operator",
+  });
 }
 
 /** Returns the package that recalls one: its header, and why, without the attachments. */

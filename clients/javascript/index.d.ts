@@ -95,6 +95,55 @@ export interface Received {
   parts: Files;
 }
 
+/** The keys of `axis envelope new --form`. */
+export interface Form {
+  sender: string;
+  recipients?: string[];
+  /** Such as `7816/VPCP-TTĐT`. */
+  number?: string;
+  subject?: string;
+  signer?: string;
+  [key: string]: unknown;
+}
+
+/** An attachment that was saved as a plain file. */
+export interface Attachment {
+  /** As the sender wrote it. */
+  name: string | null;
+  /** Where it was saved. */
+  file: string;
+  sha256: string;
+  sizeBytes: number;
+  /** `status` is `valid`, `invalid`, `unsigned`, `indeterminate` or `pending`; null if the file is not a PDF. */
+  report: { status: string | null; reason: string | null; finding: string | null } | null;
+  signatures: { status: string; signer: string | null; organization: string | null; time: string | null }[];
+}
+
+/** The fields of a package. Those that its kind does not have are null or empty. Dates are yyyy-mm-dd. */
+export interface Document {
+  kind: string;
+  businessType: "new" | "recall" | "update" | "replace" | null;
+  sender: { code: string; name: string | null };
+  recipients: { code: string; name: string | null }[];
+  documentId: string | null;
+  /** Number and notation. */
+  sign: string | null;
+  issuedOn: string | null;
+  typeName: string | null;
+  subject: string | null;
+  content: string | null;
+  signer: string | null;
+  position: string | null;
+  /** From 0 (normal) to 4 (most urgent). */
+  priority: number;
+  dueOn: string | null;
+  /** The earlier documents that it answers, changes or reports on. */
+  about: { organId: string | null; code: string | null; documentId: string | null }[];
+  reason: string | null;
+  statusCode: string | null;
+  attachments: Attachment[];
+}
+
 /** The axis's signed proof of one step. Keep `proof`: `axis receipt verify` reads it. */
 export interface Receipt {
   event: string;
@@ -128,6 +177,8 @@ export class AxisClient {
    */
   constructor(url: string, token: string, memory: string, options?: { lang?: "en" | "vi"; patience?: number });
 
+  /** Returns the signed package for a form, if the axis wrote what was asked for. Large files are uploaded as well. */
+  compose(form: Form, files: string[], signer: Signer): Promise<Buffer>;
   /** Sends a signed package. The result may still be `waiting`: see `verdict`. */
   submit(signed: Buffer): Promise<Submission>;
   /** Waits for the axis's verdict, and returns how far the package is at each recipient. */
@@ -146,6 +197,8 @@ export class AxisClient {
   mailbox(waitSeconds?: number): Promise<Delivery[]>;
   /** Fetches a package and its attachments into a folder, and compares them with their digests. */
   fetch(delivery: Delivery, folder: string): Promise<Received>;
+  /** Returns the fields of a package, and saves its attachments in a subfolder of `folder`. This counts as a fetch. */
+  read(about: Delivery | Submission, folder: string): Promise<Document>;
   /** Confirms that our system has stored the package. From then on the axis does not offer it again. */
   confirm(delivery: Delivery): Promise<void>;
   /** Refuses a package that our system cannot store; the sender is told why. */

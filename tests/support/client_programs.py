@@ -17,12 +17,18 @@ from tests.support.paths import CHECKOUT
 QUICK_JAVA = ("java", "-XX:TieredStopAtLevel=1")
 
 
+#: The test installation's counterparts of the offices of ``clients/practice.sh``.
+_PRACTICE_NAMES = {"CV-P01": "VPCP-TTĐT", "P01": "000.00.00.G22", "P02": "000.00.00.A80"}
+
+
 def write_programs(page: Path, language: str, name: str, url: str, folder: Path) -> None:
     """Write the programs of a page under the names that ``name`` finds in the page."""
     text = page.read_text(encoding="utf-8")
     programs = re.findall(rf"```{language}\n(.*?)```", text, re.DOTALL)
     for file, program in zip(dict.fromkeys(re.findall(name, text)), programs, strict=True):
-        (folder / file).write_text(program.replace("http://127.0.0.1:8040", url), encoding="utf-8")
+        for old, new in {"http://127.0.0.1:8040": url, **_PRACTICE_NAMES}.items():
+            program = program.replace(old, new)  # noqa: PLW2901
+        (folder / file).write_text(program, encoding="utf-8")
 
 
 def command(page: Path, begins: str) -> list[str]:

@@ -15,6 +15,8 @@ final class AxisClient
     private const PIECE_BYTES = 4 * 1024 * 1024;
     /** A transfer is given up after so many interruptions in a row without one more byte. */
     private const MOST_INTERRUPTIONS = 5;
+    /** If the files are larger than this together, they are uploaded as detached attachments. */
+    private const MAX_INLINE_BYTES = 5 * 1024 * 1024;
     private const AGAIN_S = 2;
     private const TUS = ['tus-resumable' => '1.0.0'];
 
@@ -39,6 +41,26 @@ final class AxisClient
     ) {
         $this->http = new Http($url, trim($token), $lang, $patience);
         $this->memory = new Memory($memory);
+    }
+
+    /**
+     * Returns the signed package for a form, if the axis wrote what was asked for. Large files are uploaded as well.
+     *
+     * @param array<string, mixed> $form the keys of `axis envelope new --form`
+     * @param list<string> $files
+     */
+    public function compose(array $form, array $files, Signer $signer): string
+    {
+        $files = array_values($files);
+        $digests = array_map(fn ($file) => @hash_file('sha256', $file) ?: throw new \RuntimeException("$file cannot be read"), $files);
+        $isDetached = array_sum(array_map('filesize', $files)) > self::MAX_INLINE_BYTES;
+        $attachments = array_map(fn ($file, $digest) => ['name' => basename($file)]
+            + ($isDetached ? ['sha256' => $digest] : ['content' => base64_encode(file_get_contents($file))]), $files, $digests);
+        $request = json_encode(['form' => $form, 'attachments' => $attachments], JSON_THROW_ON_ERROR | JSON_UNESCAPED_SLASHES);
+        $unsigned = $this->http->send('POST', '/v1/compose', ['content-type' => 'application/json'], $request)->body;
+        $ids = Envelope::checkComposed($unsigned, $form, $digests, $isDetached);
+        array_map($this->upload(...), $isDetached ? $files : []);
+        return $signer->sign($unsigned, $isDetached ? array_combine($ids, $files) : []);
     }
 
     /** Sends a signed package. The result may still be `waiting`: see verdict(). */
@@ -167,6 +189,23 @@ final class AxisClient
                 $this->download("$path/parts/" . rawurlencode($id), $parts[$id], $part['sha256'], $part['size_bytes']);
             }
             return new Received($delivery, $file, $parts);
+        });
+    }
+
+    /** Returns the fields of a package, and saves its attachments in a subfolder of $folder. This counts as a fetch. */
+    public function read(Delivery|Submission $about, string $folder): Document
+    {
+        return $this->step(function () use ($about, $folder): Document {
+            $path = $about instanceof Delivery ? "/v1/deliveries/$about->deliveryId" : "/v1/packages/$about->packageId";
+            $own = "$folder/" . basename($path);
+            $document = new Document($this->http->json("$path/header?wait=20"), $own);
+            foreach ($document->attachments as $at => $attachment) {
+                if (!is_dir($own)) {
+                    mkdir($own, 0700, true);
+                }
+                $this->download("$path/files/" . ($at + 1), $attachment->file, $attachment->sha256, $attachment->sizeBytes);
+            }
+            return $document;
         });
     }
 

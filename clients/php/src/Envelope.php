@@ -89,6 +89,37 @@ final class Envelope
             . '</MessageHeader></edXMLHeader></edXMLEnvelope></edXML>';
     }
 
+    /**
+     * Throws unless a composed package has the offices, number and files that were asked for.
+     *
+     * @param list<string> $digests the SHA-256 of each file
+     * @return list<string> their ContentIds
+     */
+    public static function checkComposed(string $unsigned, array $form, array $digests, bool $isDetached): array
+    {
+        $document = self::parse($unsigned);
+        $plain = fn (string $text) => strtoupper(preg_replace('/\s/u', '', $text));
+        $each = fn (string $name, callable $read) => array_map($read, self::all($document, $name));
+        $to = $each('To', fn ($office) => $plain(self::text($office, 'OrganId')));
+        $asked = array_map(fn ($office) => $plain($office['organ_id'] ?? $office), (array) ($form['recipients'] ?? []));
+        $json = $plain(json_encode($form, JSON_UNESCAPED_UNICODE | JSON_UNESCAPED_SLASHES));
+        $ids = array_map(fn ($at) => sprintf('%03d-%.24s', $at + 1, $digests[$at]), array_keys($digests));
+        $inline = fn ($file) => self::text($file, 'ContentId') . hash('sha256', base64_decode(self::text($file, 'ContentTransferEncoded')));
+        $key = array_search(false, [
+            'recipients' => !array_diff($to, $asked) && !array_diff($asked, $to)
+                && !array_filter($each('OrganId', fn ($code) => !str_contains($json, '"' . $plain($code->textContent) . '"'))),
+            'number' => $plain(implode($each('CodeNumber', fn ($n) => "$n->textContent/" . self::text($n->parentNode, 'CodeNotation'))))
+                === $plain(implode('/', array_filter([$form['number'] ?? '', $form['notation'] ?? ''], 'strlen'))),
+            'attachments' => $each('Reference', fn ($file) => self::text($file, 'ContentId')) === preg_filter('/^/', 'cid:', $ids)
+                && $each('Attachment', $inline) === ($isDetached ? [] : array_map(fn ($id, $digest) => "cid:$id$digest", $ids, $digests)),
+        ], true);
+        return $key === false ? $ids : throw new AxisException(
+            'client.compose-mismatch',
+            "the composed package was not signed, because it differs from the request in: $key",
+            'write each office code and the number exactly, without other text; if they are exact, notify the axis operator',
+        );
+    }
+
     /** Returns the package that recalls one: its header, and why, without the attachments. */
     public static function recall(string $sent, string $reason): string
     {

@@ -87,6 +87,84 @@ final readonly class Received
     }
 }
 
+/** The fields of a package. Those that its kind does not have are null or empty. Dates are yyyy-mm-dd. */
+final readonly class Document
+{
+    public NamedOffice $sender;
+    /** @var list<NamedOffice> */
+    public array $recipients;
+    public ?string $kind;
+    public ?string $businessType;
+    public ?string $documentId;
+    public ?string $sign;
+    public ?string $issuedOn;
+    public ?string $typeName;
+    public ?string $subject;
+    public ?string $content;
+    public ?string $signer;
+    public ?string $position;
+    public ?string $dueOn;
+    public ?string $reason;
+    public ?string $statusCode;
+    public int $priority; // from 0 (normal) to 4 (most urgent)
+    /** @var list<array<string, ?string>> the earlier documents that it answers, changes or reports on, as in a form */
+    public array $about;
+    /** @var list<Attachment> */
+    public array $attachments;
+
+    public function __construct(array $json, string $folder)
+    {
+        $this->sender = new NamedOffice($json['sender']['code'], $json['sender']['name']);
+        $this->recipients = array_map(fn (array $to) => new NamedOffice($to['code'], $to['name']), $json['recipients']);
+        $this->kind = $json['kind'];
+        $this->businessType = $json['business_type'];
+        $this->documentId = $json['document_id'];
+        $this->sign = $json['sign'];
+        $this->issuedOn = $json['issued_on'];
+        $this->typeName = $json['type_name'];
+        $this->subject = $json['subject'];
+        $this->content = $json['content'];
+        $this->signer = $json['signer'];
+        $this->position = $json['position'];
+        $this->dueOn = $json['due_on'];
+        $this->reason = $json['reason'];
+        $this->statusCode = $json['status_code'];
+        $this->priority = $json['priority'];
+        $this->about = $json['about'];
+        $this->attachments = array_map(fn (array $file) => new Attachment($file, $folder), $json['attachments']);
+    }
+}
+
+/** An office or address group in a package. */
+final readonly class NamedOffice
+{
+    public function __construct(public string $code, public ?string $name)
+    {
+    }
+}
+
+/** An attachment that was saved as a plain file. */
+final readonly class Attachment
+{
+    public ?string $name; // as the sender wrote it
+    public string $file; // where it was saved
+    public string $sha256;
+    public int $sizeBytes;
+    public ?string $status; // valid, invalid, unsigned, indeterminate or pending; null if it is not a PDF
+    /** @var list<?string> the names in the PDF file's signatures; rely on them only if the status is valid */
+    public array $signers;
+
+    public function __construct(array $json, string $folder)
+    {
+        $this->name = $json['name'];
+        $this->file = "$folder/" . basename($json['file_name']);
+        $this->sha256 = $json['sha256'];
+        $this->sizeBytes = $json['size_bytes'];
+        $this->status = $json['report']['status'] ?? null;
+        $this->signers = array_column($json['report']['signatures'] ?? [], 'signer');
+    }
+}
+
 /** The axis's signed proof of one step. Keep `proof`: `axis receipt verify` reads it. */
 final readonly class Receipt
 {

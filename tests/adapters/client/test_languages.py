@@ -100,8 +100,8 @@ def prepare(world: Running, folder: Path) -> Path:
     (files / "axis.vkey").write_text(f"{world.log_key}\n")
     (files / "token.txt").write_text(f"{world.tokens['vpcp']}\n")
     (files / "attachment.txt").write_bytes(os.urandom(6 * MIB))
-    for number, name in enumerate(("first", "second", "third"), 1):
-        (files / f"{name}.edxml").write_bytes(package(document(number, to=(A80,))))
+    (files / "letter.txt").write_bytes(os.urandom(1000))
+    (files / "third.edxml").write_bytes(package(document(3, to=(A80,))))
     (files / "wrong.edxml").write_bytes(package(document(4, to=("000.99.99.X99",))))
     return files
 
@@ -114,7 +114,10 @@ def journey(world: Running, busy: str, folder: Path, program: Sequence[str], lin
     said = re.sub(r"\[ '(.*?)' \]", r"[\1]", said).splitlines()  # as Node.js prints a list
     assert said[0] == f"1/VPCP-TTĐT accepted [{A80} routed]"
     taken = [text for text in said if text.startswith("document ")]
-    assert [text.rpartition(" with ")[2] for text in taken] == ["[]", "[1]"]
+    assert said[1] == "received 1/VPCP-TTĐT from Văn phòng Chính phủ signed by Nguyễn Văn A"
+    (saved,) = files.glob("letters/*/*")
+    assert (saved.name, saved.read_bytes()) == ("letter.txt", (files / "letter.txt").read_bytes())
+    assert [text.rpartition(" with ")[2][:5] for text in taken] == ["[001-"]
     assert f"2/VPCP-TTĐT accepted [{A80} confirmed 01]" in said
     assert f"resumed 3/VPCP-TTĐT accepted [{A80} recalled]" in said
     assert [text for text in said if "error" in text] == [
@@ -125,6 +128,7 @@ def journey(world: Running, busy: str, folder: Path, program: Sequence[str], lin
             "access.denied",
             "http.rate",
             "signature.not-signable",
+            "client.compose-mismatch",
             "client.plain-http",
         )
     ]
@@ -137,7 +141,7 @@ def journey(world: Running, busy: str, folder: Path, program: Sequence[str], lin
     with world.client("vpcp") as client:
         sent = {submission.sha256: submission for submission in client.sent()}
     packages = [body for name, body in inbox.items() if name.endswith(".edxml")]
-    assert len(packages) >= 2  # some clients go on with the statuses that come meanwhile
+    assert len(packages) >= 1  # some clients go on with the statuses that come meanwhile
     assert {world.axis.bodies.read(bytes.fromhex(digest)) for digest in sent} >= set(packages)
     assert (files / "attachment.txt").read_bytes() in inbox.values()
     statuses = [digest for digest, submission in sent.items() if submission.kind == "status"]

@@ -33,6 +33,8 @@ public static class BadDays
         await Code(() => new AxisClient(url, "axt_wrong", memory).SearchAsync("x"));
         await Code(() => new AxisClient(busy, token, memory).SearchAsync("x"));
         await Code(() => Task.FromResult(sender.Sign(Encoding.UTF8.GetBytes("<edXML>"))));
+        var form = new Form("P", "Q") { ["number"] = "Số: 9/CV", ["subject"] = "a", ["signer"] = "b" };
+        await Code(() => client.ComposeAsync(form, new string[0], sender));
         await Code(() => Task.FromResult(new AxisClient("http://truc.example.vn", token, memory)));
         try
         {

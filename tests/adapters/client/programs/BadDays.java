@@ -25,6 +25,7 @@ public class BadDays {
         code(() -> new AxisClient(url, "axt_wrong", memory).search("x"));
         code(() -> new AxisClient(busy, token, memory).search("x"));
         code(() -> sender.sign("<edXML>".getBytes()));
+        code(() -> client.compose(new Form("P", "Q").set("number", "Số: 9/CV").set("subject", "a").set("signer", "b"), sender));
         code(() -> new AxisClient("http://truc.example.vn", token, memory));
         try {
             new AxisClient(busy, token, memory).submit("too large".getBytes());

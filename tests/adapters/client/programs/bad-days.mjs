@@ -31,6 +31,7 @@ await code(async () => client.submit(await sender.sign(await readFile(`${files}/
 await code(() => new AxisClient(url, "axt_wrong", memory).search("x"));
 await code(() => new AxisClient(busy, token, memory).search("x"));
 await code(() => sender.sign("<edXML>"));
+await code(() => client.compose({ sender: "P", recipients: ["Q"], number: "Số: 9/CV", subject: "a", signer: "b" }, [], sender));
 await code(() => new AxisClient("http://truc.example.vn", token, memory));
 await new AxisClient(busy, token, memory)
   .submit(Buffer.from("too large"))

@@ -32,6 +32,7 @@ code(fn () => $client->submit($sender->sign(file_get_contents("$files/wrong.edxm
 code(fn () => (new AxisClient($url, 'axt_wrong', $memory))->search('x'));
 code(fn () => (new AxisClient($busy, $token, $memory))->search('x'));
 code(fn () => $sender->sign('<edXML>'));
+code(fn () => $client->compose(['number' => 'Số: 9/CV'] + $form, [], $sender));
 code(fn () => new AxisClient('http://truc.example.vn', $token, $memory));
 try {
     (new AxisClient($busy, $token, $memory))->submit('too large');

@@ -40,5 +40,7 @@ code(lambda: client.submit(sender.sign((files / "wrong.edxml").read_bytes())))
 code(lambda: Client(url, token="axt_wrong").search("x"))
 code(lambda: Client(busy, token=token).search("x"))
 code(lambda: sender.sign(b"<edXML>"))
+form = {"sender": "P", "recipients": ["Q"], "number": "Số: 9/CV", "subject": "a", "signer": "b"}
+code(lambda: client.compose(form))
 code(lambda: Client("http://truc.example.vn", token=token))
 print("left 0")

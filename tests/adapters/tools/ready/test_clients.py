@@ -6,7 +6,6 @@ import asyncio
 import shutil
 import subprocess
 import sys
-import time
 from collections.abc import Callable, Iterator, Sequence
 from contextlib import AbstractContextManager, contextmanager
 from pathlib import Path
@@ -14,8 +13,6 @@ from uuid import uuid4
 
 import pytest
 
-from adapters.tools.demo.country import GOVERNMENT_OFFICE, PROVINCE
-from adapters.tools.documents import build_document_envelope
 from adapters.tools.ready.load import run_load_test
 from adapters.tools.ready.practice import PracticeAxis
 from adapters.tools.ready.recorder import RecordedRequest
@@ -29,7 +26,6 @@ from adapters.tools.ready.requirements import MUST_RECALL, MUST_REPLY, MUST_SEND
 from adapters.tools.ready.run import VendorScenarioResult, run_scenarios
 from adapters.tools.ready.scenarios import VENDOR_SCENARIOS
 from adapters.tools.ready.stage import TimeoutPredicate
-from axis.envelope.writer import encode_package
 from axis.ledger.note import parse_verifier_key
 from axis.operations.embedded.rabbitmq import PrivateRabbitMQ
 from tests.adapters.tools.ready.offices import PythonOffice, VxpOffice
@@ -254,10 +250,6 @@ def test_a_program_passes_all_situations(
 @contextmanager
 def program(axis: PracticeAxis, folder: Path, *words: str) -> Iterator[Clerk]:
     """Run a page's program as the vendor's system."""
-    envelope = build_document_envelope(
-        time.time_ns(), PROVINCE, [GOVERNMENT_OFFICE], subject="Báo cáo"
-    )
-    (axis.connect / "unsigned.edxml").write_bytes(encode_package(envelope, {"1": b"content"}))
     shutil.rmtree(axis.connect / "memory", ignore_errors=True)
     call = [*words, axis.url, axis.connect]
     with subprocess.Popen(call, cwd=folder, stdin=subprocess.PIPE) as process:

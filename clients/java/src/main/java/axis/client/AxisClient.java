@@ -32,6 +32,8 @@ public final class AxisClient {
     private static final int PIECE_BYTES = 4 * 1024 * 1024;
     /** A transfer is given up after so many interruptions in a row without one more byte. */
     private static final int MOST_INTERRUPTIONS = 5;
+    /** If the files are larger than this together, they are uploaded as detached attachments. */
+    private static final int MAX_INLINE_BYTES = 5 * 1024 * 1024;
     private static final long AGAIN_MS = 2000;
 
     private final Http http;
@@ -65,6 +67,36 @@ public final class AxisClient {
     }
 
     // --- sending ---
+
+    /** Returns the signed package for a form, if the axis wrote what was asked for. Large files are uploaded as well. */
+    public byte[] compose(Form form, Signer signer, Path... files) throws IOException {
+        long size = 0;
+        for (Path file : files) {
+            size += Files.size(file);
+        }
+        boolean isDetached = size > MAX_INLINE_BYTES;
+        List<String> digests = new ArrayList<>();
+        List<Map<String, String>> attachments = new ArrayList<>();
+        for (Path file : files) {
+            String sha256 = Memory.hex(Memory.sha256(file));
+            Map<String, String> attachment = new LinkedHashMap<>();
+            attachment.put("name", file.getFileName().toString());
+            attachment.put(isDetached ? "sha256" : "content",
+                isDetached ? sha256 : Base64.getEncoder().encodeToString(Files.readAllBytes(file)));
+            attachments.add(attachment);
+            digests.add(sha256);
+        }
+        String json = "{\"form\":" + Json.write(form.fields) + ",\"attachments\":" + Json.write(attachments) + "}";
+        byte[] unsigned = http.send(new Http.Request("POST", "/v1/compose")
+            .body("application/json", json.getBytes(StandardCharsets.UTF_8))).body;
+        List<String> ids = Envelope.checkComposed(unsigned, form.fields, digests, isDetached);
+        Map<String, Path> detached = new LinkedHashMap<>();
+        for (int at = 0; isDetached && at < files.length; at++) {
+            upload(files[at]);
+            detached.put(ids.get(at), files[at]);
+        }
+        return signer.sign(unsigned, detached);
+    }
 
     /** Sends a signed package. The result may still be {@code waiting}: see {@link #verdict}. */
     public Submission submit(byte[] signed) throws IOException {
@@ -191,6 +223,20 @@ public final class AxisClient {
         return new Received(delivery, file, parts);
     }
 
+    /** Returns the fields of a delivery, and saves its attachments in a subfolder. This counts as a fetch. */
+    public Document read(Delivery delivery, Path folder) throws IOException {
+        boolean before = failed;
+        failed = true;  // until all is here
+        Document document = read("/v1/deliveries/" + delivery.deliveryId, folder.resolve(delivery.deliveryId));
+        failed = before;
+        return document;
+    }
+
+    /** Returns the fields of a package that we sent, and saves its attachments in a subfolder. */
+    public Document read(Submission sent, Path folder) throws IOException {
+        return read("/v1/packages/" + sent.packageId, folder.resolve(sent.packageId));
+    }
+
     /** Confirms that our system has stored the package. From then on the axis does not offer it again. */
     public void confirm(Delivery delivery) throws IOException {
         end(delivery, "/confirm", "{}");
@@ -242,6 +288,16 @@ public final class AxisClient {
 
     private Map<String, Object> get(String path) throws IOException {
         return http.send(new Http.Request("GET", path)).json();
+    }
+
+    private Document read(String path, Path folder) throws IOException {
+        Document document = new Document(get(path + "/header?wait=20"), folder);
+        int number = 0;
+        for (Document.Attachment attachment : document.attachments) {
+            Files.createDirectories(folder);
+            download(path + "/files/" + ++number, attachment.file, attachment.sha256, attachment.sizeBytes);
+        }
+        return document;
     }
 
     /** Forgets a package that has its verdict, and throws where that is a refusal. */

@@ -4,12 +4,22 @@ import java.io.ByteArrayInputStream;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
+import java.text.Normalizer;
 import java.time.ZoneId;
 import java.time.ZonedDateTime;
 import java.time.format.DateTimeFormatter;
 import java.util.ArrayList;
 import java.util.Arrays;
+import java.util.Base64;
+import java.util.Collection;
+import java.util.HashSet;
 import java.util.List;
+import java.util.Locale;
+import java.util.Map;
+import java.util.Objects;
+import java.util.Set;
+import java.util.function.Function;
+import java.util.stream.Collectors;
 import javax.xml.parsers.DocumentBuilder;
 import javax.xml.parsers.DocumentBuilderFactory;
 import javax.xml.parsers.ParserConfigurationException;
@@ -97,6 +107,48 @@ final class Envelope {
         add(business, "BussinessDocReason", reason);
         add(business, "DocumentId", documentId);
         return write(document);
+    }
+
+    /** Throws unless a composed package has the offices, number and files (by SHA-256) that were asked for. Returns their ContentIds. */
+    static List<String> checkComposed(byte[] unsigned, Map<String, Object> form, List<String> digests, boolean isDetached)
+            throws AxisException {
+        Document document = parse(unsigned);
+        Set<String> asked = new HashSet<>();
+        for (Object office : form.get("recipients") instanceof Collection ? (Collection<?>) form.get("recipients") : asked) {
+            asked.add(plain(office instanceof Map ? ((Map<?, ?>) office).get("organ_id") : office));
+        }
+        String json = plain(Json.write(form));
+        require("recipients", asked.equals(new HashSet<>(each(document, "To", to -> plain(child(to, "OrganId")))))
+            && all(document, "OrganId").stream().allMatch(code -> json.contains('"' + plain(code.getTextContent()) + '"')));
+        String number = plain(form.get("number")) + (plain(form.get("notation")).isEmpty() ? "" : "/" + plain(form.get("notation")));
+        require("number", number.equals(plain(String.join("", each(document, "CodeNumber",
+            found -> found.getTextContent() + "/" + child((Element) found.getParentNode(), "CodeNotation"))))));
+        List<String> ids = new ArrayList<>();
+        List<String> inline = new ArrayList<>();
+        for (String digest : digests) {
+            ids.add(String.format(Locale.ROOT, "%03d-%.24s", ids.size() + 1, digest));
+            inline.add("cid:" + ids.get(ids.size() - 1) + digest);
+        }
+        require("attachments", ids.equals(each(document, "Reference", file -> child(file, "ContentId").replaceFirst("^cid:", "")))
+            && (isDetached ? Arrays.asList() : inline).equals(each(document, "Attachment", file -> child(file, "ContentId")
+                + Memory.hex(Memory.sha256(Base64.getMimeDecoder().decode(child(file, "ContentTransferEncoded")))))));
+        return ids;
+    }
+
+    private static void require(String key, boolean isSame) throws AxisException {
+        if (!isSame) {
+            throw new AxisException("client.compose-mismatch",
+                "the composed package was not signed, because it differs from the request in: " + key,
+                "write each office code and the number exactly, without other text; if they are exact, notify the axis operator");
+        }
+    }
+
+    private static String plain(Object value) {
+        return Normalizer.normalize(Objects.toString(value, ""), Normalizer.Form.NFC).toUpperCase(Locale.ROOT).replaceAll("\\s", "");
+    }
+
+    private static List<String> each(Document document, String name, Function<Element, String> read) {
+        return all(document, name).stream().map(read).collect(Collectors.toList());
     }
 
     static List<Element> all(Document document, String name) {

@@ -2,6 +2,7 @@ package axis.client;
 
 import java.nio.charset.StandardCharsets;
 import java.util.ArrayList;
+import java.util.Collection;
 import java.util.Collections;
 import java.util.LinkedHashMap;
 import java.util.List;
@@ -64,6 +65,21 @@ final class Json {
             }
         }
         return quoted.append('"').toString();
+    }
+
+    /** Returns the JSON for maps, lists, numbers, booleans and null. Any other value becomes a string. */
+    static String write(Object value) {
+        List<String> items = new ArrayList<>();
+        if (value instanceof Map) {
+            ((Map<?, ?>) value).forEach((key, item) -> items.add(quote(key.toString()) + ":" + write(item)));
+            return "{" + String.join(",", items) + "}";
+        }
+        if (value instanceof Collection) {
+            ((Collection<?>) value).forEach(item -> items.add(write(item)));
+            return "[" + String.join(",", items) + "]";
+        }
+        boolean isWord = value == null || value instanceof Number || value instanceof Boolean;
+        return isWord ? String.valueOf(value) : quote(value.toString());
     }
 
     private Object value(int depth) {

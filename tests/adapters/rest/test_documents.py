@@ -1,0 +1,187 @@
+"""A system composes and reads documents as JSON, without XML."""
+
+import asyncio
+import base64
+import hashlib
+import io
+import random
+import zipfile
+from urllib.parse import unquote
+from xml.etree import ElementTree
+
+import pytest
+
+from adapters.client import AsyncClient, documents
+from adapters.client.exchange import ClientResponse, advance_flow
+from adapters.gateway import unpacking
+from axis.envelope.filenames import make_safe_filenames
+from axis.errors import AxisError
+from tests.support.documents import G22, H14, H41
+from tests.support.gateway import EDXML
+from tests.support.paths import CHECKOUT
+
+FORM = {"sender": G22, "recipients": [H14, H41], "number": "12-CV/ĐU", "signer": "Lê Văn B"}
+FORM |= {"subject": "A & <b>", "date": "2026-01-05", "due_date": "2099-05-01", "priority": 2}
+
+
+async def compose(gateway, form=FORM, **files):
+    listed = [{"name": n, "content": base64.b64encode(c).decode()} for n, c in files.items()]
+    return await gateway.of("vpcp").post("/v1/compose", json={"form": form, "attachments": listed})
+
+
+async def send(gateway, form=FORM, **files):
+    """Return the paths of a new package and of its delivery to H14."""
+    signed = gateway.axis.sign(G22, (await compose(gateway, form, **files)).content)
+    sent = (await gateway.of("vpcp").post("/v1/packages", content=signed, headers=EDXML)).json()
+    (delivery,) = (each["delivery_id"] for each in sent["recipients"] if each["address"] == H14)
+    return f"/v1/packages/{sent['package_id']}", f"/v1/deliveries/{delivery}"
+
+
+def wrap(content):
+    with zipfile.ZipFile(file := io.BytesIO(), "w", zipfile.ZIP_DEFLATED) as archive:
+        archive.writestr("entry", content)
+    return file.getvalue()
+
+
+async def test_what_is_composed_is_read_and_unpacked_once(gateway, monkeypatch):
+    parsed, parse = [], unpacking.parse_package
+    monkeypatch.setattr(
+        unpacking, "parse_package", lambda *a, **k: parsed.append(1) or parse(*a, **k)
+    )
+    large = random.Random(1).randbytes(700_000)
+    files = {"Phụ lục.html": b"<script>", "scan.tif": wrap(large), "../b.bin": large[:5000]}
+    plain = {"Phụ lục.html": b"<script>", "scan.tif": large, "_b.bin": large[:5000]}
+    package, delivery = await send(gateway, **files)
+    for system, path in (("khac", delivery), ("vpcp", package)):
+        client = gateway.of(system)
+        first, *_ = await asyncio.gather(*(client.get(f"{path}/header") for _ in range(4)))
+        header = first.json()
+        assert header["sender"] == {"code": G22, "name": "Văn phòng Chính phủ"}
+        assert [each["code"] for each in header["recipients"] if each["name"]] == [H14, H41]
+        keys = ("sign", "subject", "signer", "issued_on", "due_on", "priority")
+        expected = ("number", "subject", "signer", "date", "due_date", "priority")
+        assert [header[key] for key in keys] == [FORM[key] for key in expected]
+        assert [each["report"]["name"] for each in header["attachments"]] == list(files)
+        for number, (name, content) in enumerate(plain.items(), 1):
+            got = await client.get(f"{path}/files/{number}")
+            assert got.content == content
+            assert (
+                header["attachments"][number - 1]["sha256"] == hashlib.sha256(content).hexdigest()
+            )
+            disposition = unquote(got.headers["content-disposition"])
+            assert disposition == f"attachment; filename*=UTF-8''{name}"
+            assert got.headers["content-type"] == "application/octet-stream"
+            assert got.headers["x-content-type-options"] == "nosniff"
+        part = await client.get(f"{path}/files/2", headers={"range": "bytes=699990-"})
+        assert (part.status_code, part.content) == (206, large[-10:])
+        assert (await client.get(f"{path}/files/4")).json()["code"] == "attachment.no-such-number"
+    assert parsed == [1]
+
+
+@pytest.mark.parametrize("route", ["header", "files/1"])
+async def test_reading_has_the_rules_and_the_effect_of_a_fetch(gateway, route):
+    async def compare(system, path):
+        client = gateway.of(system)
+        ours, body = [await client.get(f"{path}/{end}") for end in (route, "body")]
+        assert ours.status_code == body.status_code > 400
+        assert ours.json()["code"] == body.json()["code"]
+
+    package, delivery = await send(gateway, a=b"a")
+    receiver = gateway.of("khac")
+    await receiver.head(f"{delivery}/{route}")
+    assert (await receiver.get(delivery)).json()["state"] == "routed"
+    await receiver.get(f"{delivery}/{route}")
+    assert (await receiver.get(delivery)).json()["state"] == "fetched"
+    await compare("nghean", delivery)
+    await compare("khac", package)
+    await receiver.post(f"{delivery}/refuse", json={"why": "no"})
+    await compare("khac", delivery)
+    _, held = await send(gateway, FORM | {"number": "13/CV"}, **{"a.exe": b"MZ" + bytes(100)})
+    await compare("khac", held)
+
+
+async def test_composing_names_the_wrong_field_and_stores_nothing(gateway, monkeypatch):
+    for change, word in (
+        ({"subjet": "x"}, "subjet"),
+        ({"due_date": "31/02/2027"}, "due_date"),
+        ({"signer": None}, "signer"),
+        ({"subject": "x" * 10_001}, "Subject"),
+    ):
+        refused = await compose(gateway, FORM | change)
+        assert 400 <= refused.status_code < 500
+        assert word in refused.text
+    assert (await compose(gateway, a=b"")).json()["code"] == "attachment.empty"
+    client = gateway.of("vpcp")
+    for listed in ([{"name": "a"}], [{"name": "a", "content": "?"}], [{}] * 30_000):
+        refused = await client.post("/v1/compose", json={"form": FORM, "attachments": listed})
+        assert refused.json()["code"] == "http.parameter"
+    assert (await compose(gateway, a=b"a")).status_code == 200
+    assert gateway.axis.count("package") == 0
+    monkeypatch.setattr("tempfile.tempdir", "/nonexistent")
+    assert (await compose(gateway, a=bytes(300_000))).json()["code"] == "http.no-temporary-space"
+
+
+async def test_the_real_packages_can_be_read(gateway, shared):
+    files = set(shared.glob("data/edxml/*.edxml")) - {shared / "data/edxml/edoc.edxml"}  # malformed
+    assert len(files) == 14
+    client = gateway.of("vpcp")
+    for file in files:
+        sent = await client.post("/v1/packages", content=file.read_bytes(), headers=EDXML)
+        path, tree = f"/v1/packages/{sent.json()['package_id']}", ElementTree.parse(file)
+        header = (await client.get(f"{path}/header")).json()
+        assert header["sender"]["code"] == tree.findtext(".//{*}From/{*}OrganId").strip()
+        assert header["status_code"] == tree.findtext(".//{*}StatusCode")
+        encoded = [each.text for each in tree.iterfind(".//{*}ContentTransferEncoded")]
+        assert len(header["attachments"]) == len(encoded)
+        for number, content in enumerate(map(base64.b64decode, encoded), 1):
+            if content.startswith(b"PK"):
+                archive = zipfile.ZipFile(io.BytesIO(content))
+                content = archive.read(archive.namelist()[0])  # noqa: PLW2901
+            assert (await client.get(f"{path}/files/{number}")).content == content
+
+
+async def test_the_example_package_of_the_manual_is_accepted(gateway):
+    page = (CHECKOUT / "docs/edxml.md").read_text(encoding="utf-8")
+    signed = gateway.axis.sign(G22, page.partition("```xml\n")[2].partition("```")[0].encode())
+    sent = await gateway.of("vpcp").post("/v1/packages", content=signed, headers=EDXML)
+    assert sent.status_code == 201
+
+
+async def test_the_client_detaches_large_files_and_reads_them(gateway, tmp_path, monkeypatch):
+    monkeypatch.setattr(documents, "MAX_INLINE_BYTES", 10)
+    files = {tmp_path / "a.txt": b"plain text", tmp_path / "b.txt": wrap(b"wrapped")}
+    for path, content in files.items():
+        path.write_bytes(content)
+    async with AsyncClient(gateway.url, token=gateway.tokens["vpcp"]) as client:
+        signed = await client.compose(FORM, list(files), signer=gateway.axis.signers[G22])
+        letter = await client.read(await client.submit(signed), tmp_path / "in")
+    assert b"ContentTransferEncoded" not in signed
+    assert [each.file.read_bytes() for each in letter.attachments] == [b"plain text", b"wrapped"]
+
+
+@pytest.mark.parametrize(
+    ("change", "content", "key"),
+    [
+        ({"recipients": [H14]}, b"a", "recipients"),
+        (
+            {"type": "update", "reason": "x", "added": ["X1"], "about": [{"document_id": "1"}]},
+            b"a",
+            "recipients",
+        ),
+        ({"number": "13-CV/ĐU"}, b"a", "number"),
+        ({}, b"b", "attachments"),
+    ],
+)
+async def test_the_client_signs_only_what_it_asked_for(gateway, tmp_path, change, content, key):
+    (file := tmp_path / "a").write_bytes(b"a")
+    flow = documents.compose_document(FORM, [file], gateway.axis.signers[G22], None)
+    advance_flow(flow).sink.write((await compose(gateway, FORM | change, a=content)).content)
+    with pytest.raises(AxisError) as refused:
+        advance_flow(flow, ClientResponse(status=200, headers={}, content=b"", call=""))
+    assert (refused.value.code, refused.value.facts["key"]) == ("client.compose-mismatch", key)
+
+
+def test_file_names_are_numbered_only_if_they_could_collide():
+    assert make_safe_filenames(["a.pdf", None, "NUL"]) == ["a.pdf", "attachment", "_NUL"]
+    assert make_safe_filenames(["a.pdf", "A.PDF"]) == ["001-a.pdf", "002-A.PDF"]
+    assert make_safe_filenames(["a.part", "a"]) == ["001-a.part", "002-a"]
