@@ -15,7 +15,7 @@ def serve_gateway(settings: Settings, listening: Event | None = None) -> None:
 
     The ``listening`` event is set once the APIs accept connections.
     """
-    from adapters.gateway.serve import run_gateway
+    from adapters.apis import run_gateway
 
     run_gateway(settings, listening)
 

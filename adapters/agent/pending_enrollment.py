@@ -29,7 +29,7 @@ from adapters.agent.token_discovery import (
     find_token_libraries,
 )
 from adapters.client.errors import ProblemError, UnreachableError
-from adapters.console.request import UploadedFile
+from adapters.web.uploads import UploadedFile
 from axis.errors import AxisError, Lang
 from axis.formats.forms import read_form
 from axis.services.installation.key_files import replace_private_file

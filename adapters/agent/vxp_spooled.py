@@ -43,8 +43,7 @@ from adapters.agent.vxp_values import (
 from adapters.client.digests import hash_content
 from adapters.gateway.identity import get_client_address
 from adapters.gateway.limits import GatewayRateLimiter
-from adapters.rest.operation import EDXML_MEDIA_TYPE
-from adapters.rest.response import ApiResponse
+from adapters.gateway.response import EDXML_MEDIA_TYPE, ApiResponse
 from adapters.vxp.backend import (
     DeliveryResult,
     OfficeRows,

@@ -15,11 +15,9 @@ from typing import Final
 from starlette.types import ASGIApp, Receive, Scope, Send
 
 from adapters.console.download_sender import DownloadSender
-from adapters.console.files import serve_static_file
 from adapters.console.pages import PAGE_ROUTES, PageRoute
 from adapters.console.render import render_error_page
-from adapters.console.request import ConsoleRequest, parse_cookies, parse_form_fields, read_form
-from adapters.console.response import ConsoleResponse, FileDownload, redirect
+from adapters.console.request import ConsoleRequest, parse_cookies
 from adapters.console.signin import (
     FORM_COOKIE,
     LANG_COOKIE,
@@ -28,12 +26,14 @@ from adapters.console.signin import (
     require_same_origin,
 )
 from adapters.console.signin_limits import SigninRateLimiter
-from adapters.console.uploads import read_form_with_files
 from adapters.gateway.admission import WorkKind, get_ticket
 from adapters.gateway.identity import get_client_address
 from adapters.gateway.installation import GatewayServices
 from adapters.gateway.limits import GatewayRateLimiter
 from adapters.gateway.refusals import as_refusal
+from adapters.web.files import serve_static_file
+from adapters.web.response import ConsoleResponse, FileDownload, redirect
+from adapters.web.uploads import parse_form_fields, read_form, read_form_with_files
 from axis.errors import AxisError, FaultCategory, Lang
 from axis.ledger.entry import EntrySealer
 from axis.services.accounts.access_log import DocumentAccess, record_access

@@ -13,7 +13,7 @@ from adapters.console.naming import OfficeLabel, get_current_directory, make_off
 from adapters.console.paging import read_search, select_page
 from adapters.console.render import render_page
 from adapters.console.request import ConsoleRequest
-from adapters.console.response import ConsoleResponse
+from adapters.web.response import ConsoleResponse
 from axis.trust.certificates import get_common_name
 from axis.trust.registry import RegisteredCertificate
 

@@ -17,8 +17,8 @@ from adapters.console.naming import (
 )
 from adapters.console.render import render_page
 from adapters.console.request import ConsoleRequest
-from adapters.console.response import ConsoleResponse, build_download_response
 from adapters.console.visibility import build_document_scope
+from adapters.web.response import ConsoleResponse, build_download_response
 from axis.delivery.states import FINAL_STATES, DeliveryState
 from axis.delivery.values import Delivery
 from axis.formats.spelling import fold_diacritics

@@ -13,7 +13,7 @@ from typing import Final
 
 from starlette.types import Receive, Send
 
-from adapters.console.response import (
+from adapters.web.response import (
     ConsoleResponse,
     DownloadJob,
     FileDownload,

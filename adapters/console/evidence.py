@@ -6,8 +6,8 @@ from pathlib import Path
 from typing import Final
 
 from adapters.console.request import ConsoleRequest
-from adapters.console.response import DownloadJob, FileDownload
 from adapters.console.visibility import build_document_scope
+from adapters.web.response import DownloadJob, FileDownload
 from axis.errors import AxisError
 from axis.formats.spelling import fold_diacritics
 from axis.services.accounts.access_log import DocumentAccess

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from adapters.console.render import render_page
 from adapters.console.request import ConsoleRequest
-from adapters.console.response import ConsoleResponse
+from adapters.web.response import ConsoleResponse
 from axis.errors import AxisError
 from axis.services.ledger.signing import get_log_origin, load_ledger_key
 from axis.services.ledger.status import get_ledger_status

@@ -6,7 +6,7 @@ from collections.abc import Callable
 
 from adapters.console.labels import get_label
 from adapters.console.naming import OfficeLabel
-from adapters.console.render import format_date
+from adapters.web.rendering import format_date
 from axis.directory.records import StoredFact
 from axis.directory.values import (
     MAX_TIMESTAMP,

@@ -19,7 +19,7 @@ from adapters.console.office_actions import list_office_actions
 from adapters.console.office_facts import describe_fact, describe_rule
 from adapters.console.render import render_page
 from adapters.console.request import ConsoleRequest
-from adapters.console.response import ConsoleResponse
+from adapters.web.response import ConsoleResponse
 from axis import VIETNAM_TIMEZONE
 from axis.directory.errors import OfficeUnknownError
 from axis.directory.records import OfficeRecord, find_valid_fact, get_office_at, get_status_at

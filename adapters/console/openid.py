@@ -5,8 +5,8 @@ from __future__ import annotations
 from typing import Final
 
 from adapters.console.request import ConsoleRequest
-from adapters.console.response import ConsoleResponse, redirect
 from adapters.console.signin import sanitize_redirect_target, start_user_session
+from adapters.web.response import ConsoleResponse, redirect
 from axis.errors import AxisError
 from axis.formats.decoding import read_text
 from axis.services.accounts import openid

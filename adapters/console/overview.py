@@ -14,10 +14,10 @@ from adapters.console.naming import get_current_directory, make_office_lookup_by
 from adapters.console.next_steps import NextStepLink, find_next_step
 from adapters.console.render import render_page
 from adapters.console.request import ConsoleRequest
-from adapters.console.response import ConsoleResponse, redirect
 from adapters.console.totals import build_stuck_totals
 from adapters.console.trends import build_traffic_trends
 from adapters.console.visibility import get_recipient_limit
+from adapters.web.response import ConsoleResponse, redirect
 from axis.delivery.causes import DELIVERY_CAUSES, WAITING_CAUSES
 from axis.delivery.lanes import PriorityLane
 from axis.delivery.workdays import WorkdayCalendar

@@ -31,7 +31,7 @@ from adapters.console.admin.office_fields import OFFICE_LOOKUP, suggest_offices
 from adapters.console.admin.workflow import handle_admin_form
 from adapters.console.downloads.page import handle_downloads_page
 from adapters.console.request import ConsoleRequest
-from adapters.console.response import ConsoleResponse, FileDownload
+from adapters.web.response import ConsoleResponse, FileDownload
 from axis.services.accounts.console_accounts import ConsoleAccountKind
 
 _GET_METHODS: Final = frozenset({"GET", "HEAD"})

@@ -9,7 +9,7 @@ from adapters.console.naming import make_system_name_lookup
 from adapters.console.paging import select_page
 from adapters.console.render import render_page
 from adapters.console.request import ConsoleRequest
-from adapters.console.response import ConsoleResponse
+from adapters.web.response import ConsoleResponse
 from axis.delivery.reach import SystemReachability
 from axis.errors import AxisError
 from axis.services.systems.reachability import ConnectionSnapshot

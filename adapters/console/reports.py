@@ -14,10 +14,11 @@ from typing import Final
 
 from adapters.console.connections import load_visible_connections, summarize_connections
 from adapters.console.naming import OfficeLabel, get_current_directory, make_office_lookup_by_id
-from adapters.console.render import DURATION_UNITS, render_page
+from adapters.console.render import render_page
 from adapters.console.request import ConsoleRequest
-from adapters.console.response import ConsoleResponse
 from adapters.console.visibility import get_recipient_limit
+from adapters.web.rendering import DURATION_UNITS
+from adapters.web.response import ConsoleResponse
 from axis import VIETNAM_TIMEZONE
 from axis.delivery.lanes import PriorityLane
 from axis.directory.values import OfficeLevel

@@ -9,14 +9,15 @@ from dataclasses import dataclass, field
 from datetime import UTC, date, datetime, timedelta
 from http.cookies import CookieError, SimpleCookie
 from typing import Final
-from urllib.parse import parse_qsl, quote, urlencode
+from urllib.parse import quote, urlencode
 from uuid import UUID
 
-from starlette.types import Receive, Scope
+from starlette.types import Scope
 
 from adapters.console.labels import get_label
 from adapters.gateway.installation import GatewayServices
-from adapters.gateway.request_body import read_whole_body
+from adapters.gateway.parameters import parse_uuid_parameter, validate_field_value
+from adapters.web.uploads import UploadedFile
 from axis import VIETNAM_TIMEZONE
 from axis.delivery.values import Package
 from axis.directory.scope import ProvinceScope
@@ -27,12 +28,6 @@ from axis.services.accounts.console_accounts import ConsoleAccountKind
 from axis.services.accounts.errors import SessionExpiredError
 from axis.services.accounts.sessions import ConsoleUser
 
-#: Maximum size of a form, enough for several hundred selected deliveries.
-MAX_FORM_BYTES: Final = 128 * 1024
-_MAX_FORM_FIELDS: Final = 2000
-_CONTROL_CHARACTERS: Final = re.compile(r"[\x00-\x08\x0a-\x1f\x7f]")
-_UUID_PATTERN: Final = re.compile(r"[0-9a-fA-F]{8}(-[0-9a-fA-F]{4}){3}-[0-9a-fA-F]{12}", re.ASCII)
-
 #: Fields that select documents. Only their names are written to the access log.
 _SEARCH_CRITERIA_FIELDS: Final = (
     *("cause", "document", "from", "need", "office", "older", "overdue", "package", "province"),
@@ -40,14 +35,6 @@ _SEARCH_CRITERIA_FIELDS: Final = (
 )
 
 FormFields = Mapping[str, Sequence[str]]
-
-
-@dataclass(frozen=True, slots=True)
-class UploadedFile:
-    """A small file in memory. Its name has no folder."""
-
-    name: str
-    content: bytes
 
 
 @dataclass(slots=True)
@@ -267,55 +254,6 @@ class ConsoleRequest:
         return self.link(self.path, **(current | changes))
 
 
-def validate_field_value(name: str, value: str, most: int) -> str:
-    """Validate the length and characters of a field value, and return the value.
-
-    Raises:
-        AxisError: ``http.parameter``: the value is too long or has control characters.
-    """
-    if len(value) > most:
-        raise AxisError("http.parameter", name=name, reason=f"≤ {most}")
-    if _CONTROL_CHARACTERS.search(value) or any("\ud800" <= letter <= "\udfff" for letter in value):
-        raise AxisError(
-            "http.parameter", name=name, reason="the value contains a control character"
-        )
-    return value
-
-
-def parse_uuid_parameter(name: str, text: str) -> UUID:
-    """Parse a UUID from a request parameter.
-
-    Raises:
-        AxisError: ``http.parameter``: it is invalid.
-    """
-    if not _UUID_PATTERN.fullmatch(text):
-        raise AxisError("http.parameter", name=name, reason="a UUID")
-    return UUID(text)
-
-
-def parse_form_fields(raw: bytes) -> dict[str, list[str]]:
-    """Parse the fields of a query string or URL-encoded form.
-
-    Raises:
-        AxisError: ``http.parameter``: it is malformed, or has too many fields.
-    """
-    fields: dict[str, list[str]] = {}
-    try:
-        pairs = parse_qsl(
-            raw.decode("ascii"),
-            keep_blank_values=True,
-            max_num_fields=_MAX_FORM_FIELDS,
-            errors="strict",
-        )
-    except (ValueError, UnicodeDecodeError) as error:
-        raise AxisError(
-            "http.parameter", name="form", reason="the form data cannot be parsed"
-        ) from error
-    for name, value in pairs:
-        fields.setdefault(name, []).append(value)
-    return fields
-
-
 def parse_cookies(scope: Scope) -> dict[str, str]:
     """Parse a request's cookies, ignoring malformed ones."""
     found: dict[str, str] = {}
@@ -328,19 +266,3 @@ def parse_cookies(scope: Scope) -> dict[str, str]:
                 continue
             found |= {key: morsel.value for key, morsel in jar.items()}
     return found
-
-
-async def read_form(scope: Scope, receive: Receive, *, patience_s: float) -> dict[str, list[str]]:
-    """Read and parse the fields of a submitted form.
-
-    Raises:
-        AxisError: it is invalid.
-    """
-    kind = next((v for n, v in scope["headers"] if n == b"content-type"), b"")
-    media = kind.decode("latin-1").partition(";")[0].strip().lower()
-    if media != "application/x-www-form-urlencoded":
-        raise AxisError(
-            "http.media-type", expected="application/x-www-form-urlencoded", got=media[:60]
-        )
-    body = await read_whole_body(scope, receive, limit=MAX_FORM_BYTES, patience_s=patience_s)
-    return parse_form_fields(body)

@@ -15,8 +15,8 @@ from adapters.console.naming import (
 )
 from adapters.console.render import render_page
 from adapters.console.request import ConsoleRequest
-from adapters.console.response import ConsoleResponse, redirect
 from adapters.console.visibility import build_document_scope
+from adapters.web.response import ConsoleResponse, redirect
 from axis.errors import AxisError
 from axis.services.search.queries import (
     DocumentStatusFilter,

@@ -10,8 +10,8 @@ from starlette.types import Scope
 
 from adapters.console.render import get_signin_form_token, render_page
 from adapters.console.request import ConsoleRequest
-from adapters.console.response import ConsoleResponse, redirect
 from adapters.gateway.refusals import as_refusal, get_http_status
+from adapters.web.response import ConsoleResponse, redirect
 from axis.errors import AxisError
 from axis.services.accounts.console_accounts import authenticate_with_password, change_password
 from axis.services.accounts.errors import PasswordWeakError, SigninDeniedError

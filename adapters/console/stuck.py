@@ -22,9 +22,8 @@ from adapters.console.naming import (
     make_office_lookup_by_code,
     make_office_lookup_by_id,
 )
-from adapters.console.render import format_short_datetime, render_page
+from adapters.console.render import render_page
 from adapters.console.request import ConsoleRequest
-from adapters.console.response import ConsoleResponse, build_download_response
 from adapters.console.stuck_filter import (
     AGE_FILTER_HOURS,
     FILTERABLE_STATES,
@@ -33,6 +32,8 @@ from adapters.console.stuck_filter import (
 )
 from adapters.console.totals import build_stuck_totals, get_filter_fields
 from adapters.console.visibility import get_recipient_limit
+from adapters.web.rendering import format_short_datetime
+from adapters.web.response import ConsoleResponse, build_download_response
 from axis import VIETNAM_TIMEZONE
 from axis.delivery.causes import DELIVERY_CAUSES, WAITING_CAUSES
 from axis.delivery.operator_actions import ActionRequest, OperatorAction

@@ -8,8 +8,9 @@ from datetime import timedelta
 from typing import Final
 
 from adapters.console.naming import get_current_directory
-from adapters.console.request import ConsoleRequest, parse_uuid_parameter
+from adapters.console.request import ConsoleRequest
 from adapters.console.visibility import build_document_scope, get_recipient_limit
+from adapters.gateway.parameters import parse_uuid_parameter
 from axis.delivery.causes import DELIVERY_CAUSES, WAITING_CAUSES
 from axis.delivery.states import DeliveryState
 from axis.directory.errors import OfficeUnknownError

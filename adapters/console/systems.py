@@ -19,7 +19,7 @@ from adapters.console.naming import OfficeLabel, get_current_directory, make_sys
 from adapters.console.paging import read_search, select_page
 from adapters.console.render import render_page
 from adapters.console.request import ConsoleRequest
-from adapters.console.response import ConsoleResponse
+from adapters.web.response import ConsoleResponse
 from axis.delivery.reach import SystemReachability
 from axis.services.systems import credentials
 from axis.services.systems.registry import SystemStatus, list_failing_systems, list_systems

@@ -11,8 +11,8 @@ from adapters.console.naming import get_current_directory, make_office_lookup_by
 from adapters.console.paging import read_search, select_page
 from adapters.console.render import render_page
 from adapters.console.request import ConsoleRequest
-from adapters.console.response import ConsoleResponse
 from adapters.console.visibility import get_recipient_limit
+from adapters.web.response import ConsoleResponse
 from axis import VIETNAM_TIMEZONE
 from axis.delivery.tasks import OfficeTask, TaskState
 from axis.errors import AxisError

@@ -1,4 +1,4 @@
-"""Run the HTTP server with all APIs, and shut it down gracefully."""
+"""Run the HTTP server, and shut it down gracefully."""
 
 from __future__ import annotations
 
@@ -6,91 +6,24 @@ import asyncio
 import logging
 import socket
 import ssl
-import sys
 from collections.abc import AsyncIterator, Callable, Iterator, Mapping
 from contextlib import asynccontextmanager, contextmanager, suppress
-from multiprocessing.synchronize import Event
 from typing import Final
 
 import uvicorn
 from starlette.types import ASGIApp
 
-from adapters.gateway.apis import API_FACTORIES
-from adapters.gateway.installation import GatewayServices, open_gateway_services
-from adapters.gateway.limits import GatewayRateLimiter
 from adapters.gateway.protocol import create_protocol_class
 from adapters.gateway.router import GatewayRouter
 from axis.errors import AxisError
 from axis.settings import GatewaySettings, Settings
-from axis.workers.memory import keep_freed_buffers
-from axis.workers.process import raise_open_file_limit, run_until_signal
 
 log = logging.getLogger(__name__)
 
-AsgiMiddleware = Callable[[ASGIApp], ASGIApp]
 
 LISTEN_BACKLOG: Final = 2048
-#: Python's thread switch interval (s). Threads here make many short calls to disk and database,
-#: and the default of 5 ms would be added to each of them.
-THREAD_SWITCH_INTERVAL_S: Final = 0.0005
 #: At shutdown, requests in progress have this time (s) to complete.
 SHUTDOWN_GRACE_S: Final = 10
-
-
-def run_gateway(
-    settings: Settings, listening: Event | None = None, *, around: AsgiMiddleware | None = None
-) -> None:
-    """Run the HTTP server until SIGTERM or SIGINT.
-
-    Args:
-        settings: the settings of the installation.
-        listening: set once the server listens.
-        around: middleware that wraps each API's application.
-
-    Raises:
-        AxisError: ``gateway.address``: something else listens there.
-        AxisError: ``gateway.tls``: the TLS settings cannot be used.
-    """
-    sys.setswitchinterval(THREAD_SWITCH_INTERVAL_S)
-    keep_freed_buffers()
-    raise_open_file_limit()
-    installation = open_gateway_services(settings)
-
-    async def serve(stop: asyncio.Event) -> None:
-        async with serve_all_apis(installation, around=around) as url:
-            sys.stderr.write(f"the gateway listens on {url}\n")
-            sys.stderr.flush()
-            if listening is not None:
-                listening.set()
-            await stop.wait()
-
-    try:
-        run_until_signal(serve)
-    finally:
-        installation.engine.dispose()
-
-
-@asynccontextmanager
-async def serve_all_apis(
-    installation: GatewayServices, *, around: AsgiMiddleware | None = None
-) -> AsyncIterator[str]:
-    """Serve all APIs for the duration of a ``with`` block, and yield the server's URL.
-
-    Raises:
-        AxisError: ``gateway.address``: something else listens there.
-        AxisError: ``gateway.tls``: the TLS settings cannot be used.
-    """
-    settings = installation.settings
-    limits = GatewayRateLimiter(settings.gateway)
-    apps = {make: make(installation, limits) for make in dict.fromkeys(API_FACTORIES.values())}
-    if around is not None:
-        apps = {make: around(app) for make, app in apps.items()}
-    apis = {path: apps[make] for path, make in API_FACTORIES.items()}
-    async with (
-        installation.run_background_tasks(),
-        serve_asgi_apps(settings, apis, ending=installation.arrivals.close) as url,
-    ):
-        yield url
 
 
 @asynccontextmanager
@@ -105,7 +38,8 @@ async def serve_asgi_apps(
         ending: called at shutdown to end long polls, so that they are answered.
 
     Raises:
-        AxisError: see :func:`serve_all_apis`.
+        AxisError: ``gateway.address``: something else listens there.
+        AxisError: ``gateway.tls``: the TLS settings cannot be used.
     """
     gateway = settings.gateway
     front = GatewayRouter(apis, gateway, lambda: len(server.server_state.connections))
@@ -183,7 +117,7 @@ class _GatewayServer(uvicorn.Server):
 
     @contextmanager
     def capture_signals(self) -> Iterator[None]:
-        """Skip installing signal handlers because :func:`run_gateway` handles signals."""
+        """Skip installing signal handlers, because the process handles signals itself."""
         yield
 
 

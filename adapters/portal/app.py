@@ -16,11 +16,11 @@ from adapters.gateway.installation import GatewayServices
 from adapters.gateway.limits import GatewayRateLimiter
 from adapters.gateway.refusals import as_refusal, redact_refusal
 from adapters.gateway.request_body import read_whole_body
+from adapters.gateway.response import ApiResponse
 from adapters.portal import requests, responses
 from adapters.portal.dossiers import Destination, DossierService, parse_destination
 from adapters.portal.services import PortalServices, ServiceCall
 from adapters.portal.sessions import PortalSessions, find_session
-from adapters.rest.response import ApiResponse
 from axis.errors import AxisError, FaultCategory
 
 log = logging.getLogger(__name__)

@@ -10,7 +10,7 @@ import json
 import re
 from typing import Any, Final
 
-from adapters.rest.response import ApiResponse
+from adapters.gateway.response import ApiResponse
 from axis.errors import Refusal
 
 SUCCESS_CODE: Final = "0"

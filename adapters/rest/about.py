@@ -5,9 +5,9 @@ from __future__ import annotations
 from datetime import datetime
 from typing import Final
 
+from adapters.gateway.request import RestRequest
+from adapters.gateway.response import ApiResponse, make_json_response
 from adapters.rest.operation import ApiContent, ApiOperation
-from adapters.rest.request import RestRequest
-from adapters.rest.response import ApiResponse, make_json_response
 from adapters.rest.schemas import ApiSchema
 from axis import __version__
 from axis.errors import AxisError, Refusal, load_error_catalogue

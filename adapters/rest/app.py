@@ -18,6 +18,8 @@ from adapters.gateway.admission import WorkKind, get_ticket
 from adapters.gateway.identity import authenticate_request, get_client_address
 from adapters.gateway.installation import GatewayServices
 from adapters.gateway.limits import GatewayRateLimiter
+from adapters.gateway.request import RestRequest
+from adapters.gateway.response import ApiResponse, make_json_response
 from adapters.rest import (
     about,
     attachments,
@@ -37,8 +39,6 @@ from adapters.rest import (
 from adapters.rest.deprecation import Deprecations, list_deprecations
 from adapters.rest.openapi import build_openapi_document
 from adapters.rest.operation import DEPRECATIONS_PATH, ApiContent, ApiOperation
-from adapters.rest.request import RestRequest
-from adapters.rest.response import ApiResponse, make_json_response
 from adapters.rest.sending import RestSubmissionHandler
 from axis.errors import AxisError
 from axis.trust.access.values import AccessScope

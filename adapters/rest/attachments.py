@@ -5,10 +5,10 @@ from __future__ import annotations
 from typing import Final
 from uuid import UUID
 
+from adapters.gateway.request import RestRequest
+from adapters.gateway.response import ApiResponse, make_json_response
 from adapters.rest.operation import ApiContent, ApiOperation
 from adapters.rest.receiving import load_own_delivery
-from adapters.rest.request import RestRequest
-from adapters.rest.response import ApiResponse, make_json_response
 from adapters.rest.schemas import ApiSchema
 from adapters.rest.sending import load_own_package
 from axis.trust.access.values import AccessScope

@@ -7,10 +7,10 @@ from typing import Annotated, Any, Final
 
 import msgspec
 
+from adapters.gateway.request import RestRequest, parse_sha256_parameter
+from adapters.gateway.response import EDXML_MEDIA_TYPE, ApiResponse
 from adapters.gateway.unpacking import TemporaryContent
-from adapters.rest.operation import EDXML_MEDIA_TYPE, ApiContent, ApiOperation
-from adapters.rest.request import RestRequest, parse_sha256_parameter
-from adapters.rest.response import ApiResponse
+from adapters.rest.operation import ApiContent, ApiOperation
 from axis.envelope.composing import FileToAttach, compose_package
 from axis.envelope.form import PackageForm, parse_form
 from axis.envelope.limits import PackageLimits

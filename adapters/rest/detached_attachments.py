@@ -4,15 +4,15 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, Final
 
-from adapters.rest.operation import BINARY_MEDIA_TYPE, ApiContent, ApiOperation
-from adapters.rest.request import RestRequest
-from adapters.rest.response import (
+from adapters.gateway.request import RestRequest
+from adapters.gateway.response import (
     ApiResponse,
     format_etag,
     has_matching_etag,
     make_body_response,
     make_json_response,
 )
+from adapters.rest.operation import BINARY_MEDIA_TYPE, ApiContent, ApiOperation
 from adapters.rest.schemas import ApiSchema
 from adapters.rest.sending_table import BODY_RESPONSES
 from adapters.rest.uploads import (

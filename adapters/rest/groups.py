@@ -4,9 +4,9 @@ from __future__ import annotations
 
 from typing import Final
 
+from adapters.gateway.request import RestRequest
+from adapters.gateway.response import ApiResponse, make_json_response
 from adapters.rest.operation import ApiContent, ApiOperation
-from adapters.rest.request import RestRequest
-from adapters.rest.response import ApiResponse, make_json_response
 from adapters.rest.schemas import ApiSchema
 from axis.delivery.admission.policy import list_addressable_groups, parse_policy
 from axis.directory.values import GroupEntry

@@ -8,7 +8,7 @@ import hashlib
 import re
 from typing import Final
 
-from adapters.rest.request import RestRequest
+from adapters.gateway.request import RestRequest
 from axis.errors import AxisError
 
 _IDEMPOTENCY_KEY_PATTERN: Final = re.compile(

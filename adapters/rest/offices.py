@@ -12,6 +12,8 @@ from typing import Final
 import msgspec
 
 from adapters.gateway.offices import IndexedDirectory
+from adapters.gateway.request import RestRequest
+from adapters.gateway.response import ApiResponse, has_matching_etag, make_json_response
 from adapters.rest.operation import (
     BINARY_MEDIA_TYPE,
     ApiContent,
@@ -20,8 +22,6 @@ from adapters.rest.operation import (
     make_boolean_parameter,
     make_integer_parameter,
 )
-from adapters.rest.request import RestRequest
-from adapters.rest.response import ApiResponse, has_matching_etag, make_json_response
 from adapters.rest.schemas import ApiSchema
 from adapters.rest.types import list_accepted_types
 from axis.directory.errors import OfficeUnknownError, RecipientNotYetError, RecipientUnknownError

@@ -8,8 +8,8 @@ from datetime import UTC, date, datetime, time, timedelta
 from email.utils import format_datetime
 from typing import Any, Final
 
-from adapters.rest.request import RestRequest
-from adapters.rest.response import ApiResponse
+from adapters.gateway.request import RestRequest
+from adapters.gateway.response import ApiResponse
 from axis.trust.access.values import AccessScope
 
 
@@ -71,7 +71,6 @@ def make_boolean_parameter(name: str, meaning: str) -> ApiParameter:
 
 BINARY_MEDIA_TYPE = "application/octet-stream"
 XML_MEDIA_TYPE = "application/xml"
-EDXML_MEDIA_TYPE = "application/vnd.edxml+xml"
 
 #: The shortest time between the first announcement and the removal.
 MIN_DEPRECATION_PERIOD: Final = timedelta(days=2 * 365)

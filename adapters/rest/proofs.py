@@ -9,10 +9,10 @@ from functools import partial
 from typing import Final
 from uuid import UUID
 
+from adapters.gateway.request import RestRequest
+from adapters.gateway.response import ApiResponse, make_json_response, make_text_response
 from adapters.rest.operation import ApiContent, ApiOperation, make_integer_parameter
 from adapters.rest.receiving import load_own_delivery
-from adapters.rest.request import RestRequest
-from adapters.rest.response import ApiResponse, make_json_response, make_text_response
 from adapters.rest.schemas import ApiSchema, Steps, to_api_receipts
 from adapters.rest.sending import load_own_package
 from axis.errors import AxisError

@@ -11,20 +11,20 @@ from urllib.parse import quote
 from uuid import UUID
 
 from adapters.gateway.admission import get_ticket
+from adapters.gateway.request import RestRequest
+from adapters.gateway.response import (
+    ApiResponse,
+    format_etag,
+    has_matching_etag,
+    make_body_response,
+    make_json_response,
+)
 from adapters.gateway.unpacking import UnpackedPackage
 from adapters.rest.operation import (
     BINARY_MEDIA_TYPE,
     ApiContent,
     ApiOperation,
     make_integer_parameter,
-)
-from adapters.rest.request import RestRequest
-from adapters.rest.response import (
-    ApiResponse,
-    format_etag,
-    has_matching_etag,
-    make_body_response,
-    make_json_response,
 )
 from adapters.rest.schemas import ApiSchema
 from adapters.rest.sending import load_own_package

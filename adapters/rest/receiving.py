@@ -14,22 +14,17 @@ from uuid import UUID
 from adapters.gateway.admission import AdmissionTicket, WorkKind, get_ticket
 from adapters.gateway.arrivals import MailboxWatch
 from adapters.gateway.installation import CachedBodyInfo
-from adapters.rest.cursor import decode_mailbox_cursor, encode_mailbox_cursor
-from adapters.rest.operation import (
+from adapters.gateway.request import MAX_REASON_LENGTH, RestRequest
+from adapters.gateway.response import (
     EDXML_MEDIA_TYPE,
-    ApiContent,
-    ApiOperation,
-    ApiParameter,
-    make_integer_parameter,
-)
-from adapters.rest.request import RestRequest
-from adapters.rest.response import (
     ApiResponse,
     format_etag,
     has_matching_etag,
     make_body_response,
     make_json_response,
 )
+from adapters.rest.cursor import decode_mailbox_cursor, encode_mailbox_cursor
+from adapters.rest.operation import ApiContent, ApiOperation, ApiParameter, make_integer_parameter
 from adapters.rest.schemas import (
     Confirming,
     Delivery,
@@ -58,7 +53,6 @@ from axis.trust.access.values import AccessScope
 
 #: Maximum number of deliveries confirmed by one request.
 MAX_BATCH_CONFIRMATIONS: Final = 500
-MAX_REASON_LENGTH: Final = 500
 
 LanePositions = Mapping[PriorityLane, tuple[datetime, UUID]]
 

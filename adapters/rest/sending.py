@@ -12,6 +12,15 @@ import msgspec
 
 from adapters.gateway.admission import get_ticket
 from adapters.gateway.refusals import encode_problem, iter_refusal_headers, refusal_to_dict
+from adapters.gateway.request import RestRequest, parse_sha256_parameter
+from adapters.gateway.response import (
+    EDXML_MEDIA_TYPE,
+    ApiResponse,
+    format_etag,
+    has_matching_etag,
+    make_body_response,
+    make_json_response,
+)
 from adapters.rest.cursor import decode_list_cursor, encode_list_cursor
 from adapters.rest.headers import (
     ContentDigestVerifier,
@@ -19,15 +28,7 @@ from adapters.rest.headers import (
     get_relayed_entry,
     get_verdict_wait_s,
 )
-from adapters.rest.operation import BINARY_MEDIA_TYPE, EDXML_MEDIA_TYPE, XML_MEDIA_TYPE
-from adapters.rest.request import RestRequest, parse_sha256_parameter
-from adapters.rest.response import (
-    ApiResponse,
-    format_etag,
-    has_matching_etag,
-    make_body_response,
-    make_json_response,
-)
+from adapters.rest.operation import BINARY_MEDIA_TYPE, XML_MEDIA_TYPE
 from adapters.rest.schemas import (
     Document,
     Fault,

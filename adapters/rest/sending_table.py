@@ -4,9 +4,9 @@ from __future__ import annotations
 
 from typing import Final
 
+from adapters.gateway.response import EDXML_MEDIA_TYPE
 from adapters.rest.operation import (
     BINARY_MEDIA_TYPE,
-    EDXML_MEDIA_TYPE,
     XML_MEDIA_TYPE,
     ApiContent,
     ApiOperation,

@@ -5,9 +5,9 @@ from __future__ import annotations
 from datetime import datetime, timedelta
 from typing import Final
 
+from adapters.gateway.request import RestRequest
+from adapters.gateway.response import ApiResponse, make_json_response
 from adapters.rest.operation import ApiContent, ApiOperation, ApiParameter
-from adapters.rest.request import RestRequest
-from adapters.rest.response import ApiResponse, make_json_response
 from adapters.rest.schemas import ApiSchema
 from axis.errors import AxisError
 from axis.formats.days import add_duration_clamped, is_date_only

@@ -5,9 +5,9 @@ from __future__ import annotations
 import re
 from typing import Final
 
+from adapters.gateway.request import RestRequest, parse_sha256_parameter
+from adapters.gateway.response import ApiResponse, make_json_response
 from adapters.rest.operation import ApiContent, ApiOperation, ApiParameter
-from adapters.rest.request import RestRequest, parse_sha256_parameter
-from adapters.rest.response import ApiResponse, make_json_response
 from axis.errors import AxisError
 from axis.services.certificates.trust_statement import build_trust_statement, find_current_crl
 from axis.trust.statement import SignedStatement

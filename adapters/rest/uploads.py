@@ -8,9 +8,9 @@ import re
 from typing import Final
 from uuid import UUID
 
+from adapters.gateway.request import RestRequest, parse_sha256_parameter
+from adapters.gateway.response import ApiResponse, format_digest_header, make_json_response
 from adapters.rest.operation import ApiContent, ApiOperation, ApiParameter
-from adapters.rest.request import RestRequest, parse_sha256_parameter
-from adapters.rest.response import ApiResponse, format_digest_header, make_json_response
 from adapters.rest.schemas import ApiSchema
 from axis.errors import AxisError
 from axis.services.attachments import (

@@ -12,7 +12,7 @@ from adapters.gateway.admission import WorkKind, get_ticket
 from adapters.gateway.installation import GatewayServices
 from adapters.gateway.limits import GatewayRateLimiter
 from adapters.gateway.refusals import as_refusal, get_http_status, iter_refusal_headers
-from adapters.rest.response import ApiResponse
+from adapters.gateway.response import ApiResponse
 from adapters.vxp import offices, receiving, sending
 from adapters.vxp.axis_backend import AxisVxpBackend
 from adapters.vxp.backend import VxpBackend

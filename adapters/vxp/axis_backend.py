@@ -12,9 +12,8 @@ from starlette.types import Message, Scope
 from adapters.gateway.identity import get_client_address
 from adapters.gateway.installation import GatewayServices
 from adapters.gateway.limits import GatewayRateLimiter
-from adapters.rest.operation import EDXML_MEDIA_TYPE
-from adapters.rest.request import RestRequest
-from adapters.rest.response import ApiResponse, make_body_response
+from adapters.gateway.request import RestRequest
+from adapters.gateway.response import EDXML_MEDIA_TYPE, ApiResponse, make_body_response
 from adapters.vxp import directory
 from adapters.vxp.backend import (
     DEFAULT_REFUSAL_REASON,

@@ -15,7 +15,7 @@ from uuid import UUID
 
 from starlette.types import Scope
 
-from adapters.rest.response import ApiResponse
+from adapters.gateway.response import ApiResponse
 from adapters.vxp.codes import VxpErrorInfo
 from adapters.vxp.signature import SignedParameters
 from axis.delivery.states import DeliveryState

@@ -10,7 +10,7 @@ from typing import Any, Final
 
 import msgspec
 
-from adapters.rest.response import ApiResponse
+from adapters.gateway.response import ApiResponse
 from adapters.vxp.backend import OfficeRows
 from adapters.vxp.request import VxpRequest
 from adapters.vxp.responses import make_list_response, make_success_response

@@ -8,8 +8,8 @@ from collections.abc import AsyncIterator, Awaitable, Callable
 from datetime import datetime
 from typing import Any, Final
 
-from adapters.rest.receiving import MAX_REASON_LENGTH
-from adapters.rest.response import ApiResponse
+from adapters.gateway.request import MAX_REASON_LENGTH
+from adapters.gateway.response import ApiResponse
 from adapters.vxp.backend import DeliveryResult, VxpPendingDelivery
 from adapters.vxp.codes import OK
 from adapters.vxp.kinds import to_vxp_message_type

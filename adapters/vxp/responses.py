@@ -12,7 +12,7 @@ from collections.abc import AsyncIterator, Mapping, Sequence
 from datetime import datetime
 from typing import Any, Final
 
-from adapters.rest.response import ApiResponse
+from adapters.gateway.response import ApiResponse
 from adapters.vxp.codes import OK, VxpErrorInfo
 from axis import VIETNAM_TIMEZONE
 

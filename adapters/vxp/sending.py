@@ -9,7 +9,7 @@ from typing import Any, Final
 from uuid import UUID
 
 from adapters.gateway.admission import get_ticket
-from adapters.rest.response import ApiResponse
+from adapters.gateway.response import ApiResponse
 from adapters.vxp.backend import RecipientState, VxpSentPackage
 from adapters.vxp.codes import to_vxp_error
 from adapters.vxp.hashfile import UploadBodyDecoder

@@ -23,7 +23,7 @@ from tests.support.paths import CHECKOUT
 #: Modules that tests run like this, and what these load only when they work.
 _LOADED = (
     "adapters.gateway.installation",
-    "adapters.gateway.serve",
+    "adapters.apis",
     "aio_pika",
     "axis.services.deliveries.mailbox",
     "axis.workers.scheduler.process",

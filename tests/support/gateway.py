@@ -13,8 +13,8 @@ from urllib.parse import urlsplit
 import httpx
 from msgspec import structs
 
+from adapters.apis import serve_all_apis
 from adapters.gateway.installation import GatewayServices, open_gateway_services
-from adapters.gateway.serve import serve_all_apis
 from axis.store.access import insert_token
 from axis.store.engine import transaction
 from axis.trust.access.tokens import generate_token

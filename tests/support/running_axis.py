@@ -16,9 +16,9 @@ import sqlalchemy as sa
 from cryptography.hazmat.primitives.serialization import Encoding
 from msgspec import structs
 
+from adapters.apis import serve_all_apis
 from adapters.client import Client, Trust
 from adapters.gateway.installation import open_gateway_services
-from adapters.gateway.serve import serve_all_apis
 from axis.services.installation.key_files import create_notary_key, write_key_file
 from axis.services.ledger.signing import load_log_signer
 from axis.store.access import insert_token

@@ -23,8 +23,8 @@ from adapters.agent.web.request import (
     render_page,
 )
 from adapters.agent.web.sessions import LOOPBACK_ADDRESS, SESSION_LIFETIME_S
-from adapters.console.files import serve_static_file
-from adapters.console.response import CONTENT_SECURITY_POLICY, SECURITY_HEADERS
+from adapters.web.files import serve_static_file
+from adapters.web.response import CONTENT_SECURITY_POLICY, SECURITY_HEADERS
 from axis.errors import AxisError
 
 #: The headers that a response gets unless it has its own.

@@ -11,7 +11,7 @@ from starlette.routing import Route
 from adapters.agent.pending_enrollment import ChosenTokenKey, PendingEnrollment, UploadedKey
 from adapters.agent.token_discovery import TokenCertificate
 from adapters.agent.web.request import MailboxRequest, create_route, redirect, render_page
-from adapters.console.request import UploadedFile
+from adapters.web.uploads import UploadedFile
 from axis import VIETNAM_TIMEZONE
 from axis.errors import AxisError
 from axis.formats.forms import MAX_FORM_BYTES

@@ -13,7 +13,7 @@ from functools import cache, cached_property
 from typing import TYPE_CHECKING, Any, Final
 from urllib.parse import urlencode
 
-from jinja2 import ChoiceLoader, Environment, PackageLoader
+from jinja2 import Environment, PackageLoader
 from starlette.concurrency import run_in_threadpool
 from starlette.requests import Request
 from starlette.responses import HTMLResponse, RedirectResponse, Response
@@ -25,11 +25,10 @@ from adapters.agent.spool import AgentSpool
 from adapters.agent.web.labels import MailboxLabels
 from adapters.agent.web.sessions import SessionStore, derive_form_token
 from adapters.agent.web.work_lists import refresh_work_lists
-from adapters.console.files import get_static_url
-from adapters.console.render import create_template_environment
-from adapters.console.request import UploadedFile
-from adapters.console.uploads import read_form_with_files
 from adapters.gateway.refusals import get_http_status
+from adapters.web.files import get_static_url
+from adapters.web.rendering import create_template_environment
+from adapters.web.uploads import UploadedFile, read_form_with_files
 from axis.directory.values import OfficeState
 from axis.errors import AxisError, Lang
 from axis.formats.sanitizing import strip_control_chars
@@ -239,5 +238,4 @@ def redirect(path: str) -> Response:
 
 @cache
 def _get_environment() -> Environment:
-    loaders = [PackageLoader(__package__), PackageLoader("adapters.console")]
-    return create_template_environment(ChoiceLoader(loaders))
+    return create_template_environment(PackageLoader(__package__))

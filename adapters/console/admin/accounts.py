@@ -17,7 +17,7 @@ from adapters.console.labels import LabelPair, get_label
 from adapters.console.naming import get_current_directory, make_office_lookup_by_id
 from adapters.console.render import render_page
 from adapters.console.request import ConsoleRequest
-from adapters.console.response import ConsoleResponse
+from adapters.web.response import ConsoleResponse
 from axis.directory.scope import require_province
 from axis.directory.values import Office
 from axis.errors import AxisError

@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING, Any, Final
 from adapters.console.admin.forms import ActionPlan, ActionResult, AdminForm, FormInput
 from adapters.console.naming import get_current_directory
 from adapters.console.request import ConsoleRequest
-from adapters.console.uploads import decode_carried_file, encode_carried_file
+from adapters.web.uploads import decode_carried_file, encode_carried_file
 from axis.errors import AxisError, FaultCategory, Lang
 from axis.services.accounts.admin_actions import (
     AdminCommand,

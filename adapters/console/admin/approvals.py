@@ -10,7 +10,7 @@ from adapters.console.admin.actions import build_command, carry_out_approved, pl
 from adapters.console.admin.forms import AdminForm
 from adapters.console.render import render_page
 from adapters.console.request import ConsoleRequest
-from adapters.console.response import ConsoleResponse, redirect
+from adapters.web.response import ConsoleResponse, redirect
 from axis.errors import AxisError
 from axis.services.accounts.admin_actions import (
     authorize_command,

@@ -19,8 +19,9 @@ from adapters.console.admin.system_access import (
 )
 from adapters.console.admin.system_fields import OFFICE_FIELD, get_day_start, require_own_office
 from adapters.console.naming import get_current_directory, make_office_lookup_by_id
-from adapters.console.render import format_date
-from adapters.console.request import ConsoleRequest, UploadedFile
+from adapters.console.request import ConsoleRequest
+from adapters.web.rendering import format_date
+from adapters.web.uploads import UploadedFile
 from axis.errors import Refusal
 from axis.services.certificates.registry import (
     CertificatePathChecker,

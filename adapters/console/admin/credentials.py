@@ -27,8 +27,8 @@ from adapters.console.admin.system_access import (
 from adapters.console.admin.system_fields import SYSTEM_FIELD, build_system_link, format_system
 from adapters.console.labels import LabelPair
 from adapters.console.naming import get_current_directory
-from adapters.console.render import format_date
 from adapters.console.request import ConsoleRequest
+from adapters.web.rendering import format_date
 from axis.directory.values import System
 from axis.errors import AxisError
 from axis.services.systems import credentials

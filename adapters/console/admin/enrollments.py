@@ -33,8 +33,9 @@ from adapters.console.admin.system_fields import (
 from adapters.console.naming import get_current_directory, make_office_lookup_by_code
 from adapters.console.paging import read_search, select_page
 from adapters.console.render import render_page
-from adapters.console.request import ConsoleRequest, UploadedFile
-from adapters.console.response import ConsoleResponse, build_download_response
+from adapters.console.request import ConsoleRequest
+from adapters.web.response import ConsoleResponse, build_download_response
+from adapters.web.uploads import UploadedFile
 from axis.directory.values import Office
 from axis.errors import AxisError
 from axis.services.systems.enrollment import checks, steps

@@ -11,7 +11,8 @@ from enum import StrEnum
 from typing import Any, Final
 
 from adapters.console.labels import LabelPair
-from adapters.console.request import ConsoleRequest, UploadedFile
+from adapters.console.request import ConsoleRequest
+from adapters.web.uploads import UploadedFile
 from axis.errors import Refusal
 from axis.services.accounts.console_accounts import ConsoleAccountKind
 from axis.trust.effects import ChangeEffect

@@ -26,7 +26,7 @@ from adapters.console.admin.forms import AdminForm
 from adapters.console.labels import LabelPair
 from adapters.console.render import render_page
 from adapters.console.request import ConsoleRequest
-from adapters.console.response import ConsoleResponse
+from adapters.web.response import ConsoleResponse
 
 ADMIN_FORMS: Final[tuple[AdminForm, ...]] = (
     *offices.FORMS,

@@ -8,7 +8,7 @@ from typing import Final
 from adapters.console.admin.forms import FormField
 from adapters.console.labels import LabelPair, get_label
 from adapters.console.request import ConsoleRequest
-from adapters.console.response import ConsoleResponse
+from adapters.web.response import ConsoleResponse
 from axis.directory.values import OfficeState
 
 OFFICE_LOOKUP: Final = "/admin/office/suggestions"

@@ -16,9 +16,10 @@ from adapters.console.admin.forms import (
     SummaryTable,
 )
 from adapters.console.labels import get_label
-from adapters.console.render import format_short_datetime, render_page
+from adapters.console.render import render_page
 from adapters.console.request import ConsoleRequest
-from adapters.console.response import ConsoleResponse
+from adapters.web.rendering import format_short_datetime
+from adapters.web.response import ConsoleResponse
 from axis.delivery.causes import QUARANTINED_CAUSE
 from axis.errors import AxisError
 from axis.services.accounts.console_accounts import ConsoleAccountKind

@@ -29,8 +29,8 @@ from adapters.console.admin.system_fields import (
 )
 from adapters.console.labels import LabelPair, get_label
 from adapters.console.naming import get_current_directory, make_office_lookup_by_id
-from adapters.console.render import format_date
 from adapters.console.request import ConsoleRequest
+from adapters.web.rendering import format_date
 from axis.directory.systems import (
     NewSystem,
     SystemChangePlan,

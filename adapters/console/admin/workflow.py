@@ -26,10 +26,15 @@ from adapters.console.admin.forms import (
 )
 from adapters.console.next_steps import find_next_step
 from adapters.console.render import render_page
-from adapters.console.request import ConsoleRequest, UploadedFile
-from adapters.console.response import ConsoleResponse
-from adapters.console.uploads import MAX_UPLOAD_BYTES, decode_carried_file, encode_carried_file
+from adapters.console.request import ConsoleRequest
 from adapters.gateway.refusals import get_http_status
+from adapters.web.response import ConsoleResponse
+from adapters.web.uploads import (
+    MAX_UPLOAD_BYTES,
+    UploadedFile,
+    decode_carried_file,
+    encode_carried_file,
+)
 from axis.errors import AxisError, FaultCategory, Refusal
 from axis.formats.problems import TableRefusedError
 from axis.services.accounts.admin_actions import (

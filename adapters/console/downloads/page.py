@@ -19,8 +19,8 @@ from adapters.console.naming import get_current_directory
 from adapters.console.next_steps import get_error_message
 from adapters.console.render import render_page
 from adapters.console.request import ConsoleRequest
-from adapters.console.response import ConsoleResponse, FileDownload
 from adapters.gateway.refusals import get_http_status
+from adapters.web.response import ConsoleResponse, FileDownload
 from axis import VIETNAM_TIMEZONE
 from axis.directory.scope import list_provinces
 from axis.errors import AxisError, FaultCategory

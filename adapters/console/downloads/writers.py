@@ -11,7 +11,7 @@ from typing import Final
 from adapters.console.downloads.order import FileKind, FileOrder
 from adapters.console.naming import get_current_directory
 from adapters.console.request import ConsoleRequest
-from adapters.console.response import DownloadJob
+from adapters.web.response import DownloadJob
 from axis.errors import AxisError
 from axis.services.audit.branch import build_province_branch
 from axis.services.audit.export import export_audit_rows

@@ -15,9 +15,9 @@ from uuid import UUID
 import msgspec
 from starlette.types import ASGIApp, Message, Receive, Scope, Send
 
+from adapters.apis import run_gateway
 from adapters.gateway.refusals import get_http_status
 from adapters.gateway.router import send_problem_response
-from adapters.gateway.serve import run_gateway
 from adapters.vxp.signature import HEADER_PREFIX
 from axis.errors import AxisError
 from axis.settings import Settings

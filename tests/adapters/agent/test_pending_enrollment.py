@@ -21,7 +21,7 @@ from cryptography.hazmat.primitives.serialization import (
 from adapters.agent.pending_enrollment import PendingEnrollment, UploadedKey
 from adapters.agent.run import OfficeAgent
 from adapters.agent.token_discovery import find_token_libraries
-from adapters.console.request import UploadedFile
+from adapters.web.uploads import UploadedFile
 from axis.errors import AxisError
 from axis.trust.pki import KeyKind, init_authority, issue_certificate
 from tests.adapters.agent.commands import UNSERVED, bundle_of, call, listed, wait_until

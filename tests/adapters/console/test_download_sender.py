@@ -10,8 +10,8 @@ from pathlib import Path
 from starlette.types import Message
 
 from adapters.console.download_sender import MAX_DOWNLOADS, PREPARE_THREADS, DownloadSender
-from adapters.console.response import ConsoleResponse, DownloadJob, FileDownload
 from adapters.gateway.refusals import as_refusal
+from adapters.web.response import ConsoleResponse, DownloadJob, FileDownload
 from axis.errors import AxisError
 
 CONTENT = bytes(range(256)) * 4096

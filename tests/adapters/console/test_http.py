@@ -15,9 +15,9 @@ import pytest
 import sqlalchemy as sa
 from msgspec import structs
 
-from adapters.console.render import extract_phone_number
 from adapters.console.signin_limits import SigninRateLimiter
 from adapters.gateway.limits import GatewayRateLimiter
+from adapters.web.rendering import extract_phone_number
 from axis.delivery.states import DeliveryState
 from axis.errors import AxisError
 from axis.services.reports.days import close_daily_report

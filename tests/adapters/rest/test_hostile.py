@@ -7,7 +7,7 @@ import re
 
 import pytest
 
-from adapters.rest.request import RestRequest
+from adapters.gateway.request import RestRequest
 from axis.errors import AxisError
 from tests.support.documents import H14, document, package
 from tests.support.gateway import EDXML, Gateway, gateway_of

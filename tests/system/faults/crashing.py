@@ -217,7 +217,7 @@ def main(point: str, delivery_id: str) -> None:
 
 
 def serve(settings: Settings) -> None:
-    from adapters.gateway.serve import run_gateway
+    from adapters.apis import run_gateway
 
     run_gateway(settings)
 

@@ -21,7 +21,7 @@ from adapters.console.admin.forms import ActionPlan, SummaryTable
 from adapters.console.labels import LabelPair, get_label
 from adapters.console.naming import make_system_name_lookup, make_visible_office_lookup
 from adapters.console.office_facts import describe_contact, describe_rule
-from adapters.console.render import format_date
+from adapters.web.rendering import format_date
 from axis.directory.change import DirectoryChange
 from axis.directory.dry_run import DeliveryOutlook
 from axis.directory.records import OfficeRecord, find_valid_fact, get_office_at

@@ -25,9 +25,10 @@ from adapters.console.admin.forms import (
 )
 from adapters.console.admin.office_fields import build_office_field
 from adapters.console.naming import get_current_directory
-from adapters.console.render import format_date, render_page
+from adapters.console.render import render_page
 from adapters.console.request import ConsoleRequest
-from adapters.console.response import ConsoleResponse
+from adapters.web.rendering import format_date
+from adapters.web.response import ConsoleResponse
 from axis.directory.change_scope import is_group_in_scope
 from axis.directory.errors import GroupUnknownError, OfficeUnknownError
 from axis.directory.groups import OfficeGroups, expand_group

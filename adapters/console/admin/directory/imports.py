@@ -26,9 +26,9 @@ from adapters.console.admin.forms import (
 )
 from adapters.console.labels import LabelPair, get_label
 from adapters.console.naming import make_visible_office_lookup
-from adapters.console.render import format_date
 from adapters.console.request import ConsoleRequest
-from adapters.console.response import ConsoleResponse, build_attachment_header
+from adapters.web.rendering import format_date
+from adapters.web.response import ConsoleResponse, build_attachment_header
 from axis.directory.change import DirectoryChange, collect_change_times
 from axis.directory.list_templates import LIST_TEMPLATES, build_list_template
 from axis.directory.records import get_office_at

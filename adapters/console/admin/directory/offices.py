@@ -26,8 +26,8 @@ from adapters.console.admin.forms import ActionPlan, AdminForm, FieldKind, FormF
 from adapters.console.admin.office_fields import build_office_field
 from adapters.console.labels import get_label
 from adapters.console.naming import get_current_directory
-from adapters.console.render import format_date
 from adapters.console.request import ConsoleRequest
+from adapters.web.rendering import format_date
 from axis.directory.records import find_valid_fact
 from axis.directory.values import Office, OfficeKind, OfficeLevel, OfficeState, to_micros
 from axis.errors import AxisError

@@ -21,8 +21,8 @@ from adapters.console.naming import (
     make_visible_office_lookup,
 )
 from adapters.console.office_facts import describe_fact
-from adapters.console.render import format_short_datetime
 from adapters.console.request import ConsoleRequest
+from adapters.web.rendering import format_short_datetime
 from axis.directory.change import DirectoryChange
 from axis.directory.records import StoredFact
 from axis.directory.snapshot import Directory

@@ -5,8 +5,8 @@ from datetime import timedelta
 import pytest
 
 from adapters.console.paging import PAGE_SIZE
-from adapters.console.render import format_short_datetime
 from adapters.gateway.calls import SystemActivityRecorder
+from adapters.web.rendering import format_short_datetime
 from axis.directory.change import DirectoryChange
 from axis.directory.systems import SystemChangePlan
 from axis.directory.values import ReceiveMethod, SystemFact, SystemState

@@ -17,12 +17,14 @@ from starlette.types import Scope, Send
 
 from adapters.gateway.admission import get_ticket
 from adapters.gateway.content import MAX_BUFFERED_BYTES, MAX_CACHED_FILE_BYTES
+from adapters.gateway.request import RestRequest
 from adapters.gateway.unpacking import TemporaryContent
-from adapters.rest.request import RestRequest
 from axis.errors import AxisError
 
 _RANGE_PATTERN: Final = re.compile(r"bytes=([0-9]{0,18})-([0-9]{0,18})", re.ASCII)
 _encoder = msgspec.json.Encoder()
+
+EDXML_MEDIA_TYPE = "application/vnd.edxml+xml"
 
 
 @dataclass(slots=True, kw_only=True)

@@ -6,21 +6,33 @@ Carrying the file keeps the gateways stateless, so any of them can receive the c
 from __future__ import annotations
 
 import base64
+from dataclasses import dataclass
 from pathlib import PureWindowsPath
 from typing import Final
+from urllib.parse import parse_qsl
 
 from starlette.datastructures import Headers, UploadFile
 from starlette.formparsers import MultiPartException, MultiPartParser
 from starlette.types import Receive, Scope
 
-from adapters.console.request import MAX_FORM_BYTES, UploadedFile, read_form
-from adapters.gateway.request_body import read_body_chunks
+from adapters.gateway.request_body import read_body_chunks, read_whole_body
 from axis.errors import AxisError
 from axis.formats.sanitizing import strip_control_chars
 
+#: Maximum size of a form, enough for several hundred selected deliveries.
+MAX_FORM_BYTES: Final = 128 * 1024
+_MAX_FORM_FIELDS: Final = 2000
 MAX_UPLOAD_BYTES: Final = 16 * 1024 * 1024
 #: A request may hold a carried file in Base64 and the file that replaces it.
 _MAX_REQUEST_BYTES: Final = MAX_UPLOAD_BYTES * 7 // 3 + MAX_FORM_BYTES
+
+
+@dataclass(frozen=True, slots=True)
+class UploadedFile:
+    """A small file in memory. Its name has no folder."""
+
+    name: str
+    content: bytes
 
 
 async def read_form_with_files(
@@ -94,3 +106,42 @@ def _build_too_large_error() -> AxisError:
 
 def _build_malformed_error() -> AxisError:
     return AxisError("http.parameter", name="form", reason="the form data cannot be parsed")
+
+
+def parse_form_fields(raw: bytes) -> dict[str, list[str]]:
+    """Parse the fields of a query string or URL-encoded form.
+
+    Raises:
+        AxisError: ``http.parameter``: it is malformed, or has too many fields.
+    """
+    fields: dict[str, list[str]] = {}
+    try:
+        pairs = parse_qsl(
+            raw.decode("ascii"),
+            keep_blank_values=True,
+            max_num_fields=_MAX_FORM_FIELDS,
+            errors="strict",
+        )
+    except (ValueError, UnicodeDecodeError) as error:
+        raise AxisError(
+            "http.parameter", name="form", reason="the form data cannot be parsed"
+        ) from error
+    for name, value in pairs:
+        fields.setdefault(name, []).append(value)
+    return fields
+
+
+async def read_form(scope: Scope, receive: Receive, *, patience_s: float) -> dict[str, list[str]]:
+    """Read and parse the fields of a submitted form.
+
+    Raises:
+        AxisError: it is invalid.
+    """
+    kind = next((v for n, v in scope["headers"] if n == b"content-type"), b"")
+    media = kind.decode("latin-1").partition(";")[0].strip().lower()
+    if media != "application/x-www-form-urlencoded":
+        raise AxisError(
+            "http.media-type", expected="application/x-www-form-urlencoded", got=media[:60]
+        )
+    body = await read_whole_body(scope, receive, limit=MAX_FORM_BYTES, patience_s=patience_s)
+    return parse_form_fields(body)

@@ -1,4 +1,4 @@
-"""The REST request object, with the caller, validated parameters and streamed body."""
+"""A request to one of the HTTP APIs, with the caller, validated parameters and streamed body."""
 
 from __future__ import annotations
 
@@ -15,6 +15,7 @@ from starlette.types import Receive, Scope
 
 from adapters.gateway.installation import GatewayServices
 from adapters.gateway.limits import GatewayRateLimiter
+from adapters.gateway.parameters import parse_uuid_parameter, validate_field_value
 from adapters.gateway.refusals import parse_accept_language
 from adapters.gateway.request_body import get_content_length, read_body_chunks
 from axis.directory.values import parse_timestamp
@@ -25,10 +26,10 @@ from axis.trust.access.values import AuthenticatedCaller
 #: The largest JSON body.
 MAX_JSON_BYTES: Final = 256 * 1024
 
-_CONTROL_CHARACTERS: Final = re.compile(r"[\x00-\x1f\x7f]")
-_UUID_PATTERN: Final = re.compile(r"[0-9a-fA-F]{8}(-[0-9a-fA-F]{4}){3}-[0-9a-fA-F]{12}", re.ASCII)
 
 T = TypeVar("T")
+
+MAX_REASON_LENGTH: Final = 500
 
 
 @dataclass(slots=True)
@@ -92,7 +93,7 @@ class RestRequest:
                 ) from error
             self._query = dict(pairs)
         value = self._query.get(name)
-        return default if value is None else _validate_text(name, value, most)
+        return default if value is None else validate_field_value(name, value, most)
 
     def get_query_int(self, name: str, default: int, *, least: int = 0, most: int) -> int:
         """Return an integer query parameter, checked against its allowed range.
@@ -146,10 +147,7 @@ class RestRequest:
         Raises:
             AxisError: ``http.parameter``: it is invalid.
         """
-        text = self.path[name]
-        if not _UUID_PATTERN.fullmatch(text):
-            raise AxisError("http.parameter", name=name, reason="a UUID")
-        return UUID(text)
+        return parse_uuid_parameter(name, self.path[name])
 
     def get_path_digest(self, name: str) -> bytes:
         """Parse a path parameter as a hex SHA-256 digest.
@@ -165,7 +163,7 @@ class RestRequest:
         Raises:
             AxisError: ``http.parameter``: it is too long or has control characters.
         """
-        return _validate_text(name, self.path[name], most)
+        return validate_field_value(name, self.path[name], most)
 
     def get_wait_s(self, most: float) -> float:
         """Return the long-polling timeout in seconds from the ``wait`` query parameter.
@@ -282,11 +280,3 @@ def parse_sha256_parameter(name: str, text: str) -> bytes:
             "http.parameter", name=name, reason="expected a SHA-256 digest of 64 hexadecimal digits"
         )
     return bytes.fromhex(text)
-
-
-def _validate_text(name: str, value: str, most: int) -> str:
-    if len(value) > most:
-        raise AxisError("http.parameter", name=name, reason=f"expected at most {most} characters")
-    if _CONTROL_CHARACTERS.search(value) or any("\ud800" <= letter <= "\udfff" for letter in value):
-        raise AxisError("http.parameter", name=name, reason="control characters are not allowed")
-    return value

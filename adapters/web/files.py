@@ -1,4 +1,4 @@
-"""Serve the console's static files (style sheets, scripts and fonts) from its own origin."""
+"""Serve the static files (style sheets, scripts and fonts) from the pages' own origin."""
 
 from __future__ import annotations
 
@@ -7,7 +7,7 @@ from functools import cache
 from importlib.resources import files
 from typing import Final
 
-from adapters.console.response import ConsoleResponse
+from adapters.web.response import ConsoleResponse
 from axis.errors import AxisError
 
 #: Maps the name in a URL to the file's path and media type.
@@ -60,4 +60,4 @@ def get_static_url(name: str) -> str:
 def _read_static_file(name: str) -> bytes:
     if name in _FONTS:
         return (files("font_roboto") / "files" / _FONTS[name]).read_bytes()
-    return files("adapters.console").joinpath("static", *_STATIC_FILES[name][0]).read_bytes()
+    return files("adapters.web").joinpath("static", *_STATIC_FILES[name][0]).read_bytes()

@@ -1,0 +1,1 @@
+"""The forms, responses, templates and static files that the console and the mailbox share."""
