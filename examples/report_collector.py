@@ -9,6 +9,7 @@ import sys
 from lxml import etree
 from office import Office, element, opened
 
+from axis.bilingual import BilingualText
 from axis.envelope.values import CustomMessage
 
 REPORT = "urn:axis:type:report:1"
@@ -83,7 +84,10 @@ def arguments_of(words: list[str]) -> argparse.Namespace:
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("settings")
     verbs = parser.add_subparsers(dest="verb", required=True)
-    for verb, title in (("ask", "Báo cáo kết quả giải quyết hồ sơ"), ("assign", "Nhiệm vụ giao")):
+    for verb, title in (
+        BilingualText(en="ask", vi="Báo cáo kết quả giải quyết hồ sơ"),
+        BilingualText(en="assign", vi="Nhiệm vụ giao"),
+    ):
         subparser = verbs.add_parser(verb)
         subparser.add_argument("--to", action="append", required=True)
         subparser.add_argument("--due", required=True, metavar="YYYY-MM-DD")

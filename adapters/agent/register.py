@@ -19,7 +19,7 @@ from msgspec.structs import replace
 from adapters.agent.spool import AgentSpool, SendJob, decode_record
 from adapters.agent.summary import DocumentSummary
 from axis import VIETNAM_TIMEZONE
-from axis.envelope.values import PRIORITY_NAMES, StatusCode, StatusEnvelope
+from axis.envelope.values import PRIORITY_LABELS, StatusCode, StatusEnvelope
 from axis.errors import AxisError
 from axis.formats.spelling import fold_diacritics
 from axis.structs import prepare_struct_type
@@ -497,7 +497,7 @@ def _build_search_text(entry: RegisterEntry) -> str:
     offices = (summary.sender,) if entry.direction == "in" else summary.recipients[:20]
     texts = [str(entry.number or ""), summary.sign, summary.type_name, summary.signer]
     texts += [
-        names[1] for level, names in enumerate(PRIORITY_NAMES) if 0 < level == summary.priority
+        names.vi for level, names in enumerate(PRIORITY_LABELS) if 0 < level == summary.priority
     ]
     texts += [
         entry.handler,

@@ -8,10 +8,11 @@ from typing import Any, Final
 from adapters.agent.spool import SendJob, StaffNote
 from adapters.client.redirection import ProvenRedirection
 from adapters.client.values import RecipientStatus, Submission
+from axis.bilingual import BilingualText, untranslated
 from axis.delivery.causes import DELIVERY_CAUSES
 from axis.delivery.states import OPEN_STATES, DeliveryState
 from axis.envelope.values import (
-    PRIORITY_NAMES,
+    PRIORITY_LABELS,
     BusinessInfo,
     BusinessType,
     CustomMessage,
@@ -146,22 +147,22 @@ signer = ""
 
 #: The verb for each kind of change to an earlier document, in English and Vietnamese.
 _CHANGE_VERBS: Final = {
-    BusinessType.RECALL: ("recalls", "thu hồi"),
-    BusinessType.UPDATE: ("changes", "cập nhật"),
-    BusinessType.REPLACE: ("replaces", "thay thế"),
+    BusinessType.RECALL: BilingualText(en="recalls", vi="thu hồi"),
+    BusinessType.UPDATE: BilingualText(en="changes", vi="cập nhật"),
+    BusinessType.REPLACE: BilingualText(en="replaces", vi="thay thế"),
 }
 
 #: The status codes of QCVN 102 in words.
-STATUS_DESCRIPTIONS: Final[Mapping[str, tuple[str, str]]] = {
-    "01": ("đã đến", "arrived"),
-    "02": ("từ chối tiếp nhận", "refused"),
-    "03": ("đã tiếp nhận, vào sổ", "registered"),
-    "04": ("đã phân công xử lý", "assigned"),
-    "05": ("đang xử lý", "in progress"),
-    "06": ("đã hoàn thành", "completed"),
-    "13": ("yêu cầu lấy lại", "recall requested"),
-    "15": ("đồng ý cập nhật, lấy lại", "update or recall accepted"),
-    "16": ("từ chối cập nhật, lấy lại", "update or recall refused"),
+STATUS_DESCRIPTIONS: Final[Mapping[str, BilingualText]] = {
+    "01": BilingualText(vi="đã đến", en="arrived"),
+    "02": BilingualText(vi="từ chối tiếp nhận", en="refused"),
+    "03": BilingualText(vi="đã tiếp nhận, vào sổ", en="registered"),
+    "04": BilingualText(vi="đã phân công xử lý", en="assigned"),
+    "05": BilingualText(vi="đang xử lý", en="in progress"),
+    "06": BilingualText(vi="đã hoàn thành", en="completed"),
+    "13": BilingualText(vi="yêu cầu lấy lại", en="recall requested"),
+    "15": BilingualText(vi="đồng ý cập nhật, lấy lại", en="update or recall accepted"),
+    "16": BilingualText(vi="từ chối cập nhật, lấy lại", en="update or recall refused"),
 }
 
 
@@ -294,7 +295,7 @@ def _describe_change_request(business: BusinessInfo, lang: Lang) -> str:
     named = business.document_id, *(each.document_id for each in business.replacements)
     documents = ", ".join(str(each) for each in named if each) or "–"
     vi = lang == "vi"
-    verb = _CHANGE_VERBS[business.doc_type][vi]
+    verb = _CHANGE_VERBS[business.doc_type].in_language(lang)
     return (
         f"Nơi gửi {verb} văn bản {documents} (lý do: {business.reason or '–'}). Để phản "
         "hồi, hãy tạo tệp 15.txt (đồng ý) hoặc 16.txt (từ chối) trong thư mục này."
@@ -306,8 +307,8 @@ def _describe_change_request(business: BusinessInfo, lang: Lang) -> str:
 
 def _format_priority(priority: int, lang: Lang) -> str | None:
     """Return the priority label as printed on documents, or None for normal priority."""
-    words = dict(enumerate(PRIORITY_NAMES)).get(priority, (str(priority),) * 2)
-    return words[lang == "vi"] if priority else None
+    words = dict(enumerate(PRIORITY_LABELS)).get(priority, untranslated(str(priority)))
+    return words.in_language(lang) if priority else None
 
 
 def describe_redirection(instead: ProvenRedirection, lang: Lang) -> str:
@@ -353,8 +354,7 @@ def describe_redirection(instead: ProvenRedirection, lang: Lang) -> str:
 
 def format_status_code(code: str, lang: Lang) -> str:
     """Return a status code followed by its description."""
-    vi, en = STATUS_DESCRIPTIONS.get(code, ("", ""))
-    return f"{code} {vi if lang == 'vi' else en}".strip()
+    return f"{code} {STATUS_DESCRIPTIONS.get(code, untranslated('')).in_language(lang)}".strip()
 
 
 def render_reported_note(code: str, number: int | None, lang: Lang) -> bytes:
@@ -394,7 +394,7 @@ def _format_recipient(recipient: RecipientStatus, names: Mapping[str, str], lang
         if recipient.state in set(DeliveryState)
         else None
     )
-    state = words[lang == "vi"] if words else recipient.state  # unknown state from a newer axis
+    state = words.in_language(lang) if words else recipient.state  # unknown state from a newer axis
     cause = DELIVERY_CAUSES.get(recipient.held_reason or "")
     details = [cause.get_text(lang) if cause else None, recipient.why]
     if any(details) and recipient.state not in OPEN_STATES | {DeliveryState.CONFIRMED}:

@@ -19,6 +19,7 @@ from adapters.console.render import render_page
 from adapters.console.request import ConsoleRequest
 from adapters.console.visibility import build_document_scope
 from adapters.web.response import ConsoleResponse, build_download_response
+from axis.bilingual import untranslated
 from axis.delivery.states import FINAL_STATES, DeliveryState
 from axis.delivery.values import Delivery
 from axis.formats.spelling import fold_diacritics
@@ -204,7 +205,9 @@ def show_document(visit: ConsoleRequest) -> ConsoleResponse:
         system_name=make_system_name_lookup(get_current_directory(visit)),
         how=lambda action: get_page_label(action, visit.lang),
         priority=lambda level: get_priority_label(level, visit.lang),
-        reported=lambda code: BUSINESS_STATUS_LABELS.get(code, (code, code))[visit.lang == "vi"],
+        reported=lambda code: BUSINESS_STATUS_LABELS.get(code, untranslated(code)).in_language(
+            visit.lang
+        ),
         describe_status=lambda report: describe_status(report, visit.lang),
         describe_signature=lambda signature: describe_signature(signature, visit.lang),
         signed=signed,

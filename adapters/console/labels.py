@@ -2,9 +2,12 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Iterable, Mapping, Sequence
+from enum import Enum
+from functools import partial
 from typing import Final
 
+from axis.bilingual import BilingualText, translated, untranslated
 from axis.delivery.causes import RESPONSIBLE_PARTY_NAMES
 from axis.delivery.lanes import PriorityLane
 from axis.delivery.operator_actions import OperatorAction
@@ -19,7 +22,7 @@ from axis.directory.values import (
     SuccessionKind,
     SystemState,
 )
-from axis.envelope.values import PRIORITY_NAMES
+from axis.envelope.values import PRIORITY_LABELS
 from axis.errors import Lang
 from axis.services.accounts.console_accounts import ConsoleAccountKind
 from axis.services.search.queries import DocumentStatusFilter
@@ -27,73 +30,75 @@ from axis.services.search.trace.outcome import OUTCOME_LABELS
 from axis.services.search.trace.summary import DELIVERY_STATE_LABELS, PROGRESS_LABELS
 
 #: A label in Vietnamese and in English, in that order.
-LabelPair = tuple[str, str]
 
 #: A list, because equal values of two enumerations would be one key of a mapping.
-_LABELS: Final[Sequence[tuple[object, LabelPair]]] = (
-    *((state, (vi, en)) for state, (en, vi) in DELIVERY_STATE_LABELS.items()),
-    *((total, (vi, en)) for total, (en, vi) in PROGRESS_LABELS.items()),
-    *((outcome, (label.vi, label.en)) for outcome, label in OUTCOME_LABELS.items()),
-    (DocumentStatusFilter.UNDER_WAY, ("đang chuyển", "in transit")),
-    (DocumentStatusFilter.STUCK, ("tạm giữ hoặc tạm dừng", "held or parked")),
-    (DocumentStatusFilter.DELIVERED, ("đã chuyển phát", "delivered")),
-    (DocumentStatusFilter.REFUSED, ("bị Trục từ chối", "refused by the axis")),
-    *((owner, (vi, en)) for owner, (en, vi) in RESPONSIBLE_PARTY_NAMES.items()),
-    (PriorityLane.EXPRESS, ("khẩn", "urgent")),
-    (PriorityLane.NORMAL, ("thường", "normal")),
-    (OfficeLevel.CENTRAL, ("trung ương", "central")),
-    (OfficeLevel.PROVINCIAL, ("cấp tỉnh", "provincial")),
-    (OfficeLevel.DISTRICT, ("cấp huyện (cũ)", "district (former)")),
-    (OfficeLevel.COMMUNE, ("cấp xã", "commune")),
-    (OfficeState.PLANNED, ("chưa hoạt động", "planned")),
-    (OfficeState.ACTIVE, ("đang hoạt động", "active")),
-    (OfficeState.SUSPENDED, ("tạm ngừng", "suspended")),
-    (OfficeState.CLOSED, ("đã chấm dứt hoạt động", "closed")),
-    (SystemState.ACTIVE, ("đang hoạt động", "active")),
-    (SystemState.SUSPENDED, ("tạm ngừng", "suspended")),
-    (SystemState.CLOSED, ("đã ngừng hoạt động", "closed")),
-    (CodeScheme.QCVN102, ("QCVN 102:2016", "QCVN 102:2016")),
-    (CodeScheme.QD20, ("QĐ 20/2020/QĐ-TTg", "QĐ 20/2020/QĐ-TTg")),
-    (CodeScheme.STATISTICS, ("mã thống kê", "statistical code")),
-    (CodeScheme.OTHER, ("mã khác", "other code")),
-    (OfficeKind.COMMITTEE, ("Ủy ban nhân dân", "people's committee")),
-    (OfficeKind.COUNCIL, ("Hội đồng nhân dân", "people's council")),
-    (OfficeKind.MINISTRY, ("bộ, ngành", "ministry")),
-    (OfficeKind.DEPARTMENT, ("sở, ban, phòng", "department")),
-    (OfficeKind.CENTRAL_BODY, ("cơ quan trung ương", "central body")),
-    (OfficeKind.PARTY, ("cơ quan Đảng", "party")),
-    (OfficeKind.ENTERPRISE, ("doanh nghiệp", "enterprise")),
-    (OfficeKind.OTHER, ("khác", "other")),
-    (SuccessionKind.MERGE, ("sáp nhập", "merger")),
-    (SuccessionKind.SPLIT, ("chia tách", "division")),
-    (SuccessionKind.RENAME, ("đổi tên", "renaming")),
-    (SuccessionKind.RECODE, ("đổi mã định danh", "code change")),
-    (SuccessionKind.MOVE, ("thay đổi cơ quan cấp trên", "change of parent")),
-    (SuccessionKind.CLOSE, ("giải thể", "closure")),
-    (SplitRuleKind.SUBUNIT, ("theo đơn vị trực thuộc", "by subunit")),
-    (SplitRuleKind.DOCUMENT_TYPE, ("theo loại văn bản", "by document type")),
-    (SplitRuleKind.DEFAULT, ("mặc định", "default")),
-    (SplitRuleKind.HOLD, ("tạm giữ, chờ quyết định của", "held for a decision by")),
-    (ReceiveMethod.POLL, ("truy vấn định kỳ", "polling")),
-    (ReceiveMethod.AMQP, ("AMQP", "AMQP")),
-    (ReceiveMethod.WEBHOOK, ("webhook", "webhook")),
-    (ReceiveMethod.PEER, ("trục liên kết", "peer")),
-    (SystemReachability.REACHED, ("đang kết nối", "connected")),
-    (SystemReachability.SILENT, ("mất kết nối", "disconnected")),
-    (SystemReachability.UNKNOWN, ("chưa xác định", "unknown")),
-    (SystemReachability.NO_SYSTEM, ("chưa có hệ thống", "no system")),
-    (OperatorAction.RETRY, ("Thử lại", "Retry")),
-    (OperatorAction.RELEASE, ("Cho chuyển tiếp", "Release")),
-    (OperatorAction.PARK, ("Tạm dừng", "Park")),
-    (OperatorAction.REDIRECT, ("Chuyển hướng", "Redirect")),
-    (OperatorAction.GIVE_UP, ("Hủy chuyển phát", "Give up")),
-    (ConsoleAccountKind.OPERATOR, ("cán bộ vận hành", "operator")),
-    (ConsoleAccountKind.REGISTRAR, ("cán bộ quản trị", "registrar")),
-    (ConsoleAccountKind.AUDITOR, ("kiểm toán viên", "auditor")),
-    (ConsoleAccountKind.VIEWER, ("người tra cứu của cơ quan", "office viewer")),
+_LABELS: Final[Sequence[tuple[object, BilingualText]]] = (
+    *DELIVERY_STATE_LABELS.items(),
+    *PROGRESS_LABELS.items(),
+    *OUTCOME_LABELS.items(),
+    (DocumentStatusFilter.UNDER_WAY, BilingualText(vi="đang chuyển", en="in transit")),
+    (DocumentStatusFilter.STUCK, BilingualText(vi="tạm giữ hoặc tạm dừng", en="held or parked")),
+    (DocumentStatusFilter.DELIVERED, BilingualText(vi="đã chuyển phát", en="delivered")),
+    (DocumentStatusFilter.REFUSED, BilingualText(vi="bị Trục từ chối", en="refused by the axis")),
+    *RESPONSIBLE_PARTY_NAMES.items(),
+    (PriorityLane.EXPRESS, BilingualText(vi="khẩn", en="urgent")),
+    (PriorityLane.NORMAL, BilingualText(vi="thường", en="normal")),
+    (OfficeLevel.CENTRAL, BilingualText(vi="trung ương", en="central")),
+    (OfficeLevel.PROVINCIAL, BilingualText(vi="cấp tỉnh", en="provincial")),
+    (OfficeLevel.DISTRICT, BilingualText(vi="cấp huyện (cũ)", en="district (former)")),
+    (OfficeLevel.COMMUNE, BilingualText(vi="cấp xã", en="commune")),
+    (OfficeState.PLANNED, BilingualText(vi="chưa hoạt động", en="planned")),
+    (OfficeState.ACTIVE, BilingualText(vi="đang hoạt động", en="active")),
+    (OfficeState.SUSPENDED, BilingualText(vi="tạm ngừng", en="suspended")),
+    (OfficeState.CLOSED, BilingualText(vi="đã chấm dứt hoạt động", en="closed")),
+    (SystemState.ACTIVE, BilingualText(vi="đang hoạt động", en="active")),
+    (SystemState.SUSPENDED, BilingualText(vi="tạm ngừng", en="suspended")),
+    (SystemState.CLOSED, BilingualText(vi="đã ngừng hoạt động", en="closed")),
+    (CodeScheme.QCVN102, untranslated("QCVN 102:2016")),
+    (CodeScheme.QD20, untranslated("QĐ 20/2020/QĐ-TTg")),
+    (CodeScheme.STATISTICS, BilingualText(vi="mã thống kê", en="statistical code")),
+    (CodeScheme.OTHER, BilingualText(vi="mã khác", en="other code")),
+    (OfficeKind.COMMITTEE, BilingualText(vi="Ủy ban nhân dân", en="people's committee")),
+    (OfficeKind.COUNCIL, BilingualText(vi="Hội đồng nhân dân", en="people's council")),
+    (OfficeKind.MINISTRY, BilingualText(vi="bộ, ngành", en="ministry")),
+    (OfficeKind.DEPARTMENT, BilingualText(vi="sở, ban, phòng", en="department")),
+    (OfficeKind.CENTRAL_BODY, BilingualText(vi="cơ quan trung ương", en="central body")),
+    (OfficeKind.PARTY, BilingualText(vi="cơ quan Đảng", en="party")),
+    (OfficeKind.ENTERPRISE, BilingualText(vi="doanh nghiệp", en="enterprise")),
+    (OfficeKind.OTHER, BilingualText(vi="khác", en="other")),
+    (SuccessionKind.MERGE, BilingualText(vi="sáp nhập", en="merger")),
+    (SuccessionKind.SPLIT, BilingualText(vi="chia tách", en="division")),
+    (SuccessionKind.RENAME, BilingualText(vi="đổi tên", en="renaming")),
+    (SuccessionKind.RECODE, BilingualText(vi="đổi mã định danh", en="code change")),
+    (SuccessionKind.MOVE, BilingualText(vi="thay đổi cơ quan cấp trên", en="change of parent")),
+    (SuccessionKind.CLOSE, BilingualText(vi="giải thể", en="closure")),
+    (SplitRuleKind.SUBUNIT, BilingualText(vi="theo đơn vị trực thuộc", en="by subunit")),
+    (SplitRuleKind.DOCUMENT_TYPE, BilingualText(vi="theo loại văn bản", en="by document type")),
+    (SplitRuleKind.DEFAULT, BilingualText(vi="mặc định", en="default")),
+    (
+        SplitRuleKind.HOLD,
+        BilingualText(vi="tạm giữ, chờ quyết định của", en="held for a decision by"),
+    ),
+    (ReceiveMethod.POLL, BilingualText(vi="truy vấn định kỳ", en="polling")),
+    (ReceiveMethod.AMQP, untranslated("AMQP")),
+    (ReceiveMethod.WEBHOOK, untranslated("webhook")),
+    (ReceiveMethod.PEER, BilingualText(vi="trục liên kết", en="peer")),
+    (SystemReachability.REACHED, BilingualText(vi="đang kết nối", en="connected")),
+    (SystemReachability.SILENT, BilingualText(vi="mất kết nối", en="disconnected")),
+    (SystemReachability.UNKNOWN, BilingualText(vi="chưa xác định", en="unknown")),
+    (SystemReachability.NO_SYSTEM, BilingualText(vi="chưa có hệ thống", en="no system")),
+    (OperatorAction.RETRY, BilingualText(vi="Thử lại", en="Retry")),
+    (OperatorAction.RELEASE, BilingualText(vi="Cho chuyển tiếp", en="Release")),
+    (OperatorAction.PARK, BilingualText(vi="Tạm dừng", en="Park")),
+    (OperatorAction.REDIRECT, BilingualText(vi="Chuyển hướng", en="Redirect")),
+    (OperatorAction.GIVE_UP, BilingualText(vi="Hủy chuyển phát", en="Give up")),
+    (ConsoleAccountKind.OPERATOR, BilingualText(vi="cán bộ vận hành", en="operator")),
+    (ConsoleAccountKind.REGISTRAR, BilingualText(vi="cán bộ quản trị", en="registrar")),
+    (ConsoleAccountKind.AUDITOR, BilingualText(vi="kiểm toán viên", en="auditor")),
+    (ConsoleAccountKind.VIEWER, BilingualText(vi="người tra cứu của cơ quan", en="office viewer")),
 )
 
-_LABELS_BY_VALUE: Final[Mapping[tuple[type, str], LabelPair]] = {
+_LABELS_BY_VALUE: Final[Mapping[tuple[type, str], BilingualText]] = {
     (type(key), str(key)): pair for key, pair in _LABELS
 }
 
@@ -103,7 +108,7 @@ def get_label(key: object, lang: Lang) -> str:
     pair = _LABELS_BY_VALUE.get((type(key), str(key)))
     if pair is None:
         return str(key)
-    return pair[0] if lang == "vi" else pair[1]
+    return pair.in_language(lang)
 
 
 def get_level_label(level: str, lang: Lang) -> str:
@@ -112,57 +117,53 @@ def get_level_label(level: str, lang: Lang) -> str:
 
 
 #: The description of each operator action: its effect, when to use it and how to undo it.
-_ACTION_DESCRIPTIONS: Final[Mapping[OperatorAction, LabelPair]] = {
-    OperatorAction.RETRY: (
-        (
-            "Gửi lại thông báo tới hàng đợi hoặc webhook của hệ thống nhận. Nếu hệ thống nhận "
-            "dùng cách truy vấn định kỳ, hãy gọi điện cho quản trị viên của hệ thống đó."
-        ),
-        (
-            "Sends the notification to the receiving system's queue or webhook again. If the "
-            "system receives by polling, call its administrator instead."
-        ),
+_ACTION_DESCRIPTIONS: Final[Mapping[OperatorAction, BilingualText]] = {
+    OperatorAction.RETRY: BilingualText(
+        vi="Gửi lại thông báo tới hàng đợi hoặc webhook của hệ thống nhận. Nếu hệ thống nhận "
+        "dùng cách truy vấn định kỳ, hãy gọi điện cho quản trị viên của hệ thống đó.",
+        en="Sends the notification to the receiving system's queue or webhook again. If the "
+        "system receives by polling, call its administrator instead.",
     ),
-    OperatorAction.RELEASE: (
-        "Tiếp tục các lượt chuyển phát đang tạm giữ hoặc tạm dừng.",
-        "Resumes deliveries that are held or parked.",
+    OperatorAction.RELEASE: BilingualText(
+        vi="Tiếp tục các lượt chuyển phát đang tạm giữ hoặc tạm dừng.",
+        en="Resumes deliveries that are held or parked.",
     ),
-    OperatorAction.PARK: (
-        "Tạm dừng lượt chuyển phát cho đến khi được cho chuyển tiếp. Có thể hoàn tác thao tác này.",
-        "Suspends the delivery until it is released. This action can be undone.",
+    OperatorAction.PARK: BilingualText(
+        vi="Tạm dừng lượt chuyển phát cho đến khi được cho chuyển tiếp. Có thể hoàn tác thao tác "
+        "này.",
+        en="Suspends the delivery until it is released. This action can be undone.",
     ),
-    OperatorAction.REDIRECT: (
-        (
-            "Chuyển văn bản tới một cơ quan khác thay cho nơi nhận ban đầu. Không thể hoàn tác "
-            "thao tác này."
-        ),
-        (
-            "Delivers the document to another office instead of the original recipient. This "
-            "action cannot be undone."
-        ),
+    OperatorAction.REDIRECT: BilingualText(
+        vi="Chuyển văn bản tới một cơ quan khác thay cho nơi nhận ban đầu. Không thể hoàn tác "
+        "thao tác này.",
+        en="Delivers the document to another office instead of the original recipient. This "
+        "action cannot be undone.",
     ),
-    OperatorAction.GIVE_UP: (
-        "Hủy lượt chuyển phát và gửi bằng chứng cho nơi gửi. Không thể hoàn tác thao tác này.",
-        (
-            "Ends the delivery permanently and provides the sender with evidence. This action "
-            "cannot be undone."
-        ),
+    OperatorAction.GIVE_UP: BilingualText(
+        vi="Hủy lượt chuyển phát và gửi bằng chứng cho nơi gửi. Không thể hoàn tác thao tác này.",
+        en="Ends the delivery permanently and provides the sender with evidence. This action "
+        "cannot be undone.",
     ),
 }
 
 
+def list_choices(values: Iterable[Enum]) -> list[tuple[str, BilingualText]]:
+    """Return the values of an enumeration with their labels, as the choices of a form field."""
+    return [(value.value, translated(partial(get_label, value))) for value in values]
+
+
 def get_action_description(act: OperatorAction, lang: Lang) -> str:
     """Return the description of an operator action."""
-    return _ACTION_DESCRIPTIONS[act][0 if lang == "vi" else 1]
+    return _ACTION_DESCRIPTIONS[act].in_language(lang)
 
 
 #: Labels of the pages in access log entries, by the first segment of the path.
-_PAGE_LABELS: Final[Mapping[str, LabelPair]] = {
-    "/document": ("trang chi tiết văn bản", "document page"),
-    "/proof": ("tải tệp bằng chứng", "proof download"),
-    "/search": ("kết quả tìm kiếm", "search results"),
-    "/stuck": ("danh sách văn bản tồn đọng", "list of stuck deliveries"),
-    "/tasks": ("danh sách nhiệm vụ", "list of tasks"),
+_PAGE_LABELS: Final[Mapping[str, BilingualText]] = {
+    "/document": BilingualText(vi="trang chi tiết văn bản", en="document page"),
+    "/proof": BilingualText(vi="tải tệp bằng chứng", en="proof download"),
+    "/search": BilingualText(vi="kết quả tìm kiếm", en="search results"),
+    "/stuck": BilingualText(vi="danh sách văn bản tồn đọng", en="list of stuck deliveries"),
+    "/tasks": BilingualText(vi="danh sách nhiệm vụ", en="list of tasks"),
 }
 
 
@@ -171,11 +172,11 @@ def get_page_label(action: str, lang: Lang) -> str:
     pair = _PAGE_LABELS.get(action)
     if pair is None:
         return action if action.startswith("/") else ""
-    return pair[0 if lang == "vi" else 1]
+    return pair.in_language(lang)
 
 
 def get_priority_label(priority: int | None, lang: Lang) -> str:
     """Return the display label of a document priority."""
-    if priority is None or not 0 <= priority < len(PRIORITY_NAMES):
+    if priority is None or not 0 <= priority < len(PRIORITY_LABELS):
         return "–"
-    return PRIORITY_NAMES[priority][1 if lang == "vi" else 0]
+    return PRIORITY_LABELS[priority].in_language(lang)

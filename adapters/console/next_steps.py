@@ -6,12 +6,12 @@ from collections.abc import Mapping
 from typing import Final, NamedTuple
 
 from adapters.console.request import ConsoleRequest
+from axis.bilingual import BilingualText
 from axis.errors import Refusal
 
 
 class _NextStepTemplate(NamedTuple):
-    vi: str
-    en: str
+    text: BilingualText
     path: str = ""  #: path of the page, or empty if there is none
     field: str = ""  #: the query parameter that receives the value of ``fact``
     fact: str = ""
@@ -25,85 +25,116 @@ class NextStepLink(NamedTuple):
 
 
 _FIND_OFFICE_STEP: Final = _NextStepTemplate(
-    "Tìm cơ quan theo tên hoặc mã định danh",
-    "Find the office by name or code",
+    BilingualText(
+        vi="Tìm cơ quan theo tên hoặc mã định danh", en="Find the office by name or code"
+    ),
     "/offices",
     "q",
     "code",
 )
-_SHOW_SYSTEMS_STEP: Final = _NextStepTemplate("Xem danh sách hệ thống", "View systems", "/systems")
+_SHOW_SYSTEMS_STEP: Final = _NextStepTemplate(
+    BilingualText(vi="Xem danh sách hệ thống", en="View systems"), "/systems"
+)
 _SHOW_CERTIFICATES_STEP: Final = _NextStepTemplate(
-    "Xem danh sách chứng thư số", "View certificates", "/certificates"
+    BilingualText(vi="Xem danh sách chứng thư số", en="View certificates"), "/certificates"
 )
 
-_REVOKE_CHANGE_TEXTS: Final = (
-    "Mở trang của cơ quan để xem lịch sử và hủy thay đổi trước đó",
-    "Open the office to see its history and revoke the other change",
+_REVOKE_CHANGE_TEXTS: Final = BilingualText(
+    vi="Mở trang của cơ quan để xem lịch sử và hủy thay đổi trước đó",
+    en="Open the office to see its history and revoke the other change",
 )
 
 _STEPS_BY_ERROR_CODE: Final[Mapping[str, _NextStepTemplate]] = {
-    "directory.already-closed": _NextStepTemplate(*_REVOKE_CHANGE_TEXTS, "/offices", "q", "code"),
+    "directory.already-closed": _NextStepTemplate(_REVOKE_CHANGE_TEXTS, "/offices", "q", "code"),
     "directory.change-unknown": _NextStepTemplate(
-        "Tìm số của thay đổi trong lịch sử của cơ quan",
-        "Find the number of the change in the office's history",
+        BilingualText(
+            vi="Tìm số của thay đổi trong lịch sử của cơ quan",
+            en="Find the number of the change in the office's history",
+        ),
         "/offices",
     ),
     "directory.differs": _NextStepTemplate(
-        "Sửa dòng này, hoặc mở trang của cơ quan để cập nhật",
-        "Correct the row, or open the office to change it",
+        BilingualText(
+            vi="Sửa dòng này, hoặc mở trang của cơ quan để cập nhật",
+            en="Correct the row, or open the office to change it",
+        ),
         "/offices",
         "q",
         "code",
     ),
     "directory.successor-missing": _NextStepTemplate(
-        "Kiểm tra mã và ngày có hiệu lực. Nếu là cơ quan thành lập mới, hãy nhập cả tên.",
-        "Check the code and the effective date. To create a new office, also enter its name.",
+        BilingualText(
+            vi="Kiểm tra mã và ngày có hiệu lực. Nếu là cơ quan thành lập mới, hãy nhập cả tên.",
+            en="Check the code and the effective date. To create a new office, also enter its "
+            "name.",
+        ),
     ),
-    "directory.later-facts": _NextStepTemplate(*_REVOKE_CHANGE_TEXTS, "/offices", "q", "office"),
+    "directory.later-facts": _NextStepTemplate(_REVOKE_CHANGE_TEXTS, "/offices", "q", "office"),
     "access.secret-weak": _NextStepTemplate(
-        "Nhập khóa dài hơn hoặc để trống để tạo khóa mới.",
-        "Enter a longer secret, or leave the field empty to generate one.",
+        BilingualText(
+            vi="Nhập khóa dài hơn hoặc để trống để tạo khóa mới.",
+            en="Enter a longer secret, or leave the field empty to generate one.",
+        ),
     ),
     "access.unknown": _SHOW_SYSTEMS_STEP,
     "certificate.not-found": _SHOW_CERTIFICATES_STEP,
     "doctor.certificate-ends": _SHOW_CERTIFICATES_STEP,
     "doctor.certificate-urgent": _SHOW_CERTIFICATES_STEP,
     "doctor.most-disconnected": _NextStepTemplate(
-        "Xem các hệ thống mất kết nối", "View disconnected systems", "/reach"
+        BilingualText(vi="Xem các hệ thống mất kết nối", en="View disconnected systems"), "/reach"
     ),
     "doctor.parked-deliveries": _NextStepTemplate(
-        "Xem các lượt chuyển phát này", "View these deliveries", "/stuck", "cause", "reason"
+        BilingualText(vi="Xem các lượt chuyển phát này", en="View these deliveries"),
+        "/stuck",
+        "cause",
+        "reason",
     ),
     "doctor.path-invalid": _NextStepTemplate(
-        "Xem chứng thư số", "View certificates", "/certificates"
+        BilingualText(vi="Xem chứng thư số", en="View certificates"), "/certificates"
     ),
     "doctor.system-failing": _SHOW_SYSTEMS_STEP,
     "doctor.system-not-fetching": _NextStepTemplate(
-        "Xem các lượt chuyển phát này", "View these deliveries", "/stuck", "system", "system"
+        BilingualText(vi="Xem các lượt chuyển phát này", en="View these deliveries"),
+        "/stuck",
+        "system",
+        "system",
     ),
     "doctor.system-quiet": _SHOW_SYSTEMS_STEP,
     "doctor.system-unreached": _NextStepTemplate(
-        "Xem các cơ quan mất kết nối", "View disconnected offices", "/reach", "system", "system"
+        BilingualText(vi="Xem các cơ quan mất kết nối", en="View disconnected offices"),
+        "/reach",
+        "system",
+        "system",
     ),
     "doctor.urgent-waiting": _NextStepTemplate(
-        "Xem các lượt chuyển phát này", "View these deliveries", "/stuck", "system", "system"
+        BilingualText(vi="Xem các lượt chuyển phát này", en="View these deliveries"),
+        "/stuck",
+        "system",
+        "system",
     ),
     "document.unknown": _NextStepTemplate(
-        "Tìm văn bản", "Search documents", "/search", "q", "name"
+        BilingualText(vi="Tìm văn bản", en="Search documents"), "/search", "q", "name"
     ),
     "enrollment.certificate": _NextStepTemplate(
-        "Tải lên chứng thư số mà tổ chức chứng thực đã cấp theo yêu cầu (CSR) của cơ quan.",
-        "Upload the certificate that the CA issued for the office’s signing request (CSR).",
+        BilingualText(
+            vi="Tải lên chứng thư số mà tổ chức chứng thực đã cấp theo yêu cầu (CSR) của cơ quan.",
+            en="Upload the certificate that the CA issued for the office’s signing request (CSR).",
+        ),
     ),
     "enrollment.state": _NextStepTemplate(
-        "Xem danh sách đăng ký kết nối", "View enrollments", "/admin/enrollments"
+        BilingualText(vi="Xem danh sách đăng ký kết nối", en="View enrollments"),
+        "/admin/enrollments",
     ),
     "enrollment.system": _NextStepTemplate(
-        "Tạo gói đăng ký kết nối với một mã hệ thống chưa được sử dụng.",
-        "Create the enrollment with an unused system id.",
+        BilingualText(
+            vi="Tạo gói đăng ký kết nối với một mã hệ thống chưa được sử dụng.",
+            en="Create the enrollment with an unused system id.",
+        ),
     ),
     "http.parameter": _NextStepTemplate(
-        "Quay lại trang trước và sửa giá trị này.", "Go back and correct this value."
+        BilingualText(
+            vi="Quay lại trang trước và sửa giá trị này.", en="Go back and correct this value."
+        )
     ),
     "office.unknown": _FIND_OFFICE_STEP,
     "recipient.unknown": _FIND_OFFICE_STEP,
@@ -112,24 +143,24 @@ _STEPS_BY_ERROR_CODE: Final[Mapping[str, _NextStepTemplate]] = {
 
 
 #: Error messages for form fields, keyed by the field's name or by its expected format.
-_FIELD_ERROR_MESSAGES: Final[Mapping[str, tuple[str, str]]] = {
-    "dd/mm/yyyy": ("ngày không hợp lệ (ngày/tháng/năm)", "the date is not valid (day/month/year)"),
-    "redirect": (
-        (
-            "cần nhập mã định danh của cơ quan nhận mới khi chuyển hướng và để trống với các "
-            "thao tác khác"
-        ),
-        (
-            "the new recipient's office code is required for a redirection and must be empty "
-            "for other actions"
-        ),
+_FIELD_ERROR_MESSAGES: Final[Mapping[str, BilingualText]] = {
+    "dd/mm/yyyy": BilingualText(
+        vi="ngày không hợp lệ (ngày/tháng/năm)", en="the date is not valid (day/month/year)"
     ),
-    "id": ("chưa chọn lượt chuyển phát nào", "no deliveries are selected"),
-    "act": ("chưa chọn thao tác", "no action is selected"),
-    "why": ("lý do phải có từ 3 đến 500 ký tự", "the reason must be 3 to 500 characters long"),
-    "from": (
-        "ngày bắt đầu không được sau ngày kết thúc và kỳ báo cáo không được quá 92 ngày",
-        "the start date must not be after the end date, and the period must not exceed 92 days",
+    "redirect": BilingualText(
+        vi="cần nhập mã định danh của cơ quan nhận mới khi chuyển hướng và để trống với các "
+        "thao tác khác",
+        en="the new recipient's office code is required for a redirection and must be empty "
+        "for other actions",
+    ),
+    "id": BilingualText(vi="chưa chọn lượt chuyển phát nào", en="no deliveries are selected"),
+    "act": BilingualText(vi="chưa chọn thao tác", en="no action is selected"),
+    "why": BilingualText(
+        vi="lý do phải có từ 3 đến 500 ký tự", en="the reason must be 3 to 500 characters long"
+    ),
+    "from": BilingualText(
+        vi="ngày bắt đầu không được sau ngày kết thúc và kỳ báo cáo không được quá 92 ngày",
+        en="the start date must not be after the end date, and the period must not exceed 92 days",
     ),
 }
 
@@ -142,7 +173,7 @@ def get_error_message(visit: ConsoleRequest, refusal: Refusal) -> str:
     if refusal.code == "http.parameter":
         for fact in ("reason", "name"):
             if pair := _FIELD_ERROR_MESSAGES.get(str(refusal.facts.get(fact))):
-                return pair[visit.lang == "en"]
+                return pair.in_language(visit.lang)
     return refusal.text(visit.lang)
 
 
@@ -153,4 +184,4 @@ def find_next_step(visit: ConsoleRequest, refusal: Refusal) -> NextStepLink | No
         return None
     fields = {step.field: str(refusal.facts.get(step.fact) or "")} if step.field else {}
     link = visit.link(step.path, **fields) if step.path else None
-    return NextStepLink(step.vi if visit.lang == "vi" else step.en, link)
+    return NextStepLink(visit.say(step.text), link)

@@ -7,6 +7,7 @@ from collections.abc import Callable
 from adapters.console.labels import get_label
 from adapters.console.naming import OfficeLabel
 from adapters.web.rendering import format_date
+from axis.bilingual import BilingualText
 from axis.directory.records import StoredFact
 from axis.directory.values import (
     MAX_TIMESTAMP,
@@ -50,53 +51,76 @@ def describe_fact(
     """Format one recorded attribute of an office as a line of text."""
     match fact:
         case OfficeFact():
-            pair, text = ("loại cơ quan", "kind"), get_label(OfficeKind(fact.kind), lang)
+            pair, text = (
+                BilingualText(vi="loại cơ quan", en="kind"),
+                get_label(OfficeKind(fact.kind), lang),
+            )
         case NameFact():
-            pair, text = ("tên", "name"), fact.name
+            pair, text = BilingualText(vi="tên", en="name"), fact.name
         case StandingFact():
             level, state = (
                 get_label(OfficeLevel(fact.level), lang),
                 get_label(OfficeState(fact.state), lang),
             )
-            pair, text = ("cấp và trạng thái", "level and state"), f"{level}, {state}"
+            pair, text = (
+                BilingualText(vi="cấp và trạng thái", en="level and state"),
+                f"{level}, {state}",
+            )
         case CodeFact():
             pair, text = (
-                ("mã định danh", "code"),
+                BilingualText(vi="mã định danh", en="code"),
                 f"{fact.code} ({get_label(CodeScheme(fact.scheme), lang)})",
             )
         case ParentFact():
-            pair, text = ("cơ quan cấp trên", "parent office"), str(name(fact.parent_id))
+            pair, text = (
+                BilingualText(vi="cơ quan cấp trên", en="parent office"),
+                str(name(fact.parent_id)),
+            )
         case ActingFact():
-            pair, text = ("hệ thống", "system"), system(fact.system_id)
+            pair, text = BilingualText(vi="hệ thống", en="system"), system(fact.system_id)
         case ContactFact():
             pair, text = (
-                ("thông tin liên hệ", "contact"),
+                BilingualText(vi="thông tin liên hệ", en="contact"),
                 describe_contact(fact),
             )
         case SuccessionFact():
             to = str(name(fact.successor_id)) if fact.successor_id else "–"
             kind = get_label(SuccessionKind(fact.kind), lang)
-            pair, text = ("kế thừa", "succession"), f"{kind}: {name(fact.office_id)} → {to}"
+            pair, text = (
+                BilingualText(vi="kế thừa", en="succession"),
+                f"{kind}: {name(fact.office_id)} → {to}",
+            )
         case RuleFact():
-            pair, text = ("quy tắc chuyển văn bản", "rule"), describe_rule(fact, lang, name)
+            pair, text = (
+                BilingualText(vi="quy tắc chuyển văn bản", en="rule"),
+                describe_rule(fact, lang, name),
+            )
         case GroupFact():
             pair, text = (
-                ("nhóm nơi nhận", "group"),
+                BilingualText(vi="nhóm nơi nhận", en="group"),
                 f"{fact.name} ({fact.group_id}) {fact.rule}".strip(),
             )
         case MemberFact() if fact.included:
-            pair, text = ("thành viên của nhóm", "member of the group"), fact.group_id
+            pair, text = (
+                BilingualText(vi="thành viên của nhóm", en="member of the group"),
+                fact.group_id,
+            )
         case MemberFact():
-            pair, text = ("không thuộc nhóm", "excluded from the group"), fact.group_id
+            pair, text = (
+                BilingualText(vi="không thuộc nhóm", en="excluded from the group"),
+                fact.group_id,
+            )
         case _:
-            pair, text = ("hệ thống", "system"), fact.name
+            pair, text = BilingualText(vi="hệ thống", en="system"), fact.name
     span = ""
-    for at, (vi, en) in zip(
-        _get_validity_period(fact), (("từ", "from"), ("đến", "until")), strict=False
+    for at, word in zip(
+        _get_validity_period(fact),
+        (BilingualText(vi="từ", en="from"), BilingualText(vi="đến", en="until")),
+        strict=False,
     ):
         if from_micros(at) is not None:
-            span += f", {vi if lang == 'vi' else en} {format_date(from_micros(at))}"
-    return f"{pair[0] if lang == 'vi' else pair[1]}: {text}{span}"
+            span += f", {word.in_language(lang)} {format_date(from_micros(at))}"
+    return f"{pair.in_language(lang)}: {text}{span}"
 
 
 def _get_validity_period(fact: StoredFact) -> tuple[int, ...]:

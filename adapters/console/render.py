@@ -15,6 +15,7 @@ from adapters.gateway.refusals import get_http_status, redact_refusal
 from adapters.web.files import get_static_url
 from adapters.web.rendering import create_template_environment
 from adapters.web.response import ConsoleResponse
+from axis.bilingual import BilingualText
 from axis.errors import AxisError, Refusal
 from axis.services.accounts.console_accounts import ConsoleAccountKind
 from axis.services.accounts.errors import SessionExpiredError
@@ -38,10 +39,10 @@ MENU_ENTRIES: Final = (
 )
 #: The headings of the menu's groups, by the path of each group's first entry.
 _MENU_GROUPS: Final = {
-    "/": ("Theo dõi văn bản", "Documents"),
-    "/offices": ("Mạng lưới", "Network"),
-    "/ledger": ("Kiểm tra và báo cáo", "Audit and reports"),
-    "/admin": ("Thay đổi", "Changes"),
+    "/": BilingualText(vi="Theo dõi văn bản", en="Documents"),
+    "/offices": BilingualText(vi="Mạng lưới", en="Network"),
+    "/ledger": BilingualText(vi="Kiểm tra và báo cáo", en="Audit and reports"),
+    "/admin": BilingualText(vi="Thay đổi", en="Changes"),
 }
 
 
@@ -56,7 +57,7 @@ def render_page(
     menu: dict[str, list[tuple[str, str, bool]]] = {}
     group = ""
     for path, vi, en in MENU_ENTRIES:
-        group = say(*_MENU_GROUPS[path]) if path in _MENU_GROUPS else group
+        group = say(_MENU_GROUPS[path]) if path in _MENU_GROUPS else group
         if _is_in_menu(visit, path):
             menu.setdefault(group, []).append(
                 (path, say(vi, en), _is_current_menu_entry(visit.path, path))

@@ -89,7 +89,7 @@ def show_traffic_reports(visit: ConsoleRequest) -> ConsoleResponse:
         days=days,
         lanes=list(PriorityLane),
         units=json.dumps(
-            [(size, name[visit.lang == "en"]) for size, name in reversed(DURATION_UNITS)]
+            [(size, name.in_language(visit.lang)) for size, name in reversed(DURATION_UNITS)]
         ),
         at_five=at_five,
         five_on=five_on,

@@ -8,7 +8,7 @@ from concurrent.futures import Future
 from dataclasses import dataclass, field
 from datetime import UTC, date, datetime, timedelta
 from http.cookies import CookieError, SimpleCookie
-from typing import Final
+from typing import Final, overload
 from urllib.parse import quote, urlencode
 from uuid import UUID
 
@@ -19,6 +19,7 @@ from adapters.gateway.installation import GatewayServices
 from adapters.gateway.parameters import parse_uuid_parameter, validate_field_value
 from adapters.web.uploads import UploadedFile
 from axis import VIETNAM_TIMEZONE
+from axis.bilingual import BilingualText
 from axis.delivery.values import Package
 from axis.directory.scope import ProvinceScope
 from axis.errors import AxisError, Lang
@@ -76,9 +77,14 @@ class ConsoleRequest:
             raise SessionExpiredError
         return self.signed_in
 
-    def say(self, vi: str, en: str) -> str:
-        """Return the text in the user's language."""
-        return vi if self.lang == "vi" else en
+    @overload
+    def say(self, vi: BilingualText) -> str: ...
+    @overload
+    def say(self, vi: str, en: str) -> str: ...
+    def say(self, vi: BilingualText | str, en: str = "") -> str:
+        """Return a bilingual text, or one of two texts, in the user's language."""
+        text = vi if isinstance(vi, BilingualText) else BilingualText(vi=vi, en=en)
+        return text.in_language(self.lang)
 
     def require_role(self, *kinds: ConsoleAccountKind) -> ConsoleUser:
         """Return the signed-in user after checking that they have one of the given roles.

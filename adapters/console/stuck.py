@@ -35,6 +35,7 @@ from adapters.console.visibility import get_recipient_limit
 from adapters.web.rendering import format_short_datetime
 from adapters.web.response import ConsoleResponse, build_download_response
 from axis import VIETNAM_TIMEZONE
+from axis.bilingual import untranslated
 from axis.delivery.causes import DELIVERY_CAUSES, WAITING_CAUSES
 from axis.delivery.operator_actions import ActionRequest, OperatorAction
 from axis.delivery.states import DeliveryState
@@ -126,7 +127,9 @@ def show_stuck_deliveries(visit: ConsoleRequest) -> ConsoleResponse:
         acts=list(OperatorAction),
         wanted=visit.get_choice("act", list(OperatorAction)),
         act_word=lambda act: get_action_description(act, visit.lang),
-        reported=lambda code: BUSINESS_STATUS_LABELS.get(code, (code, code))[visit.lang == "vi"],
+        reported=lambda code: BUSINESS_STATUS_LABELS.get(code, untranslated(code)).in_language(
+            visit.lang
+        ),
         under_way=found.under_way,
         may_act=visit.person.kind is ConsoleAccountKind.OPERATOR,
     )

@@ -14,12 +14,12 @@ from adapters.console.admin.system_access import (
 )
 from adapters.console.admin.systems import SERVER_STEPS
 from adapters.console.connections import load_visible_connections
-from adapters.console.labels import LabelPair
 from adapters.console.naming import OfficeLabel, get_current_directory, make_system_name_lookup
 from adapters.console.paging import read_search, select_page
 from adapters.console.render import render_page
 from adapters.console.request import ConsoleRequest
 from adapters.web.response import ConsoleResponse
+from axis.bilingual import BilingualText
 from axis.delivery.reach import SystemReachability
 from axis.services.systems import credentials
 from axis.services.systems.registry import SystemStatus, list_failing_systems, list_systems
@@ -33,7 +33,7 @@ _MAX_ENDED_CREDENTIALS: Final = 5
 class CredentialRow:
     """A token, shared secret or client certificate, as a system's page shows it."""
 
-    kind: LabelPair
+    kind: BilingualText
     id: str
     scopes: frozenset[AccessScope]
     term: CredentialValidity
@@ -111,7 +111,7 @@ def _list_credentials(visit: ConsoleRequest, system_id: str) -> list[CredentialR
     engine = visit.installation.engine
     rows = [
         CredentialRow(
-            kind=("Mã truy cập", "Access token"),
+            kind=BilingualText(vi="Mã truy cập", en="Access token"),
             id=token.id,
             scopes=token.scopes,
             term=token.term,
@@ -122,7 +122,7 @@ def _list_credentials(visit: ConsoleRequest, system_id: str) -> list[CredentialR
     ]
     rows += [
         CredentialRow(
-            kind=("Khóa bí mật dùng chung", "Shared secret"),
+            kind=BilingualText(vi="Khóa bí mật dùng chung", en="Shared secret"),
             id=secret.id,
             scopes=DEFAULT_SCOPES,
             term=secret.term,
@@ -133,7 +133,7 @@ def _list_credentials(visit: ConsoleRequest, system_id: str) -> list[CredentialR
     ]
     rows += [
         CredentialRow(
-            kind=("Chứng thư số kết nối", "Client certificate"),
+            kind=BilingualText(vi="Chứng thư số kết nối", en="Client certificate"),
             id=client.sha256.hex()[:12],
             scopes=client.scopes,
             term=client.term,

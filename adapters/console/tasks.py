@@ -18,7 +18,6 @@ from axis.delivery.tasks import OfficeTask, TaskState
 from axis.errors import AxisError
 from axis.services.accounts.console_accounts import ConsoleAccountKind
 from axis.services.reports.locations import get_office_snapshot
-from axis.services.reports.presentation import choose_text
 from axis.services.reports.tasks import (
     RECENT_TASK_DAYS,
     TASK_LABELS,
@@ -52,7 +51,7 @@ def show_tasks(visit: ConsoleRequest) -> ConsoleResponse:
         "totals": Counter(task.state for task in tasks),
         "state": state,
         "as_of": now,
-        "label": lambda key: choose_text(TASK_LABELS[key], visit.lang),
+        "label": lambda key: TASK_LABELS[key].in_language(visit.lang),
         "recent_days": RECENT_TASK_DAYS,
     }
     if not (office_id or state):

@@ -25,7 +25,7 @@ from axis.services.deliveries.detached_attachments import list_attachments_by_pa
 
 if TYPE_CHECKING:
     from adapters.gateway.installation import GatewayServices
-    from axis.envelope.values import Envelope
+    from axis.envelope.values import Attachment, Envelope, ManifestReference
     from axis.store.detached_attachments import PackageAttachmentRecord
 
 MAX_CACHED_PACKAGES: Final = 64
@@ -156,11 +156,8 @@ class PackageUnpacker:
         inline = dict(zip((a.content_id for a in envelope.attachments), contents, strict=True))
         stored = list_attachments_by_package(installation.engine, [package_id]).get(package_id, ())
         detached = {part.content_id: part for part in stored}
-        listed = [
-            entry
-            for entry in (*envelope.manifest, *envelope.attachments)
-            if entry.content_id in inline or entry.content_id in detached
-        ]
+        named: list[ManifestReference | Attachment] = [*envelope.manifest, *envelope.attachments]
+        listed = [e for e in named if e.content_id in inline or e.content_id in detached]
         first = {entry.content_id: entry for entry in reversed(listed)}
         entries = [first[key] for key in dict.fromkeys(entry.content_id for entry in listed)]
         names, files = make_safe_filenames([entry.attachment_name for entry in entries]), []

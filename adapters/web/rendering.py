@@ -19,16 +19,17 @@ from jinja2.runtime import Context
 from markupsafe import Markup, escape
 
 from axis import VIETNAM_TIMEZONE
+from axis.bilingual import BilingualText
 from axis.errors import Lang
 from axis.formats.days import parse_typed_date
 from axis.formats.sanitizing import redact_url_to_host, strip_control_chars
 
 #: The length in seconds and the labels of each time unit, the largest first.
 DURATION_UNITS: Final = (
-    (86400, ("ngày", "d")),
-    (3600, ("giờ", "h")),
-    (60, ("phút", "min")),
-    (1, ("giây", "s")),
+    (86400, BilingualText(vi="ngày", en="d")),
+    (3600, BilingualText(vi="giờ", en="h")),
+    (60, BilingualText(vi="phút", en="min")),
+    (1, BilingualText(vi="giây", en="s")),
 )
 _OMIT_SECONDS_FROM_S: Final = 600
 #: Matches the first telephone number in free text, up to an extension or another number.
@@ -87,14 +88,13 @@ def format_duration(value: timedelta | float | None, lang: Lang) -> str:
     if value is None:
         return "–"
     seconds = value.total_seconds() if isinstance(value, timedelta) else float(value)
-    which = 0 if lang == "vi" else 1
     if seconds < 1:
         return f"{max(0, round(seconds * 1000))} ms"
     parts: list[str] = []
     rest = int(seconds) if seconds < _OMIT_SECONDS_FROM_S else round(seconds / 60) * 60
     for size, name in DURATION_UNITS:
         if rest >= size and len(parts) < 2:
-            parts.append(f"{rest // size} {name[which]}")
+            parts.append(f"{rest // size} {name.in_language(lang)}")
             rest %= size
         elif parts:
             break
@@ -105,9 +105,9 @@ def format_rough_duration(seconds: float | None, lang: Lang) -> str:
     """Format a duration in its largest unit, with one decimal place if the number is below ten."""
     if seconds is None or seconds < 1:
         return format_duration(seconds, lang)
-    size, (vi, en) = next(unit for unit in DURATION_UNITS if seconds >= unit[0])
+    size, name = next(unit for unit in DURATION_UNITS if seconds >= unit[0])
     number = f"{round(seconds / size, 1 if seconds < 10 * size else 0):g}"
-    return f"{number} {en}" if lang == "en" else f"{number.replace('.', ',')} {vi}"
+    return f"{number} {name.en}" if lang == "en" else f"{number.replace('.', ',')} {name.vi}"
 
 
 def extract_phone_number(text: str) -> str:

@@ -159,7 +159,7 @@ def _print_requests(
         {
             "package_id": request.package_id,
             "kind": request.kind.value,
-            "request": REQUEST_KIND_LABELS[request.kind.value][session.lang == "vi"],
+            "request": REQUEST_KIND_LABELS[request.kind.value].in_language(session.lang),
             "to": request.target.delivery.address,
             "name": names.get(request.target.delivery.address),
             "office_id": request.office_id,
@@ -218,7 +218,7 @@ def _build_undelivered_row(refusal: Refusal, waits: timedelta, lang: Lang) -> di
     return dict.fromkeys(("delivery_id", "to", "name", "sign", "state", "cause")) | {
         "why": refusal.text(lang),
         "owner": ResponsibleParty.OPERATOR.value,
-        "who_acts": RESPONSIBLE_PARTY_NAMES[ResponsibleParty.OPERATOR][lang == "vi"],
+        "who_acts": RESPONSIBLE_PARTY_NAMES[ResponsibleParty.OPERATOR].in_language(lang),
         "next": refusal.hint(lang),
         "next_try_at": None,
         "waits": waits,
@@ -241,7 +241,7 @@ def _build_delivery_row(
         "cause": delivery.held_reason or (QUEUE_REJECTS_CAUSE if health else None),
         "why": reason.text if reason else None,
         "owner": reason.owner.value if reason else None,
-        "who_acts": RESPONSIBLE_PARTY_NAMES[reason.owner][lang == "vi"] if reason else None,
+        "who_acts": RESPONSIBLE_PARTY_NAMES[reason.owner].in_language(lang) if reason else None,
         "next": reason.next if reason else None,
         "next_try_at": health.next_try_at if health else None,
         "waits": now - delivery.routed_at,
@@ -307,7 +307,9 @@ def _print_totals(
                 "oldest": group.count.oldest,
                 "waits": now - group.count.oldest if group.count.oldest else None,
                 "owner": cause.owner.value if cause else None,
-                "who_acts": RESPONSIBLE_PARTY_NAMES[cause.owner][vi] if cause else None,
+                "who_acts": RESPONSIBLE_PARTY_NAMES[cause.owner].in_language(session.lang)
+                if cause
+                else None,
                 "next": (cause.next_vi if vi else cause.next_en) if cause else None,
                 "phone": group.contact.phone if group.contact else None,
                 "email": group.contact.email if group.contact else None,

@@ -142,8 +142,8 @@ def _describe_progress(document: DocumentSearchResult, lang: Lang) -> str:
     from axis.services.search.trace.outcome import describe_withdrawal
     from axis.services.search.trace.summary import PROGRESS_LABELS
 
-    return (
-        describe_withdrawal(document.outcome, lang) or PROGRESS_LABELS[document.sum][lang == "vi"]
+    return describe_withdrawal(document.outcome, lang) or PROGRESS_LABELS[document.sum].in_language(
+        lang
     )
 
 

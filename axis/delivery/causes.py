@@ -10,6 +10,7 @@ from dataclasses import dataclass
 from enum import StrEnum
 from typing import Final
 
+from axis.bilingual import BilingualText
 from axis.errors import FaultCategory, Lang, Refusal, load_error_catalogue
 
 
@@ -24,12 +25,12 @@ class ResponsibleParty(StrEnum):
 
 
 #: Names of the responsible parties, in English and Vietnamese.
-RESPONSIBLE_PARTY_NAMES: Final[Mapping[ResponsibleParty, tuple[str, str]]] = {
-    ResponsibleParty.AXIS: ("the axis", "Trục"),
-    ResponsibleParty.OPERATOR: ("the operator", "đơn vị vận hành Trục"),
-    ResponsibleParty.RECEIVER: ("the recipient", "nơi nhận"),
-    ResponsibleParty.SENDER: ("the sender", "nơi gửi"),
-    ResponsibleParty.NOBODY: ("nobody", "không có"),
+RESPONSIBLE_PARTY_NAMES: Final[Mapping[ResponsibleParty, BilingualText]] = {
+    ResponsibleParty.AXIS: BilingualText(en="the axis", vi="Trục"),
+    ResponsibleParty.OPERATOR: BilingualText(en="the operator", vi="đơn vị vận hành Trục"),
+    ResponsibleParty.RECEIVER: BilingualText(en="the recipient", vi="nơi nhận"),
+    ResponsibleParty.SENDER: BilingualText(en="the sender", vi="nơi gửi"),
+    ResponsibleParty.NOBODY: BilingualText(en="nobody", vi="không có"),
 }
 
 

@@ -18,7 +18,7 @@ from axis.directory.values import CodeScheme
 from axis.envelope.dates import EdxmlDate, format_edxml_date, format_edxml_time, parse_date
 from axis.envelope.errors import EnvelopeError
 from axis.envelope.values import (
-    PRIORITY_NAMES,
+    PRIORITY_LABELS,
     BusinessInfo,
     BusinessType,
     DocumentEnvelope,
@@ -193,7 +193,7 @@ def parse_form(
     if form.type == "new" and form.status_code is not None:
         changed["type"] = "status"
     if isinstance(form.priority, str):
-        changed["priority"] = [word for _, word in PRIORITY_NAMES].index(form.priority)
+        changed["priority"] = [label.vi for label in PRIORITY_LABELS].index(form.priority)
     if form.subject:
         changed["subject"] = " ".join(form.subject.split())
     changed["number"], changed["notation"] = _split_document_number(form)

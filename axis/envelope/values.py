@@ -13,6 +13,7 @@ from typing import ClassVar, Final
 
 import msgspec
 
+from axis.bilingual import BilingualText
 from axis.envelope.basics import (
     DOCUMENT_MESSAGE_TYPE,
     EDXML_VERSION,
@@ -406,10 +407,12 @@ def compose_document_id(organ_id: str, day: date, code: DocumentNumber) -> Docum
 
 
 #: The name of each Priority (0…4), in English and as printed on Vietnamese documents.
-PRIORITY_NAMES: Final = (
-    ("normal", "thường"),
-    ("urgent", "khẩn"),
-    ("very urgent", "thượng khẩn"),
-    ("express", "hỏa tốc"),
-    ("express with a deadline", "hỏa tốc hẹn giờ"),
+PRIORITY_LABELS: Final = (
+    BilingualText(en="normal", vi="thường"),
+    BilingualText(en="urgent", vi="khẩn"),
+    BilingualText(en="very urgent", vi="thượng khẩn"),
+    BilingualText(en="express", vi="hỏa tốc"),
+    BilingualText(en="express with a deadline", vi="hỏa tốc hẹn giờ"),
 )
+#: The same names as pairs of English and Vietnamese.
+PRIORITY_NAMES: Final = tuple((label.en, label.vi) for label in PRIORITY_LABELS)

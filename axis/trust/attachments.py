@@ -9,25 +9,34 @@ from typing import Final
 
 import msgspec
 
+from axis.bilingual import BilingualText, untranslated
 from axis.envelope.findings import AttachmentFinding
 from axis.errors import FaultCategory, Lang, Refusal, format_vietnam_time
 from axis.trust.pdf.values import PdfSignature, SignatureReason, SignatureReport
 
 PENDING_STATUS: Final = "pending"  #: the status of a PDF file that has not been checked yet
 
-_TRANSLATIONS: Final[Mapping[str, tuple[str, str]]] = {
-    PENDING_STATUS: ("signature verification is in progress", "đang kiểm tra chữ ký số"),
-    "valid": ("valid", "hợp lệ"),
-    "invalid": ("invalid", "không hợp lệ"),
-    "unsigned": ("unsigned", "chưa ký số"),
-    "indeterminate": ("indeterminate", "chưa xác định được"),
-    "intact": ("{intact} of {count} signatures intact", "{intact}/{count} chữ ký nguyên vẹn"),
-    "unchecked": ("revocation status was not checked", "chưa kiểm tra trạng thái thu hồi"),
-    "seal": ("office seal", "chữ ký số của cơ quan"),
-    "timestamp": ("timestamp", "dấu thời gian"),
-    "signer": ("stated by the signer", "theo đồng hồ trên máy của người ký"),
-    "weak": ("weak: the certificate chain uses SHA-1", "chữ ký yếu: chuỗi chứng thư số dùng SHA-1"),
-    "unknown": ("unknown signer", "không rõ người ký"),
+_TRANSLATIONS: Final[Mapping[str, BilingualText]] = {
+    PENDING_STATUS: BilingualText(
+        en="signature verification is in progress", vi="đang kiểm tra chữ ký số"
+    ),
+    "valid": BilingualText(en="valid", vi="hợp lệ"),
+    "invalid": BilingualText(en="invalid", vi="không hợp lệ"),
+    "unsigned": BilingualText(en="unsigned", vi="chưa ký số"),
+    "indeterminate": BilingualText(en="indeterminate", vi="chưa xác định được"),
+    "intact": BilingualText(
+        en="{intact} of {count} signatures intact", vi="{intact}/{count} chữ ký nguyên vẹn"
+    ),
+    "unchecked": BilingualText(
+        en="revocation status was not checked", vi="chưa kiểm tra trạng thái thu hồi"
+    ),
+    "seal": BilingualText(en="office seal", vi="chữ ký số của cơ quan"),
+    "timestamp": BilingualText(en="timestamp", vi="dấu thời gian"),
+    "signer": BilingualText(en="stated by the signer", vi="theo đồng hồ trên máy của người ký"),
+    "weak": BilingualText(
+        en="weak: the certificate chain uses SHA-1", vi="chữ ký yếu: chuỗi chứng thư số dùng SHA-1"
+    ),
+    "unknown": BilingualText(en="unknown signer", vi="không rõ người ký"),
 }
 
 
@@ -88,7 +97,7 @@ class AttachmentReport(msgspec.Struct, frozen=True, kw_only=True):
 
 def translate_status(status: str, lang: Lang) -> str:
     """Translate a signature status into the given language."""
-    return _TRANSLATIONS.get(status, (status, status))[lang == "vi"]
+    return _TRANSLATIONS.get(status, untranslated(status)).in_language(lang)
 
 
 def describe_status(report: AttachmentReport, lang: Lang) -> str | None:

@@ -17,6 +17,7 @@ from typing import Final
 
 from msgspec import structs
 
+from axis.bilingual import BilingualText
 from axis.directory.change import DirectoryChange, FactDifference, list_differences
 from axis.directory.change_scope import find_scope_violations
 from axis.directory.groups import NO_GROUPS, OfficeGroups
@@ -57,7 +58,7 @@ class RightChange:
     """A right to sign, to authenticate or to read that a change grants or ends."""
 
     commands: tuple[str, ...]  #: the commands that have this effect
-    text: tuple[str, str]  #: a sentence in Vietnamese and in English
+    text: BilingualText  #: a sentence
     key: str = ""  #: whatever identifies the right and is not in the text, such as a fingerprint
     office_ids: tuple[str, ...] = ()  #: the offices that it concerns
     system_ids: tuple[str, ...] = ()  #: the systems that it concerns

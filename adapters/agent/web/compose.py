@@ -42,7 +42,7 @@ from adapters.gateway.request_body import get_content_length, read_body_chunks
 from axis import VIETNAM_TIMEZONE
 from axis.durable import open_durably
 from axis.envelope.limits import PackageLimits
-from axis.envelope.values import PRIORITY_NAMES
+from axis.envelope.values import PRIORITY_LABELS
 from axis.errors import AxisError
 
 _REFERRING_ACTIONS: Final = CHANGE_ACTIONS | {"reply"}
@@ -136,7 +136,7 @@ def render_form(
         recipients=find_recipients(request, fields),
         files=draft.describe_files(),
         types=dict.fromkeys([*sorted(DOCUMENT_TYPES), fields.type_name]),
-        priorities=range(len(PRIORITY_NAMES)),
+        priorities=range(len(PRIORITY_LABELS)),
         drafts=[each for each in others if each[0].id != draft.id],
     )
 
@@ -214,7 +214,7 @@ def _save_form(request: MailboxRequest, *, is_automatic: bool = False) -> Respon
 
 def _read_fields(request: MailboxRequest) -> DraftFields:
     texts = ("sign", "type_name", "place", "subject", "signer", "position", "reason")
-    action, levels = request.text("action"), [str(n) for n in range(len(PRIORITY_NAMES))]
+    action, levels = request.text("action"), [str(n) for n in range(len(PRIORITY_LABELS))]
     days, mistyped = {}, {}
     for name in ("issued_on", "due_on", "booked_on"):
         try:

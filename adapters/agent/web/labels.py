@@ -4,85 +4,90 @@ from __future__ import annotations
 
 import re
 from dataclasses import dataclass
-from typing import Final, NamedTuple
+from typing import Final
 
 from adapters.agent.staff_notes import STATUS_DESCRIPTIONS
-from axis.envelope.values import PRIORITY_NAMES
+from axis.bilingual import BilingualText
+from axis.envelope.values import PRIORITY_LABELS
 from axis.errors import Lang
 from axis.trust.attachments import AttachmentReport, describe_report
 
 
-class StateLabel(NamedTuple):
-    """A state in both languages, and the console's style for it."""
+class StateLabel(BilingualText, frozen=True, kw_only=True):
+    """The name of a state, and the style in which pages show it."""
 
-    vi: str
-    en: str
     style: str = "open"
 
 
 #: The states of documents and recipients, by the keys of :mod:`adapters.agent.web.progress`.
 STATE_LABELS: Final = {
-    "unread": StateLabel("Chưa đọc", "Unread", "held"),
-    "unregistered": StateLabel("Chưa vào sổ", "Not registered"),
-    "unanswered": StateLabel("Chưa trả lời", "Not answered", "held"),
-    "read": StateLabel("Đã đọc", "Read", "ended"),
-    "redelivered": StateLabel("Đã được gửi lại", "Delivered again", "ended"),
-    "queued": StateLabel("Đang chờ gửi", "Waiting to be sent", "held"),
-    "unsent": StateLabel("Không gửi được", "Not sent", "failed"),
-    "accepted": StateLabel("Trục đã tiếp nhận", "Accepted by the axis"),
-    "moving": StateLabel("Đang chuyển", "In transit"),
-    "blocked": StateLabel("Trục đang tạm giữ", "Held by the axis", "held"),
-    "failed": StateLabel("Không chuyển được", "Not delivered", "failed"),
-    "delivered": StateLabel("Đã đến", "Delivered", "confirmed"),
-    "recalled": StateLabel("Đã thu hồi", "Recalled", "ended"),
-    "updated": StateLabel("Đã cập nhật", "Updated", "ended"),
-    "replaced": StateLabel("Đã bị thay thế", "Replaced", "ended"),
-    "stopped": StateLabel("Đã thu hồi trước khi đến", "Recalled before delivery", "confirmed"),
-    "pending": StateLabel("Chờ nơi nhận trả lời", "Awaiting an answer", "held"),
-    "moot": StateLabel("Không cần trả lời", "No answer needed", "ended"),
-    "paper": StateLabel("Gửi bản giấy", "Sent on paper", "confirmed"),
-    "cancelled": StateLabel("Đã hủy do nhập nhầm", "Entered by mistake", "ended"),
-    "02": StateLabel("Trả lại", "Returned", "failed"),
-    "03": StateLabel("Đã vào sổ", "Registered", "confirmed"),
-    "04": StateLabel("Đã phân công", "Assigned", "confirmed"),
-    "05": StateLabel("Đang xử lý", "In progress", "confirmed"),
-    "06": StateLabel("Đã hoàn thành", "Completed", "confirmed"),
-    "15": StateLabel("Đã đồng ý", "Agreed", "confirmed"),
-    "16": StateLabel("Không đồng ý", "Declined", "failed"),
+    "unread": StateLabel(vi="Chưa đọc", en="Unread", style="held"),
+    "unregistered": StateLabel(vi="Chưa vào sổ", en="Not registered"),
+    "unanswered": StateLabel(vi="Chưa trả lời", en="Not answered", style="held"),
+    "read": StateLabel(vi="Đã đọc", en="Read", style="ended"),
+    "redelivered": StateLabel(vi="Đã được gửi lại", en="Delivered again", style="ended"),
+    "queued": StateLabel(vi="Đang chờ gửi", en="Waiting to be sent", style="held"),
+    "unsent": StateLabel(vi="Không gửi được", en="Not sent", style="failed"),
+    "accepted": StateLabel(vi="Trục đã tiếp nhận", en="Accepted by the axis"),
+    "moving": StateLabel(vi="Đang chuyển", en="In transit"),
+    "blocked": StateLabel(vi="Trục đang tạm giữ", en="Held by the axis", style="held"),
+    "failed": StateLabel(vi="Không chuyển được", en="Not delivered", style="failed"),
+    "delivered": StateLabel(vi="Đã đến", en="Delivered", style="confirmed"),
+    "recalled": StateLabel(vi="Đã thu hồi", en="Recalled", style="ended"),
+    "updated": StateLabel(vi="Đã cập nhật", en="Updated", style="ended"),
+    "replaced": StateLabel(vi="Đã bị thay thế", en="Replaced", style="ended"),
+    "stopped": StateLabel(
+        vi="Đã thu hồi trước khi đến", en="Recalled before delivery", style="confirmed"
+    ),
+    "pending": StateLabel(vi="Chờ nơi nhận trả lời", en="Awaiting an answer", style="held"),
+    "moot": StateLabel(vi="Không cần trả lời", en="No answer needed", style="ended"),
+    "paper": StateLabel(vi="Gửi bản giấy", en="Sent on paper", style="confirmed"),
+    "cancelled": StateLabel(vi="Đã hủy do nhập nhầm", en="Entered by mistake", style="ended"),
+    "02": StateLabel(vi="Trả lại", en="Returned", style="failed"),
+    "03": StateLabel(vi="Đã vào sổ", en="Registered", style="confirmed"),
+    "04": StateLabel(vi="Đã phân công", en="Assigned", style="confirmed"),
+    "05": StateLabel(vi="Đang xử lý", en="In progress", style="confirmed"),
+    "06": StateLabel(vi="Đã hoàn thành", en="Completed", style="confirmed"),
+    "15": StateLabel(vi="Đã đồng ý", en="Agreed", style="confirmed"),
+    "16": StateLabel(vi="Không đồng ý", en="Declined", style="failed"),
 }
 _ACTION_LABELS: Final = {
-    "new": ("Văn bản mới", "New document"),
-    "recall": ("Thu hồi", "Recall"),
-    "update": ("Cập nhật", "Update"),
-    "replace": ("Thay thế", "Replacement"),
-    "status": ("Trạng thái xử lý", "Status"),
-    "message": ("Thông điệp", "Message"),
+    "new": BilingualText(vi="Văn bản mới", en="New document"),
+    "recall": BilingualText(vi="Thu hồi", en="Recall"),
+    "update": BilingualText(vi="Cập nhật", en="Update"),
+    "replace": BilingualText(vi="Thay thế", en="Replacement"),
+    "status": BilingualText(vi="Trạng thái xử lý", en="Status"),
+    "message": BilingualText(vi="Thông điệp", en="Message"),
 }
 _DRAFT_TITLES: Final = {
-    "new": ("Soạn văn bản", "Compose a document"),
-    "reply": ("Trả lời văn bản", "Reply to"),
-    "recall": ("Thu hồi văn bản", "Recall of"),
-    "update": ("Cập nhật văn bản", "Update of"),
-    "replace": ("Thay thế văn bản", "Replacement of"),
-    "paper-in": ("Vào sổ văn bản đến bản giấy", "Register a paper document that arrived"),
-    "paper-out": ("Vào sổ văn bản đi bản giấy", "Register a paper document that was sent"),
+    "new": BilingualText(vi="Soạn văn bản", en="Compose a document"),
+    "reply": BilingualText(vi="Trả lời văn bản", en="Reply to"),
+    "recall": BilingualText(vi="Thu hồi văn bản", en="Recall of"),
+    "update": BilingualText(vi="Cập nhật văn bản", en="Update of"),
+    "replace": BilingualText(vi="Thay thế văn bản", en="Replacement of"),
+    "paper-in": BilingualText(
+        vi="Vào sổ văn bản đến bản giấy", en="Register a paper document that arrived"
+    ),
+    "paper-out": BilingualText(
+        vi="Vào sổ văn bản đi bản giấy", en="Register a paper document that was sent"
+    ),
 }
 _FIELD_LABELS: Final = {
-    "number": ("Số đến", "Incoming number"),
-    "handler": ("Đơn vị hoặc người nhận", "Passed to"),
-    "remark": ("Ghi chú nội bộ", "Internal note"),
-    "paper_state": ("Trạng thái", "State"),
-    "offices": ("Nơi gửi hoặc nơi nhận", "Sender or recipients"),
-    "booked_on": ("Ngày đến hoặc ngày gửi", "Date of arrival or sending"),
-    "sign": ("Số, ký hiệu", "Number and notation"),
-    "type_name": ("Loại văn bản", "Kind"),
-    "issued_on": ("Ngày ban hành", "Date of issue"),
-    "place": ("Nơi ban hành", "Place of issue"),
-    "subject": ("Trích yếu", "Subject"),
-    "signer": ("Người ký", "Signer"),
-    "position": ("Chức vụ", "Position"),
-    "priority": ("Độ khẩn", "Urgency"),
-    "due_on": ("Hạn xử lý", "Due date"),
+    "number": BilingualText(vi="Số đến", en="Incoming number"),
+    "handler": BilingualText(vi="Đơn vị hoặc người nhận", en="Passed to"),
+    "remark": BilingualText(vi="Ghi chú nội bộ", en="Internal note"),
+    "paper_state": BilingualText(vi="Trạng thái", en="State"),
+    "offices": BilingualText(vi="Nơi gửi hoặc nơi nhận", en="Sender or recipients"),
+    "booked_on": BilingualText(vi="Ngày đến hoặc ngày gửi", en="Date of arrival or sending"),
+    "sign": BilingualText(vi="Số, ký hiệu", en="Number and notation"),
+    "type_name": BilingualText(vi="Loại văn bản", en="Kind"),
+    "issued_on": BilingualText(vi="Ngày ban hành", en="Date of issue"),
+    "place": BilingualText(vi="Nơi ban hành", en="Place of issue"),
+    "subject": BilingualText(vi="Trích yếu", en="Subject"),
+    "signer": BilingualText(vi="Người ký", en="Signer"),
+    "position": BilingualText(vi="Chức vụ", en="Position"),
+    "priority": BilingualText(vi="Độ khẩn", en="Urgency"),
+    "due_on": BilingualText(vi="Hạn xử lý", en="Due date"),
 }
 #: The kinds of administrative documents in Decree 30/2020. A kind's position is its edXML code.
 DOCUMENT_TYPES: Final = (
@@ -113,7 +118,7 @@ class MailboxLabels:
 
     def state(self, key: str) -> str:
         """Return the name of a state."""
-        return STATE_LABELS[key][self.lang == "en"]
+        return STATE_LABELS[key].in_language(self.lang)
 
     def style(self, key: str) -> str:
         """Return the style of a state."""
@@ -121,15 +126,15 @@ class MailboxLabels:
 
     def action(self, action: str) -> str:
         """Return the name of a package's action."""
-        return _ACTION_LABELS.get(action, _ACTION_LABELS["message"])[self.lang == "en"]
+        return _ACTION_LABELS.get(action, _ACTION_LABELS["message"]).in_language(self.lang)
 
     def draft_title(self, action: str) -> str:
         """Return the heading of the compose form."""
-        return _DRAFT_TITLES[action][self.lang == "en"]
+        return _DRAFT_TITLES[action].in_language(self.lang)
 
     def field(self, name: str) -> str:
         """Return the name of a value that can be corrected."""
-        return _FIELD_LABELS[name][self.lang == "en"]
+        return _FIELD_LABELS[name].in_language(self.lang)
 
     def value(self, name: str, text: str) -> str:
         """Return an earlier or a corrected value as the pages show it."""
@@ -145,12 +150,12 @@ class MailboxLabels:
 
     def status(self, code: str) -> str:
         """Return the meaning of a status code."""
-        return STATUS_DESCRIPTIONS[code][self.lang == "en"].capitalize()
+        return STATUS_DESCRIPTIONS[code].in_language(self.lang).capitalize()
 
     def priority(self, priority: int) -> str:
         """Return the name of a level of urgency."""
-        level = max(0, min(priority, len(PRIORITY_NAMES) - 1))
-        return PRIORITY_NAMES[level][self.lang == "vi"].capitalize()
+        level = max(0, min(priority, len(PRIORITY_LABELS) - 1))
+        return PRIORITY_LABELS[level].in_language(self.lang).capitalize()
 
     def size(self, size_bytes: int) -> str:
         """Format a file size."""

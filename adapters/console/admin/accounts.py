@@ -13,11 +13,12 @@ from adapters.console.admin.forms import (
     FormInput,
 )
 from adapters.console.admin.office_fields import OFFICE_LOOKUP
-from adapters.console.labels import LabelPair, get_label
+from adapters.console.labels import get_label, list_choices
 from adapters.console.naming import get_current_directory, make_office_lookup_by_id
 from adapters.console.render import render_page
 from adapters.console.request import ConsoleRequest
 from adapters.web.response import ConsoleResponse
+from axis.bilingual import BilingualText
 from axis.directory.scope import require_province
 from axis.directory.values import Office
 from axis.errors import AxisError
@@ -37,13 +38,13 @@ from axis.trust.roles import AdminRole, list_console_roles
 if TYPE_CHECKING:
     from axis.store.console import AccountRecord
 
-SECTION: Final = ("Tài khoản", "Accounts")
-ROLE_LABELS: Final[dict[str, LabelPair]] = {
-    AdminRole.READER: ("tra cứu", "reader"),
-    AdminRole.OPERATOR: ("vận hành", "operator"),
-    AdminRole.REGISTRAR: ("quản lý danh mục", "registrar"),
-    AdminRole.KEEPER: ("quản lý khóa", "keeper"),
-    AdminRole.ADMINISTRATOR: ("quản lý tài khoản", "administrator"),
+SECTION: Final = BilingualText(vi="Tài khoản", en="Accounts")
+ROLE_LABELS: Final[dict[str, BilingualText]] = {
+    AdminRole.READER: BilingualText(vi="tra cứu", en="reader"),
+    AdminRole.OPERATOR: BilingualText(vi="vận hành", en="operator"),
+    AdminRole.REGISTRAR: BilingualText(vi="quản lý danh mục", en="registrar"),
+    AdminRole.KEEPER: BilingualText(vi="quản lý khóa", en="keeper"),
+    AdminRole.ADMINISTRATOR: BilingualText(vi="quản lý tài khoản", en="administrator"),
 }
 
 
@@ -103,7 +104,7 @@ def _find_account_office(request: ConsoleRequest, code: str, *, is_viewer: bool)
     """Return the office or province of a new account, which may not exceed its creator's scope."""
     directory, scope = get_current_directory(request), request.scope
     if not code and is_viewer:
-        raise AxisError("console.field-required", field=request.say(*_OFFICE_FIELD.label))
+        raise AxisError("console.field-required", field=request.say(_OFFICE_FIELD.label))
     if not code:
         return scope.province if scope else None
     if scope is not None:
@@ -166,7 +167,7 @@ def _prepare_roles(request: ConsoleRequest, given: FormInput) -> ActionPlan:
         apply=apply,
         summary=say(f"Quyền của {name} sẽ được thay thế.", f"The roles of {name} will change."),
         facts=[
-            (label, ", ".join(say(*ROLE_LABELS[role]) for role in sorted(shown)) or "–")
+            (label, ", ".join(say(ROLE_LABELS[role]) for role in sorted(shown)) or "–")
             for label, shown in (
                 (say("Quyền hiện tại", "Current roles"), list_console_roles(before, name)),
                 (say("Quyền mới", "New roles"), roles),
@@ -205,22 +206,18 @@ def _build_result(
     )
 
 
-_NAME_LABEL: Final = ("Tên đăng nhập", "Username")
+_NAME_LABEL: Final = BilingualText(vi="Tên đăng nhập", en="Username")
 _NAME_FIELD: Final = FormField("name", _NAME_LABEL)
 _ACCOUNT_FIELD: Final = FormField("account", _NAME_LABEL, max_length=MAX_NAME_LENGTH)
 _OFFICE_FIELD: Final = FormField(
     "office",
-    ("Mã tỉnh hoặc cơ quan", "Code of the province or office"),
+    BilingualText(vi="Mã tỉnh hoặc cơ quan", en="Code of the province or office"),
     required=False,
-    help=(
-        (
-            "Người tra cứu cần mã cơ quan. Với loại tài khoản khác, nhập mã tỉnh để giới hạn phạm "
-            "vi; nếu để trống, tài khoản có cùng phạm vi với bạn."
-        ),
-        (
-            "A viewer needs an office. Other accounts can be limited to a province. If you leave "
-            "this empty, the account gets the same scope as yours."
-        ),
+    help=BilingualText(
+        vi="Người tra cứu cần mã cơ quan. Với loại tài khoản khác, nhập mã tỉnh để giới hạn phạm "
+        "vi; nếu để trống, tài khoản có cùng phạm vi với bạn.",
+        en="A viewer needs an office. Other accounts can be limited to a province. If you leave "
+        "this empty, the account gets the same scope as yours.",
     ),
     lookup=OFFICE_LOOKUP,
     max_length=64,
@@ -232,32 +229,27 @@ FORMS: Final = (
         command="console account add",
         has_secrets=True,
         section=SECTION,
-        title=("Thêm tài khoản", "Add an account"),
-        description=(
-            (
-                "Cán bộ vận hành xử lý lượt chuyển phát, cán bộ quản trị dùng các trang quản trị, "
-                "kiểm toán viên chỉ được xem, còn người tra cứu chỉ xem văn bản của một cơ quan."
-            ),
-            (
-                "An operator acts on deliveries, a registrar uses the administration pages, an "
-                "auditor has read-only access, and a viewer sees the documents of one office."
-            ),
+        title=BilingualText(vi="Thêm tài khoản", en="Add an account"),
+        description=BilingualText(
+            vi="Cán bộ vận hành xử lý lượt chuyển phát, cán bộ quản trị dùng các trang quản trị, "
+            "kiểm toán viên chỉ được xem, còn người tra cứu chỉ xem văn bản của một cơ quan.",
+            en="An operator acts on deliveries, a registrar uses the administration pages, an "
+            "auditor has read-only access, and a viewer sees the documents of one office.",
         ),
         fields=(
             _NAME_FIELD,
             FormField(
                 "kind",
-                ("Loại tài khoản", "Account type"),
+                BilingualText(vi="Loại tài khoản", en="Account type"),
                 FieldKind.CHOICE,
-                choices=[
-                    (kind.value, (get_label(kind, "vi"), get_label(kind, "en")))
-                    for kind in reversed(ConsoleAccountKind)
-                ],
+                choices=list_choices(reversed(ConsoleAccountKind)),
             ),
             _OFFICE_FIELD,
             FormField(
                 "openid",
-                ("Đăng nhập qua nhà cung cấp OpenID", "Sign in through the OpenID provider"),
+                BilingualText(
+                    vi="Đăng nhập qua nhà cung cấp OpenID", en="Sign in through the OpenID provider"
+                ),
                 FieldKind.CHECKBOX,
                 required=False,
             ),
@@ -270,10 +262,11 @@ FORMS: Final = (
         command="console account reset",
         has_secrets=True,
         section=SECTION,
-        title=("Cấp lại mật khẩu", "Reset an account"),
-        description=(
-            "Cấp mật khẩu và khóa xác thực mới khi người dùng quên mật khẩu hoặc mất điện thoại.",
-            "Issue a new password and authenticator key to a user who has lost either of them.",
+        title=BilingualText(vi="Cấp lại mật khẩu", en="Reset an account"),
+        description=BilingualText(
+            vi="Cấp mật khẩu và khóa xác thực mới khi người dùng quên mật khẩu hoặc mất điện "
+            "thoại.",
+            en="Issue a new password and authenticator key to a user who has lost either of them.",
         ),
         fields=(_NAME_FIELD,),
         prepare=_prepare_reset,
@@ -284,10 +277,10 @@ FORMS: Final = (
         path="/admin/account/remove",
         command="console account remove",
         section=SECTION,
-        title=("Xóa tài khoản", "Remove an account"),
-        description=(
-            "Nhật ký thao tác và các quyền đã cấp cho tên đăng nhập này vẫn được giữ lại.",
-            "The record of the account's actions and the roles of its name are kept.",
+        title=BilingualText(vi="Xóa tài khoản", en="Remove an account"),
+        description=BilingualText(
+            vi="Nhật ký thao tác và các quyền đã cấp cho tên đăng nhập này vẫn được giữ lại.",
+            en="The record of the account's actions and the roles of its name are kept.",
         ),
         fields=(_NAME_FIELD,),
         prepare=_prepare_remove,
@@ -298,21 +291,20 @@ FORMS: Final = (
         path="/admin/account/roles",
         command="admin role",
         section=SECTION,
-        title=("Phân quyền", "Set roles"),
-        description=(
-            (
-                "Quyền được cấp cho tài khoản trên trang quản trị có tên này. Nếu không có, quyền "
-                "được cấp cho tài khoản hệ điều hành cùng tên trên máy chủ."
-            ),
-            (
-                "The roles go to the console account of this name. If there is none, they go to "
-                "the server's operating system account."
-            ),
+        title=BilingualText(vi="Phân quyền", en="Set roles"),
+        description=BilingualText(
+            vi="Quyền được cấp cho tài khoản trên trang quản trị có tên này. Nếu không có, quyền "
+            "được cấp cho tài khoản hệ điều hành cùng tên trên máy chủ.",
+            en="The roles go to the console account of this name. If there is none, they go to "
+            "the server's operating system account.",
         ),
         fields=(
             _ACCOUNT_FIELD,
             FormField(
-                "roles", ("Quyền", "Roles"), FieldKind.CHOICES, choices=list(ROLE_LABELS.items())
+                "roles",
+                BilingualText(vi="Quyền", en="Roles"),
+                FieldKind.CHOICES,
+                choices=list(ROLE_LABELS.items()),
             ),
         ),
         prepare=_prepare_roles,
@@ -321,10 +313,10 @@ FORMS: Final = (
         path="/admin/account/revoke-roles",
         command="admin remove",
         section=SECTION,
-        title=("Thu hồi mọi quyền", "Revoke all roles"),
-        description=(
-            "Tài khoản sẽ không thay đổi được dữ liệu nữa.",
-            "The account will no longer be able to make changes.",
+        title=BilingualText(vi="Thu hồi mọi quyền", en="Revoke all roles"),
+        description=BilingualText(
+            vi="Tài khoản sẽ không thay đổi được dữ liệu nữa.",
+            en="The account will no longer be able to make changes.",
         ),
         fields=(_ACCOUNT_FIELD,),
         prepare=_prepare_role_removal,

@@ -22,6 +22,7 @@ from adapters.console.naming import get_current_directory, make_office_lookup_by
 from adapters.console.request import ConsoleRequest
 from adapters.web.rendering import format_date
 from adapters.web.uploads import UploadedFile
+from axis.bilingual import BilingualText
 from axis.errors import Refusal
 from axis.services.certificates.registry import (
     CertificatePathChecker,
@@ -41,21 +42,23 @@ from axis.trust.links import parse_path_certificate
 from axis.trust.path import check_key_usage
 from axis.trust.registry import RegisteredCertificate
 
-SECTION: Final = ("Chứng thư số", "Certificates")
-LIST_TITLE: Final = ("Danh sách chứng thư số", "List of certificates")
+SECTION: Final = BilingualText(vi="Chứng thư số", en="Certificates")
+LIST_TITLE: Final = BilingualText(vi="Danh sách chứng thư số", en="List of certificates")
 CERTIFICATE_SUFFIXES: Final = ".cer,.crt,.pem,.der,.p7b,.p7c"
 DIGEST_FIELD: Final = FormField(
     "digest",
-    ("Mã băm SHA-256 của chứng thư số", "SHA-256 fingerprint of the certificate"),
-    help=(
-        "Chỉ cần nhập các ký tự đầu như trong danh sách chứng thư số.",
-        "The first digits, as shown in the list of certificates, are enough.",
+    BilingualText(
+        vi="Mã băm SHA-256 của chứng thư số", en="SHA-256 fingerprint of the certificate"
+    ),
+    help=BilingualText(
+        vi="Chỉ cần nhập các ký tự đầu như trong danh sách chứng thư số.",
+        en="The first digits, as shown in the list of certificates, are enough.",
     ),
 )
 _PATH_VERDICTS: Final = {
-    "valid": ("hợp lệ", "valid"),
-    "invalid": ("không hợp lệ", "not valid"),
-    "unknown": ("chưa xác định được", "cannot be determined now"),
+    "valid": BilingualText(vi="hợp lệ", en="valid"),
+    "invalid": BilingualText(vi="không hợp lệ", en="not valid"),
+    "unknown": BilingualText(vi="chưa xác định được", en="cannot be determined now"),
 }
 
 
@@ -113,7 +116,7 @@ def preview_registration(
                 "A first-generation (G1) CA issued it, so its signatures are marked as weak.",
             )
         )
-    chain = (say("Chuỗi chứng thư số", "Certificate chain"), say(*_PATH_VERDICTS[status.verdict]))
+    chain = (say("Chuỗi chứng thư số", "Certificate chain"), say(_PATH_VERDICTS[status.verdict]))
     return [*describe_certificate(request, certificate), chain], warnings
 
 
@@ -215,17 +218,17 @@ def _prepare_revoke(request: ConsoleRequest, given: FormInput) -> ActionPlan:
 
 
 def _build_list_link(request: ConsoleRequest, q: str = "") -> tuple[str, str]:
-    return request.say(*LIST_TITLE), request.link("/certificates", q=q)
+    return request.say(LIST_TITLE), request.link("/certificates", q=q)
 
 
 _UNTIL_FIELD: Final = FormField(
     "until",
-    ("Sử dụng đến hết ngày", "Last day of use"),
+    BilingualText(vi="Sử dụng đến hết ngày", en="Last day of use"),
     FieldKind.DATE,
     required=False,
-    help=(
-        "Để trống nếu sử dụng đến khi chứng thư số hết hạn.",
-        "Leave this empty to use the certificate until it expires.",
+    help=BilingualText(
+        vi="Để trống nếu sử dụng đến khi chứng thư số hết hạn.",
+        en="Leave this empty to use the certificate until it expires.",
     ),
 )
 
@@ -234,36 +237,34 @@ FORMS: Final = (
         path="/admin/certificate/register",
         command="cert register",
         section=SECTION,
-        title=("Đăng ký chứng thư số", "Register a signing certificate"),
-        description=(
-            (
-                "Trục chỉ tiếp nhận văn bản ký bằng chứng thư số đã đăng ký cho cơ quan gửi. Có "
-                "thể đăng ký chứng thư số mới trước khi chứng thư số cũ hết hạn."
-            ),
-            (
-                "The axis accepts only documents signed with a certificate that is registered for "
-                "the sender. You can register a new certificate before the old one expires."
-            ),
+        title=BilingualText(vi="Đăng ký chứng thư số", en="Register a signing certificate"),
+        description=BilingualText(
+            vi="Trục chỉ tiếp nhận văn bản ký bằng chứng thư số đã đăng ký cho cơ quan gửi. Có "
+            "thể đăng ký chứng thư số mới trước khi chứng thư số cũ hết hạn.",
+            en="The axis accepts only documents signed with a certificate that is registered for "
+            "the sender. You can register a new certificate before the old one expires.",
         ),
         fields=(
             OFFICE_FIELD,
             FormField(
                 "file",
-                ("Tệp chứng thư số", "Certificate file"),
+                BilingualText(vi="Tệp chứng thư số", en="Certificate file"),
                 FieldKind.FILE,
-                help=(
-                    "Định dạng PEM, DER hoặc P7B. Không tải lên khóa riêng hoặc tệp P12.",
-                    "Use PEM, DER or P7B. Never upload a private key or a P12 file.",
+                help=BilingualText(
+                    vi="Định dạng PEM, DER hoặc P7B. Không tải lên khóa riêng hoặc tệp P12.",
+                    en="Use PEM, DER or P7B. Never upload a private key or a P12 file.",
                 ),
                 accept=CERTIFICATE_SUFFIXES,
                 extract=extract_certificate,
             ),
             FormField(
                 "since",
-                ("Sử dụng từ ngày", "First day of use"),
+                BilingualText(vi="Sử dụng từ ngày", en="First day of use"),
                 FieldKind.DATE,
                 required=False,
-                help=("Để trống nếu sử dụng ngay.", "Leave this empty to start now."),
+                help=BilingualText(
+                    vi="Để trống nếu sử dụng ngay.", en="Leave this empty to start now."
+                ),
             ),
             _UNTIL_FIELD,
         ),
@@ -274,16 +275,12 @@ FORMS: Final = (
         path="/admin/certificate/revoke",
         command="cert revoke",
         section=SECTION,
-        title=("Thu hồi chứng thư số", "Revoke a certificate"),
-        description=(
-            (
-                "Thao tác này chỉ có hiệu lực trên Trục và không ảnh hưởng tới văn bản đã tiếp "
-                "nhận. Nếu khóa riêng bị mất hoặc lộ, hãy báo cả cho tổ chức chứng thực."
-            ),
-            (
-                "The revocation applies only on the axis and does not affect accepted documents. "
-                "If the private key was lost or exposed, also notify the certificate authority."
-            ),
+        title=BilingualText(vi="Thu hồi chứng thư số", en="Revoke a certificate"),
+        description=BilingualText(
+            vi="Thao tác này chỉ có hiệu lực trên Trục và không ảnh hưởng tới văn bản đã tiếp "
+            "nhận. Nếu khóa riêng bị mất hoặc lộ, hãy báo cả cho tổ chức chứng thực.",
+            en="The revocation applies only on the axis and does not affect accepted documents. "
+            "If the private key was lost or exposed, also notify the certificate authority.",
         ),
         fields=(DIGEST_FIELD,),
         prepare=_prepare_revoke,

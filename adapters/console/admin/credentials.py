@@ -25,28 +25,30 @@ from adapters.console.admin.system_access import (
     require_visible_system,
 )
 from adapters.console.admin.system_fields import SYSTEM_FIELD, build_system_link, format_system
-from adapters.console.labels import LabelPair
 from adapters.console.naming import get_current_directory
 from adapters.console.request import ConsoleRequest
 from adapters.web.rendering import format_date
+from axis.bilingual import BilingualText
 from axis.directory.values import System
 from axis.errors import AxisError
 from axis.services.systems import credentials
 from axis.trust.access.sealing import generate_secret, require_strong_secret
 from axis.trust.access.values import DEFAULT_SCOPES, AccessScope, SharedSecret, StoredToken
 
-SECTION: Final = ("Thông tin xác thực", "Credentials")
-SCOPE_LABELS: Final[dict[str, LabelPair]] = {
-    AccessScope.SEND: ("gửi văn bản", "send"),
-    AccessScope.RECEIVE: ("nhận văn bản", "receive"),
-    AccessScope.DIRECTORY: ("tra cứu danh mục", "read the directory"),
-    AccessScope.TYPES: ("khai báo loại thông điệp", "declare message types"),
-    AccessScope.STATISTICS: ("xem thống kê toàn quốc", "read national statistics"),
+SECTION: Final = BilingualText(vi="Thông tin xác thực", en="Credentials")
+SCOPE_LABELS: Final[dict[str, BilingualText]] = {
+    AccessScope.SEND: BilingualText(vi="gửi văn bản", en="send"),
+    AccessScope.RECEIVE: BilingualText(vi="nhận văn bản", en="receive"),
+    AccessScope.DIRECTORY: BilingualText(vi="tra cứu danh mục", en="read the directory"),
+    AccessScope.TYPES: BilingualText(vi="khai báo loại thông điệp", en="declare message types"),
+    AccessScope.STATISTICS: BilingualText(
+        vi="xem thống kê toàn quốc", en="read national statistics"
+    ),
 }
-_SCOPES_LABEL: Final = ("Phạm vi quyền", "Scopes")
-_EXPIRY_LABEL: Final = ("Ngày hết hạn", "Expiry date")
-_TOKEN_LABEL: Final = ("Mã truy cập", "Access token")
-_SECRET_LABEL: Final = ("Khóa bí mật dùng chung", "Shared secret")
+_SCOPES_LABEL: Final = BilingualText(vi="Phạm vi quyền", en="Scopes")
+_EXPIRY_LABEL: Final = BilingualText(vi="Ngày hết hạn", en="Expiry date")
+_TOKEN_LABEL: Final = BilingualText(vi="Mã truy cập", en="Access token")
+_SECRET_LABEL: Final = BilingualText(vi="Khóa bí mật dùng chung", en="Shared secret")
 
 
 def _prepare_token(request: ConsoleRequest, given: FormInput) -> ActionPlan:
@@ -69,7 +71,7 @@ def _prepare_token(request: ConsoleRequest, given: FormInput) -> ActionPlan:
         )
         return ActionResult(
             message=say("Đã cấp mã truy cập.", "The access token was issued."),
-            secrets=[(say(*_TOKEN_LABEL), text)],
+            secrets=[(say(_TOKEN_LABEL), text)],
             links=_list_next_steps(request, system),
         )
 
@@ -106,7 +108,7 @@ def _prepare_secret(request: ConsoleRequest, given: FormInput) -> ActionPlan:
         )
         return ActionResult(
             message=say("Đã lưu khóa bí mật dùng chung.", "The shared secret was stored."),
-            secrets=[] if existing else [(say(*_SECRET_LABEL), secret.decode())],
+            secrets=[] if existing else [(say(_SECRET_LABEL), secret.decode())],
             links=_list_next_steps(request, system),
         )
 
@@ -117,7 +119,7 @@ def _prepare_secret(request: ConsoleRequest, given: FormInput) -> ActionPlan:
             f"Hệ thống {format_system(system)} sẽ được cấp khóa bí mật dùng chung mới.",
             f"The system {format_system(system)} will get a new shared secret.",
         ),
-        facts=[(say(*_SECRET_LABEL), origin), _describe_expiry(request, days)],
+        facts=[(say(_SECRET_LABEL), origin), _describe_expiry(request, days)],
         warnings=_list_rotation_warnings(request, given),
     )
 
@@ -147,8 +149,8 @@ def _prepare_revocation(request: ConsoleRequest, given: FormInput) -> ActionPlan
         ),
         facts=[
             (say("Ngày cấp", "Issued"), format_date(found.term.created_at)),
-            (say(*_EXPIRY_LABEL), format_date(found.term.until)),
-            (say(*_NOTE_FIELD.label), found.note or "–"),
+            (say(_EXPIRY_LABEL), format_date(found.term.until)),
+            (say(_NOTE_FIELD.label), found.note or "–"),
         ],
         warnings=[say("Không thể hoàn tác thao tác này.", "This action cannot be undone.")],
     )
@@ -183,7 +185,7 @@ def _prepare_bind(request: ConsoleRequest, given: FormInput) -> ActionPlan:
         facts=[
             *describe_certificate(request, certificate),
             _describe_scopes(request, scopes),
-            (say(*_EXPIRY_LABEL), format_date(expiry)),
+            (say(_EXPIRY_LABEL), format_date(expiry)),
         ],
         warnings=[
             say(
@@ -224,14 +226,14 @@ def _read_scopes(given: FormInput) -> frozenset[AccessScope]:
 
 
 def _describe_scopes(request: ConsoleRequest, scopes: frozenset[AccessScope]) -> tuple[str, str]:
-    labels = (request.say(*label) for scope, label in SCOPE_LABELS.items() if scope in scopes)
-    return request.say(*_SCOPES_LABEL), ", ".join(labels)
+    labels = (request.say(label) for scope, label in SCOPE_LABELS.items() if scope in scopes)
+    return request.say(_SCOPES_LABEL), ", ".join(labels)
 
 
 def _describe_expiry(request: ConsoleRequest, days: int | None) -> tuple[str, str]:
     never = request.say("không thời hạn", "no expiry")
     expiry = format_date(request.now + timedelta(days=days)) if days else never
-    return request.say(*_EXPIRY_LABEL), expiry
+    return request.say(_EXPIRY_LABEL), expiry
 
 
 def _list_rotation_warnings(request: ConsoleRequest, given: FormInput) -> list[str]:
@@ -257,8 +259,10 @@ def _list_next_steps(request: ConsoleRequest, system: System) -> list[tuple[str,
 
 
 def _build_days_field(vi: str, en: str) -> FormField:
-    label = ("Thời hạn (ngày)", "Validity in days")
-    return FormField("days", label, FieldKind.NUMBER, required=False, help=(vi, en))
+    label = BilingualText(vi="Thời hạn (ngày)", en="Validity in days")
+    return FormField(
+        "days", label, FieldKind.NUMBER, required=False, help=BilingualText(vi=vi, en=en)
+    )
 
 
 _SCOPES_FIELD: Final = FormField(
@@ -266,26 +270,26 @@ _SCOPES_FIELD: Final = FormField(
     _SCOPES_LABEL,
     FieldKind.CHOICES,
     required=False,
-    help=(
-        "Nếu không chọn, hệ thống được gửi, nhận văn bản và tra cứu danh mục.",
-        "If you select none, the system can send, receive and read the directory.",
+    help=BilingualText(
+        vi="Nếu không chọn, hệ thống được gửi, nhận văn bản và tra cứu danh mục.",
+        en="If you select none, the system can send, receive and read the directory.",
     ),
     choices=list(SCOPE_LABELS.items()),
 )
 _ROTATE_FIELD: Final = FormField(
     "rotate",
-    (
-        "Thay thế: thông tin xác thực cũ hết hạn sau thời gian chuyển tiếp",
-        "Rotate: earlier credentials expire after the overlap period",
+    BilingualText(
+        vi="Thay thế: thông tin xác thực cũ hết hạn sau thời gian chuyển tiếp",
+        en="Rotate: earlier credentials expire after the overlap period",
     ),
     FieldKind.CHECKBOX,
     required=False,
 )
-_NOTE_FIELD: Final = FormField("note", ("Ghi chú", "Note"), required=False)
-_ID_LABEL: Final = ("Mã số thông tin xác thực", "Credential id")
-_REVOCATION_DESCRIPTION: Final = (
-    "Việc thu hồi có hiệu lực trong vòng một giây.",
-    "The revocation takes effect within a second.",
+_NOTE_FIELD: Final = FormField("note", BilingualText(vi="Ghi chú", en="Note"), required=False)
+_ID_LABEL: Final = BilingualText(vi="Mã số thông tin xác thực", en="Credential id")
+_REVOCATION_DESCRIPTION: Final = BilingualText(
+    vi="Việc thu hồi có hiệu lực trong vòng một giây.",
+    en="The revocation takes effect within a second.",
 )
 
 FORMS: Final = (
@@ -294,10 +298,10 @@ FORMS: Final = (
         command="system token new",
         has_secrets=True,
         section=SECTION,
-        title=("Cấp mã truy cập", "Issue an access token"),
-        description=(
-            "Hệ thống dùng mã truy cập để gọi API của Trục. Mã chỉ hiển thị một lần.",
-            "A system uses an access token to call the API. The token is shown only once.",
+        title=BilingualText(vi="Cấp mã truy cập", en="Issue an access token"),
+        description=BilingualText(
+            vi="Hệ thống dùng mã truy cập để gọi API của Trục. Mã chỉ hiển thị một lần.",
+            en="A system uses an access token to call the API. The token is shown only once.",
         ),
         fields=(
             SYSTEM_FIELD,
@@ -315,7 +319,7 @@ FORMS: Final = (
         path="/admin/token/revoke",
         command="system token revoke",
         section=SECTION,
-        title=("Thu hồi mã truy cập", "Revoke an access token"),
+        title=BilingualText(vi="Thu hồi mã truy cập", en="Revoke an access token"),
         description=_REVOCATION_DESCRIPTION,
         fields=(SYSTEM_FIELD, FormField("token_id", _ID_LABEL, max_length=16)),
         prepare=_prepare_revocation,
@@ -327,19 +331,23 @@ FORMS: Final = (
         command="system secret new",
         has_secrets=True,
         section=SECTION,
-        title=("Cấp khóa bí mật dùng chung", "Issue a shared secret"),
-        description=(
-            "Hệ thống kết nối qua VXP dùng khóa này để ký các yêu cầu gửi tới Trục.",
-            "A system that connects through VXP signs its requests with a shared secret.",
+        title=BilingualText(vi="Cấp khóa bí mật dùng chung", en="Issue a shared secret"),
+        description=BilingualText(
+            vi="Hệ thống kết nối qua VXP dùng khóa này để ký các yêu cầu gửi tới Trục.",
+            en="A system that connects through VXP signs its requests with a shared secret.",
         ),
         fields=(
             SYSTEM_FIELD,
             FormField(
                 "secret",
-                ("Khóa mà hệ thống đang dùng", "Secret that the system already uses"),
+                BilingualText(
+                    vi="Khóa mà hệ thống đang dùng", en="Secret that the system already uses"
+                ),
                 FieldKind.SECRET,
                 required=False,
-                help=("Để trống để tạo khóa mới.", "Leave this empty to generate a secret."),
+                help=BilingualText(
+                    vi="Để trống để tạo khóa mới.", en="Leave this empty to generate a secret."
+                ),
             ),
             _build_days_field(
                 "Để trống nếu khóa không có thời hạn.", "Leave this empty for no expiry."
@@ -354,7 +362,7 @@ FORMS: Final = (
         path="/admin/secret/revoke",
         command="system secret revoke",
         section=SECTION,
-        title=("Thu hồi khóa bí mật dùng chung", "Revoke a shared secret"),
+        title=BilingualText(vi="Thu hồi khóa bí mật dùng chung", en="Revoke a shared secret"),
         description=_REVOCATION_DESCRIPTION,
         fields=(SYSTEM_FIELD, FormField("secret_id", _ID_LABEL, max_length=16)),
         prepare=_prepare_revocation,
@@ -365,10 +373,13 @@ FORMS: Final = (
         path="/admin/client-certificate/bind",
         command="system certificate bind",
         section=SECTION,
-        title=("Gán chứng thư số kết nối (TLS)", "Bind a TLS client certificate"),
-        description=(
-            "Hệ thống có thể xác thực bằng một chứng thư số đã đăng ký thay cho mã truy cập.",
-            "A system can authenticate with a registered certificate instead of an access token.",
+        title=BilingualText(
+            vi="Gán chứng thư số kết nối (TLS)", en="Bind a TLS client certificate"
+        ),
+        description=BilingualText(
+            vi="Hệ thống có thể xác thực bằng một chứng thư số đã đăng ký thay cho mã truy cập.",
+            en="A system can authenticate with a registered certificate instead of an access "
+            "token.",
         ),
         fields=(
             SYSTEM_FIELD,
@@ -386,10 +397,12 @@ FORMS: Final = (
         path="/admin/client-certificate/release",
         command="system certificate release",
         section=SECTION,
-        title=("Gỡ chứng thư số kết nối (TLS)", "Release a TLS client certificate"),
-        description=(
-            "Cơ quan vẫn ký được văn bản bằng chứng thư số này.",
-            "Offices can still sign documents with the certificate.",
+        title=BilingualText(
+            vi="Gỡ chứng thư số kết nối (TLS)", en="Release a TLS client certificate"
+        ),
+        description=BilingualText(
+            vi="Cơ quan vẫn ký được văn bản bằng chứng thư số này.",
+            en="Offices can still sign documents with the certificate.",
         ),
         fields=(SYSTEM_FIELD, DIGEST_FIELD),
         prepare=_prepare_release,

@@ -36,6 +36,7 @@ from adapters.console.render import render_page
 from adapters.console.request import ConsoleRequest
 from adapters.web.response import ConsoleResponse, build_download_response
 from adapters.web.uploads import UploadedFile
+from axis.bilingual import BilingualText
 from axis.directory.values import Office
 from axis.errors import AxisError
 from axis.services.systems.enrollment import checks, steps
@@ -56,16 +57,16 @@ from axis.trust.certificates import (
 if TYPE_CHECKING:
     from axis.store.enrollment import EnrollmentRecord
 
-SECTION: Final = ("Đăng ký kết nối", "Enrollments")
-LIST_TITLE: Final = ("Danh sách đăng ký kết nối", "List of enrollments")
+SECTION: Final = BilingualText(vi="Đăng ký kết nối", en="Enrollments")
+LIST_TITLE: Final = BilingualText(vi="Danh sách đăng ký kết nối", en="List of enrollments")
 #: The style and the label of each state.
 _STATES: Final = {
-    "requested": ("held", ("chờ phê duyệt", "waiting for approval")),
-    "offered": ("routed", ("chờ cơ quan gửi yêu cầu", "waiting for the office")),
-    "approved": ("confirmed", ("đã phê duyệt", "approved")),
-    "collected": ("confirmed", ("đã kết nối", "enrolled")),
-    "rejected": ("ended", ("đã từ chối", "rejected")),
-    "over": ("ended", ("đã hết hạn", "expired")),
+    "requested": ("held", BilingualText(vi="chờ phê duyệt", en="waiting for approval")),
+    "offered": ("routed", BilingualText(vi="chờ cơ quan gửi yêu cầu", en="waiting for the office")),
+    "approved": ("confirmed", BilingualText(vi="đã phê duyệt", en="approved")),
+    "collected": ("confirmed", BilingualText(vi="đã kết nối", en="enrolled")),
+    "rejected": ("ended", BilingualText(vi="đã từ chối", en="rejected")),
+    "over": ("ended", BilingualText(vi="đã hết hạn", en="expired")),
 }
 _DEFAULT_DAYS: Final = 7
 
@@ -147,11 +148,9 @@ def _prepare_new(request: ConsoleRequest, given: FormInput) -> ActionPlan:
             f"An enrollment bundle will be created for {named}.",
         ),
         facts=[
-            (say("Số xã", "Communes"), len(systems))
-            if is_many
-            else (say(*SYSTEM_LABEL), system_id),
-            (say(*_URL_FIELD.label), url),
-            (say(*_DAYS_LABEL), days),
+            (say("Số xã", "Communes"), len(systems)) if is_many else (say(SYSTEM_LABEL), system_id),
+            (say(_URL_FIELD.label), url),
+            (say(_DAYS_LABEL), days),
         ],
         warnings=[] if is_many else _list_replacement_warnings(request, office, system_id),
     )
@@ -161,7 +160,7 @@ def read_axis_url(request: ConsoleRequest, given: FormInput) -> str:
     """Return the address that is written into the bundle. The axis never contacts it."""
     url = given["url"] or request.installation.settings.gateway.url
     if not url:
-        raise AxisError("console.field-required", field=request.say(*_URL_FIELD.label))
+        raise AxisError("console.field-required", field=request.say(_URL_FIELD.label))
     return url
 
 
@@ -179,7 +178,7 @@ def _prepare_approve(request: ConsoleRequest, given: FormInput) -> ActionPlan:
 
     def certify(_: EnrollmentRecord) -> Certificate:
         if "certificate" not in given.files:
-            raise AxisError("console.field-required", field=say(*_CERTIFICATE_FIELD.label))
+            raise AxisError("console.field-required", field=say(_CERTIFICATE_FIELD.label))
         return parse_der_certificate(given.files["certificate"].content)
 
     certificate = checks.check_enrollment_request(enrollment, fingerprint, certify)
@@ -254,8 +253,8 @@ def _prepare_reject(request: ConsoleRequest, given: FormInput) -> ActionPlan:
             f"The enrollment of {named} will be rejected.",
         ),
         facts=[
-            (say(*SYSTEM_LABEL), enrollment.system_id),
-            (say("Trạng thái", "State"), say(*state)),
+            (say(SYSTEM_LABEL), enrollment.system_id),
+            (say("Trạng thái", "State"), say(state)),
         ],
         warnings=[token_warning] if enrollment.token_id else [],
     )
@@ -291,33 +290,38 @@ def _list_replacement_warnings(
 
 
 def _build_list_link(request: ConsoleRequest) -> tuple[str, str]:
-    return request.say(*LIST_TITLE), request.link("/admin/enrollments")
+    return request.say(LIST_TITLE), request.link("/admin/enrollments")
 
 
-_DAYS_LABEL: Final = ("Thời hạn của gói (ngày)", "Validity of the bundle in days")
-_ID_FIELD: Final = FormField("enrollment_id", ("Mã đăng ký", "Enrollment id"), max_length=12)
+_DAYS_LABEL: Final = BilingualText(
+    vi="Thời hạn của gói (ngày)", en="Validity of the bundle in days"
+)
+_ID_FIELD: Final = FormField(
+    "enrollment_id", BilingualText(vi="Mã đăng ký", en="Enrollment id"), max_length=12
+)
 _URL_FIELD: Final = FormField(
     "url",
-    ("Địa chỉ của Trục", "Address of the axis"),
+    BilingualText(vi="Địa chỉ của Trục", en="Address of the axis"),
     required=False,
     is_needed=lambda request: not request.installation.settings.gateway.url,
-    help=(
-        "Địa chỉ mà cơ quan dùng để kết nối. Mặc định là địa chỉ công khai, nếu đã cấu hình.",
-        "The office connects to this URL. The default is the public address, if one is configured.",
+    help=BilingualText(
+        vi="Địa chỉ mà cơ quan dùng để kết nối. Mặc định là địa chỉ công khai, nếu đã cấu hình.",
+        en="The office connects to this URL. The default is the public address, if one is "
+        "configured.",
     ),
 )
 _CERTIFICATE_FIELD: Final = FormField(
     "certificate",
-    ("Tệp chứng thư số", "Certificate file"),
+    BilingualText(vi="Tệp chứng thư số", en="Certificate file"),
     FieldKind.FILE,
     required=False,
     is_needed=lambda request: any(
         each.id == request.text("enrollment_id") and each.certificate_der is None
         for each in list_visible_enrollments(request)
     ),
-    help=(
-        "Chỉ cần khi cơ quan gửi yêu cầu cấp chứng thư số (CSR).",
-        "This is needed only if the office sent a certificate signing request (CSR).",
+    help=BilingualText(
+        vi="Chỉ cần khi cơ quan gửi yêu cầu cấp chứng thư số (CSR).",
+        en="This is needed only if the office sent a certificate signing request (CSR).",
     ),
     accept=CERTIFICATE_SUFFIXES,
     extract=extract_certificate,
@@ -329,10 +333,10 @@ FORMS: Final = (
         command="enrollment new",
         has_secrets=True,
         section=SECTION,
-        title=("Tạo gói đăng ký kết nối", "Create an enrollment"),
-        description=(
-            "Cơ quan dùng gói này để đăng ký phần mềm kết nối. Yêu cầu vẫn cần được phê duyệt.",
-            "An office enrolls its agent with this bundle. Its request must still be approved.",
+        title=BilingualText(vi="Tạo gói đăng ký kết nối", en="Create an enrollment"),
+        description=BilingualText(
+            vi="Cơ quan dùng gói này để đăng ký phần mềm kết nối. Yêu cầu vẫn cần được phê duyệt.",
+            en="An office enrolls its agent with this bundle. Its request must still be approved.",
         ),
         fields=(
             OFFICE_FIELD,
@@ -340,30 +344,36 @@ FORMS: Final = (
                 "system_id",
                 SYSTEM_LABEL,
                 required=False,
-                help=(
-                    "Để trống để tạo mã hệ thống từ mã định danh của cơ quan.",
-                    "Leave this empty to derive the id from the office code.",
+                help=BilingualText(
+                    vi="Để trống để tạo mã hệ thống từ mã định danh của cơ quan.",
+                    en="Leave this empty to derive the id from the office code.",
                 ),
             ),
             FormField(
                 "communes",
-                ("Tạo gói cho tất cả các xã trực thuộc", "Create bundles for all its communes"),
+                BilingualText(
+                    vi="Tạo gói cho tất cả các xã trực thuộc",
+                    en="Create bundles for all its communes",
+                ),
                 FieldKind.CHECKBOX,
                 required=False,
-                help=(
-                    "Các xã đã có phần mềm kết nối được bỏ qua. Các gói nằm trong một tệp ZIP.",
-                    "Communes that have an agent are skipped. The bundles come in one ZIP archive.",
+                help=BilingualText(
+                    vi="Các xã đã có phần mềm kết nối được bỏ qua. Các gói nằm trong một tệp ZIP.",
+                    en="Communes that have an agent are skipped. The bundles come in one ZIP "
+                    "archive.",
                 ),
             ),
             _URL_FIELD,
             FormField(
                 "ca",
-                ("Chứng thư số của CA cấp TLS cho Trục", "CA of the axis’s TLS certificate"),
+                BilingualText(
+                    vi="Chứng thư số của CA cấp TLS cho Trục", en="CA of the axis’s TLS certificate"
+                ),
                 FieldKind.FILE,
                 required=False,
-                help=(
-                    "Chỉ cần với CA nội bộ. Tệp chỉ được đưa vào gói đăng ký.",
-                    "This is needed only for a private CA, and is only copied into the bundle.",
+                help=BilingualText(
+                    vi="Chỉ cần với CA nội bộ. Tệp chỉ được đưa vào gói đăng ký.",
+                    en="This is needed only for a private CA, and is only copied into the bundle.",
                 ),
                 accept=CERTIFICATE_SUFFIXES,
                 extract=_extract_authorities,
@@ -373,7 +383,9 @@ FORMS: Final = (
                 _DAYS_LABEL,
                 FieldKind.NUMBER,
                 required=False,
-                help=(f"Mặc định là {_DEFAULT_DAYS} ngày.", f"The default is {_DEFAULT_DAYS}."),
+                help=BilingualText(
+                    vi=f"Mặc định là {_DEFAULT_DAYS} ngày.", en=f"The default is {_DEFAULT_DAYS}."
+                ),
                 maximum=90,
             ),
         ),
@@ -384,17 +396,20 @@ FORMS: Final = (
         path="/admin/enrollment/approve",
         command="enrollment approve",
         section=SECTION,
-        title=("Phê duyệt đăng ký kết nối", "Approve an enrollment"),
-        description=(
-            "Hãy gọi điện cho cơ quan và nhập mã vân tay của khóa mà cơ quan đọc cho bạn.",
-            "Call the office and enter the key fingerprint that it reads out to you.",
+        title=BilingualText(vi="Phê duyệt đăng ký kết nối", en="Approve an enrollment"),
+        description=BilingualText(
+            vi="Hãy gọi điện cho cơ quan và nhập mã vân tay của khóa mà cơ quan đọc cho bạn.",
+            en="Call the office and enter the key fingerprint that it reads out to you.",
         ),
         fields=(
             _ID_FIELD,
             FormField(
                 "fingerprint",
-                ("Mã vân tay của khóa", "Key fingerprint"),
-                help=("Ví dụ: 9c41-e2aa-07b1-55d0-f3c2.", "For example 9c41-e2aa-07b1-55d0-f3c2."),
+                BilingualText(vi="Mã vân tay của khóa", en="Key fingerprint"),
+                help=BilingualText(
+                    vi="Ví dụ: 9c41-e2aa-07b1-55d0-f3c2.",
+                    en="For example 9c41-e2aa-07b1-55d0-f3c2.",
+                ),
                 max_length=40,
             ),
             _CERTIFICATE_FIELD,
@@ -407,8 +422,12 @@ FORMS: Final = (
         path="/admin/enrollment/reject",
         command="enrollment reject",
         section=SECTION,
-        title=("Từ chối hoặc thu hồi đăng ký kết nối", "Reject or revoke an enrollment"),
-        description=("Cơ quan sẽ thấy lý do mà bạn nhập.", "The office will see your reason."),
+        title=BilingualText(
+            vi="Từ chối hoặc thu hồi đăng ký kết nối", en="Reject or revoke an enrollment"
+        ),
+        description=BilingualText(
+            vi="Cơ quan sẽ thấy lý do mà bạn nhập.", en="The office will see your reason."
+        ),
         fields=(_ID_FIELD,),
         prepare=_prepare_reject,
         is_scoped=True,

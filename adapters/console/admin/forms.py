@@ -10,9 +10,9 @@ from datetime import date
 from enum import StrEnum
 from typing import Any, Final
 
-from adapters.console.labels import LabelPair
 from adapters.console.request import ConsoleRequest
 from adapters.web.uploads import UploadedFile
+from axis.bilingual import BilingualText
 from axis.errors import Refusal
 from axis.services.accounts.console_accounts import ConsoleAccountKind
 from axis.trust.effects import ChangeEffect
@@ -38,11 +38,11 @@ class FormField:
     """One field of a form. Its name should be that of the equivalent command's parameter."""
 
     name: str
-    label: LabelPair
+    label: BilingualText
     kind: FieldKind = FieldKind.TEXT
     required: bool = True
-    help: LabelPair | None = None
-    choices: Sequence[tuple[str, LabelPair]] = ()
+    help: BilingualText | None = None
+    choices: Sequence[tuple[str, BilingualText]] = ()
     #: returns (value, label) pairs that a text field suggests
     suggest: Callable[[ConsoleRequest], Sequence[tuple[str, str]]] | None = None
     #: console URL that answers the parameter ``q`` with a JSON list of [value, label] pairs
@@ -147,14 +147,16 @@ class AdminForm:
 
     path: str  #: such as ``/admin/system/add``
     command: str  #: the equivalent command, which determines the role and the need for approval
-    section: LabelPair  #: heading under which the administration page lists the form
-    title: LabelPair
-    description: LabelPair
+    section: BilingualText  #: heading under which the administration page lists the form
+    title: BilingualText
+    description: BilingualText
     fields: Sequence[FormField]
     prepare: Callable[[ConsoleRequest, FormInput], ActionPlan]
     #: returns the initial values of the fields that the URL does not set
     prefill: Callable[[ConsoleRequest], Mapping[str, str]] | None = None
-    links: Sequence[tuple[LabelPair, str]] = ()  #: texts and console URLs to show above the fields
+    links: Sequence[
+        tuple[BilingualText, str]
+    ] = ()  #: texts and console URLs to show above the fields
     is_scoped: bool = False
     is_listed: bool = True  #: False if the form is only reached from the object's own page
     kinds: tuple[ConsoleAccountKind, ...] = REGISTRARS

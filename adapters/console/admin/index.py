@@ -23,10 +23,10 @@ from adapters.console.admin.directory import (
     routing_rules,
 )
 from adapters.console.admin.forms import AdminForm
-from adapters.console.labels import LabelPair
 from adapters.console.render import render_page
 from adapters.console.request import ConsoleRequest
 from adapters.web.response import ConsoleResponse
+from axis.bilingual import BilingualText
 
 ADMIN_FORMS: Final[tuple[AdminForm, ...]] = (
     *offices.FORMS,
@@ -45,20 +45,42 @@ ADMIN_FORMS: Final[tuple[AdminForm, ...]] = (
 )
 
 #: Pages that list objects, each with its section, title, and availability to province accounts.
-_LIST_PAGES: Final[tuple[tuple[str, LabelPair, LabelPair, bool], ...]] = (
-    ("/systems", systems.SECTION, ("Danh sách hệ thống", "List of systems"), True),
+_LIST_PAGES: Final[tuple[tuple[str, BilingualText, BilingualText, bool], ...]] = (
+    (
+        "/systems",
+        systems.SECTION,
+        BilingualText(vi="Danh sách hệ thống", en="List of systems"),
+        True,
+    ),
     ("/certificates", certificates.SECTION, certificates.LIST_TITLE, True),
     ("/admin/enrollments", enrollments.SECTION, enrollments.LIST_TITLE, True),
-    (groups.LIST_PATH, groups.SECTION, ("Danh sách nhóm", "List of groups"), True),
-    ("/admin/accounts", accounts.SECTION, ("Danh sách tài khoản", "List of accounts"), True),
-    ("/admin/quarantine", quarantine.SECTION, ("Tệp bị chặn", "Blocked files"), False),
+    (
+        groups.LIST_PATH,
+        groups.SECTION,
+        BilingualText(vi="Danh sách nhóm", en="List of groups"),
+        True,
+    ),
+    (
+        "/admin/accounts",
+        accounts.SECTION,
+        BilingualText(vi="Danh sách tài khoản", en="List of accounts"),
+        True,
+    ),
+    (
+        "/admin/quarantine",
+        quarantine.SECTION,
+        BilingualText(vi="Tệp bị chặn", en="Blocked files"),
+        False,
+    ),
 )
 
 
 def show_admin_index(request: ConsoleRequest) -> ConsoleResponse:
     """List the administration pages that the user can open, by section."""
     is_national = request.scope is None
-    sections: dict[LabelPair, list[tuple[str, LabelPair]]] = {f.section: [] for f in ADMIN_FORMS}
+    sections: dict[BilingualText, list[tuple[str, BilingualText]]] = {
+        f.section: [] for f in ADMIN_FORMS
+    }
     for path, section, title, is_scoped in _LIST_PAGES:
         if is_scoped or is_national:
             sections[section].append((path, title))

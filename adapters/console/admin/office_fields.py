@@ -6,9 +6,10 @@ import json
 from typing import Final
 
 from adapters.console.admin.forms import FormField
-from adapters.console.labels import LabelPair, get_label
+from adapters.console.labels import get_label
 from adapters.console.request import ConsoleRequest
 from adapters.web.response import ConsoleResponse
+from axis.bilingual import BilingualText
 from axis.directory.values import OfficeState
 
 OFFICE_LOOKUP: Final = "/admin/office/suggestions"
@@ -19,12 +20,12 @@ _MAX_LIST_LENGTH: Final = 60_000
 
 def build_office_field(
     name: str,
-    label: LabelPair,
+    label: BilingualText,
     *,
     required: bool = True,
     is_list: bool = False,
     with_closed: bool = False,
-    note: LabelPair | None = None,
+    note: BilingualText | None = None,
 ) -> FormField:
     """Declare a field for one office code, or for several codes separated by commas."""
     return FormField(

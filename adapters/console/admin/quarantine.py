@@ -20,6 +20,7 @@ from adapters.console.render import render_page
 from adapters.console.request import ConsoleRequest
 from adapters.web.rendering import format_short_datetime
 from adapters.web.response import ConsoleResponse
+from axis.bilingual import BilingualText
 from axis.delivery.causes import QUARANTINED_CAUSE
 from axis.errors import AxisError
 from axis.services.accounts.console_accounts import ConsoleAccountKind
@@ -30,9 +31,9 @@ from axis.services.attachments.inspection.quarantine import (
     unblock_file,
 )
 
-SECTION: Final = ("Cách ly", "Quarantine")
+SECTION: Final = BilingualText(vi="Cách ly", en="Quarantine")
 _KINDS: Final = (ConsoleAccountKind.OPERATOR, ConsoleAccountKind.REGISTRAR)
-_DIGEST_LABEL: Final = ("Mã băm SHA-256", "SHA-256 digest")
+_DIGEST_LABEL: Final = BilingualText(vi="Mã băm SHA-256", en="SHA-256 digest")
 
 
 def show_quarantine(request: ConsoleRequest) -> ConsoleResponse:
@@ -98,7 +99,7 @@ def _prepare_block(request: ConsoleRequest, given: FormInput) -> ActionPlan:
         apply=apply,
         summary=" ".join([summary, *warnings]),
         facts=[
-            (say(*_DIGEST_LABEL), digest.hex()),
+            (say(_DIGEST_LABEL), digest.hex()),
             (say("Số nơi đã nhận, cần được cảnh báo", "Already received; warn these"), received),
         ],
         tables=[table],
@@ -118,14 +119,14 @@ def _prepare_unblock(request: ConsoleRequest, given: FormInput) -> ActionPlan:
         "Gói tin mới có tệp này sẽ được chuyển phát bình thường.",
         "New packages that contain this file will be delivered.",
     )
-    return ActionPlan(apply=apply, summary=summary, facts=[(say(*_DIGEST_LABEL), digest.hex())])
+    return ActionPlan(apply=apply, summary=summary, facts=[(say(_DIGEST_LABEL), digest.hex())])
 
 
 def _parse_digest(request: ConsoleRequest, given: FormInput) -> bytes:
     found = re.fullmatch(r"(?:sha256:)?([0-9a-f]{64})", given["sha256"].lower())
     if found is None:
         expected = request.say("64 chữ số thập lục phân", "64 hexadecimal digits")
-        raise AxisError("console.field-invalid", field=request.say(*_DIGEST_LABEL), reason=expected)
+        raise AxisError("console.field-invalid", field=request.say(_DIGEST_LABEL), reason=expected)
     return bytes.fromhex(found[1])
 
 
@@ -140,13 +141,13 @@ FORMS: Final = (
         path="/admin/file/block",
         command="attachment block",
         section=SECTION,
-        title=("Chặn tệp độc hại", "Block a harmful file"),
-        description=(
-            "Chọn tệp hoặc nhập mã băm của tệp. Bản sao nằm trong tệp ZIP cũng được phát hiện.",
-            "Choose the file or enter its digest. Copies inside ZIP archives are also detected.",
+        title=BilingualText(vi="Chặn tệp độc hại", en="Block a harmful file"),
+        description=BilingualText(
+            vi="Chọn tệp hoặc nhập mã băm của tệp. Bản sao nằm trong tệp ZIP cũng được phát hiện.",
+            en="Choose the file or enter its digest. Copies inside ZIP archives are also detected.",
         ),
         fields=(
-            FormField("file", ("Tệp", "File"), FieldKind.FILE, required=False),
+            FormField("file", BilingualText(vi="Tệp", en="File"), FieldKind.FILE, required=False),
             FormField("sha256", _DIGEST_LABEL, required=False, max_length=71),
         ),
         prepare=_prepare_block,
@@ -156,10 +157,11 @@ FORMS: Final = (
         path="/admin/file/unblock",
         command="attachment unblock",
         section=SECTION,
-        title=("Bỏ chặn tệp", "Unblock a file"),
-        description=(
-            "Lượt chuyển phát đã bị cách ly vẫn bị giữ cho đến khi được cho chuyển tiếp.",
-            "Deliveries that are already in quarantine stay there until an operator releases them.",
+        title=BilingualText(vi="Bỏ chặn tệp", en="Unblock a file"),
+        description=BilingualText(
+            vi="Lượt chuyển phát đã bị cách ly vẫn bị giữ cho đến khi được cho chuyển tiếp.",
+            en="Deliveries that are already in quarantine stay there until an operator releases "
+            "them.",
         ),
         fields=(FormField("sha256", _DIGEST_LABEL, max_length=71),),
         prepare=_prepare_unblock,

@@ -27,10 +27,11 @@ from adapters.console.admin.system_fields import (
     get_day_start,
     require_own_office,
 )
-from adapters.console.labels import LabelPair, get_label
+from adapters.console.labels import get_label, list_choices
 from adapters.console.naming import get_current_directory, make_office_lookup_by_id
 from adapters.console.request import ConsoleRequest
 from adapters.web.rendering import format_date
+from axis.bilingual import BilingualText
 from axis.directory.systems import (
     NewSystem,
     SystemChangePlan,
@@ -42,22 +43,22 @@ from axis.errors import AxisError
 from axis.services.systems.dossier_grants import list_dossier_grants, set_dossier_grants
 from axis.services.systems.registry import add_system_with_offices, assign_offices, update_system
 
-SECTION: Final = ("Hệ thống", "Systems")
-_NAME_LABEL: Final = ("Tên hệ thống", "System name")
-_METHOD_LABEL: Final = ("Phương thức nhận", "Delivery method")
-_STATE_LABEL: Final = ("Trạng thái đăng ký", "Registration state")
-_READY_LABEL: Final = ("Sẵn sàng nhận văn bản", "Ready to receive documents")
-_YES_NO: Final = {"yes": ("có", "yes"), "no": ("chưa", "no")}
+SECTION: Final = BilingualText(vi="Hệ thống", en="Systems")
+_NAME_LABEL: Final = BilingualText(vi="Tên hệ thống", en="System name")
+_METHOD_LABEL: Final = BilingualText(vi="Phương thức nhận", en="Delivery method")
+_STATE_LABEL: Final = BilingualText(vi="Trạng thái đăng ký", en="Registration state")
+_READY_LABEL: Final = BilingualText(vi="Sẵn sàng nhận văn bản", en="Ready to receive documents")
+_YES_NO: Final = {"yes": BilingualText(vi="có", en="yes"), "no": BilingualText(vi="chưa", en="no")}
 
 #: The work on the server without which a delivery method does not function.
-SERVER_STEPS: Final[dict[ReceiveMethod, LabelPair]] = {
-    ReceiveMethod.AMQP: (
-        "Tài khoản AMQP của hệ thống do đơn vị vận hành Trục cấp trên máy chủ.",
-        "The axis operator must create the system’s AMQP account on the server.",
+SERVER_STEPS: Final[dict[ReceiveMethod, BilingualText]] = {
+    ReceiveMethod.AMQP: BilingualText(
+        vi="Tài khoản AMQP của hệ thống do đơn vị vận hành Trục cấp trên máy chủ.",
+        en="The axis operator must create the system’s AMQP account on the server.",
     ),
-    ReceiveMethod.WEBHOOK: (
-        "Địa chỉ webhook của hệ thống do đơn vị vận hành Trục thiết lập trên máy chủ.",
-        "The axis operator must set the system’s webhook address on the server.",
+    ReceiveMethod.WEBHOOK: BilingualText(
+        vi="Địa chỉ webhook của hệ thống do đơn vị vận hành Trục thiết lập trên máy chủ.",
+        en="The axis operator must set the system’s webhook address on the server.",
     ),
 }
 
@@ -99,9 +100,9 @@ def _prepare_add(request: ConsoleRequest, given: FormInput) -> ActionPlan:
             f"Hệ thống {system_id} sẽ được thêm.", f"The system {system_id} will be added."
         ),
         facts=[
-            (say(*_NAME_LABEL), new.name or "–"),
-            (say(*_METHOD_LABEL), get_label(new.receives_by, request.lang)),
-            (say(*_READY_LABEL), _format_value(request, new.connected)),
+            (say(_NAME_LABEL), new.name or "–"),
+            (say(_METHOD_LABEL), get_label(new.receives_by, request.lang)),
+            (say(_READY_LABEL), _format_value(request, new.connected)),
         ],
         tables=[table],
         warnings=[*warnings, *_list_server_steps(request, new.receives_by)],
@@ -147,7 +148,7 @@ def _prepare_assign(request: ConsoleRequest, given: FormInput) -> ActionPlan:
             f"Hệ thống {format_system(system)} sẽ gửi và nhận văn bản cho các cơ quan dưới đây.",
             f"The system {format_system(system)} will send and receive for the offices below.",
         ),
-        facts=[(say(*_FROM_FIELD.label), format_date(start or now))],
+        facts=[(say(_FROM_FIELD.label), format_date(start or now))],
         tables=[table],
         warnings=warnings,
     )
@@ -159,7 +160,7 @@ def _read_office_codes(
     """Check the named offices before planning, because a plan's errors describe them."""
     codes = given.split("office")
     if is_required and not codes:
-        raise AxisError("console.field-required", field=request.say(*OFFICE_LABEL))
+        raise AxisError("console.field-required", field=request.say(OFFICE_LABEL))
     for code in codes:
         require_own_office(request, code, start)
     return codes
@@ -206,7 +207,7 @@ def _prepare_change(request: ConsoleRequest, given: FormInput) -> ActionPlan:
     state = SystemState(given["state"]) if given["state"] else None
     connected = given["connected"] == "yes" if given["connected"] else None
     changes = [
-        (say(*label), f"{_format_value(request, old)} → {_format_value(request, new)}")
+        (say(label), f"{_format_value(request, old)} → {_format_value(request, new)}")
         for label, old, new in (
             (_NAME_LABEL, system.name, name),
             (_METHOD_LABEL, system.receives_by, method),
@@ -266,7 +267,7 @@ def _prepare_dossier_grant(
             message=say("Đã cập nhật quyền đồng bộ hồ sơ.", "The grant was changed.")
         )
 
-    columns = [say(*SYSTEM_LABEL), say("Mã định danh", "Code"), say("Cơ quan", "Office")]
+    columns = [say(SYSTEM_LABEL), say("Mã định danh", "Code"), say("Cơ quan", "Office")]
     return ActionPlan(
         apply=apply,
         summary=say(
@@ -283,16 +284,12 @@ def _prepare_dossier_grant(
 
 def _format_value(request: ConsoleRequest, value: object) -> str:
     if isinstance(value, bool):
-        return request.say(*_YES_NO["yes" if value else "no"])
+        return request.say(_YES_NO["yes" if value else "no"])
     return get_label(value, request.lang) or "–"
 
 
 def _list_server_steps(request: ConsoleRequest, method: ReceiveMethod | None) -> list[str]:
-    return [request.say(*SERVER_STEPS[method])] if method in SERVER_STEPS else []
-
-
-def _build_choices(*values: ReceiveMethod | SystemState) -> list[tuple[str, LabelPair]]:
-    return [(value.value, (get_label(value, "vi"), get_label(value, "en"))) for value in values]
+    return [request.say(SERVER_STEPS[method])] if method in SERVER_STEPS else []
 
 
 _NAME_FIELD: Final = FormField("name", _NAME_LABEL, required=False)
@@ -300,26 +297,28 @@ _METHOD_FIELD: Final = FormField(
     "receives_by",
     _METHOD_LABEL,
     FieldKind.CHOICE,
-    choices=_build_choices(ReceiveMethod.POLL, ReceiveMethod.AMQP, ReceiveMethod.WEBHOOK),
+    choices=list_choices([ReceiveMethod.POLL, ReceiveMethod.AMQP, ReceiveMethod.WEBHOOK]),
 )
 _OFFICES_FIELD: Final = build_office_field(
     "office",
     OFFICE_LABEL,
     is_list=True,
-    note=("Các mã cách nhau bằng dấu phẩy.", "Separate several codes with commas."),
+    note=BilingualText(
+        vi="Các mã cách nhau bằng dấu phẩy.", en="Separate several codes with commas."
+    ),
 )
 _BELOW_FIELD: Final = FormField(
     "below",
-    ("Gán cả các cơ quan cấp dưới", "Also assign all subordinate offices"),
+    BilingualText(vi="Gán cả các cơ quan cấp dưới", en="Also assign all subordinate offices"),
     FieldKind.CHECKBOX,
     required=False,
 )
 _FROM_FIELD: Final = FormField(
     "from",
-    ("Áp dụng từ ngày", "Start date"),
+    BilingualText(vi="Áp dụng từ ngày", en="Start date"),
     FieldKind.DATE,
     required=False,
-    help=("Để trống nếu áp dụng ngay.", "Leave this empty to start now."),
+    help=BilingualText(vi="Để trống nếu áp dụng ngay.", en="Leave this empty to start now."),
 )
 
 FORMS: Final = (
@@ -327,24 +326,20 @@ FORMS: Final = (
         path="/admin/system/add",
         command="system add",
         section=SECTION,
-        title=("Thêm hệ thống", "Add a system"),
-        description=(
-            (
-                "Đăng ký hệ thống quản lý văn bản (eOffice) và gán các cơ quan sử dụng hệ thống "
-                "đó. Tài khoản cấp tỉnh phải gán ít nhất một cơ quan của tỉnh."
-            ),
-            (
-                "Register an eOffice system and assign the offices that use it. A province’s "
-                "account must assign at least one of its offices."
-            ),
+        title=BilingualText(vi="Thêm hệ thống", en="Add a system"),
+        description=BilingualText(
+            vi="Đăng ký hệ thống quản lý văn bản (eOffice) và gán các cơ quan sử dụng hệ thống "
+            "đó. Tài khoản cấp tỉnh phải gán ít nhất một cơ quan của tỉnh.",
+            en="Register an eOffice system and assign the offices that use it. A province’s "
+            "account must assign at least one of its offices.",
         ),
         fields=(
             FormField(
                 "system_id",
                 SYSTEM_LABEL,
-                help=(
-                    "Gồm chữ cái không dấu, chữ số, dấu chấm và dấu gạch, ví dụ vpubnd-h49.",
-                    "Use unaccented letters, digits, dots and hyphens, for example vpubnd-h49.",
+                help=BilingualText(
+                    vi="Gồm chữ cái không dấu, chữ số, dấu chấm và dấu gạch, ví dụ vpubnd-h49.",
+                    en="Use unaccented letters, digits, dots and hyphens, for example vpubnd-h49.",
                 ),
             ),
             _NAME_FIELD,
@@ -353,9 +348,9 @@ FORMS: Final = (
             _METHOD_FIELD,
             FormField(
                 "not_connected",
-                (
-                    "Hệ thống chưa sẵn sàng: tạm giữ văn bản đến",
-                    "The system is not ready yet: hold its deliveries",
+                BilingualText(
+                    vi="Hệ thống chưa sẵn sàng: tạm giữ văn bản đến",
+                    en="The system is not ready yet: hold its deliveries",
                 ),
                 FieldKind.CHECKBOX,
                 required=False,
@@ -368,10 +363,10 @@ FORMS: Final = (
         path="/admin/system/assign",
         command="system assign",
         section=SECTION,
-        title=("Gán cơ quan cho hệ thống", "Assign offices to a system"),
-        description=(
-            "Mỗi cơ quan chỉ dùng một hệ thống. Hệ thống mới thay thế hệ thống hiện tại.",
-            "An office uses one system at a time, so this system replaces its current one.",
+        title=BilingualText(vi="Gán cơ quan cho hệ thống", en="Assign offices to a system"),
+        description=BilingualText(
+            vi="Mỗi cơ quan chỉ dùng một hệ thống. Hệ thống mới thay thế hệ thống hiện tại.",
+            en="An office uses one system at a time, so this system replaces its current one.",
         ),
         fields=(SYSTEM_FIELD, _OFFICES_FIELD, _BELOW_FIELD, _FROM_FIELD),
         prepare=_prepare_assign,
@@ -381,8 +376,10 @@ FORMS: Final = (
         path="/admin/system/set",
         command="system set",
         section=SECTION,
-        title=("Sửa hoặc tạm ngừng hệ thống", "Change or suspend a system"),
-        description=("Mục để trống được giữ nguyên.", "An empty field keeps its current value."),
+        title=BilingualText(vi="Sửa hoặc tạm ngừng hệ thống", en="Change or suspend a system"),
+        description=BilingualText(
+            vi="Mục để trống được giữ nguyên.", en="An empty field keeps its current value."
+        ),
         fields=(
             SYSTEM_FIELD,
             _NAME_FIELD,
@@ -392,16 +389,16 @@ FORMS: Final = (
                 _STATE_LABEL,
                 FieldKind.CHOICE,
                 required=False,
-                choices=_build_choices(*SystemState),
+                choices=list_choices([*SystemState]),
             ),
             FormField(
                 "connected",
                 _READY_LABEL,
                 FieldKind.CHOICE,
                 required=False,
-                help=(
-                    "Văn bản đến được tạm giữ cho tới khi hệ thống sẵn sàng.",
-                    "Deliveries are held until the system is ready.",
+                help=BilingualText(
+                    vi="Văn bản đến được tạm giữ cho tới khi hệ thống sẵn sàng.",
+                    en="Deliveries are held until the system is ready.",
                 ),
                 choices=list(_YES_NO.items()),
             ),
@@ -413,10 +410,11 @@ FORMS: Final = (
         path="/admin/system/dossiers/grant",
         command="system dossiers grant",
         section=SECTION,
-        title=("Cấp quyền đồng bộ hồ sơ", "Let a system synchronize dossiers"),
-        description=(
-            "Hệ thống một cửa được đồng bộ hồ sơ của các cơ quan này và mọi cơ quan cấp dưới.",
-            "A one-stop system may synchronize the dossiers of these offices and all below them.",
+        title=BilingualText(vi="Cấp quyền đồng bộ hồ sơ", en="Let a system synchronize dossiers"),
+        description=BilingualText(
+            vi="Hệ thống một cửa được đồng bộ hồ sơ của các cơ quan này và mọi cơ quan cấp dưới.",
+            en="A one-stop system may synchronize the dossiers of these offices and all below "
+            "them.",
         ),
         fields=(SYSTEM_FIELD, _OFFICES_FIELD),
         prepare=partial(_prepare_dossier_grant, is_granted=True),
@@ -426,10 +424,12 @@ FORMS: Final = (
         path="/admin/system/dossiers/revoke",
         command="system dossiers revoke",
         section=SECTION,
-        title=("Thu hồi quyền đồng bộ hồ sơ", "End a grant to synchronize dossiers"),
-        description=(
-            "Hệ thống vẫn đồng bộ được hồ sơ của các cơ quan được gán cho hệ thống đó.",
-            "The system can still synchronize the dossiers of the offices assigned to it.",
+        title=BilingualText(
+            vi="Thu hồi quyền đồng bộ hồ sơ", en="End a grant to synchronize dossiers"
+        ),
+        description=BilingualText(
+            vi="Hệ thống vẫn đồng bộ được hồ sơ của các cơ quan được gán cho hệ thống đó.",
+            en="The system can still synchronize the dossiers of the offices assigned to it.",
         ),
         fields=(SYSTEM_FIELD, _OFFICES_FIELD),
         prepare=partial(_prepare_dossier_grant, is_granted=False),

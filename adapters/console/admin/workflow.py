@@ -35,6 +35,7 @@ from adapters.web.uploads import (
     decode_carried_file,
     encode_carried_file,
 )
+from axis.bilingual import BilingualText
 from axis.errors import AxisError, FaultCategory, Refusal
 from axis.formats.problems import TableRefusedError
 from axis.services.accounts.admin_actions import (
@@ -43,10 +44,10 @@ from axis.services.accounts.admin_actions import (
 
 REASON_FIELD: Final = FormField(
     "why",
-    ("Lý do", "Reason"),
-    help=(
-        "Lý do được ghi vào sổ cái cùng với tên của bạn.",
-        "The reason is recorded in the ledger with your name.",
+    BilingualText(vi="Lý do", en="Reason"),
+    help=BilingualText(
+        vi="Lý do được ghi vào sổ cái cùng với tên của bạn.",
+        en="The reason is recorded in the ledger with your name.",
     ),
     max_length=500,
 )
@@ -97,7 +98,7 @@ def _read_input(request: ConsoleRequest, form: AdminForm) -> FormInput:
         elif file := _find_file(request, field):
             files[field.name] = file
         if field.required and not (values.get(field.name) or field.name in files):
-            raise AxisError("console.field-required", field=request.say(*field.label))
+            raise AxisError("console.field-required", field=request.say(field.label))
     why = values.pop(REASON_FIELD.name)
     secret_names = [field.name for field in form.fields if field.kind is FieldKind.SECRET]
     return FormInput(values, files, why, secret_names)
@@ -122,7 +123,7 @@ def _read_value(request: ConsoleRequest, field: FormField) -> str:
     except AxisError as error:
         expected = str(error.refusal.facts["reason"])
         raise AxisError(
-            "console.field-invalid", field=request.say(*field.label), reason=expected
+            "console.field-invalid", field=request.say(field.label), reason=expected
         ) from error
 
 
@@ -186,7 +187,7 @@ def _find_wrong_field(
     facts = {str(value).casefold() for value in refusal.facts.values() if value}
     uploads = [field for field in fields if field.name in request.files]
     for field in fields:
-        texts = request.say(*field.label), field.name, _get_entered_text(request, field).strip()
+        texts = request.say(field.label), field.name, _get_entered_text(request, field).strip()
         if not facts.isdisjoint(text.casefold() for text in texts):
             return field.name
     is_about_file = refusal.place or any(f.name.casefold() in facts for f in request.files.values())

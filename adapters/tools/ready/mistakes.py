@@ -20,7 +20,7 @@ from adapters.tools.ready.recorder import (
     read_requests_since,
 )
 from adapters.tools.ready.stage import GOVERNMENT_SYSTEM, ScenarioContext, ScenarioFailure
-from adapters.tools.ready.words import BilingualText
+from axis.bilingual import BilingualText
 from axis.delivery.states import DeliveryState
 from axis.delivery.values import Delivery, Package
 from axis.services.packages.results import list_sent_verdicts, load_verdicts
@@ -189,14 +189,15 @@ KNOWN_MISTAKES: Final = (
     IntegrationMistake(
         code="signed-anew",
         does=BilingualText(
-            "your system signed the same document again and resent it, so the recipients "
+            en="your system signed the same document again and resent it, so the recipients "
             "received it twice",
-            "hệ thống của bạn đã ký lại và gửi lại cùng một văn bản nên nơi nhận nhận được hai lần",
+            vi="hệ thống của bạn đã ký lại và gửi lại cùng một văn bản nên nơi nhận nhận được "
+            "hai lần",
         ),
         fix=BilingualText(
-            "sign each package once and store the signed file; if the response is lost, "
+            en="sign each package once and store the signed file; if the response is lost, "
             "resend the same file",
-            "chỉ ký mỗi gói tin một lần và lưu tệp đã ký; nếu không nhận được phản hồi thì "
+            vi="chỉ ký mỗi gói tin một lần và lưu tệp đã ký; nếu không nhận được phản hồi thì "
             "gửi lại chính tệp đó",
         ),
         explains=("", "not-sent-again"),
@@ -205,15 +206,15 @@ KNOWN_MISTAKES: Final = (
     IntegrationMistake(
         code="by-document-id",
         does=BilingualText(
-            "your system identifies deliveries by DocumentId, but several deliveries can "
+            en="your system identifies deliveries by DocumentId, but several deliveries can "
             "have the same DocumentId",
-            "hệ thống của bạn phân biệt các lượt chuyển phát bằng DocumentId, trong khi "
+            vi="hệ thống của bạn phân biệt các lượt chuyển phát bằng DocumentId, trong khi "
             "nhiều lượt chuyển phát có thể có cùng DocumentId",
         ),
         fix=BilingualText(
-            "use the delivery ID to identify and respond to each delivery (HTTP: "
+            en="use the delivery ID to identify and respond to each delivery (HTTP: "
             "delivery_id, VXP: docId in the list)",
-            "dùng mã lượt chuyển phát để phân biệt và phản hồi từng lượt (HTTP: "
+            vi="dùng mã lượt chuyển phát để phân biệt và phản hồi từng lượt (HTTP: "
             "delivery_id, VXP: docId trong danh sách)",
         ),
         explains=("not-fetched", "not-confirmed", "not-reported"),
@@ -224,13 +225,13 @@ KNOWN_MISTAKES: Final = (
     IntegrationMistake(
         code="documents-only",
         does=BilingualText(
-            "your system polls for documents (edoc) but never for statuses",
-            "hệ thống của bạn chỉ truy vấn văn bản (edoc) mà không truy vấn trạng thái xử lý",
+            en="your system polls for documents (edoc) but never for statuses",
+            vi="hệ thống của bạn chỉ truy vấn văn bản (edoc) mà không truy vấn trạng thái xử lý",
         ),
         fix=BilingualText(
-            "call getReceivedEdocList twice in each polling cycle, once with messagetype "
+            en="call getReceivedEdocList twice in each polling cycle, once with messagetype "
             "edoc and once with messagetype status",
-            "trong mỗi chu kỳ truy vấn, gọi getReceivedEdocList hai lần, một lần với "
+            vi="trong mỗi chu kỳ truy vấn, gọi getReceivedEdocList hai lần, một lần với "
             "messagetype là edoc và một lần với messagetype là status",
         ),
         explains=("not-fetched",),
@@ -239,14 +240,14 @@ KNOWN_MISTAKES: Final = (
     IntegrationMistake(
         code="half-kept",
         does=BilingualText(
-            "your system treated a truncated response as a complete document and confirmed "
+            en="your system treated a truncated response as a complete document and confirmed "
             "the delivery",
-            "hệ thống của bạn đã xác nhận đã nhận trong khi văn bản chưa được tải về đầy đủ",
+            vi="hệ thống của bạn đã xác nhận đã nhận trong khi văn bản chưa được tải về đầy đủ",
         ),
         fix=BilingualText(
-            "compare the length or SHA-256 hash with the announced value before you store "
+            en="compare the length or SHA-256 hash with the announced value before you store "
             "and confirm the package",
-            "đối chiếu độ dài hoặc mã băm SHA-256 với giá trị do Trục thông báo trước khi "
+            vi="đối chiếu độ dài hoặc mã băm SHA-256 với giá trị do Trục thông báo trước khi "
             "lưu gói tin và xác nhận đã nhận",
         ),
         explains=("not-whole",),
@@ -255,13 +256,13 @@ KNOWN_MISTAKES: Final = (
     IntegrationMistake(
         code="given-up",
         does=BilingualText(
-            "your system abandoned a delivery after a temporary error",
-            "hệ thống của bạn không thử lại lượt chuyển phát sau khi gặp lỗi tạm thời",
+            en="your system abandoned a delivery after a temporary error",
+            vi="hệ thống của bạn không thử lại lượt chuyển phát sau khi gặp lỗi tạm thời",
         ),
         fix=BilingualText(
-            "after HTTP 429, HTTP 503, ErrorCode 20 or a dropped connection, wait and "
+            en="after HTTP 429, HTTP 503, ErrorCode 20 or a dropped connection, wait and "
             "fetch the same delivery again",
-            "khi gặp HTTP 429, HTTP 503, ErrorCode 20 hoặc mất kết nối, hãy chờ một lúc "
+            vi="khi gặp HTTP 429, HTTP 503, ErrorCode 20 hoặc mất kết nối, hãy chờ một lúc "
             "rồi tải lại gói tin của lượt chuyển phát đó",
         ),
         explains=("not-fetched", "not-whole", "not-confirmed"),
@@ -270,13 +271,13 @@ KNOWN_MISTAKES: Final = (
     IntegrationMistake(
         code="confirmed-first",
         does=BilingualText(
-            "your system confirms deliveries before it has fetched and stored them",
-            "hệ thống của bạn xác nhận đã nhận trước khi tải về và lưu gói tin",
+            en="your system confirms deliveries before it has fetched and stored them",
+            vi="hệ thống của bạn xác nhận đã nhận trước khi tải về và lưu gói tin",
         ),
         fix=BilingualText(
-            "fetch the package and store it durably before you confirm it, because a "
+            en="fetch the package and store it durably before you confirm it, because a "
             "confirmed delivery is not offered again",
-            "tải gói tin về và lưu trữ an toàn rồi mới xác nhận đã nhận, vì Trục không "
+            vi="tải gói tin về và lưu trữ an toàn rồi mới xác nhận đã nhận, vì Trục không "
             "chuyển phát lại gói tin đã được xác nhận",
         ),
         explains=("", "not-fetched", "not-confirmed", "not-reported"),
@@ -285,13 +286,13 @@ KNOWN_MISTAKES: Final = (
     IntegrationMistake(
         code="never-confirmed",
         does=BilingualText(
-            "your system fetches documents but never confirms them",
-            "hệ thống của bạn tải văn bản về nhưng không xác nhận đã nhận",
+            en="your system fetches documents but never confirms them",
+            vi="hệ thống của bạn tải văn bản về nhưng không xác nhận đã nhận",
         ),
         fix=BilingualText(
-            "confirm each delivery after storing it (HTTP: POST /v1/deliveries/ID/confirm, "
+            en="confirm each delivery after storing it (HTTP: POST /v1/deliveries/ID/confirm, "
             "VXP: updateStatus with done)",
-            "xác nhận từng lượt chuyển phát sau khi lưu gói tin (HTTP: POST "
+            vi="xác nhận từng lượt chuyển phát sau khi lưu gói tin (HTTP: POST "
             "/v1/deliveries/ID/confirm, VXP: updateStatus với giá trị done)",
         ),
         explains=("not-confirmed",),
@@ -300,13 +301,13 @@ KNOWN_MISTAKES: Final = (
     IntegrationMistake(
         code="not-processed",
         does=BilingualText(
-            "your system receives other documents correctly but fails in this scenario: {title}",
-            "hệ thống của bạn nhận được các văn bản khác nhưng gặp lỗi ở kịch bản này: {title}",
+            en="your system receives other documents correctly but fails in this scenario: {title}",
+            vi="hệ thống của bạn nhận được các văn bản khác nhưng gặp lỗi ở kịch bản này: {title}",
         ),
         fix=BilingualText(
-            "check your system's log for an error that occurred after the download; the "
+            en="check your system's log for an error that occurred after the download; the "
             "document itself is valid",
-            "tìm lỗi phát sinh sau khi tải văn bản về trong nhật ký của hệ thống; bản thân "
+            vi="tìm lỗi phát sinh sau khi tải văn bản về trong nhật ký của hệ thống; bản thân "
             "văn bản là hợp lệ",
         ),
         explains=("not-confirmed", "delivery-refused"),
@@ -315,13 +316,14 @@ KNOWN_MISTAKES: Final = (
     IntegrationMistake(
         code="request-ignored",
         does=BilingualText(
-            "your system treats recalls, updates and replacements as ordinary documents",
-            "hệ thống của bạn xử lý yêu cầu thu hồi, cập nhật, thay thế như văn bản thông thường",
+            en="your system treats recalls, updates and replacements as ordinary documents",
+            vi="hệ thống của bạn xử lý yêu cầu thu hồi, cập nhật, thay thế như văn bản thông "
+            "thường",
         ),
         fix=BilingualText(
-            "read BussinessDocType (HTTP: `business_type` in the mailbox), let the clerk "
+            en="read BussinessDocType (HTTP: `business_type` in the mailbox), let the clerk "
             "decide on the request, and send status 15 or 16",
-            "đọc trường BussinessDocType (HTTP: `business_type` trong hộp thư), chuyển yêu "
+            vi="đọc trường BussinessDocType (HTTP: `business_type` trong hộp thư), chuyển yêu "
             "cầu cho văn thư quyết định, rồi gửi trạng thái 15 hoặc 16",
         ),
         explains=("not-answered",),

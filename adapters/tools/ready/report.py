@@ -12,8 +12,8 @@ from adapters.tools.ready.load import LoadTestResult
 from adapters.tools.ready.practice import PracticeAxis
 from adapters.tools.ready.run import VendorScenarioResult
 from adapters.tools.ready.stage import ScenarioFailure
-from adapters.tools.ready.words import BilingualText
 from axis import __version__
+from axis.bilingual import BilingualText
 from axis.errors import Lang
 from axis.formats.bounded import read_file
 from axis.formats.sanitizing import to_single_line
@@ -25,14 +25,14 @@ _SIGNER_NAME: Final = "axis-ready"
 _MAX_RESPONSE_CHARS: Final = 400  #: characters of a response that are shown
 _UNICODE_ESCAPE: Final = re.compile(r"\\u([0-9a-f]{4})")
 
-_PASSED_LABEL: Final = BilingualText("passed", "đạt")
-_FAILED_LABEL: Final = BilingualText("FAILED", "CHƯA ĐẠT")
-_SKIPPED_LABEL: Final = BilingualText("not run", "chưa chạy")
-_REQUEST_LABEL: Final = BilingualText("request", "yêu cầu")
-_RESPONSE_LABEL: Final = BilingualText("response", "phản hồi")
-_FIX_LABEL: Final = BilingualText("fix", "cách khắc phục")
+_PASSED_LABEL: Final = BilingualText(en="passed", vi="đạt")
+_FAILED_LABEL: Final = BilingualText(en="FAILED", vi="CHƯA ĐẠT")
+_SKIPPED_LABEL: Final = BilingualText(en="not run", vi="chưa chạy")
+_REQUEST_LABEL: Final = BilingualText(en="request", vi="yêu cầu")
+_RESPONSE_LABEL: Final = BilingualText(en="response", vi="phản hồi")
+_FIX_LABEL: Final = BilingualText(en="fix", vi="cách khắc phục")
 _SUMMARY_TEXT: Final = BilingualText(
-    "{passed} of {all} scenarios passed", "đạt {passed} trên tổng số {all} kịch bản"
+    en="{passed} of {all} scenarios passed", vi="đạt {passed} trên tổng số {all} kịch bản"
 )
 
 

@@ -8,7 +8,7 @@ from typing import Final
 
 from adapters.tools.ready.practice import VendorApi
 from adapters.tools.ready.steps import ScenarioStep
-from adapters.tools.ready.words import BilingualText
+from axis.bilingual import BilingualText
 
 #: The APIs whose requests can be interrupted individually.
 HTTP_BASED_APIS: Final = frozenset({VendorApi.HTTP, VendorApi.VXP, VendorApi.WEBHOOK})

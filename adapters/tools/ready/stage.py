@@ -26,7 +26,7 @@ from adapters.tools.ready.recorder import (
 from adapters.tools.ready.records import ScenarioRecords, has_business_type, is_unanswered
 from adapters.tools.ready.requirements import MUST_NOT_REFUSE, VendorRequirement
 from adapters.tools.ready.sizes import ScenarioSizes
-from adapters.tools.ready.words import BilingualText
+from axis.bilingual import BilingualText
 from axis.delivery.ids import derive_delivery_id, derive_package_id
 from axis.delivery.states import UNDELIVERED_STATES
 from axis.delivery.values import Delivery, Package
@@ -284,8 +284,8 @@ def _refusal_to_failure(refusal: Refusal, calls: Sequence[RecordedRequest]) -> S
     relevant = [call for call in calls if refusal.code in call.answer]
     return ScenarioFailure(
         code=refusal.code,
-        wants=BilingualText(refusal.text("en"), refusal.text("vi")),
-        fix=BilingualText(refusal.hint("en"), refusal.hint("vi")),
+        wants=BilingualText(en=refusal.text("en"), vi=refusal.text("vi")),
+        fix=BilingualText(en=refusal.hint("en"), vi=refusal.hint("vi")),
         call=relevant[-1] if relevant else None,
     )
 

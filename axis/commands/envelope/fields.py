@@ -9,10 +9,11 @@ from typing import Final
 
 import msgspec
 
+from axis.bilingual import BilingualText
 from axis.commands.support.output import format_utc_timestamp, format_vietnam_time
 from axis.envelope.dates import EdxmlDate, EdxmlTimestamp
 from axis.envelope.values import (
-    PRIORITY_NAMES,
+    PRIORITY_LABELS,
     BusinessType,
     CustomMessage,
     DocumentEnvelope,
@@ -21,74 +22,78 @@ from axis.envelope.values import (
     ResponseFor,
     StatusEnvelope,
 )
+from axis.errors import Lang
 
 LabelledValue = tuple[str, str]
 
 #: Labels of the fields, in English and Vietnamese.
 FIELD_LABELS: Final = {
-    "kind": ("package", "gói tin"),
-    "from": ("from", "nơi gửi"),
-    "to": ("to", "nơi nhận"),
-    "sign": ("document number", "số, ký hiệu"),
-    "document_id": ("document ID", "mã văn bản"),
-    "type": ("document type", "loại văn bản"),
-    "subject": ("subject", "trích yếu"),
-    "content": ("content", "nội dung"),
-    "issued": ("issued", "ngày ban hành"),
-    "signer": ("signed by", "người ký"),
-    "due": ("due", "hạn xử lý"),
-    "priority": ("priority", "độ khẩn"),
-    "answers": ("answers", "trả lời văn bản"),
-    "reason": ("reason", "lý do"),
-    "concerns": ("concerns", "văn bản liên quan"),
-    "receiver": ("recipient change", "thay đổi nơi nhận"),
-    "replaces": ("replaces", "thay thế"),
-    "status": ("status", "trạng thái"),
-    "description": ("description", "mô tả"),
-    "staff": ("official", "người thực hiện"),
-    "at": ("at", "thời điểm"),
-    "hop": ("hop", "chặng chuyển tiếp"),
-    "attachment": ("attachment", "tệp đính kèm"),
-    "signature": ("signature", "chữ ký số"),
+    "kind": BilingualText(en="package", vi="gói tin"),
+    "from": BilingualText(en="from", vi="nơi gửi"),
+    "to": BilingualText(en="to", vi="nơi nhận"),
+    "sign": BilingualText(en="document number", vi="số, ký hiệu"),
+    "document_id": BilingualText(en="document ID", vi="mã văn bản"),
+    "type": BilingualText(en="document type", vi="loại văn bản"),
+    "subject": BilingualText(en="subject", vi="trích yếu"),
+    "content": BilingualText(en="content", vi="nội dung"),
+    "issued": BilingualText(en="issued", vi="ngày ban hành"),
+    "signer": BilingualText(en="signed by", vi="người ký"),
+    "due": BilingualText(en="due", vi="hạn xử lý"),
+    "priority": BilingualText(en="priority", vi="độ khẩn"),
+    "answers": BilingualText(en="answers", vi="trả lời văn bản"),
+    "reason": BilingualText(en="reason", vi="lý do"),
+    "concerns": BilingualText(en="concerns", vi="văn bản liên quan"),
+    "receiver": BilingualText(en="recipient change", vi="thay đổi nơi nhận"),
+    "replaces": BilingualText(en="replaces", vi="thay thế"),
+    "status": BilingualText(en="status", vi="trạng thái"),
+    "description": BilingualText(en="description", vi="mô tả"),
+    "staff": BilingualText(en="official", vi="người thực hiện"),
+    "at": BilingualText(en="at", vi="thời điểm"),
+    "hop": BilingualText(en="hop", vi="chặng chuyển tiếp"),
+    "attachment": BilingualText(en="attachment", vi="tệp đính kèm"),
+    "signature": BilingualText(en="signature", vi="chữ ký số"),
 }
 
 _BUSINESS_TYPE_LABELS: Final = {
-    BusinessType.NEW: ("new document", "văn bản mới"),
-    BusinessType.RECALL: ("recall", "thu hồi"),
-    BusinessType.UPDATE: ("update", "cập nhật"),
-    BusinessType.REPLACE: ("replacement", "thay thế"),
+    BusinessType.NEW: BilingualText(en="new document", vi="văn bản mới"),
+    BusinessType.RECALL: BilingualText(en="recall", vi="thu hồi"),
+    BusinessType.UPDATE: BilingualText(en="update", vi="cập nhật"),
+    BusinessType.REPLACE: BilingualText(en="replacement", vi="thay thế"),
 }
 _STATUS_LABELS: Final = {
-    "01": ("arrived", "đã đến"),
-    "02": ("refused", "từ chối tiếp nhận"),
-    "03": ("registered", "đã tiếp nhận"),
-    "04": ("assigned", "phân công"),
-    "05": ("in progress", "đang xử lý"),
-    "06": ("completed", "hoàn thành"),
-    "13": ("recall requested", "yêu cầu lấy lại"),
-    "15": ("update or recall accepted", "đồng ý cập nhật, lấy lại"),
-    "16": ("update or recall refused", "từ chối cập nhật, lấy lại"),
+    "01": BilingualText(en="arrived", vi="đã đến"),
+    "02": BilingualText(en="refused", vi="từ chối tiếp nhận"),
+    "03": BilingualText(en="registered", vi="đã tiếp nhận"),
+    "04": BilingualText(en="assigned", vi="phân công"),
+    "05": BilingualText(en="in progress", vi="đang xử lý"),
+    "06": BilingualText(en="completed", vi="hoàn thành"),
+    "13": BilingualText(en="recall requested", vi="yêu cầu lấy lại"),
+    "15": BilingualText(en="update or recall accepted", vi="đồng ý cập nhật, lấy lại"),
+    "16": BilingualText(en="update or recall refused", vi="từ chối cập nhật, lấy lại"),
 }
 _SIGNATURE_LABELS: Final = {
-    "none": ("none", "không có"),
-    "placeholder": ("placeholder only (not signed)", "chưa ký số (chỉ có phần tử giữ chỗ)"),
-    "xmldsig": ("present (not verified by this command)", "có chữ ký số (lệnh này không kiểm tra)"),
+    "none": BilingualText(en="none", vi="không có"),
+    "placeholder": BilingualText(
+        en="placeholder only (not signed)", vi="chưa ký số (chỉ có phần tử giữ chỗ)"
+    ),
+    "xmldsig": BilingualText(
+        en="present (not verified by this command)", vi="có chữ ký số (lệnh này không kiểm tra)"
+    ),
 }
 
 
-def list_envelope_fields(envelope: Envelope, lang: str) -> list[LabelledValue]:
+def list_envelope_fields(envelope: Envelope, lang: Lang) -> list[LabelledValue]:
     """Return an envelope's fields as labelled rows for display.
 
     The rows follow the order in which a document is read.
     """
-    language = 1 if lang == "vi" else 0
     if isinstance(envelope, DocumentEnvelope):
-        rows = _iter_document_fields(envelope, language)
+        rows = _iter_document_fields(envelope, lang)
     elif isinstance(envelope, CustomMessage):
-        rows = _iter_message_fields(envelope, language)
+        rows = _iter_message_fields(envelope, lang)
     else:
-        rows = _iter_status_fields(envelope, language)
-    return [(FIELD_LABELS[key][language], value) for key, value in rows if value]
+        rows = _iter_status_fields(envelope, lang)
+    return [(FIELD_LABELS[key].in_language(lang), value) for key, value in rows if value]
 
 
 def serialize_envelope(envelope: Envelope) -> dict[str, object]:
@@ -102,19 +107,19 @@ def serialize_envelope(envelope: Envelope) -> dict[str, object]:
     }
 
 
-def _iter_message_fields(envelope: CustomMessage, language: int) -> Iterator[LabelledValue]:
+def _iter_message_fields(envelope: CustomMessage, lang: Lang) -> Iterator[LabelledValue]:
     yield "kind", f"{envelope.type}/{envelope.version}"
     yield "from", str(envelope.sender.organ_id)
     yield "to", ", ".join(map(str, envelope.addresses))
     yield "sign", envelope.sign or ""
     yield "subject", envelope.title or ""
     yield "due", format_vietnam_time(envelope.due_at) if envelope.due_at else ""
-    yield from _iter_content_fields(envelope, language)
+    yield from _iter_content_fields(envelope, lang)
 
 
-def _iter_document_fields(envelope: DocumentEnvelope, language: int) -> Iterator[LabelledValue]:
+def _iter_document_fields(envelope: DocumentEnvelope, lang: Lang) -> Iterator[LabelledValue]:
     business, signer, issued = envelope.business, envelope.signer_info, envelope.promulgation_info
-    yield "kind", _BUSINESS_TYPE_LABELS[business.doc_type][language]
+    yield "kind", _BUSINESS_TYPE_LABELS[business.doc_type].in_language(lang)
     yield "from", _format_office(envelope.sender)
     for recipient in envelope.recipients:
         yield "to", _format_office(recipient)
@@ -126,7 +131,7 @@ def _iter_document_fields(envelope: DocumentEnvelope, language: int) -> Iterator
     yield "issued", _join_non_empty(issued.place, issued.promulgation_date.raw)
     yield "signer", _join_non_empty(signer.competence, signer.position, signer.full_name)
     yield "due", envelope.due_date.raw if envelope.due_date else ""
-    yield "priority", _format_priority(envelope.priority, language)
+    yield "priority", _format_priority(envelope.priority, lang)
     for answer in envelope.response_for:
         yield "answers", _format_document_reference(answer)
     yield "reason", business.reason or ""
@@ -137,30 +142,33 @@ def _iter_document_fields(envelope: DocumentEnvelope, language: int) -> Iterator
         yield "replaces", _join_non_empty(replaced.document_id, *replaced.organ_ids)
     for hop in envelope.trace:
         yield "hop", _join_non_empty(hop.organ_id, hop.timestamp.raw if hop.timestamp else None)
-    yield from _iter_content_fields(envelope, language)
+    yield from _iter_content_fields(envelope, lang)
 
 
 def _iter_content_fields(
-    envelope: DocumentEnvelope | CustomMessage, language: int
+    envelope: DocumentEnvelope | CustomMessage, lang: Lang
 ) -> Iterator[LabelledValue]:
     inside = {attachment.content_id: attachment for attachment in envelope.attachments}
     for reference in envelope.manifest:
         attachment = inside.get(reference.content_id)
         facts = f"{attachment.size_bytes} B, {attachment.sha256.hex()[:12]}" if attachment else "–"
         yield "attachment", _join_non_empty(reference.attachment_name, facts)
-    yield "signature", _SIGNATURE_LABELS[envelope.signature.value][language]
+    yield "signature", _SIGNATURE_LABELS[envelope.signature.value].in_language(lang)
 
 
-def _iter_status_fields(envelope: StatusEnvelope, language: int) -> Iterator[LabelledValue]:
+def _iter_status_fields(envelope: StatusEnvelope, lang: Lang) -> Iterator[LabelledValue]:
     staff = envelope.staff_info
-    yield "status", f"{envelope.status_code} {_STATUS_LABELS[envelope.status_code][language]}"
+    yield (
+        "status",
+        f"{envelope.status_code} {_STATUS_LABELS[envelope.status_code].in_language(lang)}",
+    )
     yield "from", _format_office(envelope.sender)
     yield "to", envelope.response_for.organ_id or ""
     yield "concerns", _format_document_reference(envelope.response_for)
     yield "description", envelope.description or ""
     yield "staff", _join_non_empty(staff.staff, staff.department) if staff else ""
     yield "at", envelope.timestamp.raw
-    yield "signature", _SIGNATURE_LABELS[envelope.signature.value][language]
+    yield "signature", _SIGNATURE_LABELS[envelope.signature.value].in_language(lang)
 
 
 def _format_office(office: EnvelopeOrganization) -> str:
@@ -171,8 +179,12 @@ def _format_document_reference(answer: ResponseFor) -> str:
     return _join_non_empty(answer.code, answer.document_id, answer.organ_id)
 
 
-def _format_priority(priority: int, language: int) -> str:
-    return PRIORITY_NAMES[priority][language] if priority < len(PRIORITY_NAMES) else str(priority)
+def _format_priority(priority: int, lang: Lang) -> str:
+    return (
+        PRIORITY_LABELS[priority].in_language(lang)
+        if priority < len(PRIORITY_LABELS)
+        else str(priority)
+    )
 
 
 def _join_non_empty(*parts: str | None) -> str:

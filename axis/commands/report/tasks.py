@@ -133,19 +133,18 @@ def _select_offices(
 def _print_table(
     session: CommandSession, table: TaskTable, *, is_list: bool, as_json: bool
 ) -> None:
-    from axis.services.reports.presentation import choose_text
     from axis.services.reports.tasks import TASK_LABELS
 
     if not is_table_output():
         print_rows(table.rows, as_json=as_json, columns=list(table.headings))
         return
     columns, lang = _TASK_COLUMNS if is_list else _COUNT_COLUMNS, session.lang
-    labels = {key: choose_text(texts, lang).lower() for key, texts in TASK_LABELS.items()}
+    labels = {key: texts.in_language(lang).lower() for key, texts in TASK_LABELS.items()}
     labelled = ("state", "progress") if is_list else ()
     print_rows(
         ({**row, **{key: labels[str(row[key])] for key in labelled}} for row in table.rows),
         as_json=False,
         columns=columns,
-        headings=[choose_text(table.headings[key], lang) for key in columns],
+        headings=[table.headings[key].in_language(lang) for key in columns],
         spare=("subject", "sender") if is_list else ("returned",),
     )

@@ -49,8 +49,6 @@ class TypeVersionState(StrEnum):
 class TypeRegistryEntry:
     """A registered version of a message type, with its state and files."""
 
-    _reads_inactive = False
-
     state: TypeVersionState
     files: Mapping[str, bytes]
 
@@ -74,6 +72,7 @@ class TypeRegistry:
     ) -> None:
         self._entries = dict(entries or {})
         self._takes = dict(takes or {})
+        self._reads_inactive = False
         self._types: dict[tuple[str, str], MessageType] = {}
 
     def __reduce__(self) -> tuple[object, ...]:

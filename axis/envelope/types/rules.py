@@ -11,6 +11,7 @@ from typing import Annotated, Final, Literal
 
 import msgspec
 
+from axis.bilingual import BilingualText
 from axis.directory.values import OfficeLevel
 from axis.formats.forms import read_form
 
@@ -30,8 +31,10 @@ class _RuleFileTable(msgspec.Struct, kw_only=True, forbid_unknown_fields=True, f
     """
 
 
-class BilingualLabel(_RuleFileTable, kw_only=True, forbid_unknown_fields=True, frozen=True):
-    """A label in English and Vietnamese."""
+class BilingualLabel(
+    BilingualText, kw_only=True, forbid_unknown_fields=True, array_like=False, frozen=True
+):
+    """A bilingual text in ``type.toml``, where neither language may be empty."""
 
     en: NonEmptyText
     vi: NonEmptyText

@@ -17,6 +17,7 @@ from uuid import UUID, uuid4
 import msgspec
 import sqlalchemy as sa
 
+from axis.bilingual import BilingualText
 from axis.errors import AxisError
 from axis.ledger.canonical import encode_canonical
 from axis.ledger.entry import EntrySealer, LedgerEntry, StoredLedgerEntry, parse_leaf
@@ -366,7 +367,7 @@ def _describe_role_change(
         if named := ", ".join(sorted(roles)):
             yield RightChange(
                 commands=(command, "admin role"),
-                text=(f"{name} {vi}: {named}.", f"{name} {en}: {named}."),
+                text=BilingualText(vi=f"{name} {vi}: {named}.", en=f"{name} {en}: {named}."),
                 key=f"{name} {named}",
                 is_national=True,
             )

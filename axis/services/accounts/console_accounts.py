@@ -16,6 +16,7 @@ from typing import Final
 
 import sqlalchemy as sa
 
+from axis.bilingual import BilingualText
 from axis.directory.scope import require_province
 from axis.errors import AxisError
 from axis.services.accounts.admin_actions import list_issuers
@@ -58,12 +59,11 @@ _DEFAULT_ROLES: Final = {
     ConsoleAccountKind.REGISTRAR: AdminRole.REGISTRAR,
 }
 _ACTION_TEXTS: Final = {
-    "add": ("Tài khoản {} ({}) được tạo.", "The account {} ({}) is created."),
-    "reset": (
-        "Tài khoản {} ({}) được cấp mật khẩu mới.",
-        "The account {} ({}) gets a new password.",
+    "add": BilingualText(vi="Tài khoản {} ({}) được tạo.", en="The account {} ({}) is created."),
+    "reset": BilingualText(
+        vi="Tài khoản {} ({}) được cấp mật khẩu mới.", en="The account {} ({}) gets a new password."
     ),
-    "remove": ("Tài khoản {} ({}) bị xóa.", "The account {} ({}) is removed."),
+    "remove": BilingualText(vi="Tài khoản {} ({}) bị xóa.", en="The account {} ({}) is removed."),
 }
 
 
@@ -325,10 +325,9 @@ def _review(
     own = list_console_roles(list_account_roles(connection), get_acting_console_account() or "")
     usual = {AdminRole.READER, _DEFAULT_ROLES.get(ConsoleAccountKind(kind)), *own}
     details = ", ".join([str(kind), *sorted(roles - {kind})])
-    vi, en = _ACTION_TEXTS[action]
     right = RightChange(
         commands=(f"console account {action}",),
-        text=(vi.format(name, details), en.format(name, details)),
+        text=_ACTION_TEXTS[action].map(lambda text: text.format(name, details)),
         key=f"{name} {details}",
         office_ids=(office_id,) if office_id else (),
         is_national=office_id is None or not roles <= usual,

@@ -8,6 +8,7 @@ from typing import Final
 
 import sqlalchemy as sa
 
+from axis.bilingual import BilingualText
 from axis.errors import Lang
 from axis.formats.spelling import extract_search_words
 from axis.ledger.entry import EntrySealer
@@ -21,7 +22,6 @@ from axis.store.search import count_documents_with_words
 #: The action name under which the access log records this command.
 PERSONAL_DATA_ACTION: Final = "admin personal-data"
 #: A text in English and Vietnamese.
-BilingualText = tuple[str, str]
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -34,86 +34,122 @@ class PersonalDataCategory:
     kept: str  #: the retention period
 
 
-_UNLIMITED_RETENTION: Final[BilingualText] = ("no time limit", "không giới hạn thời gian")
-_ACCOUNTABILITY_PURPOSE: Final = (
-    "to prove who made each change; the ledger contains a cryptographic commitment to this data",
-    (
-        "để chứng minh người đã thực hiện từng thay đổi; sổ cái lưu giá trị cam kết mật mã của "
-        "dữ liệu này"
-    ),
+_UNLIMITED_RETENTION: Final[BilingualText] = BilingualText(
+    en="no time limit", vi="không giới hạn thời gian"
 )
-_SIGNER_PURPOSE: Final = ("to prove who signed", "để chứng minh người đã ký")
-_CONTENT_PURPOSE: Final = (
-    "to deliver each package unchanged",
-    "để chuyển phát nguyên vẹn từng gói tin",
+_ACCOUNTABILITY_PURPOSE: Final = BilingualText(
+    en="to prove who made each change; the ledger contains a cryptographic commitment to this data",
+    vi="để chứng minh người đã thực hiện từng thay đổi; sổ cái lưu giá trị cam kết mật mã của "
+    "dữ liệu này",
 )
-_CONTENT_RETENTION: Final = (
-    "until the content's retention period ends",
-    "đến hết thời hạn lưu trữ nội dung gói tin",
+_SIGNER_PURPOSE: Final = BilingualText(en="to prove who signed", vi="để chứng minh người đã ký")
+_CONTENT_PURPOSE: Final = BilingualText(
+    en="to deliver each package unchanged", vi="để chuyển phát nguyên vẹn từng gói tin"
+)
+_CONTENT_RETENTION: Final = BilingualText(
+    en="until the content's retention period ends", vi="đến hết thời hạn lưu trữ nội dung gói tin"
 )
 
 #: The description and the purpose of each category of data.
 DATA_CATEGORIES: Final[Mapping[str, tuple[BilingualText, BilingualText]]] = {
     "subjects": (
-        ("documents whose subject contains every word of the person's name",
-         "văn bản có trích yếu chứa tất cả các từ trong họ tên của cá nhân"),
-        ("to deliver and search for official documents, and to prove their delivery",
-         "để chuyển phát, tra cứu và chứng minh việc gửi, nhận văn bản"),
+        BilingualText(
+            en="documents whose subject contains every word of the person's name",
+            vi="văn bản có trích yếu chứa tất cả các từ trong họ tên của cá nhân",
+        ),
+        BilingualText(
+            en="to deliver and search for official documents, and to prove their delivery",
+            vi="để chuyển phát, tra cứu và chứng minh việc gửi, nhận văn bản",
+        ),
     ),
     "certificates": (
-        ("certificates issued in the person's name", "chứng thư số cấp cho cá nhân có họ tên này"),
-        ("to verify current and past signatures", ("để kiểm tra chữ ký số, kể cả chữ ký trên "
-"văn bản cũ")),
+        BilingualText(
+            en="certificates issued in the person's name",
+            vi="chứng thư số cấp cho cá nhân có họ tên này",
+        ),
+        BilingualText(
+            en="to verify current and past signatures",
+            vi="để kiểm tra chữ ký số, kể cả chữ ký trên văn bản cũ",
+        ),
     ),
     "searches": (
-        ("searches for the person's name, stored as keyed hashes of the search terms",
-         "các lượt tìm kiếm theo họ tên này (từ khóa được lưu dưới dạng mã băm có khóa)"),
-        ("to keep an audit trail of searches", "để truy vết hoạt động tìm kiếm của người dùng"),
+        BilingualText(
+            en="searches for the person's name, stored as keyed hashes of the search terms",
+            vi="các lượt tìm kiếm theo họ tên này (từ khóa được lưu dưới dạng mã băm có khóa)",
+        ),
+        BilingualText(
+            en="to keep an audit trail of searches",
+            vi="để truy vết hoạt động tìm kiếm của người dùng",
+        ),
     ),
     "contacts": (
-        ("office contact details and the reminders sent to that address",
-         "địa chỉ liên hệ của cơ quan và các thông báo nhắc việc đã gửi"),
-        ("to notify the office of overdue documents",
-         "để thông báo cho cơ quan về văn bản quá hạn"),
+        BilingualText(
+            en="office contact details and the reminders sent to that address",
+            vi="địa chỉ liên hệ của cơ quan và các thông báo nhắc việc đã gửi",
+        ),
+        BilingualText(
+            en="to notify the office of overdue documents",
+            vi="để thông báo cho cơ quan về văn bản quá hạn",
+        ),
     ),
     "account": (
-        ("roles, console account and sign-in sessions",
-         "vai trò, tài khoản trang quản trị và các phiên đăng nhập"),
-        ("to enforce access control", "để kiểm soát quyền truy cập"),
+        BilingualText(
+            en="roles, console account and sign-in sessions",
+            vi="vai trò, tài khoản trang quản trị và các phiên đăng nhập",
+        ),
+        BilingualText(en="to enforce access control", vi="để kiểm soát quyền truy cập"),
     ),
-    "acts": (("changes and decisions made by the account", "các thao tác do tài khoản thực hiện"),
-             _ACCOUNTABILITY_PURPOSE),
+    "acts": (
+        BilingualText(
+            en="changes and decisions made by the account", vi="các thao tác do tài khoản thực hiện"
+        ),
+        _ACCOUNTABILITY_PURPOSE,
+    ),
     "readings": (
-        ("documents and search results viewed by the account",
-         "văn bản và kết quả tìm kiếm mà tài khoản đã xem"),
-        ("to keep an audit trail of document access", "để truy vết việc xem văn bản"),
+        BilingualText(
+            en="documents and search results viewed by the account",
+            vi="văn bản và kết quả tìm kiếm mà tài khoản đã xem",
+        ),
+        BilingualText(
+            en="to keep an audit trail of document access", vi="để truy vết việc xem văn bản"
+        ),
     ),
     "signed-packages": (
-        ("packages signed with a certificate in the person's name",
-         "gói tin được ký bằng chứng thư số mang họ tên này"),
+        BilingualText(
+            en="packages signed with a certificate in the person's name",
+            vi="gói tin được ký bằng chứng thư số mang họ tên này",
+        ),
         _SIGNER_PURPOSE,
     ),
     "signed-files": (
-        ("PDF attachments with the person's digital signature",
-         "tệp PDF đính kèm có chữ ký số của cá nhân"),
+        BilingualText(
+            en="PDF attachments with the person's digital signature",
+            vi="tệp PDF đính kèm có chữ ký số của cá nhân",
+        ),
         _SIGNER_PURPOSE,
     ),
     "signers": (
-        ("stored documents that name the person as their signer",
-         "văn bản đang lưu trữ ghi cá nhân là người ký"),
+        BilingualText(
+            en="stored documents that name the person as their signer",
+            vi="văn bản đang lưu trữ ghi cá nhân là người ký",
+        ),
         _CONTENT_PURPOSE,
     ),
     "officials": (
-        ("stored documents and statuses that name the person as the responsible official",
-         "văn bản và trạng thái xử lý đang lưu trữ ghi cá nhân là cán bộ xử lý"),
+        BilingualText(
+            en="stored documents and statuses that name the person as the responsible official",
+            vi="văn bản và trạng thái xử lý đang lưu trữ ghi cá nhân là cán bộ xử lý",
+        ),
         _CONTENT_PURPOSE,
     ),
     "unread": (
-        ("stored packages that could not be read and may also name the person",
-         "gói tin đang lưu trữ nhưng không đọc được, có thể cũng ghi họ tên này"),
+        BilingualText(
+            en="stored packages that could not be read and may also name the person",
+            vi="gói tin đang lưu trữ nhưng không đọc được, có thể cũng ghi họ tên này",
+        ),
         _CONTENT_PURPOSE,
     ),
-}  # fmt: skip
+}
 
 
 def summarize_personal_data(
@@ -160,17 +196,16 @@ def summarize_personal_data(
             )
             found["signed-files"] = personal_data_store.count_pdf_files_by_signer(connection, words)
     found |= in_contents or {}
-    language_index = lang == "vi"
     days = retention.readings_days
-    limited = (f"{days} days", f"{days} ngày") if days else _UNLIMITED_RETENTION
+    limited = BilingualText(en=f"{days} days", vi=f"{days} ngày") if days else _UNLIMITED_RETENTION
     kept = {"searches": limited, "readings": limited}
     kept |= dict.fromkeys(in_contents or (), _CONTENT_RETENTION)
     return [
         PersonalDataCategory(
-            what=DATA_CATEGORIES[kind][0][language_index],
+            what=DATA_CATEGORIES[kind][0].in_language(lang),
             records=records,
-            why=DATA_CATEGORIES[kind][1][language_index],
-            kept=kept.get(kind, _UNLIMITED_RETENTION)[language_index],
+            why=DATA_CATEGORIES[kind][1].in_language(lang),
+            kept=kept.get(kind, _UNLIMITED_RETENTION).in_language(lang),
         )
         for kind, records in found.items()
     ]

@@ -8,6 +8,7 @@ from functools import cache, lru_cache
 from typing import Final
 
 from axis import VIETNAM_TIMEZONE
+from axis.bilingual import BilingualText, untranslated
 from axis.delivery.causes import describe_reason
 from axis.directory.records import find_valid_fact, get_code_at, get_name_at
 from axis.directory.snapshot import Directory
@@ -21,82 +22,121 @@ from axis.services.search.trace.timeline import BUSINESS_STATUS_LABELS
 from axis.trust.values import SignatureWeakness
 
 #: Each label is given in English and in Vietnamese, in that order.
-EVENT_LABELS: Final[Mapping[LedgerEvent, tuple[str, str]]] = {
-    LedgerEvent.SUBMISSION_ACCEPTANCE: ("accepted by the axis", "Trục tiếp nhận gói tin"),
-    LedgerEvent.SUBMISSION_REJECTION: ("refused by the axis", "Trục từ chối gói tin"),
-    LedgerEvent.RELAY_ACCEPTANCE: ("accepted by the peer", "trục liên kết tiếp nhận"),
-    LedgerEvent.RELAY_REJECTION: ("refused by the peer", "trục liên kết từ chối"),
-    LedgerEvent.RELAY_FAILURE: (
-        "transfer to the peer failed",
-        "chuyển sang trục liên kết thất bại",
+EVENT_LABELS: Final[Mapping[LedgerEvent, BilingualText]] = {
+    LedgerEvent.SUBMISSION_ACCEPTANCE: BilingualText(
+        en="accepted by the axis", vi="Trục tiếp nhận gói tin"
     ),
-    LedgerEvent.CONSIGNMENT_ACCEPTANCE: ("registered by the recipient", "nơi nhận vào sổ"),
-    LedgerEvent.CONSIGNMENT_REJECTION: ("refused by the recipient", "nơi nhận từ chối"),
-    LedgerEvent.ACCEPTANCE_REJECTION_EXPIRY: ("no reply in time", "hết thời hạn phản hồi"),
-    LedgerEvent.CONTENT_CONSIGNMENT: ("queued for the recipient", "chuyển vào hộp thư nơi nhận"),
-    LedgerEvent.CONTENT_CONSIGNMENT_FAILURE: ("delivery failed", "chuyển phát thất bại"),
-    LedgerEvent.CONSIGNMENT_NOTIFICATION: ("recipient notified", "thông báo cho nơi nhận"),
-    LedgerEvent.CONSIGNMENT_NOTIFICATION_FAILURE: (
-        "notification of the recipient failed",
-        "thông báo cho nơi nhận thất bại",
+    LedgerEvent.SUBMISSION_REJECTION: BilingualText(
+        en="refused by the axis", vi="Trục từ chối gói tin"
     ),
-    LedgerEvent.CONSIGNMENT_HELD: ("held", "tạm giữ"),
-    LedgerEvent.CONSIGNMENT_RELEASED: ("released", "cho chuyển tiếp"),
-    LedgerEvent.CONSIGNMENT_PARKED: ("parked", "tạm dừng"),
-    LedgerEvent.CONSIGNMENT_RECALLED: ("recalled", "thu hồi"),
-    LedgerEvent.CONSIGNMENT_REDIRECTED: ("redirected", "chuyển hướng"),
-    LedgerEvent.CONTENT_FETCH: ("fetched by the receiving system", "hệ thống nhận đã tải về"),
-    LedgerEvent.CONTENT_HANDOVER: (
-        "confirmed by the receiving system",
-        "hệ thống nhận đã xác nhận",
+    LedgerEvent.RELAY_ACCEPTANCE: BilingualText(
+        en="accepted by the peer", vi="trục liên kết tiếp nhận"
     ),
-    LedgerEvent.CONTENT_HANDOVER_FAILURE: (
-        "not accepted by the receiving system",
-        "hệ thống nhận không tiếp nhận",
+    LedgerEvent.RELAY_REJECTION: BilingualText(
+        en="refused by the peer", vi="trục liên kết từ chối"
     ),
-    LedgerEvent.BUSINESS_STATUS: ("status reported", "phản hồi trạng thái xử lý"),
-    LedgerEvent.CHANGE_REQUEST: ("change requested", "yêu cầu thay đổi"),
-    LedgerEvent.DEADLINE_REMINDER: ("deadline reminder", "nhắc hạn xử lý"),
-    LedgerEvent.ATTACHMENT_CHECK: ("attachment checked", "kiểm tra tệp đính kèm"),
-    LedgerEvent.BODY_PURGE: ("content deleted", "xóa nội dung gói tin"),
-    LedgerEvent.LEGAL_HOLD: ("legal hold placed", "áp dụng lệnh bảo lưu"),
-    LedgerEvent.LEGAL_HOLD_LIFTED: ("legal hold lifted", "gỡ lệnh bảo lưu"),
-    LedgerEvent.LEDGER_CONTINUATION: ("ledger continued", "nối tiếp sổ cái"),
-    LedgerEvent.KEY_CHANGE: ("ledger key changed", "thay khóa sổ cái"),
-    LedgerEvent.LEDGER_EXPORT: ("export for an auditor", "xuất dữ liệu kiểm toán"),
-    LedgerEvent.ADMINISTRATIVE_ACT: ("administrative action", "thao tác quản trị"),
-    LedgerEvent.READINGS_RECORDED: ("access log recorded", "ghi sổ nhật ký truy cập"),
-    LedgerEvent.READINGS_PURGE: ("access log deleted", "xóa nhật ký truy cập"),
+    LedgerEvent.RELAY_FAILURE: BilingualText(
+        en="transfer to the peer failed", vi="chuyển sang trục liên kết thất bại"
+    ),
+    LedgerEvent.CONSIGNMENT_ACCEPTANCE: BilingualText(
+        en="registered by the recipient", vi="nơi nhận vào sổ"
+    ),
+    LedgerEvent.CONSIGNMENT_REJECTION: BilingualText(
+        en="refused by the recipient", vi="nơi nhận từ chối"
+    ),
+    LedgerEvent.ACCEPTANCE_REJECTION_EXPIRY: BilingualText(
+        en="no reply in time", vi="hết thời hạn phản hồi"
+    ),
+    LedgerEvent.CONTENT_CONSIGNMENT: BilingualText(
+        en="queued for the recipient", vi="chuyển vào hộp thư nơi nhận"
+    ),
+    LedgerEvent.CONTENT_CONSIGNMENT_FAILURE: BilingualText(
+        en="delivery failed", vi="chuyển phát thất bại"
+    ),
+    LedgerEvent.CONSIGNMENT_NOTIFICATION: BilingualText(
+        en="recipient notified", vi="thông báo cho nơi nhận"
+    ),
+    LedgerEvent.CONSIGNMENT_NOTIFICATION_FAILURE: BilingualText(
+        en="notification of the recipient failed", vi="thông báo cho nơi nhận thất bại"
+    ),
+    LedgerEvent.CONSIGNMENT_HELD: BilingualText(en="held", vi="tạm giữ"),
+    LedgerEvent.CONSIGNMENT_RELEASED: BilingualText(en="released", vi="cho chuyển tiếp"),
+    LedgerEvent.CONSIGNMENT_PARKED: BilingualText(en="parked", vi="tạm dừng"),
+    LedgerEvent.CONSIGNMENT_RECALLED: BilingualText(en="recalled", vi="thu hồi"),
+    LedgerEvent.CONSIGNMENT_REDIRECTED: BilingualText(en="redirected", vi="chuyển hướng"),
+    LedgerEvent.CONTENT_FETCH: BilingualText(
+        en="fetched by the receiving system", vi="hệ thống nhận đã tải về"
+    ),
+    LedgerEvent.CONTENT_HANDOVER: BilingualText(
+        en="confirmed by the receiving system", vi="hệ thống nhận đã xác nhận"
+    ),
+    LedgerEvent.CONTENT_HANDOVER_FAILURE: BilingualText(
+        en="not accepted by the receiving system", vi="hệ thống nhận không tiếp nhận"
+    ),
+    LedgerEvent.BUSINESS_STATUS: BilingualText(
+        en="status reported", vi="phản hồi trạng thái xử lý"
+    ),
+    LedgerEvent.CHANGE_REQUEST: BilingualText(en="change requested", vi="yêu cầu thay đổi"),
+    LedgerEvent.DEADLINE_REMINDER: BilingualText(en="deadline reminder", vi="nhắc hạn xử lý"),
+    LedgerEvent.ATTACHMENT_CHECK: BilingualText(
+        en="attachment checked", vi="kiểm tra tệp đính kèm"
+    ),
+    LedgerEvent.BODY_PURGE: BilingualText(en="content deleted", vi="xóa nội dung gói tin"),
+    LedgerEvent.LEGAL_HOLD: BilingualText(en="legal hold placed", vi="áp dụng lệnh bảo lưu"),
+    LedgerEvent.LEGAL_HOLD_LIFTED: BilingualText(en="legal hold lifted", vi="gỡ lệnh bảo lưu"),
+    LedgerEvent.LEDGER_CONTINUATION: BilingualText(en="ledger continued", vi="nối tiếp sổ cái"),
+    LedgerEvent.KEY_CHANGE: BilingualText(en="ledger key changed", vi="thay khóa sổ cái"),
+    LedgerEvent.LEDGER_EXPORT: BilingualText(
+        en="export for an auditor", vi="xuất dữ liệu kiểm toán"
+    ),
+    LedgerEvent.ADMINISTRATIVE_ACT: BilingualText(
+        en="administrative action", vi="thao tác quản trị"
+    ),
+    LedgerEvent.READINGS_RECORDED: BilingualText(
+        en="access log recorded", vi="ghi sổ nhật ký truy cập"
+    ),
+    LedgerEvent.READINGS_PURGE: BilingualText(en="access log deleted", vi="xóa nhật ký truy cập"),
 }
-_WEAKNESS_LABELS: Final[Mapping[str, tuple[str, str]]] = {
-    SignatureWeakness.SHA1: ("signed with SHA-1", "chữ ký số dùng SHA-1"),
-    SignatureWeakness.UNSIGNED: ("not signed", "không ký số"),
-    SignatureWeakness.UNREGISTERED: ("unregistered certificate", "chứng thư số chưa đăng ký"),
-    SignatureWeakness.AUTHORITY: (
-        "first-generation (G1) certificate",
-        "chứng thư số thế hệ thứ nhất (G1)",
+_WEAKNESS_LABELS: Final[Mapping[str, BilingualText]] = {
+    SignatureWeakness.SHA1: BilingualText(en="signed with SHA-1", vi="chữ ký số dùng SHA-1"),
+    SignatureWeakness.UNSIGNED: BilingualText(en="not signed", vi="không ký số"),
+    SignatureWeakness.UNREGISTERED: BilingualText(
+        en="unregistered certificate", vi="chứng thư số chưa đăng ký"
+    ),
+    SignatureWeakness.AUTHORITY: BilingualText(
+        en="first-generation (G1) certificate", vi="chứng thư số thế hệ thứ nhất (G1)"
     ),
 }
 #: The reasons that are neither delivery causes nor error codes.
-_REASON_LABELS: Final[Mapping[str, tuple[str, str]]] = {
-    "due-soon": ("a reply is due soon", "sắp đến hạn trả lời"),
-    "late-remind": ("overdue", "quá hạn"),
-    "late-escalate": ("still overdue after a reminder", "vẫn quá hạn sau khi được nhắc"),
-    "misdelivered": (
-        "a revoked directory change had sent it elsewhere",
-        "bị chuyển nhầm theo một thay đổi danh mục đã hủy",
+_REASON_LABELS: Final[Mapping[str, BilingualText]] = {
+    "due-soon": BilingualText(en="a reply is due soon", vi="sắp đến hạn trả lời"),
+    "late-remind": BilingualText(en="overdue", vi="quá hạn"),
+    "late-escalate": BilingualText(
+        en="still overdue after a reminder", vi="vẫn quá hạn sau khi được nhắc"
     ),
-    "reordered": (
-        "queued again to keep the order of versions",
-        "xếp lại hàng đợi để giữ đúng thứ tự các phiên bản",
+    "misdelivered": BilingualText(
+        en="a revoked directory change had sent it elsewhere",
+        vi="bị chuyển nhầm theo một thay đổi danh mục đã hủy",
     ),
-    "national-sender": ("sender reported by the national axis", "nơi gửi theo Trục quốc gia"),
-    "national-axis": ("reported by the national axis", "theo thông báo của Trục quốc gia"),
-    "possible-duplicate": ("may have arrived twice", "có thể đến hai lần"),
-    "possible-copy": ("may arrive with the copy for others", "có thể đến cùng bản gửi nơi khác"),
-    "registered": ("the recipient has registered the document", "nơi nhận đã vào sổ văn bản đến"),
+    "reordered": BilingualText(
+        en="queued again to keep the order of versions",
+        vi="xếp lại hàng đợi để giữ đúng thứ tự các phiên bản",
+    ),
+    "national-sender": BilingualText(
+        en="sender reported by the national axis", vi="nơi gửi theo Trục quốc gia"
+    ),
+    "national-axis": BilingualText(
+        en="reported by the national axis", vi="theo thông báo của Trục quốc gia"
+    ),
+    "possible-duplicate": BilingualText(en="may have arrived twice", vi="có thể đến hai lần"),
+    "possible-copy": BilingualText(
+        en="may arrive with the copy for others", vi="có thể đến cùng bản gửi nơi khác"
+    ),
+    "registered": BilingualText(
+        en="the recipient has registered the document", vi="nơi nhận đã vào sổ văn bản đến"
+    ),
 }
-_LABELS_BY_COLUMN: Final[Mapping[str, Mapping[str, tuple[str, str]]]] = {
+_LABELS_BY_COLUMN: Final[Mapping[str, Mapping[str, BilingualText]]] = {
     "event": {get_event_name(event): pair for event, pair in EVENT_LABELS.items()},
     "state": {state.value: pair for state, pair in DELIVERY_STATE_LABELS.items()},
     "status": BUSINESS_STATUS_LABELS,
@@ -113,7 +153,7 @@ def describe_value(column: str, value: str | None, lang: Lang) -> str | None:
     if column == "reason" and value not in _REASON_LABELS:
         return describe_reason(value, lang)
     labels = _load_type_labels() if column == "kind" else _LABELS_BY_COLUMN[column]
-    return labels.get(value, (value, value))[lang == "vi"]
+    return labels.get(value, untranslated(value)).in_language(lang)
 
 
 def add_readable_columns(row: ExportRow, directory: Directory, lang: Lang) -> ExportRow:
@@ -153,8 +193,8 @@ def _identify_office(
 
 
 @cache
-def _load_type_labels() -> dict[str, tuple[str, str]]:
+def _load_type_labels() -> dict[str, BilingualText]:
     """Return the names of the bundled message types. An auditor's login cannot read the others."""
     types = load_bundled_types()
     names = {key.partition("/")[0] for key in types.active()}
-    return {name: (types.ruling(name).name.en, types.ruling(name).name.vi) for name in names}
+    return {name: types.ruling(name).name for name in names}

@@ -9,6 +9,7 @@ from datetime import date, datetime, timedelta
 from typing import Final
 
 from axis import VIETNAM_TIMEZONE
+from axis.bilingual import BilingualText
 from axis.delivery.causes import DELIVERY_CAUSES
 from axis.delivery.states import FINAL_STATES, DeliveryState
 from axis.errors import FaultCategory, Lang, Refusal
@@ -32,7 +33,6 @@ from axis.services.reports.presentation import (
     PROVINCE_SUMMARY_TITLE,
     build_key_figures,
     capitalize_first,
-    choose_text,
     describe_scope,
     name_province_group,
 )
@@ -42,33 +42,35 @@ from axis.store.audit_statistics import AuditStatistics, OfficeAuditCounts
 
 #: A longer period is charted by month, and then by year.
 _MAX_CHART_COLUMNS: Final = 92
-_TITLE: Final = ("Báo cáo kiểm toán", "Audit report")
-_SUBJECT: Final = (
-    "Số liệu kiểm toán Trục liên thông văn bản",
-    "Audit figures of the document interconnection axis",
+_TITLE: Final = BilingualText(vi="Báo cáo kiểm toán", en="Audit report")
+_SUBJECT: Final = BilingualText(
+    vi="Số liệu kiểm toán Trục liên thông văn bản",
+    en="Audit figures of the document interconnection axis",
 )
-_ACCEPTED, _REFUSED = ("Tiếp nhận", "Accepted"), ("Từ chối", "Refused")
-_PACKAGES, _DELIVERIES = ("Số gói tin", "Packages"), ("Số lượt", "Deliveries")
-_UNKNOWN_SENDER: Final = ("Không xác định được nơi gửi", "Unidentified senders")
+_ACCEPTED, _REFUSED = (
+    BilingualText(vi="Tiếp nhận", en="Accepted"),
+    BilingualText(vi="Từ chối", en="Refused"),
+)
+_PACKAGES, _DELIVERIES = (
+    BilingualText(vi="Số gói tin", en="Packages"),
+    BilingualText(vi="Số lượt", en="Deliveries"),
+)
+_UNKNOWN_SENDER: Final = BilingualText(vi="Không xác định được nơi gửi", en="Unidentified senders")
 _OFFICE_HEADINGS: Final = (
-    ("Gói tin được tiếp nhận", "Packages accepted"),
-    ("Gói tin bị từ chối", "Packages refused"),
+    BilingualText(vi="Gói tin được tiếp nhận", en="Packages accepted"),
+    BilingualText(vi="Gói tin bị từ chối", en="Packages refused"),
     *(
-        (DAILY_COLUMNS_BY_KEY[key].vi, DAILY_COLUMNS_BY_KEY[key].en)
+        BilingualText(vi=DAILY_COLUMNS_BY_KEY[key].vi, en=DAILY_COLUMNS_BY_KEY[key].en)
         for key in ("arose", "delivered", "left", "ended")
     ),
 )
-_SUMMARY_NOTE: Final = (
-    (
-        "Gói tin mọi loại được tính cho nơi gửi. Lượt đến chỉ gồm văn bản, như trong báo cáo tuần; "
-        "không gồm gói tin trạng thái và lượt đã chuyển hướng. Kết thúc khác gồm các lượt bị thu "
-        "hồi, bị từ chối, quá hạn chuyển phát hoặc bị hủy."
-    ),
-    (
-        "Packages of all types are counted for their sender. As in the weekly report, incoming "
-        "deliveries are those of documents, without statuses and redirected deliveries. A delivery "
-        "has ended otherwise if it was recalled, refused or cancelled, or if it expired."
-    ),
+_SUMMARY_NOTE: Final = BilingualText(
+    vi="Gói tin mọi loại được tính cho nơi gửi. Lượt đến chỉ gồm văn bản, như trong báo cáo tuần; "
+    "không gồm gói tin trạng thái và lượt đã chuyển hướng. Kết thúc khác gồm các lượt bị thu "
+    "hồi, bị từ chối, quá hạn chuyển phát hoặc bị hủy.",
+    en="Packages of all types are counted for their sender. As in the weekly report, incoming "
+    "deliveries are those of documents, without statuses and redirected deliveries. A delivery "
+    "has ended otherwise if it was recalled, refused or cancelled, or if it expired.",
 )
 
 
@@ -108,19 +110,21 @@ def build_audit_document(report: AuditReport, letterhead: Letterhead, lang: Lang
     """Return the document from which the files of an audit report are rendered."""
     begin, end = f"{report.begin:%d/%m/%Y}", f"{report.end:%d/%m/%Y}"
     as_of = f"{report.made_at.astimezone(VIETNAM_TIMEZONE):%H:%M %d/%m/%Y}"
-    period = (f"Từ ngày {begin} đến ngày {end}", f"From {begin} to {end}")
-    time = (f"Số liệu tính đến {as_of} (giờ Việt Nam).", f"Figures as of {as_of} (Vietnam time).")
+    period = BilingualText(vi=f"Từ ngày {begin} đến ngày {end}", en=f"From {begin} to {end}")
+    time = BilingualText(
+        vi=f"Số liệu tính đến {as_of} (giờ Việt Nam).", en=f"Figures as of {as_of} (Vietnam time)."
+    )
     details = [*_build_count_sections(report, lang), _build_ledger_section(report.ledger, lang)]
     return ReportDocument(
         lang=lang,
         letterhead=letterhead,
         issued_at=report.made_at,
-        title=f"{choose_text(_TITLE, lang)} {begin} – {end}",
-        subject=choose_text(_SUBJECT, lang),
+        title=f"{_TITLE.in_language(lang)} {begin} – {end}",
+        subject=_SUBJECT.in_language(lang),
         subtitles=[
-            choose_text(period, lang),
+            period.in_language(lang),
             *describe_scope(report.scope, lang),
-            choose_text(time, lang),
+            time.in_language(lang),
         ],
         sections=[*_build_key_figures(report, lang), _build_summary(report, lang), *details],
         data_sheets=_build_data_sheets(report, details, lang),
@@ -128,13 +132,13 @@ def build_audit_document(report: AuditReport, letterhead: Letterhead, lang: Lang
 
 
 def _build_key_figures(report: AuditReport, lang: Lang) -> list[Section]:
-    headings = (choose_text(heading, lang) for heading in _OFFICE_HEADINGS)
+    headings = (heading.in_language(lang) for heading in _OFFICE_HEADINGS)
     figures = zip(headings, _sum_counts(report.lines), strict=True)
     return [build_key_figures(figures, lang)] if report.lines else []
 
 
 def _build_summary(report: AuditReport, lang: Lang) -> Section:
-    title = choose_text(PROVINCE_SUMMARY_TITLE, lang)
+    title = PROVINCE_SUMMARY_TITLE.in_language(lang)
     if not report.lines:
         return Section(title=title, blocks=[_describe_no_figures(lang)])
     known = [line for line in report.lines if line.place.office_id]
@@ -143,14 +147,14 @@ def _build_summary(report: AuditReport, lang: Lang) -> Section:
         for _, lines in group_report_lines(known, ReportScope(), ReportGrouping.PROVINCE)
     ]
     if unknown := [line for line in report.lines if not line.place.office_id]:
-        groups.append((choose_text(_UNKNOWN_SENDER, lang), unknown))
+        groups.append((_UNKNOWN_SENDER.in_language(lang), unknown))
     table = Table(
-        label_heading=choose_text(PROVINCE_HEADING, lang),
-        headings=[choose_text(heading, lang) for heading in _OFFICE_HEADINGS],
+        label_heading=PROVINCE_HEADING.in_language(lang),
+        headings=[heading.in_language(lang) for heading in _OFFICE_HEADINGS],
         rows=[TableRow(label=name, values=_sum_counts(lines)) for name, lines in groups],
         total=_sum_counts(report.lines),
     )
-    note = Paragraph(choose_text(_SUMMARY_NOTE, lang), is_note=True)
+    note = Paragraph(_SUMMARY_NOTE.in_language(lang), is_note=True)
     return Section(title=title, blocks=[table, note, *_build_chart(report, lang)])
 
 
@@ -174,58 +178,58 @@ def _build_chart(report: AuditReport, lang: Lang) -> list[ColumnChart]:
     if not days:
         return []
     span = [min(days) + timedelta(days=n) for n in range((max(days) - min(days)).days + 1)]
-    pattern, title = "%d/%m", ("Số gói tin theo ngày", "Packages per day")
+    pattern, title = "%d/%m", BilingualText(vi="Số gói tin theo ngày", en="Packages per day")
     if len(span) > _MAX_CHART_COLUMNS * 30:
-        pattern, title = "%Y", ("Số gói tin theo năm", "Packages per year")
+        pattern, title = "%Y", BilingualText(vi="Số gói tin theo năm", en="Packages per year")
     elif len(span) > _MAX_CHART_COLUMNS:
-        pattern, title = "%m/%Y", ("Số gói tin theo tháng", "Packages per month")
+        pattern, title = "%m/%Y", BilingualText(vi="Số gói tin theo tháng", en="Packages per month")
     columns: dict[str, tuple[int, int]] = {}
     for day in span:
         label, (accepted, refused) = day.strftime(pattern), days.get(day, (0, 0))
         before = columns.get(label, (0, 0))
         columns[label] = (before[0] + accepted, before[1] + refused)
-    series = (choose_text(_ACCEPTED, lang), choose_text(_REFUSED, lang))
-    return [ColumnChart(title=choose_text(title, lang), series=series, columns=[*columns.items()])]
+    series = (_ACCEPTED.in_language(lang), _REFUSED.in_language(lang))
+    return [ColumnChart(title=title.in_language(lang), series=series, columns=[*columns.items()])]
 
 
 def _build_count_sections(report: AuditReport, lang: Lang) -> list[Section]:
     statistics = report.statistics
 
     def build(
-        title: tuple[str, str],
-        subject: tuple[str, str],
-        unit: tuple[str, str],
+        title: BilingualText,
+        subject: BilingualText,
+        unit: BilingualText,
         counts: Iterable[tuple[str, int]],
     ) -> Section:
         rows = [(capitalize_first(label), count) for label, count in counts]
         table = Table(
-            label_heading=choose_text(subject, lang),
-            headings=[choose_text(unit, lang)],
+            label_heading=subject.in_language(lang),
+            headings=[unit.in_language(lang)],
             rows=[TableRow(label=label, values=[count]) for label, count in rows],
             total=[sum(count for _, count in rows)],
         )
         block = table if any(count for _, count in rows) else _describe_no_figures(lang)
-        return Section(title=choose_text(title, lang), blocks=[block])
+        return Section(title=title.in_language(lang), blocks=[block])
 
     return [
         build(
-            ("Gói tin bị từ chối", "Refused packages"),
-            ("Lý do", "Reason"),
+            BilingualText(vi="Gói tin bị từ chối", en="Refused packages"),
+            BilingualText(vi="Lý do", en="Reason"),
             _PACKAGES,
             ((_describe_refusal(code, lang), n) for code, n in statistics.refusals.items()),
         ),
         build(
-            (
-                "Lượt chuyển phát mọi loại gói tin theo trạng thái",
-                "Deliveries of all message types by state",
+            BilingualText(
+                vi="Lượt chuyển phát mọi loại gói tin theo trạng thái",
+                en="Deliveries of all message types by state",
             ),
-            ("Trạng thái", "State"),
+            BilingualText(vi="Trạng thái", en="State"),
             _DELIVERIES,
             ((_describe_state(name, lang), n) for name, n in statistics.deliveries.items()),
         ),
         build(
-            ("Lượt chuyển phát bị gián đoạn", "Interrupted deliveries"),
-            ("Nguyên nhân", "Cause"),
+            BilingualText(vi="Lượt chuyển phát bị gián đoạn", en="Interrupted deliveries"),
+            BilingualText(vi="Nguyên nhân", en="Cause"),
             _DELIVERIES,
             (
                 (DELIVERY_CAUSES[name].get_text(lang) if name in DELIVERY_CAUSES else name, n)
@@ -233,9 +237,9 @@ def _build_count_sections(report: AuditReport, lang: Lang) -> list[Section]:
             ),
         ),
         build(
-            ("Văn bản gửi đi có hạn xử lý", "Sent documents with a due date"),
-            ("Kết quả", "Outcome"),
-            ("Số văn bản", "Documents"),
+            BilingualText(vi="Văn bản gửi đi có hạn xử lý", en="Sent documents with a due date"),
+            BilingualText(vi="Kết quả", en="Outcome"),
+            BilingualText(vi="Số văn bản", en="Documents"),
             zip(
                 ("hoàn thành đúng hạn", "hoàn thành muộn hoặc quá hạn chưa hoàn thành")
                 if lang == "vi"
@@ -245,8 +249,11 @@ def _build_count_sections(report: AuditReport, lang: Lang) -> list[Section]:
             ),
         ),
         build(
-            ("Chữ ký số yếu được chấp nhận theo ngoại lệ", "Weak signatures accepted by exception"),
-            ("Điểm yếu", "Weakness"),
+            BilingualText(
+                vi="Chữ ký số yếu được chấp nhận theo ngoại lệ",
+                en="Weak signatures accepted by exception",
+            ),
+            BilingualText(vi="Điểm yếu", en="Weakness"),
             _PACKAGES,
             (
                 (describe_value("weak", name, lang) or name, n)
@@ -258,35 +265,41 @@ def _build_count_sections(report: AuditReport, lang: Lang) -> list[Section]:
 
 def _build_ledger_section(ledger: LedgerSummary, lang: Lang) -> Section:
     rows = (
-        (("Đã ký", "Signed"), ledger.signed),
-        (("Đã được chứng kiến", "Witnessed"), ledger.witnessed),
-        (("Có dấu thời gian", "Timestamped"), ledger.timestamped),
+        (BilingualText(vi="Đã ký", en="Signed"), ledger.signed),
+        (BilingualText(vi="Đã được chứng kiến", en="Witnessed"), ledger.witnessed),
+        (BilingualText(vi="Có dấu thời gian", en="Timestamped"), ledger.timestamped),
     )
     blocks: list[Block] = [
         Table(
-            label_heading=choose_text(("Tình trạng", "State"), lang),
-            headings=[choose_text(("Số bản ghi", "Entries"), lang)],
-            rows=[TableRow(label=choose_text(name, lang), values=[n]) for name, n in rows],
+            label_heading=BilingualText(vi="Tình trạng", en="State").in_language(lang),
+            headings=[BilingualText(vi="Số bản ghi", en="Entries").in_language(lang)],
+            rows=[TableRow(label=name.in_language(lang), values=[n]) for name, n in rows],
         )
     ]
     if ledger.root is not None:
         size = format_value(ledger.signed, lang)
-        name = (f"Mã băm gốc của {size} bản ghi đã ký", f"Root hash of the {size} signed entries")
-        blocks.append(Paragraph(f"{choose_text(name, lang)}: {ledger.root.hex()}", is_note=True))
-    title = (f"Sổ cái năm {ledger.year} của toàn Trục", f"The axis's ledger for {ledger.year}")
-    return Section(title=choose_text(title, lang), blocks=blocks)
+        name = BilingualText(
+            vi=f"Mã băm gốc của {size} bản ghi đã ký", en=f"Root hash of the {size} signed entries"
+        )
+        blocks.append(Paragraph(f"{name.in_language(lang)}: {ledger.root.hex()}", is_note=True))
+    title = BilingualText(
+        vi=f"Sổ cái năm {ledger.year} của toàn Trục", en=f"The axis's ledger for {ledger.year}"
+    )
+    return Section(title=title.in_language(lang), blocks=blocks)
 
 
 def _build_data_sheets(
     report: AuditReport, details: Sequence[Section], lang: Lang
 ) -> list[DataSheet]:
-    def translate(*texts: tuple[str, str]) -> list[str]:
-        return [choose_text(text, lang) for text in texts]
+    def translate(*texts: BilingualText) -> list[str]:
+        return [text.in_language(lang) for text in texts]
 
     figures, offices, days = translate(
-        ("Số liệu", "Figures"), ("Từng cơ quan", "Offices"), ("Từng ngày", "Days")
+        BilingualText(vi="Số liệu", en="Figures"),
+        BilingualText(vi="Từng cơ quan", en="Offices"),
+        BilingualText(vi="Từng ngày", en="Days"),
     )
-    unknown, total = translate(_UNKNOWN_SENDER, ("Tổng cộng", "Total"))
+    unknown, total = translate(_UNKNOWN_SENDER, BilingualText(vi="Tổng cộng", en="Total"))
     office_rows: list[Sequence[str | int]] = [
         (place.code, place.name or unknown, place.province_name, *_sum_counts(lines))
         for place, lines in group_report_lines(report.lines, ReportScope(), ReportGrouping.OFFICE)
@@ -294,7 +307,11 @@ def _build_data_sheets(
     return [
         DataSheet(
             name=figures,
-            headings=translate(("Phần", "Section"), ("Nội dung", "Subject"), ("Giá trị", "Value")),
+            headings=translate(
+                BilingualText(vi="Phần", en="Section"),
+                BilingualText(vi="Nội dung", en="Subject"),
+                BilingualText(vi="Giá trị", en="Value"),
+            ),
             rows=[
                 (section.title, row.label, *row.values)
                 for section in details
@@ -306,8 +323,8 @@ def _build_data_sheets(
         DataSheet(
             name=offices,
             headings=translate(
-                ("Mã định danh", "Office code"),
-                ("Cơ quan", "Office"),
+                BilingualText(vi="Mã định danh", en="Office code"),
+                BilingualText(vi="Cơ quan", en="Office"),
                 PROVINCE_HEADING,
                 *_OFFICE_HEADINGS,
             ),
@@ -317,24 +334,26 @@ def _build_data_sheets(
         ),
         DataSheet(
             name=days,
-            headings=translate(("Ngày", "Day"), _ACCEPTED, _REFUSED),
+            headings=translate(BilingualText(vi="Ngày", en="Day"), _ACCEPTED, _REFUSED),
             rows=[(f"{day:%d/%m/%Y}", *pair) for day, pair in report.statistics.days.items()],
         ),
     ]
 
 
 def _describe_no_figures(lang: Lang) -> Paragraph:
-    return Paragraph(choose_text(("Không phát sinh.", "None."), lang))
+    return Paragraph(BilingualText(vi="Không phát sinh.", en="None.").in_language(lang))
 
 
 def _describe_refusal(code: str, lang: Lang) -> str:
     title = Refusal(code=code, fault=FaultCategory.INPUT).title(lang)
     return (
-        f"{choose_text(('mã lỗi', 'error'), lang)} {code}" if title == code else f"{title} ({code})"
+        f"{BilingualText(vi='mã lỗi', en='error').in_language(lang)} {code}"
+        if title == code
+        else f"{title} ({code})"
     )
 
 
 def _describe_state(name: str, lang: Lang) -> str:
     if name not in list(DeliveryState):
         return name
-    return DELIVERY_STATE_LABELS[DeliveryState(name)][lang == "vi"]
+    return DELIVERY_STATE_LABELS[DeliveryState(name)].in_language(lang)

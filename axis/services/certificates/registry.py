@@ -14,6 +14,7 @@ from typing import Any, Literal
 
 import sqlalchemy as sa
 
+from axis.bilingual import BilingualText
 from axis.directory.scope import ProvinceScope
 from axis.directory.snapshot import Directory
 from axis.directory.values import Office
@@ -66,7 +67,9 @@ def register_certificate(
             right = plan_signing_right(connection, certificate, holder, (start, valid_to))
             review_change(connection, right)
         else:
-            text = ("Chứng thư số {} được đăng ký.", "The certificate {} is registered.")
+            text = BilingualText(
+                vi="Chứng thư số {} được đăng ký.", en="The certificate {} is registered."
+            )
             review_change(connection, _build_right("register", certificate, text, is_national=True))
         is_new = trust.insert_certificate(connection, certificate, at=now)
         if not holder:
@@ -91,9 +94,9 @@ def plan_signing_right(
     if known is not None:
         require_unrevoked(known)
     named, (start, end) = f"{office.name} ({office.code})", period
-    text = (
-        f"{named} được ký bằng chứng thư số {{}}.",
-        f"{named} may sign with the certificate {{}}.",
+    text = BilingualText(
+        vi=f"{named} được ký bằng chứng thư số {{}}.",
+        en=f"{named} may sign with the certificate {{}}.",
     )
     right = _build_right(
         "register",
@@ -128,12 +131,12 @@ def list_certificate_users(
 def _build_right(
     action: str,
     certificate: Certificate | RegisteredCertificate,
-    text: tuple[str, str],
+    text: BilingualText,
     **scope: Any,
 ) -> RightChange:
-    vi, en = (certificate.subject.join(each.rsplit("{}", 1)) for each in text)
+    text = text.map(lambda each: certificate.subject.join(each.rsplit("{}", 1)))
     key, commands = certificate.sha256.hex(), (f"cert {action}",)
-    return RightChange(commands=commands, text=(vi, en), key=key, **scope)
+    return RightChange(commands=commands, text=text, key=key, **scope)
 
 
 def list_certificates(
@@ -198,7 +201,7 @@ def revoke_certificate(
         if scope is not None:
             return sha256, _end_use_in_province(connection, certificate, scope, now)
         offices, systems = list_certificate_users(connection, certificate, now)
-        text = ("Chứng thư số {} bị thu hồi.", "The certificate {} is revoked.")
+        text = BilingualText(vi="Chứng thư số {} bị thu hồi.", en="The certificate {} is revoked.")
         users = {"office_ids": offices, "system_ids": systems}
         review_change(
             connection, _build_right("revoke", certificate, text, is_national=True, **users)
@@ -218,9 +221,9 @@ def _end_use_in_province(
     systems = tuple(key for key in all_systems if key in owned)
     if not (offices or systems):
         raise AxisError("certificate.not-found", digest=certificate.sha256.hex()[:12])
-    text = (
-        f"Các cơ quan và hệ thống của {scope.province.name} thôi dùng chứng thư số {{}}.",
-        f"The offices and systems of {scope.province.name} stop using the certificate {{}}.",
+    text = BilingualText(
+        vi=f"Các cơ quan và hệ thống của {scope.province.name} thôi dùng chứng thư số {{}}.",
+        en=f"The offices and systems of {scope.province.name} stop using the certificate {{}}.",
     )
     users = {"office_ids": offices, "system_ids": systems, "period": (now, certificate.not_after)}
     review_change(connection, _build_right("revoke", certificate, text, **users))

@@ -6,6 +6,7 @@ from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 from typing import Final
 
+from axis.bilingual import BilingualText
 from axis.errors import Lang
 
 
@@ -443,12 +444,12 @@ DAILY_COLUMNS: Final = ColumnGroup(
 #: The columns of the daily report by key. The audit report has some of the same figures.
 DAILY_COLUMNS_BY_KEY: Final = {column.key: column for column in DAILY_COLUMNS.columns}
 
-LEVEL_NAMES: Final[Mapping[str, tuple[str, str]]] = {
-    "central": ("Trung ương", "Central"),
-    "provincial": ("Cấp tỉnh", "Provincial"),
-    "district": ("Cấp huyện (cũ)", "District (former)"),
-    "commune": ("Cấp xã", "Commune"),
-    "": ("Không rõ", "Not known"),
+LEVEL_NAMES: Final[Mapping[str, BilingualText]] = {
+    "central": BilingualText(vi="Trung ương", en="Central"),
+    "provincial": BilingualText(vi="Cấp tỉnh", en="Provincial"),
+    "district": BilingualText(vi="Cấp huyện (cũ)", en="District (former)"),
+    "commune": BilingualText(vi="Cấp xã", en="Commune"),
+    "": BilingualText(vi="Không rõ", en="Not known"),
 }
 
 #: The column with the message type, in daily reports.

@@ -5,51 +5,51 @@ from __future__ import annotations
 import io
 from typing import Final
 
+from axis.bilingual import BilingualText
 from axis.formats.writing import write_csv
 from axis.services.reports.columns import DELIVERY_TIME_COLUMNS, ReportColumn
 from axis.services.reports.periods import PeriodKind
-from axis.services.reports.presentation import choose_text
 from axis.services.reports.scope import ReportGrouping
 from axis.services.reports.sheets import ReportCell, ReportRow, ReportSheet
 
 #: Programs find columns by their heading, so these keep the headings of the first release.
 _LABEL_HEADINGS: Final = {
-    "code": ("Mã", "Code"),
-    "province": ("Tỉnh", "Province"),
-    "type": ("Loại", "Type"),
+    "code": BilingualText(vi="Mã", en="Code"),
+    "province": BilingualText(vi="Tỉnh", en="Province"),
+    "type": BilingualText(vi="Loại", en="Type"),
 }
 _PERIOD_HEADINGS: Final = {
-    "sent_in_time": ("Gửi đúng hạn", "Sent in time"),
-    "strong": ("Ký số mạnh", "Strong"),
-    "weak": ("Ký số yếu", "Weak"),
-    "unsigned": ("Không ký", "Unsigned"),
-    "sends": ("Lượt gửi", "Deliveries sent"),
-    "came": ("Lượt đến", "Came"),
-    "in_time": ("Nhận đúng hạn", "Taken in time"),
-    "late": ("Nhận muộn", "Taken late"),
-    "not_taken": ("Quá hạn chưa nhận", "Not taken"),
-    "refused": ("Hệ thống từ chối", "Refused"),
-    "lapsed": ("Hết thời hạn lưu", "Lapsed"),
-    "redirected": ("Chuyển nơi khác", "Redirected"),
-    "asked": ("Có hạn trong kỳ", "Asked"),
-    "answered_in_time": ("Trả lời đúng hạn", "In time"),
-    "answered_late": ("Trả lời muộn", "Late"),
-    "awaited": ("Chưa đến hạn", "Not due yet"),
-    "pdf_unsigned": ("Chưa ký số", "Unsigned"),
+    "sent_in_time": BilingualText(vi="Gửi đúng hạn", en="Sent in time"),
+    "strong": BilingualText(vi="Ký số mạnh", en="Strong"),
+    "weak": BilingualText(vi="Ký số yếu", en="Weak"),
+    "unsigned": BilingualText(vi="Không ký", en="Unsigned"),
+    "sends": BilingualText(vi="Lượt gửi", en="Deliveries sent"),
+    "came": BilingualText(vi="Lượt đến", en="Came"),
+    "in_time": BilingualText(vi="Nhận đúng hạn", en="Taken in time"),
+    "late": BilingualText(vi="Nhận muộn", en="Taken late"),
+    "not_taken": BilingualText(vi="Quá hạn chưa nhận", en="Not taken"),
+    "refused": BilingualText(vi="Hệ thống từ chối", en="Refused"),
+    "lapsed": BilingualText(vi="Hết thời hạn lưu", en="Lapsed"),
+    "redirected": BilingualText(vi="Chuyển nơi khác", en="Redirected"),
+    "asked": BilingualText(vi="Có hạn trong kỳ", en="Asked"),
+    "answered_in_time": BilingualText(vi="Trả lời đúng hạn", en="In time"),
+    "answered_late": BilingualText(vi="Trả lời muộn", en="Late"),
+    "awaited": BilingualText(vi="Chưa đến hạn", en="Not due yet"),
+    "pdf_unsigned": BilingualText(vi="Chưa ký số", en="Unsigned"),
 }
 _DAILY_HEADINGS: Final = {
-    "sent": ("Lượt gửi", "Sent"),
-    "refused": ("Trục từ chối", "Refused"),
-    "arose": ("Phát sinh", "Arose"),
-    "delivered": ("Đã nhận", "Delivered"),
-    "ended": ("Kết thúc khác", "Ended"),
-    "left": ("Còn lại", "Left"),
-    "in_time": ("Đúng hạn", "In time"),
-    "late": ("Quá hạn", "Late"),
-    "awaited": ("Chưa đến hạn", "Not due yet"),
-    "overdue": ("Quá hạn chưa nhận", "Overdue, not received"),
-    "why": ("Lý do", "Why"),
-    "owners": ("Ai xử lý", "Owners"),
+    "sent": BilingualText(vi="Lượt gửi", en="Sent"),
+    "refused": BilingualText(vi="Trục từ chối", en="Refused"),
+    "arose": BilingualText(vi="Phát sinh", en="Arose"),
+    "delivered": BilingualText(vi="Đã nhận", en="Delivered"),
+    "ended": BilingualText(vi="Kết thúc khác", en="Ended"),
+    "left": BilingualText(vi="Còn lại", en="Left"),
+    "in_time": BilingualText(vi="Đúng hạn", en="In time"),
+    "late": BilingualText(vi="Quá hạn", en="Late"),
+    "awaited": BilingualText(vi="Chưa đến hạn", en="Not due yet"),
+    "overdue": BilingualText(vi="Quá hạn chưa nhận", en="Overdue, not received"),
+    "why": BilingualText(vi="Lý do", en="Why"),
+    "owners": BilingualText(vi="Ai xử lý", en="Owners"),
 }
 
 
@@ -70,7 +70,7 @@ def _get_heading(sheet: ReportSheet, column: ReportColumn) -> str:
     is_daily = sheet.period.kind is PeriodKind.DAILY
     headings = _LABEL_HEADINGS | (_DAILY_HEADINGS if is_daily else _PERIOD_HEADINGS)
     key = "province" if column.key == "name" and sheet.by is ReportGrouping.PROVINCE else column.key
-    return choose_text(headings.get(key, (column.vi, column.en)), sheet.lang)
+    return headings.get(key, BilingualText(vi=column.vi, en=column.en)).in_language(sheet.lang)
 
 
 def _list_cells(sheet: ReportSheet, row: ReportRow) -> list[ReportCell]:

@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterable, Sequence
 from typing import Final
 
+from axis.bilingual import BilingualText
 from axis.formats.reports.document import (
     Block,
     DataSheet,
@@ -25,7 +26,6 @@ from axis.services.reports.presentation import (
     build_bar_chart,
     build_key_figures,
     capitalize_first,
-    choose_text,
 )
 from axis.services.reports.scope import ReportGrouping
 from axis.services.reports.sheets import ReportRow, ReportSheet, format_cell
@@ -43,22 +43,22 @@ _DAILY_KEY_FIGURES: Final = ("arose", "delivered", "left", "refused", "overdue")
 _PERIOD_KEY_FIGURES: Final = (
     *("documents", "came", "in_time", "receipt_share", "unanswered", "not_taken"),
 )
-_NO_TIME_NOTE: Final = (
-    "Dấu gạch ngang (–): không đủ số lượt đã nhận để tính.",
-    "A dash (–) means that too few deliveries were confirmed to calculate the time.",
+_NO_TIME_NOTE: Final = BilingualText(
+    vi="Dấu gạch ngang (–): không đủ số lượt đã nhận để tính.",
+    en="A dash (–) means that too few deliveries were confirmed to calculate the time.",
 )
-_NOT_COUNTED_NOTE: Final = (
-    "Không thống kê: số liệu của kỳ này được chốt trước khi Trục bổ sung chỉ tiêu này.",
-    "Not counted: this period was closed before the axis measured this figure.",
+_NOT_COUNTED_NOTE: Final = BilingualText(
+    vi="Không thống kê: số liệu của kỳ này được chốt trước khi Trục bổ sung chỉ tiêu này.",
+    en="Not counted: this period was closed before the axis measured this figure.",
 )
 #: Columns with text, which is printed below the row.
 _TEXT_COLUMNS: Final = ("why", "owners")
 #: The key and the heading of the label that names a row, for each kind of grouping.
 _NAME_COLUMNS: Final = {
-    ReportGrouping.OFFICE: ("name", ("Cơ quan", "Office")),
+    ReportGrouping.OFFICE: ("name", BilingualText(vi="Cơ quan", en="Office")),
     ReportGrouping.PROVINCE: ("name", PROVINCE_HEADING),
-    ReportGrouping.LEVEL: ("level", ("Cấp", "Level")),
-    ReportGrouping.TYPE: ("type", ("Loại thông điệp", "Type")),
+    ReportGrouping.LEVEL: ("level", BilingualText(vi="Cấp", en="Level")),
+    ReportGrouping.TYPE: ("type", BilingualText(vi="Loại thông điệp", en="Type")),
 }
 
 
@@ -85,16 +85,18 @@ def build_report_document(sheet: ReportSheet, letterhead: Letterhead) -> ReportD
 def _format_subject(sheet: ReportSheet) -> str:
     first = sheet.period.first
     year, week, _ = first.isocalendar()
-    vi, en = {
-        PeriodKind.DAILY: (f"ngày {first:%d/%m/%Y}", f"on {first:%d/%m/%Y}"),
-        PeriodKind.WEEKLY: (f"tuần {week} năm {year}", f"in week {week} of {year}"),
-        PeriodKind.MONTHLY: (f"tháng {first:%m/%Y}", f"in {first:%m/%Y}"),
+    period = {
+        PeriodKind.DAILY: BilingualText(vi=f"ngày {first:%d/%m/%Y}", en=f"on {first:%d/%m/%Y}"),
+        PeriodKind.WEEKLY: BilingualText(
+            vi=f"tuần {week} năm {year}", en=f"in week {week} of {year}"
+        ),
+        PeriodKind.MONTHLY: BilingualText(vi=f"tháng {first:%m/%Y}", en=f"in {first:%m/%Y}"),
     }[sheet.period.kind]
-    texts = (
-        f"Tình hình gửi, nhận văn bản điện tử {vi}",
-        f"Electronic documents sent and received {en}",
+    texts = BilingualText(
+        vi=f"Tình hình gửi, nhận văn bản điện tử {period.vi}",
+        en=f"Electronic documents sent and received {period.en}",
     )
-    return choose_text(texts, sheet.lang)
+    return texts.in_language(sheet.lang)
 
 
 def _build_key_figures(sheet: ReportSheet, keys: Sequence[str]) -> Section:
@@ -103,18 +105,20 @@ def _build_key_figures(sheet: ReportSheet, keys: Sequence[str]) -> Section:
     overdue = [(row.values.get(keys[-1]), row.labels["name"]) for row in sheet.provinces]
     count, name = max((pair for pair in overdue if pair[0]), default=(0, ""))
     if count and len(overdue) > 1:
-        heading = choose_text(("Nơi quá hạn nhiều nhất", "Most overdue deliveries"), sheet.lang)
+        heading = BilingualText(
+            vi="Nơi quá hạn nhiều nhất", en="Most overdue deliveries"
+        ).in_language(sheet.lang)
         figures.append((heading, f"{name} ({format_value(count, sheet.lang)})"))
     return build_key_figures(figures, sheet.lang)
 
 
 def _build_summary(sheet: ReportSheet, keys: Sequence[str]) -> Section:
-    title = choose_text(PROVINCE_SUMMARY_TITLE, sheet.lang)
+    title = PROVINCE_SUMMARY_TITLE.in_language(sheet.lang)
     if sheet.notes:
         return Section(title=title, blocks=[Paragraph(note) for note in sheet.notes])
     columns = [column for column in sheet.columns if column.key in keys]
     table = Table(
-        label_heading=choose_text(PROVINCE_HEADING, sheet.lang),
+        label_heading=PROVINCE_HEADING.in_language(sheet.lang),
         headings=[column.title(sheet.lang) for column in columns],
         rows=[
             TableRow(label=row.labels["name"], values=_list_values(sheet, row, columns))
@@ -131,14 +135,16 @@ def _build_period_details(sheet: ReportSheet) -> list[Section]:
     sections = []
     for part in sheet.parts:
         rows = [row for row in sheet.rows if _has_figures(row, part.columns)]
-        blocks: list[Block] = [Paragraph(choose_text(("Không phát sinh.", "None."), sheet.lang))]
+        blocks: list[Block] = [
+            Paragraph(BilingualText(vi="Không phát sinh.", en="None.").in_language(sheet.lang))
+        ]
         if part is RECEIPT_COLUMNS and sheet.total.values["receipt_due"] is None:
-            blocks = [Paragraph(choose_text(_NOT_COUNTED_NOTE, sheet.lang))]
+            blocks = [Paragraph(_NOT_COUNTED_NOTE.in_language(sheet.lang))]
         elif rows:
             table = _build_table(sheet, sheet.by, rows, sheet.total, part.columns)
             blocks = [table, *_explain_columns(sheet, part.columns)]
             if part is DELIVERY_TIME_COLUMNS:
-                blocks.append(Paragraph(choose_text(_NO_TIME_NOTE, sheet.lang), is_note=True))
+                blocks.append(Paragraph(_NO_TIME_NOTE.in_language(sheet.lang), is_note=True))
         sections.append(Section(title=part.title(sheet.lang), blocks=blocks, is_detail=True))
     return sections
 
@@ -149,14 +155,17 @@ def _build_daily_details(sheet: ReportSheet) -> list[Section]:
     by_type = _build_table(sheet, ReportGrouping.TYPE, sheet.types, sheet.total, columns)
     sections = [
         Section(
-            title=choose_text(("Tổng hợp theo loại thông điệp", "Summary by type"), sheet.lang),
+            title=BilingualText(
+                vi="Tổng hợp theo loại thông điệp", en="Summary by type"
+            ).in_language(sheet.lang),
             blocks=[by_type, *_explain_columns(sheet, columns)],
             is_detail=True,
         )
     ]
     for total in sheet.types if sheet.by is not ReportGrouping.TYPE else ():
         rows = [row for row in sheet.rows if row.facts["type"] == total.facts["type"]]
-        title = f"{choose_text(('Chi tiết', 'Details'), sheet.lang)}: {total.labels['type']}"
+        details = BilingualText(vi="Chi tiết", en="Details").in_language(sheet.lang)
+        title = f"{details}: {total.labels['type']}"
         table = _build_table(sheet, sheet.by, rows, total, columns)
         sections.append(Section(title=title, blocks=[table], is_detail=True))
     return sections
@@ -177,7 +186,7 @@ def _build_table(
         rows = sorted(rows, key=lambda row: order[row.province_id])
     name, heading = _NAME_COLUMNS[by]
     return Table(
-        label_heading=choose_text(heading, sheet.lang),
+        label_heading=heading.in_language(sheet.lang),
         headings=[column.title(sheet.lang) for column in columns],
         rows=[
             TableRow(
@@ -230,21 +239,21 @@ def _explain_columns(sheet: ReportSheet, columns: Sequence[ReportColumn]) -> lis
 def _build_data_sheets(sheet: ReportSheet) -> list[DataSheet]:
     """Return a sheet with all rows and columns, and a sheet that explains the columns."""
     lang = sheet.lang
-    seconds = choose_text((" (giây)", " (seconds)"), lang)
+    seconds = BilingualText(vi=" (giây)", en=" (seconds)").in_language(lang)
     headings = [
         column.title(lang) + (seconds if column in DELIVERY_TIME_COLUMNS.columns else "")
         for column in (*sheet.labels, *sheet.columns)
     ]
     return [
         DataSheet(
-            name=choose_text(("Số liệu", "Figures"), lang),
+            name=BilingualText(vi="Số liệu", en="Figures").in_language(lang),
             headings=headings,
             rows=[sheet.list_cells(row) for row in (*sheet.rows, sheet.total)],
             fixed=min(2, len(sheet.labels)),
             has_total=True,
         ),
         DataSheet(
-            name=choose_text(("Giải thích", "Columns"), lang),
+            name=BilingualText(vi="Giải thích", en="Columns").in_language(lang),
             headings=["Cột", "Ý nghĩa"] if lang == "vi" else ["Column", "Meaning"],
             rows=[(column.title(lang), column.about(lang)) for column in sheet.columns],
         ),

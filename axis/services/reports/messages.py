@@ -7,6 +7,7 @@ from datetime import datetime
 from enum import StrEnum
 from typing import Final
 
+from axis.bilingual import BilingualText, untranslated
 from axis.delivery.causes import DELIVERY_CAUSES
 from axis.errors import FaultCategory, Lang, Refusal
 from axis.store.assignments import OfficeAssignment
@@ -24,13 +25,13 @@ class AnswerStatus(StrEnum):
 
 #: Causes for messages in progress that are neither held nor parked.
 _WAITING_CAUSE_TEXTS: Final = {
-    "routed": (
-        "the recipient's system has not fetched the message",
-        "hệ thống của nơi nhận chưa tải về",
+    "routed": BilingualText(
+        en="the recipient's system has not fetched the message",
+        vi="hệ thống của nơi nhận chưa tải về",
     ),
-    "fetched": (
-        "the recipient's system has not confirmed receipt",
-        "hệ thống của nơi nhận chưa xác nhận đã nhận",
+    "fetched": BilingualText(
+        en="the recipient's system has not confirmed receipt",
+        vi="hệ thống của nơi nhận chưa xác nhận đã nhận",
     ),
 }
 
@@ -39,16 +40,15 @@ def build_open_message_row(
     message: UndeliveredMessage, *, lang: Lang, name_of: Callable[[str], str]
 ) -> dict[str, object]:
     """Build the report row that shows why a message is unfinished and who is responsible."""
-    which = 1 if lang == "vi" else 0
     cause = DELIVERY_CAUSES.get(message.cause or "")
     if message.state == "refused":
         refusal = Refusal(code=message.cause or "", fault=FaultCategory.INPUT, facts=message.facts)
         why, owner = refusal.text(lang), "sender"
     elif cause is not None:
-        why, owner = (cause.vi if which else cause.en), cause.owner.value
+        why, owner = (cause.vi if lang == "vi" else cause.en), cause.owner.value
     else:
         why, owner = (
-            _WAITING_CAUSE_TEXTS.get(message.state, (message.state,) * 2)[which],
+            _WAITING_CAUSE_TEXTS.get(message.state, untranslated(message.state)).in_language(lang),
             "receiver",
         )
     return {

@@ -6,6 +6,7 @@ from collections.abc import Iterable, Sequence
 from dataclasses import replace
 from typing import Final
 
+from axis.bilingual import BilingualText
 from axis.directory.values import OfficeLevel
 from axis.errors import Lang
 from axis.formats.reports.document import (
@@ -21,14 +22,11 @@ from axis.services.reports.locations import OfficeSnapshot
 from axis.services.reports.scope import ReportScope
 from axis.settings import Settings
 
-PROVINCE_SUMMARY_TITLE: Final = ("Tổng hợp theo tỉnh, thành phố", "Summary by province")
-PROVINCE_HEADING: Final = ("Tỉnh, thành phố", "Province")
+PROVINCE_SUMMARY_TITLE: Final = BilingualText(
+    vi="Tổng hợp theo tỉnh, thành phố", en="Summary by province"
+)
+PROVINCE_HEADING: Final = BilingualText(vi="Tỉnh, thành phố", en="Province")
 _MAX_BARS: Final = 10
-
-
-def choose_text(texts: tuple[str, str], lang: Lang) -> str:
-    """Return the Vietnamese or the English text of a pair."""
-    return texts[0] if lang == "vi" else texts[1]
 
 
 def capitalize_first(text: str) -> str:
@@ -50,15 +48,17 @@ def describe_scope(scope: ReportScope, lang: Lang) -> list[str]:
     """Return the line that says which offices a report covers, or no line if it covers all."""
     if scope.place is not None:
         name = f"{scope.place.name} ({scope.place.code})"
-        both = (f"{name} và các cơ quan trực thuộc", f"{name} and its subordinate offices")
-        text = name if scope.office_id else choose_text(both, lang)
+        both = BilingualText(
+            vi=f"{name} và các cơ quan trực thuộc", en=f"{name} and its subordinate offices"
+        )
+        text = name if scope.office_id else both.in_language(lang)
     elif scope.level:
-        text = choose_text(LEVEL_NAMES[scope.level], lang)
+        text = LEVEL_NAMES[scope.level].in_language(lang)
     elif scope.office_ids is not None:
-        text = choose_text(("các cơ quan được chọn", "selected offices"), lang)
+        text = BilingualText(vi="các cơ quan được chọn", en="selected offices").in_language(lang)
     else:
         return []
-    return [f"{choose_text(('Phạm vi', 'Scope'), lang)}: {text}"]
+    return [f"{BilingualText(vi='Phạm vi', en='Scope').in_language(lang)}: {text}"]
 
 
 def name_province_group(places: Sequence[OfficeSnapshot], lang: Lang) -> str:
@@ -66,14 +66,16 @@ def name_province_group(places: Sequence[OfficeSnapshot], lang: Lang) -> str:
     if places[0].province_id:
         return places[0].province_name
     if all(place.level == OfficeLevel.CENTRAL for place in places):
-        return choose_text(("Cơ quan trung ương", "Central offices"), lang)
-    return choose_text(("Cơ quan trung ương và cơ quan khác", "Central and other offices"), lang)
+        return BilingualText(vi="Cơ quan trung ương", en="Central offices").in_language(lang)
+    return BilingualText(
+        vi="Cơ quan trung ương và cơ quan khác", en="Central and other offices"
+    ).in_language(lang)
 
 
 def build_key_figures(figures: Iterable[tuple[str, TableValue]], lang: Lang) -> Section:
     """Return the section that opens a report, with one line for each figure that has a value."""
     lines = [f"{name}: {format_value(value, lang)}" for name, value in figures if value is not None]
-    title = choose_text(("Số liệu chính", "Key figures"), lang)
+    title = BilingualText(vi="Số liệu chính", en="Key figures").in_language(lang)
     return Section(title=title, blocks=[Paragraph(line) for line in lines])
 
 
@@ -82,5 +84,5 @@ def build_bar_chart(title: str, bars: Iterable[tuple[str, int]], lang: Lang) -> 
     shown = [(capitalize_first(label), number) for label, number in bars]
     if len(shown) > _MAX_BARS:
         rest = sum(number for _, number in shown[_MAX_BARS - 1 :])
-        shown[_MAX_BARS - 1 :] = [(choose_text(("Khác", "Other"), lang), rest)]
+        shown[_MAX_BARS - 1 :] = [(BilingualText(vi="Khác", en="Other").in_language(lang), rest)]
     return [BarChart(title=title, bars=shown)] if shown else []

@@ -8,6 +8,7 @@ from datetime import UTC, datetime
 from functools import partial
 from typing import Final
 
+from axis.bilingual import BilingualText
 from axis.delivery.lanes import PriorityLane
 from axis.errors import Lang
 from axis.formats.reports.document import format_value
@@ -32,7 +33,7 @@ from axis.services.reports.daily import (
 from axis.services.reports.figures import PeriodReport
 from axis.services.reports.locations import OfficeSnapshot
 from axis.services.reports.periods import ReportingPeriod
-from axis.services.reports.presentation import choose_text, name_province_group
+from axis.services.reports.presentation import name_province_group
 from axis.services.reports.scope import LineT, ReportGrouping, ReportScope, group_report_lines
 from axis.services.reports.tally import REPORTED_PERCENTILES, PeriodTally
 from axis.services.reports.wording import (
@@ -46,9 +47,9 @@ from axis.services.reports.wording import (
 
 ReportCell = str | int | float | None
 
-_TOTAL_LABEL: Final = ("Tổng cộng", "Total")
+_TOTAL_LABEL: Final = BilingualText(vi="Tổng cộng", en="Total")
 #: Texts for offices without a province, in both languages.
-_NO_PROVINCE_LABEL: Final = ("Trung ương", "Central")
+_NO_PROVINCE_LABEL: Final = BilingualText(vi="Trung ương", en="Central")
 _DURATION_COLUMNS: Final = frozenset(column.key for column in DELIVERY_TIME_COLUMNS.columns)
 
 
@@ -257,8 +258,8 @@ def _select_daily_columns(report: DailyReport) -> ColumnGroup:
 
 def get_report_type_name(report: DailyReport, name: str, lang: Lang) -> str:
     """Return a message type's name as recorded in a daily report."""
-    known = report.types.get(name)
-    return choose_text(known, lang) if known else name
+    vi, en = report.types.get(name) or (name, name)  # the order in saved reports
+    return BilingualText(vi=vi, en=en).in_language(lang)
 
 
 def get_tally_values(tally: PeriodTally, *, has_receipts: bool = True) -> dict[str, ReportCell]:
@@ -313,13 +314,10 @@ def _build_sheet(
     notes = []
     if not any(row.values.get(key) for row in rows for key in row.values):
         notes.append(
-            choose_text(
-                (
-                    "Không phát sinh văn bản trong kỳ báo cáo.",
-                    "There were no documents in this reporting period.",
-                ),
-                lang,
-            )
+            BilingualText(
+                vi="Không phát sinh văn bản trong kỳ báo cáo.",
+                en="There were no documents in this reporting period.",
+            ).in_language(lang)
         )
     first = (*LABEL_COLUMNS[by.value], MESSAGE_TYPE_COLUMN)[0].key
     as_of_utc = report.as_of.astimezone(UTC).isoformat(timespec="milliseconds")
@@ -341,7 +339,7 @@ def _build_sheet(
         labels=LABEL_COLUMNS[by.value],
         parts=parts,
         rows=rows,
-        total=ReportRow(labels={first: choose_text(_TOTAL_LABEL, lang)}, values=total),
+        total=ReportRow(labels={first: _TOTAL_LABEL.in_language(lang)}, values=total),
         notes=notes,
     )
 
@@ -349,12 +347,12 @@ def _build_sheet(
 def _build_row_labels(place: OfficeSnapshot, by: ReportGrouping, lang: Lang) -> dict[str, str]:
     if by is ReportGrouping.TYPE:
         return {}
-    level = choose_text(LEVEL_NAMES.get(place.level, LEVEL_NAMES[""]), lang)
+    level = LEVEL_NAMES.get(place.level, LEVEL_NAMES[""]).in_language(lang)
     if by is ReportGrouping.LEVEL:
         return {"level": level}
     if by is ReportGrouping.PROVINCE:
         if not place.province_id:
-            return {"code": "", "name": choose_text(_NO_PROVINCE_LABEL, lang)}
+            return {"code": "", "name": _NO_PROVINCE_LABEL.in_language(lang)}
         return {"code": place.province, "name": place.province_name}
     return {
         "code": place.code,

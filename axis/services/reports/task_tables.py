@@ -12,40 +12,40 @@ from typing import Final
 import msgspec
 
 from axis import VIETNAM_TIMEZONE
+from axis.bilingual import BilingualText
 from axis.delivery.tasks import OfficeTask, TaskState
 from axis.directory.snapshot import Directory
 from axis.errors import Lang
 from axis.formats.writing import create_workbook, write_csv, write_sheet
 from axis.services.reports.locations import OfficeSnapshot, get_office_snapshot
-from axis.services.reports.presentation import choose_text
 from axis.services.reports.tasks import TASK_LABELS, count_tasks_by_office
 
-_Headings = Mapping[str, tuple[str, str]]
+_Headings = Mapping[str, BilingualText]
 
 _OFFICE_COLUMNS: Final[_Headings] = {
-    "office": ("Mã định danh", "Office code"),
-    "name": ("Cơ quan", "Office"),
+    "office": BilingualText(vi="Mã định danh", en="Office code"),
+    "name": BilingualText(vi="Cơ quan", en="Office"),
 }
 _COUNT_COLUMNS: Final[_Headings] = {
     **_OFFICE_COLUMNS,
-    "province": ("Tỉnh, thành phố", "Province"),
-    "tasks": ("Tổng số nhiệm vụ", "Tasks"),
+    "province": BilingualText(vi="Tỉnh, thành phố", en="Province"),
+    "tasks": BilingualText(vi="Tổng số nhiệm vụ", en="Tasks"),
     **{state.value: TASK_LABELS[state] for state in TaskState},
 }
 _TASK_COLUMNS: Final[_Headings] = {
     **_OFFICE_COLUMNS,
-    "sign": ("Số, ký hiệu", "Document number"),
-    "subject": ("Trích yếu", "Subject"),
-    "sender": ("Mã nơi gửi", "Sender code"),
-    "sender_name": ("Nơi gửi", "Sender"),
-    "assigned_at": ("Thời điểm giao", "Assigned at"),
-    "due_on": ("Hạn xử lý", "Due date"),
-    "state": ("Trạng thái", "State"),
-    "progress": ("Tiến độ", "Progress"),
-    "completed_at": ("Thời điểm hoàn thành", "Completed at"),
-    "document_id": ("Mã văn bản", "Document ID"),
-    "package_id": ("Mã gói tin", "Package ID"),
-    "reply_package_id": ("Mã gói tin trả lời", "Package ID of the reply"),
+    "sign": BilingualText(vi="Số, ký hiệu", en="Document number"),
+    "subject": BilingualText(vi="Trích yếu", en="Subject"),
+    "sender": BilingualText(vi="Mã nơi gửi", en="Sender code"),
+    "sender_name": BilingualText(vi="Nơi gửi", en="Sender"),
+    "assigned_at": BilingualText(vi="Thời điểm giao", en="Assigned at"),
+    "due_on": BilingualText(vi="Hạn xử lý", en="Due date"),
+    "state": BilingualText(vi="Trạng thái", en="State"),
+    "progress": BilingualText(vi="Tiến độ", en="Progress"),
+    "completed_at": BilingualText(vi="Thời điểm hoàn thành", en="Completed at"),
+    "document_id": BilingualText(vi="Mã văn bản", en="Document ID"),
+    "package_id": BilingualText(vi="Mã gói tin", en="Package ID"),
+    "reply_package_id": BilingualText(vi="Mã gói tin trả lời", en="Package ID of the reply"),
 }
 
 
@@ -114,16 +114,16 @@ def render_task_table(table: TaskTable, form: str, *, lang: Lang, now: datetime)
         return text.getvalue().encode("utf-8-sig", "replace")
     file, at = io.BytesIO(), f"{now.astimezone(VIETNAM_TIMEZONE):%H:%M %d/%m/%Y}"
     above = (
-        ("Tình hình thực hiện nhiệm vụ", "Task report"),
-        (f"Số liệu tính đến {at} (giờ Việt Nam)", f"As of {at} (Vietnam time)"),
+        BilingualText(vi="Tình hình thực hiện nhiệm vụ", en="Task report"),
+        BilingualText(vi=f"Số liệu tính đến {at} (giờ Việt Nam)", en=f"As of {at} (Vietnam time)"),
     )
     with create_workbook(file) as book:
         write_sheet(
             book,
-            choose_text(("Nhiệm vụ", "Tasks"), lang),
-            [choose_text(texts, lang) for texts in table.headings.values()],
+            BilingualText(vi="Nhiệm vụ", en="Tasks").in_language(lang),
+            [texts.in_language(lang) for texts in table.headings.values()],
             [[_to_sheet_cell(*item, lang) for item in row.items()] for row in table.rows],
-            above=[choose_text(texts, lang) for texts in above],
+            above=[texts.in_language(lang) for texts in above],
             fixed=len(_OFFICE_COLUMNS),
         )
     return file.getvalue()
@@ -132,4 +132,4 @@ def render_task_table(table: TaskTable, form: str, *, lang: Lang, now: datetime)
 def _to_sheet_cell(key: str, value: object, lang: Lang) -> object:
     if isinstance(value, datetime):
         return value.astimezone(VIETNAM_TIMEZONE).replace(tzinfo=None)
-    return choose_text(TASK_LABELS[str(value)], lang) if key in ("state", "progress") else value
+    return TASK_LABELS[str(value)].in_language(lang) if key in ("state", "progress") else value

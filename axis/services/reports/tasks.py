@@ -11,6 +11,7 @@ from typing import Final
 import sqlalchemy as sa
 
 from axis import VIETNAM_TIMEZONE
+from axis.bilingual import BilingualText
 from axis.delivery.resubmission import MAX_CLOCK_SKEW
 from axis.delivery.tasks import UNFINISHED_TASK_STATES, OfficeTask, TaskProgress, TaskState
 from axis.directory.snapshot import Directory
@@ -28,18 +29,20 @@ from axis.store.tasks import TaskFilter
 RECENT_TASK_DAYS: Final = 30
 
 #: The Vietnamese and English name of each state and step.
-TASK_LABELS: Final[dict[str, tuple[str, str]]] = {
-    TaskState.OPEN: ("Còn trong hạn", "Open"),
-    TaskState.OVERDUE: ("Quá hạn", "Overdue"),
-    TaskState.COMPLETED: ("Hoàn thành đúng hạn", "Completed on time"),
-    TaskState.COMPLETED_LATE: ("Hoàn thành muộn", "Completed late"),
-    TaskState.RETURNED: ("Đã trả lại", "Returned"),
-    TaskProgress.NOT_RECEIVED: ("Chưa nhận văn bản", "Not received"),
-    TaskProgress.RECEIVED: ("Đã nhận văn bản", "Received"),
-    TaskProgress.ASSIGNED: ("Đã phân công", "Assigned"),
-    TaskProgress.IN_PROGRESS: ("Đang xử lý", "In progress"),
-    TaskProgress.REPORTED_COMPLETE: ("Đã báo hoàn thành", "Reported as completed"),
-    TaskProgress.REPLIED: ("Đã có văn bản trả lời", "Replied"),
+TASK_LABELS: Final[dict[str, BilingualText]] = {
+    TaskState.OPEN: BilingualText(vi="Còn trong hạn", en="Open"),
+    TaskState.OVERDUE: BilingualText(vi="Quá hạn", en="Overdue"),
+    TaskState.COMPLETED: BilingualText(vi="Hoàn thành đúng hạn", en="Completed on time"),
+    TaskState.COMPLETED_LATE: BilingualText(vi="Hoàn thành muộn", en="Completed late"),
+    TaskState.RETURNED: BilingualText(vi="Đã trả lại", en="Returned"),
+    TaskProgress.NOT_RECEIVED: BilingualText(vi="Chưa nhận văn bản", en="Not received"),
+    TaskProgress.RECEIVED: BilingualText(vi="Đã nhận văn bản", en="Received"),
+    TaskProgress.ASSIGNED: BilingualText(vi="Đã phân công", en="Assigned"),
+    TaskProgress.IN_PROGRESS: BilingualText(vi="Đang xử lý", en="In progress"),
+    TaskProgress.REPORTED_COMPLETE: BilingualText(
+        vi="Đã báo hoàn thành", en="Reported as completed"
+    ),
+    TaskProgress.REPLIED: BilingualText(vi="Đã có văn bản trả lời", en="Replied"),
 }
 
 

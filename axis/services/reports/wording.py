@@ -6,6 +6,7 @@ from datetime import date
 from typing import Final
 
 from axis import VIETNAM_TIMEZONE
+from axis.bilingual import BilingualText, untranslated
 from axis.delivery.causes import DELIVERY_CAUSES
 from axis.errors import FaultCategory, Lang, Refusal
 from axis.services.reports.daily import (
@@ -16,39 +17,41 @@ from axis.services.reports.daily import (
 from axis.services.reports.figures import PeriodReport
 from axis.services.reports.locations import OfficeSnapshot
 from axis.services.reports.periods import PeriodKind, ReportingPeriod
-from axis.services.reports.presentation import choose_text, describe_scope
+from axis.services.reports.presentation import describe_scope
 from axis.services.reports.scope import ReportScope
 
 _REPORT_TITLES: Final = {
-    PeriodKind.DAILY: ("Báo cáo ngày", "Daily report"),
-    PeriodKind.WEEKLY: ("Báo cáo tuần", "Weekly report"),
-    PeriodKind.MONTHLY: ("Báo cáo tháng", "Monthly report"),
+    PeriodKind.DAILY: BilingualText(vi="Báo cáo ngày", en="Daily report"),
+    PeriodKind.WEEKLY: BilingualText(vi="Báo cáo tuần", en="Weekly report"),
+    PeriodKind.MONTHLY: BilingualText(vi="Báo cáo tháng", en="Monthly report"),
 }
 _WAITING_CAUSE_TEXTS: Final = {
-    "waits-routed": ("chờ hệ thống của nơi nhận tải về", "waiting for the recipient's system"),
-    "waits-fetched": ("đã tải về, chưa xác nhận", "fetched but not confirmed"),
-    "waits-held": ("đang tạm giữ", "held"),
-    "waits-parked": ("đang tạm dừng", "parked"),
-    UNANSWERED_CAUSE: ("đã nhận, chưa trả lời", "received but not answered"),
+    "waits-routed": BilingualText(
+        vi="chờ hệ thống của nơi nhận tải về", en="waiting for the recipient's system"
+    ),
+    "waits-fetched": BilingualText(vi="đã tải về, chưa xác nhận", en="fetched but not confirmed"),
+    "waits-held": BilingualText(vi="đang tạm giữ", en="held"),
+    "waits-parked": BilingualText(vi="đang tạm dừng", en="parked"),
+    UNANSWERED_CAUSE: BilingualText(vi="đã nhận, chưa trả lời", en="received but not answered"),
 }
 _OWNER_LABELS: Final = {
-    "axis": ("Trục", "axis"),
-    "operator": ("đơn vị vận hành Trục", "operator"),
-    "receiver": ("nơi nhận", "recipient"),
-    "sender": ("nơi gửi", "sender"),
-    "nobody": ("không có", "nobody"),
+    "axis": BilingualText(vi="Trục", en="axis"),
+    "operator": BilingualText(vi="đơn vị vận hành Trục", en="operator"),
+    "receiver": BilingualText(vi="nơi nhận", en="recipient"),
+    "sender": BilingualText(vi="nơi gửi", en="sender"),
+    "nobody": BilingualText(vi="không có", en="nobody"),
 }
 
 
 def format_report_title(period: ReportingPeriod, lang: Lang) -> str:
     """Return the short title of a report, such as ``Báo cáo tuần 2026-W46``."""
     name = _format_date(period.first) if period.kind is PeriodKind.DAILY else period.key
-    return f"{choose_text(_REPORT_TITLES[period.kind], lang)} {name}"
+    return f"{_REPORT_TITLES[period.kind].in_language(lang)} {name}"
 
 
 def describe_owner(name: str, lang: Lang) -> str:
     """Return the name of the party that must take the next step."""
-    return choose_text(_OWNER_LABELS.get(name, (name, name)), lang)
+    return _OWNER_LABELS.get(name, untranslated(name)).in_language(lang)
 
 
 def build_subtitle_lines(
@@ -57,22 +60,21 @@ def build_subtitle_lines(
     """Return the subtitle lines that state a report's dates, its scope and whether it is final."""
     lines = [_format_date_range(period, lang), *describe_scope(scope, lang)]
     as_of = f"{report.as_of.astimezone(VIETNAM_TIMEZONE):%H:%M %d/%m/%Y}"
-    final = (
-        f"Số liệu tính đến {as_of} (giờ Việt Nam).",
-        f"Figures as of {as_of} (Vietnam time).",
+    final = BilingualText(
+        vi=f"Số liệu tính đến {as_of} (giờ Việt Nam).", en=f"Figures as of {as_of} (Vietnam time)."
     )
-    provisional = (
-        f"Số liệu TẠM TÍNH đến {as_of} (giờ Việt Nam). Kỳ báo cáo chưa chốt số liệu.",
-        (
-            f"PROVISIONAL figures as of {as_of} (Vietnam time). The reporting period has not "
-            "been closed yet."
-        ),
+    provisional = BilingualText(
+        vi=f"Số liệu TẠM TÍNH đến {as_of} (giờ Việt Nam). Kỳ báo cáo chưa chốt số liệu.",
+        en=f"PROVISIONAL figures as of {as_of} (Vietnam time). The reporting period has not "
+        "been closed yet.",
     )
-    lines.append(choose_text(final if report.closed else provisional, lang))
+    lines.append((final if report.closed else provisional).in_language(lang))
     if report.revision > 1:
         number, why = report.revision - 1, report.why
         lines.append(
-            choose_text((f"Bản đính chính số {number}: {why}", f"Correction {number}: {why}"), lang)
+            BilingualText(
+                vi=f"Bản đính chính số {number}: {why}", en=f"Correction {number}: {why}"
+            ).in_language(lang)
         )
     return lines
 
@@ -101,9 +103,11 @@ def describe_open_cause(name: str, lang: Lang) -> str:
     if known:
         return known.get_text(lang)
     if name in _WAITING_CAUSE_TEXTS:
-        return choose_text(_WAITING_CAUSE_TEXTS[name], lang)
+        return _WAITING_CAUSE_TEXTS[name].in_language(lang)
     reason = Refusal(code=name, fault=FaultCategory.INPUT).title(lang)
-    return choose_text((f"Trục từ chối: {reason}", f"refused by the axis: {reason}"), lang)
+    return BilingualText(
+        vi=f"Trục từ chối: {reason}", en=f"refused by the axis: {reason}"
+    ).in_language(lang)
 
 
 def format_closure_remark(place: OfficeSnapshot, lang: Lang) -> str:

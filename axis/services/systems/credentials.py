@@ -14,6 +14,7 @@ from typing import Final, NamedTuple
 
 import sqlalchemy as sa
 
+from axis.bilingual import BilingualText
 from axis.errors import AxisError
 from axis.services.certificates.registry import list_certificate_users, require_unrevoked
 from axis.services.installation.key_files import read_key_file
@@ -41,12 +42,24 @@ from axis.trust.effects import RightChange
 #: While the database is unavailable, credentials that were read before are valid for this long.
 MAX_CREDENTIAL_CACHE_AGE_S: Final = 30.0
 _ACTION_TEXTS: Final = {
-    "token new": ("Hệ thống {} được cấp mã truy cập {}", "The system {} gets an access token {}"),
-    "token revoke": ("Hệ thống {} mất mã truy cập {}", "The system {} loses the access token {}"),
-    "secret new": ("Hệ thống {} được cấp khóa bí mật {}", "The system {} gets a shared secret {}"),
-    "secret revoke": ("Hệ thống {} mất khóa bí mật {}", "The system {} loses the shared secret {}"),
-    "certificate bind": ("Hệ thống {} xác thực bằng {}", "The system {} authenticates with {}"),
-    "certificate release": ("Hệ thống {} thôi dùng {}", "The system {} stops using {}"),
+    "token new": BilingualText(
+        vi="Hệ thống {} được cấp mã truy cập {}", en="The system {} gets an access token {}"
+    ),
+    "token revoke": BilingualText(
+        vi="Hệ thống {} mất mã truy cập {}", en="The system {} loses the access token {}"
+    ),
+    "secret new": BilingualText(
+        vi="Hệ thống {} được cấp khóa bí mật {}", en="The system {} gets a shared secret {}"
+    ),
+    "secret revoke": BilingualText(
+        vi="Hệ thống {} mất khóa bí mật {}", en="The system {} loses the shared secret {}"
+    ),
+    "certificate bind": BilingualText(
+        vi="Hệ thống {} xác thực bằng {}", en="The system {} authenticates with {}"
+    ),
+    "certificate release": BilingualText(
+        vi="Hệ thống {} thôi dùng {}", en="The system {} stops using {}"
+    ),
 }
 
 
@@ -308,10 +321,10 @@ def describe_credential(
 ) -> RightChange:
     """Return the effect of an action on a system's credential, such as ``token new``."""
     details = f"{name} ({', '.join(sorted(scopes))})".strip() if scopes else name
-    vi, en = (text.format(system_id, details).rstrip() + "." for text in _ACTION_TEXTS[action])
+    text = _ACTION_TEXTS[action].map(lambda each: each.format(system_id, details).rstrip() + ".")
     return RightChange(
         commands=(f"system {action}",),
-        text=(vi, en),
+        text=text,
         key=f"{system_id} {details}",
         system_ids=(system_id,),
         is_national=AccessScope.STATISTICS in scopes,  # it covers all provinces

@@ -10,6 +10,7 @@ from datetime import datetime
 
 import sqlalchemy as sa
 
+from axis.bilingual import BilingualText
 from axis.delivery.dossiers import DossierGrant
 from axis.directory.borders import find_province
 from axis.directory.snapshot import Directory
@@ -71,13 +72,17 @@ def _get_last_state(directory: Directory, office_id: str, now: datetime) -> Offi
 
 def _describe(system_id: str, office: Office, is_granted: bool) -> RightChange:
     named = f"{office.name} ({office.code})"
-    vi, en = ("được", "may") if is_granted else ("không còn được", "may no longer")
+    verb = (
+        BilingualText(vi="được", en="may")
+        if is_granted
+        else BilingualText(vi="không còn được", en="may no longer")
+    )
     granting = "system dossiers grant", "system assign"
     return RightChange(
         commands=granting if is_granted else ("system dossiers revoke",),
-        text=(
-            f"Hệ thống {system_id} {vi} đồng bộ hồ sơ của {named} và các cơ quan cấp dưới.",
-            f"The system {system_id} {en} synchronize the dossiers of {named} and below.",
+        text=BilingualText(
+            vi=f"Hệ thống {system_id} {verb.vi} đồng bộ hồ sơ của {named} và các cơ quan cấp dưới.",
+            en=f"The system {system_id} {verb.en} synchronize the dossiers of {named} and below.",
         ),
         key=system_id,
         office_ids=(office.office_id,),

@@ -18,10 +18,11 @@ from adapters.console.admin.directory.fields import (
     link_office,
 )
 from adapters.console.admin.forms import ActionPlan, SummaryTable
-from adapters.console.labels import LabelPair, get_label
+from adapters.console.labels import get_label
 from adapters.console.naming import make_system_name_lookup, make_visible_office_lookup
 from adapters.console.office_facts import describe_contact, describe_rule
 from adapters.web.rendering import format_date
+from axis.bilingual import BilingualText
 from axis.directory.change import DirectoryChange
 from axis.directory.dry_run import DeliveryOutlook
 from axis.directory.records import OfficeRecord, find_valid_fact, get_office_at
@@ -29,16 +30,20 @@ from axis.directory.values import OfficeState, to_micros
 from axis.errors import AxisError, Refusal
 from axis.services.offices.effects import predict_change_effects
 
-_STATE_LABEL: Final = ("Trạng thái", "State")
-_SYSTEM_LABEL: Final = ("Hệ thống", "System")
-_SUCCESSORS_LABEL: Final = ("Cơ quan kế thừa", "Successors")
-_RULES_LABEL: Final = ("Quy tắc chuyển văn bản", "Routing rules")
+_STATE_LABEL: Final = BilingualText(vi="Trạng thái", en="State")
+_SYSTEM_LABEL: Final = BilingualText(vi="Hệ thống", en="System")
+_SUCCESSORS_LABEL: Final = BilingualText(vi="Cơ quan kế thừa", en="Successors")
+_RULES_LABEL: Final = BilingualText(vi="Quy tắc chuyển văn bản", en="Routing rules")
 _NEW_OFFICE_COLUMNS: Final = (NAME_LABEL, CODE_LABEL, LEVEL_LABEL, PARENT_LABEL, _SYSTEM_LABEL)
 _OUTLOOK_LABELS: Final = {
-    DeliveryOutlook.ROUTED: ("được chuyển phát", "delivered"),
-    DeliveryOutlook.BY_RULE: ("theo quy tắc chuyển văn bản", "routed by the rules"),
-    DeliveryOutlook.HELD: ("tạm giữ", "held"),
-    DeliveryOutlook.NO_SYSTEM: ("tạm giữ đến khi có hệ thống", "held until a system is connected"),
+    DeliveryOutlook.ROUTED: BilingualText(vi="được chuyển phát", en="delivered"),
+    DeliveryOutlook.BY_RULE: BilingualText(
+        vi="theo quy tắc chuyển văn bản", en="routed by the rules"
+    ),
+    DeliveryOutlook.HELD: BilingualText(vi="tạm giữ", en="held"),
+    DeliveryOutlook.NO_SYSTEM: BilingualText(
+        vi="tạm giữ đến khi có hệ thống", en="held until a system is connected"
+    ),
 }
 #: The result page links to the changed offices if there are no more than this.
 _MAX_OFFICE_LINKS: Final = 5
@@ -67,7 +72,7 @@ def build_effects_plan(
     return previewed.build_plan(
         summary=summary,
         message=say("Đã ghi nhận thay đổi vào danh mục.", "The change was recorded."),
-        facts=[*facts, (say(*DATE_LABEL), day), *([(say(*BASIS_LABEL), basis)] if basis else [])],
+        facts=[*facts, (say(DATE_LABEL), day), *([(say(BASIS_LABEL), basis)] if basis else [])],
         tables=[*comparison.list_office_tables(), *comparison.list_effect_tables(), *tables],
         warnings=warnings,
         links=comparison.list_office_links(),
@@ -102,17 +107,26 @@ class DirectoryComparison:
             if is_closed and old[_STATE_LABEL] != new[_STATE_LABEL]:
                 closed.append((name, new[_SUCCESSORS_LABEL], new[_RULES_LABEL]))
             else:
-                changed += [(name, say(*k), old[k], new[k]) for k in new if old[k] != new[k]]
+                changed += [(name, say(k), old[k], new[k]) for k in new if old[k] != new[k]]
         return [
             self._build_table(
-                ("Cơ quan chấm dứt hoạt động", "Offices that close"),
+                BilingualText(vi="Cơ quan chấm dứt hoạt động", en="Offices that close"),
                 (OFFICE_LABEL, _SUCCESSORS_LABEL, _RULES_LABEL),
                 closed,
             ),
-            self._build_table(("Cơ quan thành lập mới", "New offices"), _NEW_OFFICE_COLUMNS, added),
             self._build_table(
-                ("Thông tin thay đổi", "Changed details"),
-                (OFFICE_LABEL, ("Nội dung", "Detail"), ("Trước", "Before"), ("Sau", "After")),
+                BilingualText(vi="Cơ quan thành lập mới", en="New offices"),
+                _NEW_OFFICE_COLUMNS,
+                added,
+            ),
+            self._build_table(
+                BilingualText(vi="Thông tin thay đổi", en="Changed details"),
+                (
+                    OFFICE_LABEL,
+                    BilingualText(vi="Nội dung", en="Detail"),
+                    BilingualText(vi="Trước", en="Before"),
+                    BilingualText(vi="Sau", en="After"),
+                ),
                 changed,
             ),
         ]
@@ -132,7 +146,7 @@ class DirectoryComparison:
             (
                 self._name_before(group.office_id),
                 group.count,
-                request.say(*_OUTLOOK_LABELS[group.outlook]),
+                request.say(_OUTLOOK_LABELS[group.outlook]),
                 self._name_after(group.to_office_id) if group.to_office_id else "–",
             )
             for group in effects.deliveries
@@ -143,26 +157,31 @@ class DirectoryComparison:
         ]
         return [
             self._build_table(
-                ("Văn bản đang chờ bị ảnh hưởng", "Affected pending deliveries"),
+                BilingualText(vi="Văn bản đang chờ bị ảnh hưởng", en="Affected pending deliveries"),
                 (
                     OFFICE_LABEL,
-                    ("Số lượt chuyển phát", "Deliveries"),
-                    ("Sau thay đổi", "After the change"),
-                    ("Nơi nhận", "Recipient"),
+                    BilingualText(vi="Số lượt chuyển phát", en="Deliveries"),
+                    BilingualText(vi="Sau thay đổi", en="After the change"),
+                    BilingualText(vi="Nơi nhận", en="Recipient"),
                 ),
                 deliveries,
             ),
             self._build_table(
-                ("Hệ thống không còn phục vụ cơ quan nào", "Systems left without an office"),
+                BilingualText(
+                    vi="Hệ thống không còn phục vụ cơ quan nào", en="Systems left without an office"
+                ),
                 (_SYSTEM_LABEL,),
                 [(self._system_name(system_id),) for system_id in effects.idle_systems],
             ),
             self._build_table(
-                ("Chứng thư số của cơ quan chấm dứt hoạt động", "Certificates of closing offices"),
+                BilingualText(
+                    vi="Chứng thư số của cơ quan chấm dứt hoạt động",
+                    en="Certificates of closing offices",
+                ),
                 (
                     OFFICE_LABEL,
-                    ("Mã vân tay", "Fingerprint"),
-                    ("Được ký đến ngày", "Usable until"),
+                    BilingualText(vi="Mã vân tay", en="Fingerprint"),
+                    BilingualText(vi="Được ký đến ngày", en="Usable until"),
                 ),
                 certificates,
             ),
@@ -178,7 +197,7 @@ class DirectoryComparison:
     def _iter_changed_records(self) -> Iterator[OfficeRecord]:
         return filter(None, map(self._after.get_record, self._change.list_office_ids()))
 
-    def _describe(self, record: OfficeRecord) -> dict[LabelPair, str]:
+    def _describe(self, record: OfficeRecord) -> dict[BilingualText, str]:
         """Return the details of an office as texts."""
         lang, t, name = self._request.lang, to_micros(self._at), self._name_after
         office = get_office_at(record, t)
@@ -191,7 +210,9 @@ class DirectoryComparison:
             _STATE_LABEL: get_label(office.state, lang),
             PARENT_LABEL: str(name(office.parent_id)) if office.parent_id else "",
             _SYSTEM_LABEL: self._system_name(acting.system_id) if acting else "",
-            ("Thông tin liên hệ", "Contact details"): describe_contact(contact) if contact else "",
+            BilingualText(vi="Thông tin liên hệ", en="Contact details"): describe_contact(contact)
+            if contact
+            else "",
             _SUCCESSORS_LABEL: "; ".join(
                 str(name(key)) for key in successors if key and key != record.office_id
             ),
@@ -204,7 +225,10 @@ class DirectoryComparison:
         return {label: text or "–" for label, text in details.items()}
 
     def _build_table(
-        self, title: LabelPair, columns: Sequence[LabelPair], rows: Sequence[Sequence[object]]
+        self,
+        title: BilingualText,
+        columns: Sequence[BilingualText],
+        rows: Sequence[Sequence[object]],
     ) -> SummaryTable:
         say = self._request.say
-        return SummaryTable(title=say(*title), columns=[say(*c) for c in columns], rows=rows)
+        return SummaryTable(title=say(title), columns=[say(c) for c in columns], rows=rows)

@@ -2,27 +2,25 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable
 from datetime import datetime
-from enum import StrEnum
 from typing import Final
 
 from adapters.console.admin.forms import FieldKind, FormField, FormInput
 from adapters.console.admin.office_fields import build_office_field
-from adapters.console.labels import LabelPair, get_label
 from adapters.console.request import ConsoleRequest
+from axis.bilingual import BilingualText
 from axis.directory.codes import normalize_new_code, normalize_new_name
 from axis.directory.values import Office, parse_timestamp
 
-SECTION: Final = ("Cơ quan", "Offices")
-REORGANISATION_SECTION: Final = ("Sắp xếp tổ chức", "Reorganisations")
-OFFICE_LABEL: Final = ("Cơ quan", "Office")
-PARENT_LABEL: Final = ("Cơ quan cấp trên", "Parent office")
-LEVEL_LABEL: Final = ("Cấp", "Level")
-CODE_LABEL: Final = ("Mã định danh", "Office code")
-NAME_LABEL: Final = ("Tên cơ quan", "Name")
-DATE_LABEL: Final = ("Ngày có hiệu lực", "Effective date")
-BASIS_LABEL: Final = ("Căn cứ pháp lý", "Legal basis")
+SECTION: Final = BilingualText(vi="Cơ quan", en="Offices")
+REORGANISATION_SECTION: Final = BilingualText(vi="Sắp xếp tổ chức", en="Reorganisations")
+OFFICE_LABEL: Final = BilingualText(vi="Cơ quan", en="Office")
+PARENT_LABEL: Final = BilingualText(vi="Cơ quan cấp trên", en="Parent office")
+LEVEL_LABEL: Final = BilingualText(vi="Cấp", en="Level")
+CODE_LABEL: Final = BilingualText(vi="Mã định danh", en="Office code")
+NAME_LABEL: Final = BilingualText(vi="Tên cơ quan", en="Name")
+DATE_LABEL: Final = BilingualText(vi="Ngày có hiệu lực", en="Effective date")
+BASIS_LABEL: Final = BilingualText(vi="Căn cứ pháp lý", en="Legal basis")
 
 OFFICE_FIELD: Final = build_office_field("code", OFFICE_LABEL)
 START_FIELD: Final = FormField(
@@ -30,17 +28,12 @@ START_FIELD: Final = FormField(
     DATE_LABEL,
     FieldKind.DATE,
     required=False,
-    help=(
-        "Nếu để trống, thay đổi có hiệu lực ngay.",
-        "If you leave this empty, the change takes effect immediately.",
+    help=BilingualText(
+        vi="Nếu để trống, thay đổi có hiệu lực ngay.",
+        en="If you leave this empty, the change takes effect immediately.",
     ),
 )
 OPTIONAL_BASIS_FIELD: Final = FormField("basis", BASIS_LABEL, required=False)
-
-
-def list_choices(values: Iterable[StrEnum]) -> list[tuple[str, LabelPair]]:
-    """Return the choices of a field for the labelled members of an enumeration."""
-    return [(value.value, (get_label(value, "vi"), get_label(value, "en"))) for value in values]
 
 
 def read_start(request: ConsoleRequest, given: FormInput) -> datetime:
@@ -48,12 +41,12 @@ def read_start(request: ConsoleRequest, given: FormInput) -> datetime:
     return parse_timestamp(given["on"]) if given["on"] else request.now
 
 
-def read_new_code(request: ConsoleRequest, text: str, label: LabelPair) -> str:
+def read_new_code(request: ConsoleRequest, text: str, label: BilingualText) -> str:
     """Return :func:`normalize_new_code` of a field. The services call that function themselves."""
     return normalize_new_code(text)
 
 
-def read_name(request: ConsoleRequest, text: str, label: LabelPair) -> str:
+def read_name(request: ConsoleRequest, text: str, label: BilingualText) -> str:
     """Return :func:`normalize_new_name` of a field. The services call that function themselves."""
     return normalize_new_name(text)
 

@@ -29,6 +29,7 @@ from adapters.console.render import render_page
 from adapters.console.request import ConsoleRequest
 from adapters.web.rendering import format_date
 from adapters.web.response import ConsoleResponse
+from axis.bilingual import BilingualText
 from axis.directory.change_scope import is_group_in_scope
 from axis.directory.errors import GroupUnknownError, OfficeUnknownError
 from axis.directory.groups import OfficeGroups, expand_group
@@ -41,19 +42,22 @@ from axis.services.offices.groups import (
     save_office_group,
 )
 
-SECTION: Final = ("Nhóm nơi nhận", "Recipient groups")
+SECTION: Final = BilingualText(vi="Nhóm nơi nhận", en="Recipient groups")
 LIST_PATH: Final = "/admin/groups"
 _ID_FIELD: Final = FormField(
     "group_id",
-    ("Mã nhóm", "Group ID"),
-    help=(
-        "Nơi gửi dùng mã này thay cho mã của cơ quan nhận. Ví dụ: xa-nghe-an",
-        "Senders use this ID in place of a recipient's code. For example, xa-nghe-an",
+    BilingualText(vi="Mã nhóm", en="Group ID"),
+    help=BilingualText(
+        vi="Nơi gửi dùng mã này thay cho mã của cơ quan nhận. Ví dụ: xa-nghe-an",
+        en="Senders use this ID in place of a recipient's code. For example, xa-nghe-an",
     ),
 )
-_NAME_FIELD: Final = FormField("name", ("Tên nhóm", "Group name"))
+_NAME_FIELD: Final = FormField("name", BilingualText(vi="Tên nhóm", en="Group name"))
 _MEMBERS_FIELD: Final = build_office_field(
-    "member", ("Cơ quan thành viên", "Member offices"), required=False, is_list=True
+    "member",
+    BilingualText(vi="Cơ quan thành viên", en="Member offices"),
+    required=False,
+    is_list=True,
 )
 
 
@@ -132,9 +136,9 @@ def _prepare(request: ConsoleRequest, given: FormInput) -> ActionPlan:
         summary=say(f"Nhóm {name} sẽ được {verb}.", f"The group {name} will be {verb}."),
         message=say(f"Đã lưu nhóm {name}.", f"The group {name} was saved."),
         facts=[
-            (say(*_ID_FIELD.label), group_id),
+            (say(_ID_FIELD.label), group_id),
             (say("Số cơ quan thành viên", "Number of members"), len(new)),
-            (say(*DATE_LABEL), format_date(start)),
+            (say(DATE_LABEL), format_date(start)),
         ],
         tables=[
             _list_offices(request, say("Cơ quan vào nhóm", "Offices that join"), new, old),
@@ -160,7 +164,7 @@ def _list_offices(
     skipped, scope = {office.office_id for office in without}, request.scope
     return SummaryTable(
         title=title,
-        columns=(request.say(*CODE_LABEL), request.say(*NAME_LABEL)),
+        columns=(request.say(CODE_LABEL), request.say(NAME_LABEL)),
         rows=[
             (office.code, office.name)
             for office in offices
@@ -174,49 +178,44 @@ FORMS: Final = (
         path="/admin/group/set",
         command="group set",
         section=SECTION,
-        title=("Tạo hoặc sửa nhóm", "Create or change a group"),
-        description=(
-            (
-                "Nhóm giúp gửi một văn bản tới nhiều cơ quan. Hãy nhập điều kiện, danh sách thành "
-                "viên hoặc cả hai. Nội dung nhập ở đây thay thế toàn bộ nhóm có cùng mã."
-            ),
-            (
-                "A group lets a sender address many offices at once. Enter a rule, members, or "
-                "both. This form replaces the whole group with the same ID."
-            ),
+        title=BilingualText(vi="Tạo hoặc sửa nhóm", en="Create or change a group"),
+        description=BilingualText(
+            vi="Nhóm giúp gửi một văn bản tới nhiều cơ quan. Hãy nhập điều kiện, danh sách thành "
+            "viên hoặc cả hai. Nội dung nhập ở đây thay thế toàn bộ nhóm có cùng mã.",
+            en="A group lets a sender address many offices at once. Enter a rule, members, or "
+            "both. This form replaces the whole group with the same ID.",
         ),
         fields=(
             _ID_FIELD,
             _NAME_FIELD,
             FormField(
                 "rule",
-                ("Điều kiện chọn thành viên", "Membership rule"),
+                BilingualText(vi="Điều kiện chọn thành viên", en="Membership rule"),
                 required=False,
-                help=(
-                    (
-                        "Ví dụ, “level=commune below=H41” chọn mọi cơ quan cấp xã thuộc H41. Với "
-                        "tài khoản cấp tỉnh, điều kiện phải có below."
-                    ),
-                    (
-                        "For example, “level=commune below=H41” selects every commune under H41. "
-                        "A province's rule must contain below."
-                    ),
+                help=BilingualText(
+                    vi="Ví dụ, “level=commune below=H41” chọn mọi cơ quan cấp xã thuộc H41. Với "
+                    "tài khoản cấp tỉnh, điều kiện phải có below.",
+                    en="For example, “level=commune below=H41” selects every commune under H41. "
+                    "A province's rule must contain below.",
                 ),
             ),
             _MEMBERS_FIELD,
             FormField(
                 "members",
-                ("Tệp danh sách thành viên", "File of further members"),
+                BilingualText(vi="Tệp danh sách thành viên", en="File of further members"),
                 FieldKind.FILE,
                 required=False,
-                help=(
-                    "Tệp Excel hoặc CSV có cột “Mã”.",
-                    "An Excel or CSV file with a “code” column.",
+                help=BilingualText(
+                    vi="Tệp Excel hoặc CSV có cột “Mã”.",
+                    en="An Excel or CSV file with a “code” column.",
                 ),
                 accept=".xlsx,.xls,.ods,.csv,.txt",
             ),
             build_office_field(
-                "left_out", ("Cơ quan loại trừ", "Excluded offices"), required=False, is_list=True
+                "left_out",
+                BilingualText(vi="Cơ quan loại trừ", en="Excluded offices"),
+                required=False,
+                is_list=True,
             ),
             START_FIELD,
         ),

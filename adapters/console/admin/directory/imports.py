@@ -24,11 +24,12 @@ from adapters.console.admin.forms import (
     FormInput,
     SummaryTable,
 )
-from adapters.console.labels import LabelPair, get_label
+from adapters.console.labels import get_label
 from adapters.console.naming import make_visible_office_lookup
 from adapters.console.request import ConsoleRequest
 from adapters.web.rendering import format_date
 from adapters.web.response import ConsoleResponse, build_attachment_header
+from axis.bilingual import BilingualText
 from axis.directory.change import DirectoryChange, collect_change_times
 from axis.directory.list_templates import LIST_TEMPLATES, build_list_template
 from axis.directory.records import get_office_at
@@ -116,7 +117,7 @@ def _list_added_offices(
             closed.append((*row, format_date(from_micros(last.start))))
         else:
             added.append(row)
-    columns = [say(*label) for label in (CODE_LABEL, NAME_LABEL, LEVEL_LABEL, PARENT_LABEL)]
+    columns = [say(label) for label in (CODE_LABEL, NAME_LABEL, LEVEL_LABEL, PARENT_LABEL)]
     return [
         SummaryTable(title=say("Cơ quan được thêm", "New offices"), columns=columns, rows=added),
         SummaryTable(
@@ -185,19 +186,22 @@ def _build_sample_table(request: ConsoleRequest, table: ParsedTable) -> SummaryT
     )
 
 
-def _build_file_field(name: str, label: LabelPair) -> FormField:
-    formats = (
-        "Tệp Excel, OpenDocument hoặc CSV, với tên cột bằng tiếng Việt hoặc tiếng Anh.",
-        "An Excel, OpenDocument or CSV file with column names in Vietnamese or English.",
+def _build_file_field(name: str, label: BilingualText) -> FormField:
+    formats = BilingualText(
+        vi="Tệp Excel, OpenDocument hoặc CSV, với tên cột bằng tiếng Việt hoặc tiếng Anh.",
+        en="An Excel, OpenDocument or CSV file with column names in Vietnamese or English.",
     )
     return FormField(name, label, FieldKind.FILE, help=formats, accept=".xlsx,.xls,.ods,.csv,.txt")
 
 
-def _link_templates(kind: str) -> Sequence[tuple[LabelPair, str]]:
+def _link_templates(kind: str) -> Sequence[tuple[BilingualText, str]]:
     return (
-        (("Tải tệp mẫu Excel", "Download the Excel template"), f"{TEMPLATE_PATH}?kind={kind}"),
         (
-            ("Tải tệp mẫu CSV", "Download the CSV template"),
+            BilingualText(vi="Tải tệp mẫu Excel", en="Download the Excel template"),
+            f"{TEMPLATE_PATH}?kind={kind}",
+        ),
+        (
+            BilingualText(vi="Tải tệp mẫu CSV", en="Download the CSV template"),
             f"{TEMPLATE_PATH}?kind={kind}&format=csv",
         ),
     )
@@ -208,18 +212,18 @@ FORMS: Final = (
         path="/admin/office/import",
         command="office import",
         section=SECTION,
-        title=("Nhập danh sách cơ quan", "Import a list of offices"),
-        description=(
-            (
-                "Mỗi dòng cần có mã, tên và cấp của một cơ quan. Việc nhập chỉ thêm cơ quan mới, "
-                "không sửa cơ quan đã có. Nếu có dòng bị lỗi, danh mục không thay đổi."
-            ),
-            (
-                "Each row needs the code, name and level of an office. An import adds new offices "
-                "and never changes existing ones. If any row has an error, nothing is imported."
+        title=BilingualText(vi="Nhập danh sách cơ quan", en="Import a list of offices"),
+        description=BilingualText(
+            vi="Mỗi dòng cần có mã, tên và cấp của một cơ quan. Việc nhập chỉ thêm cơ quan mới, "
+            "không sửa cơ quan đã có. Nếu có dòng bị lỗi, danh mục không thay đổi.",
+            en="Each row needs the code, name and level of an office. An import adds new offices "
+            "and never changes existing ones. If any row has an error, nothing is imported.",
+        ),
+        fields=(
+            _build_file_field(
+                "source", BilingualText(vi="Danh sách cơ quan", en="List of offices")
             ),
         ),
-        fields=(_build_file_field("source", ("Danh sách cơ quan", "List of offices")),),
         links=_link_templates("offices"),
         prepare=_prepare_import,
         is_scoped=True,
@@ -228,19 +232,19 @@ FORMS: Final = (
         path="/admin/office/apply",
         command="office apply",
         section=REORGANISATION_SECTION,
-        title=("Nhập phương án sắp xếp", "Import a reorganisation plan"),
-        description=(
-            (
-                "Mỗi dòng là một nội dung sáp nhập, chia tách, đổi tên, đổi mã, chuyển cấp trên "
-                "hoặc giải thể, được ghi nhận theo thứ tự. Nếu có dòng bị lỗi, danh mục không "
-                "thay đổi."
-            ),
-            (
-                "Each row merges, divides, renames, recodes, moves or closes offices, in the order "
-                "of the file. If any row has an error, nothing is recorded."
+        title=BilingualText(vi="Nhập phương án sắp xếp", en="Import a reorganisation plan"),
+        description=BilingualText(
+            vi="Mỗi dòng là một nội dung sáp nhập, chia tách, đổi tên, đổi mã, chuyển cấp trên "
+            "hoặc giải thể, được ghi nhận theo thứ tự. Nếu có dòng bị lỗi, danh mục không "
+            "thay đổi.",
+            en="Each row merges, divides, renames, recodes, moves or closes offices, in the order "
+            "of the file. If any row has an error, nothing is recorded.",
+        ),
+        fields=(
+            _build_file_field(
+                "plan", BilingualText(vi="Phương án sắp xếp", en="Reorganisation plan")
             ),
         ),
-        fields=(_build_file_field("plan", ("Phương án sắp xếp", "Reorganisation plan")),),
         links=_link_templates("plan"),
         prepare=_prepare_plan,
         is_scoped=True,

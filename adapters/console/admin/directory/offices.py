@@ -19,15 +19,15 @@ from adapters.console.admin.directory.fields import (
     START_FIELD,
     format_office,
     link_office,
-    list_choices,
     read_start,
 )
 from adapters.console.admin.forms import ActionPlan, AdminForm, FieldKind, FormField, FormInput
 from adapters.console.admin.office_fields import build_office_field
-from adapters.console.labels import get_label
+from adapters.console.labels import get_label, list_choices
 from adapters.console.naming import get_current_directory
 from adapters.console.request import ConsoleRequest
 from adapters.web.rendering import format_date
+from axis.bilingual import BilingualText
 from axis.directory.records import find_valid_fact
 from axis.directory.values import Office, OfficeKind, OfficeLevel, OfficeState, to_micros
 from axis.errors import AxisError
@@ -35,12 +35,14 @@ from axis.formats.spelling import clean_up_text
 from axis.services.offices.changes import add_office, set_office_contact, set_office_state
 
 _CONTACT_FIELDS: Final = (
-    FormField("email", ("Thư điện tử", "Email"), required=False),
-    FormField("phone", ("Điện thoại", "Telephone"), required=False, max_length=64),
-    FormField("address", ("Địa chỉ", "Address"), required=False, max_length=300),
+    FormField("email", BilingualText(vi="Thư điện tử", en="Email"), required=False),
+    FormField(
+        "phone", BilingualText(vi="Điện thoại", en="Telephone"), required=False, max_length=64
+    ),
+    FormField("address", BilingualText(vi="Địa chỉ", en="Address"), required=False, max_length=300),
 )
-_KIND_LABEL: Final = ("Loại cơ quan", "Office type")
-_VALID_FROM_LABEL: Final = ("Hoạt động từ ngày", "Active from")
+_KIND_LABEL: Final = BilingualText(vi="Loại cơ quan", en="Office type")
+_VALID_FROM_LABEL: Final = BilingualText(vi="Hoạt động từ ngày", en="Active from")
 
 
 def _prefill_add(request: ConsoleRequest) -> Mapping[str, str]:
@@ -67,11 +69,11 @@ def _prepare_add(request: ConsoleRequest, given: FormInput) -> ActionPlan:
         summary=say(f"{named} sẽ được thêm vào danh mục.", f"{named} will be added."),
         message=say(f"Đã thêm {named} vào danh mục.", f"{named} was added."),
         facts=[
-            (say(*PARENT_LABEL), format_office(parent) if parent else "–"),
-            (say(*LEVEL_LABEL), get_label(office.level, request.lang)),
-            (say(*_KIND_LABEL), get_label(office.kind, request.lang)),
-            (say(*_VALID_FROM_LABEL), format_date(given.get_date("valid_from"))),
-            *((say(*field.label), cells[field.name] or "–") for field in _CONTACT_FIELDS),
+            (say(PARENT_LABEL), format_office(parent) if parent else "–"),
+            (say(LEVEL_LABEL), get_label(office.level, request.lang)),
+            (say(_KIND_LABEL), get_label(office.kind, request.lang)),
+            (say(_VALID_FROM_LABEL), format_date(given.get_date("valid_from"))),
+            *((say(field.label), cells[field.name] or "–") for field in _CONTACT_FIELDS),
         ],
         warnings=[*previewed.plan.warnings, no_system_warning],
         links=[*_list_next_steps(request, office), link_office(request, office)],
@@ -86,7 +88,7 @@ def _find_parent(request: ConsoleRequest, given: FormInput) -> Office | None:
             raise AxisError("directory.parent-missing", code=given["parent_code"])
         return parent
     if request.scope or given["level"] == OfficeLevel.COMMUNE:
-        raise AxisError("console.field-required", field=request.say(*PARENT_LABEL))
+        raise AxisError("console.field-required", field=request.say(PARENT_LABEL))
     return None
 
 
@@ -157,27 +159,25 @@ FORMS: Final = (
         path="/admin/office/add",
         command="office import",
         section=SECTION,
-        title=("Thêm cơ quan", "Add an office"),
-        description=(
-            (
-                "Thêm một cơ quan vào danh mục. Sau đó, hãy gán hệ thống và đăng ký chứng thư số "
-                "để cơ quan gửi, nhận được văn bản."
-            ),
-            (
-                "Add one office to the directory. It can exchange documents once it has a system "
-                "and a certificate."
-            ),
+        title=BilingualText(vi="Thêm cơ quan", en="Add an office"),
+        description=BilingualText(
+            vi="Thêm một cơ quan vào danh mục. Sau đó, hãy gán hệ thống và đăng ký chứng thư số "
+            "để cơ quan gửi, nhận được văn bản.",
+            en="Add one office to the directory. It can exchange documents once it has a system "
+            "and a certificate.",
         ),
         fields=(
-            FormField("code", CODE_LABEL, help=("Ví dụ: H49.12", "For example, H49.12")),
+            FormField(
+                "code", CODE_LABEL, help=BilingualText(vi="Ví dụ: H49.12", en="For example, H49.12")
+            ),
             FormField("name", NAME_LABEL),
             build_office_field(
                 "parent_code",
                 PARENT_LABEL,
                 required=False,
-                note=(
-                    "Chỉ cơ quan trung ương và UBND cấp tỉnh mới được để trống.",
-                    "Only a central office or the top office of a province has no parent.",
+                note=BilingualText(
+                    vi="Chỉ cơ quan trung ương và UBND cấp tỉnh mới được để trống.",
+                    en="Only a central office or the top office of a province has no parent.",
                 ),
             ),
             FormField(
@@ -200,10 +200,11 @@ FORMS: Final = (
         path="/admin/office/contact",
         command="office contact",
         section=SECTION,
-        title=("Cập nhật thông tin liên hệ", "Set contact details"),
-        description=(
-            "Đơn vị vận hành Trục dùng thông tin này để liên lạc. Ô để trống sẽ xóa giá trị cũ.",
-            "The operator uses these details to reach the office. An empty field clears its value.",
+        title=BilingualText(vi="Cập nhật thông tin liên hệ", en="Set contact details"),
+        description=BilingualText(
+            vi="Đơn vị vận hành Trục dùng thông tin này để liên lạc. Ô để trống sẽ xóa giá trị cũ.",
+            en="The operator uses these details to reach the office. An empty field clears its "
+            "value.",
         ),
         fields=(OFFICE_FIELD, *_CONTACT_FIELDS, START_FIELD),
         prepare=_prepare_contact,
@@ -214,10 +215,10 @@ FORMS: Final = (
         path="/admin/office/suspend",
         command="office suspend",
         section=SECTION,
-        title=("Tạm ngừng cơ quan", "Suspend an office"),
-        description=(
-            "Văn bản gửi tới cơ quan sẽ được tạm giữ cho đến khi cơ quan hoạt động trở lại.",
-            "Documents for the office are held until it is resumed.",
+        title=BilingualText(vi="Tạm ngừng cơ quan", en="Suspend an office"),
+        description=BilingualText(
+            vi="Văn bản gửi tới cơ quan sẽ được tạm giữ cho đến khi cơ quan hoạt động trở lại.",
+            en="Documents for the office are held until it is resumed.",
         ),
         fields=(OFFICE_FIELD, START_FIELD, OPTIONAL_BASIS_FIELD),
         prepare=partial(_prepare_state, OfficeState.SUSPENDED),
@@ -227,13 +228,11 @@ FORMS: Final = (
         path="/admin/office/resume",
         command="office resume",
         section=SECTION,
-        title=("Cho cơ quan hoạt động trở lại", "Resume an office"),
-        description=(
-            (
-                "Áp dụng cho cơ quan đang tạm ngừng hoặc chưa hoạt động. Văn bản đang tạm giữ sẽ "
-                "được chuyển tiếp tự động."
-            ),
-            "Activate a suspended or planned office. Its held documents are then released.",
+        title=BilingualText(vi="Cho cơ quan hoạt động trở lại", en="Resume an office"),
+        description=BilingualText(
+            vi="Áp dụng cho cơ quan đang tạm ngừng hoặc chưa hoạt động. Văn bản đang tạm giữ sẽ "
+            "được chuyển tiếp tự động.",
+            en="Activate a suspended or planned office. Its held documents are then released.",
         ),
         fields=(OFFICE_FIELD, START_FIELD, OPTIONAL_BASIS_FIELD),
         prepare=partial(_prepare_state, OfficeState.ACTIVE),

@@ -15,16 +15,16 @@ from adapters.console.admin.directory.fields import (
     OFFICE_FIELD,
     REORGANISATION_SECTION,
     format_office,
-    list_choices,
     read_start,
 )
 from adapters.console.admin.directory.routing_rules import RULE_FIELDS, read_rules
 from adapters.console.admin.forms import ActionPlan, AdminForm, FieldKind, FormField, FormInput
 from adapters.console.admin.office_fields import build_office_field
-from adapters.console.labels import LabelPair, get_label
+from adapters.console.labels import get_label, list_choices
 from adapters.console.naming import get_current_directory
 from adapters.console.request import ConsoleRequest
 from axis import VIETNAM_TIMEZONE
+from axis.bilingual import BilingualText
 from axis.directory.reorganisations import OfficeReorganisation, SuccessorOffice, parse_successors
 from axis.directory.values import OfficeLevel, SuccessionKind, to_micros
 from axis.errors import AxisError
@@ -36,47 +36,49 @@ _DetailReader = Callable[[ConsoleRequest, FormInput], Mapping[str, Any]]
 _MAX_NAMED_OFFICES: Final = 5
 _OFFICES_FIELD: Final = build_office_field(
     "codes",
-    ("Các cơ quan", "Offices"),
+    BilingualText(vi="Các cơ quan", en="Offices"),
     is_list=True,
-    note=("Các mã cách nhau bằng dấu phẩy.", "Separate the codes with commas."),
+    note=BilingualText(vi="Các mã cách nhau bằng dấu phẩy.", en="Separate the codes with commas."),
 )
-_NEW_NAME_FIELD: Final = FormField("name", ("Tên mới", "New name"))
-_NEW_CODE_FIELD: Final = FormField("new_code", ("Mã định danh mới", "New code"))
+_NEW_NAME_FIELD: Final = FormField("name", BilingualText(vi="Tên mới", en="New name"))
+_NEW_CODE_FIELD: Final = FormField("new_code", BilingualText(vi="Mã định danh mới", en="New code"))
 _SUCCESSOR_FIELD: Final = build_office_field(
     "into",
-    ("Cơ quan kế thừa", "Successor"),
-    note=(
-        "Chọn một cơ quan đã có, hoặc nhập mã của cơ quan thành lập mới.",
-        "Choose an existing office, or enter the code of a new one.",
+    BilingualText(vi="Cơ quan kế thừa", en="Successor"),
+    note=BilingualText(
+        vi="Chọn một cơ quan đã có, hoặc nhập mã của cơ quan thành lập mới.",
+        en="Choose an existing office, or enter the code of a new one.",
     ),
 )
 _NEW_SUCCESSORS_FIELD: Final = FormField(
     "new_offices",
-    ("Cơ quan kế thừa thành lập mới", "New successors"),
+    BilingualText(vi="Cơ quan kế thừa thành lập mới", en="New successors"),
     required=False,
-    help=(
-        "Ghi MÃ=TÊN, cách nhau bằng dấu chấm phẩy. Ví dụ: H49.7=UBND xã A; H49.8=UBND xã B",
-        "Write CODE=NAME, separated by semicolons. For example: H49.7=UBND xã A; H49.8=UBND xã B",
+    help=BilingualText(
+        vi="Ghi MÃ=TÊN, cách nhau bằng dấu chấm phẩy. Ví dụ: H49.7=UBND xã A; H49.8=UBND xã B",
+        en="Write CODE=NAME, separated by semicolons. For example: H49.7=UBND xã A; H49.8=UBND "
+        "xã B",
     ),
     max_length=4000,
 )
 _NEW_OFFICE_FIELDS: Final = (
     build_office_field(
         "parent",
-        ("Cấp trên của cơ quan mới", "Parent of a new office"),
+        BilingualText(vi="Cấp trên của cơ quan mới", en="Parent of a new office"),
         required=False,
-        note=(
-            "Mặc định là cấp trên của cơ quan cũ đầu tiên.",
-            "The default is the parent of the first former office.",
+        note=BilingualText(
+            vi="Mặc định là cấp trên của cơ quan cũ đầu tiên.",
+            en="The default is the parent of the first former office.",
         ),
     ),
     FormField(
         "system",
-        ("Mã hệ thống của cơ quan mới", "System ID for a new office"),
+        BilingualText(vi="Mã hệ thống của cơ quan mới", en="System ID for a new office"),
         required=False,
-        help=(
-            "Mặc định là hệ thống của cơ quan cũ. Bắt buộc nếu các cơ quan cũ dùng nhiều hệ thống.",
-            "The default is the former office's system. Required if they use different systems.",
+        help=BilingualText(
+            vi="Mặc định là hệ thống của cơ quan cũ. Bắt buộc nếu các cơ quan cũ dùng nhiều hệ "
+            "thống.",
+            en="The default is the former office's system. Required if they use different systems.",
         ),
     ),
 )
@@ -85,13 +87,15 @@ _DECISION_FIELDS: Final = (
         "on",
         DATE_LABEL,
         FieldKind.DATE,
-        help=(
-            "Có thể ghi nhận trước. Thay đổi tự động có hiệu lực từ 0 giờ của ngày này.",
-            "You can record a change in advance. It takes effect at the start of this day.",
+        help=BilingualText(
+            vi="Có thể ghi nhận trước. Thay đổi tự động có hiệu lực từ 0 giờ của ngày này.",
+            en="You can record a change in advance. It takes effect at the start of this day.",
         ),
     ),
     FormField(
-        "basis", BASIS_LABEL, help=("Ví dụ: NQ 202/2025/QH15", "For example, NQ 202/2025/QH15")
+        "basis",
+        BASIS_LABEL,
+        help=BilingualText(vi="Ví dụ: NQ 202/2025/QH15", en="For example, NQ 202/2025/QH15"),
     ),
 )
 
@@ -102,7 +106,7 @@ def _prepare(
     say, start = request.say, read_start(request, given)
     codes = given.split("codes") if "codes" in given.values else [given["code"]]
     if not codes:
-        raise AxisError("console.field-required", field=say(*_OFFICES_FIELD.label))
+        raise AxisError("console.field-required", field=say(_OFFICES_FIELD.label))
     offices = {code: find_visible_office(request, code) for code in codes}
     reorganisation = OfficeReorganisation(
         kind=kind,
@@ -150,7 +154,7 @@ def _check_new_successor(
 ) -> SuccessorOffice:
     if not successor.name:
         reason = request.say("cần ghi MÃ=TÊN", "expected CODE=NAME")
-        raise AxisError("console.field-invalid", field=request.say(*field.label), reason=reason)
+        raise AxisError("console.field-invalid", field=request.say(field.label), reason=reason)
     return successor
 
 
@@ -181,8 +185,8 @@ def _prefill_date(request: ConsoleRequest) -> Mapping[str, str]:
 def _build_form(
     kind: SuccessionKind,
     *,
-    title: LabelPair,
-    description: LabelPair,
+    title: BilingualText,
+    description: BilingualText,
     fields: Sequence[FormField],
     read_details: _DetailReader = lambda _request, _given: {},
 ) -> AdminForm:
@@ -202,24 +206,24 @@ def _build_form(
 FORMS: Final = (
     _build_form(
         SuccessionKind.MERGE,
-        title=("Sáp nhập cơ quan", "Merge offices"),
-        description=(
-            (
-                "Các cơ quan bị sáp nhập chấm dứt hoạt động. Văn bản và các cơ quan trực thuộc của "
-                "chúng được chuyển cho cơ quan kế thừa."
-            ),
-            "The offices close. Their documents and subordinate offices go to the successor.",
+        title=BilingualText(vi="Sáp nhập cơ quan", en="Merge offices"),
+        description=BilingualText(
+            vi="Các cơ quan bị sáp nhập chấm dứt hoạt động. Văn bản và các cơ quan trực thuộc của "
+            "chúng được chuyển cho cơ quan kế thừa.",
+            en="The offices close. Their documents and subordinate offices go to the successor.",
         ),
         fields=(
             _OFFICES_FIELD,
             _SUCCESSOR_FIELD,
             FormField(
                 "name",
-                ("Tên của cơ quan kế thừa thành lập mới", "Name of a new successor"),
+                BilingualText(
+                    vi="Tên của cơ quan kế thừa thành lập mới", en="Name of a new successor"
+                ),
                 required=False,
-                help=(
-                    "Để trống nếu sáp nhập vào một cơ quan đã có.",
-                    "Leave this empty to merge into an existing office.",
+                help=BilingualText(
+                    vi="Để trống nếu sáp nhập vào một cơ quan đã có.",
+                    en="Leave this empty to merge into an existing office.",
                 ),
             ),
             *_NEW_OFFICE_FIELDS,
@@ -228,22 +232,18 @@ FORMS: Final = (
     ),
     _build_form(
         SuccessionKind.SPLIT,
-        title=("Chia tách cơ quan", "Divide an office"),
-        description=(
-            (
-                "Cơ quan chấm dứt hoạt động, trừ khi chính nó là một cơ quan kế thừa. Cần ít nhất "
-                "một quy tắc để xác định nơi nhận của văn bản gửi tới cơ quan đã chấm dứt."
-            ),
-            (
-                "The office closes unless it is one of the successors. A closing office needs at "
-                "least one rule that decides which successor receives its documents."
-            ),
+        title=BilingualText(vi="Chia tách cơ quan", en="Divide an office"),
+        description=BilingualText(
+            vi="Cơ quan chấm dứt hoạt động, trừ khi chính nó là một cơ quan kế thừa. Cần ít nhất "
+            "một quy tắc để xác định nơi nhận của văn bản gửi tới cơ quan đã chấm dứt.",
+            en="The office closes unless it is one of the successors. A closing office needs at "
+            "least one rule that decides which successor receives its documents.",
         ),
         fields=(
             OFFICE_FIELD,
             build_office_field(
                 "into",
-                ("Cơ quan kế thừa đã có", "Existing successors"),
+                BilingualText(vi="Cơ quan kế thừa đã có", en="Existing successors"),
                 required=False,
                 is_list=True,
             ),
@@ -255,37 +255,39 @@ FORMS: Final = (
     ),
     _build_form(
         SuccessionKind.RENAME,
-        title=("Đổi tên cơ quan", "Rename an office"),
-        description=(
-            "Mã định danh không thay đổi. Vẫn có thể tìm cơ quan theo tên cũ.",
-            "The code stays the same, and a search still finds the office by its former name.",
+        title=BilingualText(vi="Đổi tên cơ quan", en="Rename an office"),
+        description=BilingualText(
+            vi="Mã định danh không thay đổi. Vẫn có thể tìm cơ quan theo tên cũ.",
+            en="The code stays the same, and a search still finds the office by its former name.",
         ),
         fields=(OFFICE_FIELD, _NEW_NAME_FIELD),
         read_details=_read_renaming,
     ),
     _build_form(
         SuccessionKind.RECODE,
-        title=("Đổi mã định danh", "Change an office's code"),
-        description=(
-            "Văn bản gửi tới mã cũ vẫn được chuyển phát cho cơ quan.",
-            "Documents addressed to the former code are still delivered to the office.",
+        title=BilingualText(vi="Đổi mã định danh", en="Change an office's code"),
+        description=BilingualText(
+            vi="Văn bản gửi tới mã cũ vẫn được chuyển phát cho cơ quan.",
+            en="Documents addressed to the former code are still delivered to the office.",
         ),
         fields=(OFFICE_FIELD, _NEW_CODE_FIELD),
         read_details=_read_code_change,
     ),
     _build_form(
         SuccessionKind.MOVE,
-        title=("Thay đổi cơ quan cấp trên", "Move offices"),
-        description=(
-            "Chuyển cơ quan sang trực thuộc một cơ quan khác, hoặc thay đổi cấp của cơ quan.",
-            "Give offices another parent office, another level, or both.",
+        title=BilingualText(vi="Thay đổi cơ quan cấp trên", en="Move offices"),
+        description=BilingualText(
+            vi="Chuyển cơ quan sang trực thuộc một cơ quan khác, hoặc thay đổi cấp của cơ quan.",
+            en="Give offices another parent office, another level, or both.",
         ),
         fields=(
             _OFFICES_FIELD,
-            build_office_field("parent", ("Cơ quan cấp trên mới", "New parent"), required=False),
+            build_office_field(
+                "parent", BilingualText(vi="Cơ quan cấp trên mới", en="New parent"), required=False
+            ),
             FormField(
                 "level",
-                ("Cấp mới", "New level"),
+                BilingualText(vi="Cấp mới", en="New level"),
                 FieldKind.CHOICE,
                 required=False,
                 choices=list_choices(OfficeLevel),
@@ -295,13 +297,11 @@ FORMS: Final = (
     ),
     _build_form(
         SuccessionKind.CLOSE,
-        title=("Giải thể cơ quan", "Close offices"),
-        description=(
-            (
-                "Văn bản gửi tới cơ quan đã giải thể sẽ bị tạm giữ. Nếu có cơ quan kế thừa, hãy "
-                "dùng chức năng sáp nhập."
-            ),
-            "Documents for a closed office are held. If it has a successor, merge it instead.",
+        title=BilingualText(vi="Giải thể cơ quan", en="Close offices"),
+        description=BilingualText(
+            vi="Văn bản gửi tới cơ quan đã giải thể sẽ bị tạm giữ. Nếu có cơ quan kế thừa, hãy "
+            "dùng chức năng sáp nhập.",
+            en="Documents for a closed office are held. If it has a successor, merge it instead.",
         ),
         fields=(_OFFICES_FIELD,),
     ),

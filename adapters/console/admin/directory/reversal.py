@@ -23,6 +23,7 @@ from adapters.console.naming import (
 from adapters.console.office_facts import describe_fact
 from adapters.console.request import ConsoleRequest
 from adapters.web.rendering import format_short_datetime
+from axis.bilingual import BilingualText
 from axis.directory.change import DirectoryChange
 from axis.directory.records import StoredFact
 from axis.directory.snapshot import Directory
@@ -32,10 +33,10 @@ from axis.services.offices.changes import record_reversal
 
 _VERSION_FIELD: Final = FormField(
     "version",
-    ("Số của thay đổi", "Change number"),
-    help=(
-        "Số này có trong mục lịch sử thay đổi ở trang của cơ quan.",
-        "The change history on an office's page shows this number.",
+    BilingualText(vi="Số của thay đổi", en="Change number"),
+    help=BilingualText(
+        vi="Số này có trong mục lịch sử thay đổi ở trang của cơ quan.",
+        en="The change history on an office's page shows this number.",
     ),
     max_length=9,
 )
@@ -44,7 +45,7 @@ _VERSION_FIELD: Final = FormField(
 def _prepare(request: ConsoleRequest, given: FormInput) -> ActionPlan:
     say = request.say
     if not (given["version"].isascii() and given["version"].isdigit()):
-        raise AxisError("console.field-invalid", field=say(*_VERSION_FIELD.label), reason="1, 2, …")
+        raise AxisError("console.field-invalid", field=say(_VERSION_FIELD.label), reason="1, 2, …")
     version = int(given["version"])
     service = partial(
         record_reversal,
@@ -63,7 +64,7 @@ def _prepare(request: ConsoleRequest, given: FormInput) -> ActionPlan:
         facts=[
             (say("Người cập nhật", "Recorded by"), original.recorded_by),
             (say("Thời điểm cập nhật", "Recorded at"), format_short_datetime(original.recorded_at)),
-            (say(*BASIS_LABEL), original.legal_basis or "–"),
+            (say(BASIS_LABEL), original.legal_basis or "–"),
         ],
         tables=[
             *_list_entry_tables(request, previewed.before, change),
@@ -95,13 +96,13 @@ def _list_entry_tables(
             if not isinstance(fact, OfficeFact)
         ]
         return SummaryTable(
-            title=title, columns=(say(*OFFICE_LABEL), say("Nội dung", "Entry")), rows=rows
+            title=title, columns=(say(OFFICE_LABEL), say("Nội dung", "Entry")), rows=rows
         )
 
     return [
         SummaryTable(
             title=say("Cơ quan bị xóa khỏi danh mục", "Offices that are removed"),
-            columns=(say(*OFFICE_LABEL),),
+            columns=(say(OFFICE_LABEL),),
             rows=[(name(f.office_id),) for f in change.retired if isinstance(f, OfficeFact)],
         ),
         build_table(say("Thông tin bị hủy", "Entries that are removed"), change.retired),
@@ -114,16 +115,12 @@ FORMS: Final = (
         path="/admin/office/revoke",
         command="office revoke",
         section=REORGANISATION_SECTION,
-        title=("Hủy một thay đổi của danh mục", "Revoke a directory change"),
-        description=(
-            (
-                "Dùng khi một thay đổi được ghi nhầm. Việc hủy được ghi nhận như một thay đổi mới. "
-                "Văn bản đã chuyển phát không bị ảnh hưởng."
-            ),
-            (
-                "Use this if a change was recorded by mistake. The reversal is recorded as a new "
-                "change. Documents that were already delivered are not affected."
-            ),
+        title=BilingualText(vi="Hủy một thay đổi của danh mục", en="Revoke a directory change"),
+        description=BilingualText(
+            vi="Dùng khi một thay đổi được ghi nhầm. Việc hủy được ghi nhận như một thay đổi mới. "
+            "Văn bản đã chuyển phát không bị ảnh hưởng.",
+            en="Use this if a change was recorded by mistake. The reversal is recorded as a new "
+            "change. Documents that were already delivered are not affected.",
         ),
         fields=(_VERSION_FIELD, OPTIONAL_BASIS_FIELD),
         prepare=_prepare,

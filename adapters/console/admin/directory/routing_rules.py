@@ -16,6 +16,7 @@ from adapters.console.admin.directory.fields import (
 from adapters.console.admin.forms import ActionPlan, AdminForm, FormField, FormInput
 from adapters.console.admin.office_fields import build_office_field
 from adapters.console.request import ConsoleRequest
+from axis.bilingual import BilingualText
 from axis.directory.reorganisations import parse_name_code_pairs
 from axis.errors import AxisError
 from axis.formats.spelling import clean_up_text
@@ -23,35 +24,38 @@ from axis.services.offices.changes import set_successor_rules
 
 _DEFAULT_FIELD: Final = build_office_field(
     "default",
-    ("Nơi nhận mặc định", "Default successor"),
+    BilingualText(vi="Nơi nhận mặc định", en="Default successor"),
     required=False,
-    note=(
-        "Cơ quan kế thừa nhận các văn bản không khớp với quy tắc nào khác.",
-        "This successor receives the documents that match no other rule.",
+    note=BilingualText(
+        vi="Cơ quan kế thừa nhận các văn bản không khớp với quy tắc nào khác.",
+        en="This successor receives the documents that match no other rule.",
     ),
 )
 _HOLD_FIELD: Final = FormField(
     "hold",
-    ("Người quyết định nơi nhận", "Person who decides"),
+    BilingualText(vi="Người quyết định nơi nhận", en="Person who decides"),
     required=False,
-    help=(
-        "Thay cho nơi nhận mặc định: văn bản được tạm giữ để người này chọn nơi nhận.",
-        "Instead of a default successor, documents are held until this person chooses one.",
+    help=BilingualText(
+        vi="Thay cho nơi nhận mặc định: văn bản được tạm giữ để người này chọn nơi nhận.",
+        en="Instead of a default successor, documents are held until this person chooses one.",
     ),
 )
 _PAIR_FIELDS: Final = (
     FormField(
         "document_types",
-        ("Quy tắc theo loại văn bản", "Rules by document type"),
+        BilingualText(vi="Quy tắc theo loại văn bản", en="Rules by document type"),
         required=False,
-        help=("Ví dụ: Báo cáo=H49.7; Tờ trình=H49.8", "For example: Báo cáo=H49.7; Tờ trình=H49.8"),
+        help=BilingualText(
+            vi="Ví dụ: Báo cáo=H49.7; Tờ trình=H49.8",
+            en="For example: Báo cáo=H49.7; Tờ trình=H49.8",
+        ),
         max_length=4000,
     ),
     FormField(
         "subunits",
-        ("Quy tắc theo đơn vị trực thuộc cũ", "Rules by former subunit"),
+        BilingualText(vi="Quy tắc theo đơn vị trực thuộc cũ", en="Rules by former subunit"),
         required=False,
-        help=("Ví dụ: Thôn Đông=H49.7", "For example: Thôn Đông=H49.7"),
+        help=BilingualText(vi="Ví dụ: Thôn Đông=H49.7", en="For example: Thôn Đông=H49.7"),
         max_length=4000,
     ),
 )
@@ -68,7 +72,7 @@ def read_rules(request: ConsoleRequest, given: FormInput) -> dict[str, Any]:
         except ValueError as error:
             reason = say("cần ghi TÊN=MÃ", "expected NAME=CODE")
             raise AxisError(
-                "console.field-invalid", field=say(*field.label), reason=reason
+                "console.field-invalid", field=say(field.label), reason=reason
             ) from error
     return rules
 
@@ -93,7 +97,7 @@ def _prepare(request: ConsoleRequest, given: FormInput) -> ActionPlan:
 
 
 _DIVIDED_OFFICE_FIELD: Final = build_office_field(
-    "code", ("Cơ quan đã chia tách", "Divided office"), with_closed=True
+    "code", BilingualText(vi="Cơ quan đã chia tách", en="Divided office"), with_closed=True
 )
 
 FORMS: Final = (
@@ -101,16 +105,14 @@ FORMS: Final = (
         path="/admin/office/rule",
         command="office rule",
         section=REORGANISATION_SECTION,
-        title=("Đặt quy tắc cho cơ quan đã chia tách", "Set the rules for a divided office"),
-        description=(
-            (
-                "Quy tắc mới thay thế quy tắc cũ cho cùng trường hợp. Văn bản đang tạm giữ được "
-                "chuyển tiếp tự động khi khớp với một quy tắc."
-            ),
-            (
-                "A new rule replaces the earlier rule for the same case. Held documents are "
-                "released automatically when a rule matches them."
-            ),
+        title=BilingualText(
+            vi="Đặt quy tắc cho cơ quan đã chia tách", en="Set the rules for a divided office"
+        ),
+        description=BilingualText(
+            vi="Quy tắc mới thay thế quy tắc cũ cho cùng trường hợp. Văn bản đang tạm giữ được "
+            "chuyển tiếp tự động khi khớp với một quy tắc.",
+            en="A new rule replaces the earlier rule for the same case. Held documents are "
+            "released automatically when a rule matches them.",
         ),
         fields=(_DIVIDED_OFFICE_FIELD, *RULE_FIELDS, START_FIELD),
         prepare=_prepare,

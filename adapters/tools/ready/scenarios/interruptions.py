@@ -22,7 +22,7 @@ from adapters.tools.ready.steps import (
     stop_apis,
     stop_interruptions,
 )
-from adapters.tools.ready.words import BilingualText
+from axis.bilingual import BilingualText
 
 _REQUIRE_STATUS: Final = require(MUST_FETCH, MUST_CONFIRM, MUST_REPORT_STATUS)
 
@@ -30,17 +30,17 @@ INTERRUPTION_SCENARIOS: Final = (
     VendorScenario(
         name="later",
         title=BilingualText(
-            "the axis is busy and asks your system to retry later",
-            "Trục đang bận và yêu cầu thử lại sau",
+            en="the axis is busy and asks your system to retry later",
+            vi="Trục đang bận và yêu cầu thử lại sau",
         ),
         steps=(
             send_document(interrupted=RequestInterruption.LATER),
             require(MUST_FETCH, MUST_CONFIRM),
         ),
         hint=BilingualText(
-            "HTTP 429 and 503 are temporary errors, not refusals; the Retry-After header "
+            en="HTTP 429 and 503 are temporary errors, not refusals; the Retry-After header "
             "says when to retry",
-            "HTTP 429 và 503 là lỗi tạm thời, không có nghĩa là bị từ chối; header "
+            vi="HTTP 429 và 503 là lỗi tạm thời, không có nghĩa là bị từ chối; header "
             "Retry-After cho biết thời điểm thử lại",
         ),
         apis=HTTP_BASED_APIS,
@@ -48,34 +48,34 @@ INTERRUPTION_SCENARIOS: Final = (
     VendorScenario(
         name="cut-line",
         title=BilingualText(
-            "the connection drops during a download", "mất kết nối khi đang tải văn bản về"
+            en="the connection drops during a download", vi="mất kết nối khi đang tải văn bản về"
         ),
         steps=(
             send_document(interrupted=RequestInterruption.CUT),
             require(MUST_REFETCH, MUST_CONFIRM),
         ),
         hint=BilingualText(
-            "a truncated file can be mistaken for a complete file",
-            "tệp tải về chưa đầy đủ có thể bị nhầm là tệp nguyên vẹn",
+            en="a truncated file can be mistaken for a complete file",
+            vi="tệp tải về chưa đầy đủ có thể bị nhầm là tệp nguyên vẹn",
         ),
         apis=HTTP_BASED_APIS,
     ),
     VendorScenario(
         name="away",
         title=BilingualText(
-            "the axis is temporarily unreachable", "tạm thời không kết nối được với Trục"
+            en="the axis is temporarily unreachable", vi="tạm thời không kết nối được với Trục"
         ),
         steps=(stop_apis(), send_document(), restart_apis(), _REQUIRE_STATUS),
         hint=BilingualText(
-            "your system must reconnect automatically, without being restarted",
-            "hệ thống phải tự động kết nối lại mà không cần khởi động lại",
+            en="your system must reconnect automatically, without being restarted",
+            vi="hệ thống phải tự động kết nối lại mà không cần khởi động lại",
         ),
     ),
     VendorScenario(
         name="credentials",
         title=BilingualText(
-            "your credentials expire, and the operator renews them shortly afterwards",
-            "thông tin xác thực hết hạn và được đơn vị vận hành Trục gia hạn ngay sau đó",
+            en="your credentials expire, and the operator renews them shortly afterwards",
+            vi="thông tin xác thực hết hạn và được đơn vị vận hành Trục gia hạn ngay sau đó",
         ),
         steps=(
             start_interruption(ALL_REQUESTS, RequestInterruption.DENIED),
@@ -85,9 +85,9 @@ INTERRUPTION_SCENARIOS: Final = (
             require(MUST_FETCH, MUST_CONFIRM),
         ),
         hint=BilingualText(
-            "a common mistake is to stop polling after HTTP 401 (VXP: ErrorCode 15) until "
+            en="a common mistake is to stop polling after HTTP 401 (VXP: ErrorCode 15) until "
             "the system is restarted",
-            "lỗi thường gặp là hệ thống ngừng truy vấn sau khi nhận HTTP 401 (VXP: "
+            vi="lỗi thường gặp là hệ thống ngừng truy vấn sau khi nhận HTTP 401 (VXP: "
             "ErrorCode 15) cho đến khi được khởi động lại",
         ),
         apis=HTTP_BASED_APIS,
@@ -95,8 +95,8 @@ INTERRUPTION_SCENARIOS: Final = (
     VendorScenario(
         name="send-later",
         title=BilingualText(
-            "the axis is busy when your system submits a package",
-            "Trục đang bận khi hệ thống của bạn gửi gói tin",
+            en="the axis is busy when your system submits a package",
+            vi="Trục đang bận khi hệ thống của bạn gửi gói tin",
         ),
         steps=(
             start_interruption(SUBMIT_REQUESTS, RequestInterruption.LATER),
@@ -104,9 +104,9 @@ INTERRUPTION_SCENARIOS: Final = (
             _REQUIRE_STATUS,
         ),
         hint=BilingualText(
-            "keep every outgoing package, including statuses, until you receive its "
+            en="keep every outgoing package, including statuses, until you receive its "
             "validation result",
-            "lưu mọi gói tin gửi đi, kể cả gói tin trạng thái, cho đến khi nhận được kết "
+            vi="lưu mọi gói tin gửi đi, kể cả gói tin trạng thái, cho đến khi nhận được kết "
             "quả kiểm tra",
         ),
         apis=HTTP_BASED_APIS,
@@ -114,8 +114,8 @@ INTERRUPTION_SCENARIOS: Final = (
     VendorScenario(
         name="send-lost",
         title=BilingualText(
-            "the response to a submission is lost",
-            "hệ thống gửi gói tin nhưng không nhận được phản hồi",
+            en="the response to a submission is lost",
+            vi="hệ thống gửi gói tin nhưng không nhận được phản hồi",
         ),
         steps=(
             start_interruption(SUBMIT_REQUESTS, RequestInterruption.CUT),
@@ -123,9 +123,10 @@ INTERRUPTION_SCENARIOS: Final = (
             require(MUST_FETCH, MUST_CONFIRM, MUST_REPORT_STATUS, MUST_RESEND),
         ),
         hint=BilingualText(
-            "the axis has already received the package; resending the identical file does "
+            en="the axis has already received the package; resending the identical file does "
             "not create a duplicate",
-            "Trục đã nhận được gói tin; việc gửi lại chính tệp đó không tạo ra gói tin trùng lặp",
+            vi="Trục đã nhận được gói tin; việc gửi lại chính tệp đó không tạo ra gói tin trùng "
+            "lặp",
         ),
         apis=HTTP_BASED_APIS,
     ),

@@ -16,7 +16,7 @@ from adapters.tools.ready.steps import (
     start_interruption,
     stop_interruptions,
 )
-from adapters.tools.ready.words import BilingualText
+from axis.bilingual import BilingualText
 
 _REQUIRE_CONFIRMATION: Final = require(MUST_FETCH, MUST_CONFIRM)
 
@@ -24,20 +24,20 @@ VOLUME_SCENARIOS: Final = (
     VendorScenario(
         name="rush",
         title=BilingualText(
-            "many documents arrive during the peak before 17:00",
-            "nhiều văn bản đến dồn dập vào giờ cao điểm trước 17:00",
+            en="many documents arrive during the peak before 17:00",
+            vi="nhiều văn bản đến dồn dập vào giờ cao điểm trước 17:00",
         ),
         steps=(send_many_documents(lambda sizes: sizes.rush), _REQUIRE_CONFIRMATION),
         hint=BilingualText(
-            "fetch the next document immediately instead of waiting for the next polling cycle",
-            "tải ngay văn bản tiếp theo, không chờ đến chu kỳ truy vấn sau",
+            en="fetch the next document immediately instead of waiting for the next polling cycle",
+            vi="tải ngay văn bản tiếp theo, không chờ đến chu kỳ truy vấn sau",
         ),
     ),
     VendorScenario(
         name="backlog",
         title=BilingualText(
-            "the pending documents do not fit on one page of the mailbox",
-            "số văn bản đang chờ vượt quá một trang danh sách",
+            en="the pending documents do not fit on one page of the mailbox",
+            vi="số văn bản đang chờ vượt quá một trang danh sách",
         ),
         steps=(
             start_interruption(ALL_REQUESTS, RequestInterruption.BUSY),
@@ -46,9 +46,9 @@ VOLUME_SCENARIOS: Final = (
             _REQUIRE_CONFIRMATION,
         ),
         hint=BilingualText(
-            "request the list repeatedly until it is empty, because each response contains "
+            en="request the list repeatedly until it is empty, because each response contains "
             "at most one page",
-            "truy vấn lại cho đến khi danh sách rỗng vì mỗi phản hồi chỉ chứa tối đa một trang",
+            vi="truy vấn lại cho đến khi danh sách rỗng vì mỗi phản hồi chỉ chứa tối đa một trang",
         ),
     ),
 )

@@ -13,7 +13,7 @@ from adapters.tools.ready.requirements import (
 )
 from adapters.tools.ready.scenario import VendorScenario
 from adapters.tools.ready.steps import fetch_vendor_document, require, send_statuses
-from adapters.tools.ready.words import BilingualText
+from axis.bilingual import BilingualText
 from axis.envelope.values import BusinessType, StatusCode
 
 _REQUIRE_CONFIRMATION: Final = require(MUST_FETCH, MUST_CONFIRM)
@@ -21,20 +21,20 @@ _REQUIRE_CONFIRMATION: Final = require(MUST_FETCH, MUST_CONFIRM)
 SENDING_SCENARIOS: Final = (
     VendorScenario(
         name="sending",
-        title=BilingualText("your system sends a document", "hệ thống của bạn gửi văn bản"),
+        title=BilingualText(en="your system sends a document", vi="hệ thống của bạn gửi văn bản"),
         steps=(require(MUST_SEND),),
         hint=BilingualText(
-            "From must name an office that your system serves, and the package must be "
+            en="From must name an office that your system serves, and the package must be "
             "signed with that office's certificate",
-            "trường From phải ghi một cơ quan dùng hệ thống của bạn và gói tin phải được "
+            vi="trường From phải ghi một cơ quan dùng hệ thống của bạn và gói tin phải được "
             "ký bằng chứng thư số của cơ quan đó",
         ),
     ),
     VendorScenario(
         name="status-order",
         title=BilingualText(
-            "statuses for your document arrive out of order (03 before 01)",
-            "trạng thái xử lý của văn bản đi được phản hồi sai thứ tự (03 đến trước 01)",
+            en="statuses for your document arrive out of order (03 before 01)",
+            vi="trạng thái xử lý của văn bản đi được phản hồi sai thứ tự (03 đến trước 01)",
         ),
         steps=(
             require(MUST_SEND),
@@ -42,16 +42,17 @@ SENDING_SCENARIOS: Final = (
             _REQUIRE_CONFIRMATION,
         ),
         hint=BilingualText(
-            "confirm the late status, but do not reset the document's status to 01",
-            "vẫn xác nhận gói tin trạng thái đến muộn nhưng không đưa văn bản trở về trạng thái 01",
+            en="confirm the late status, but do not reset the document's status to 01",
+            vi="vẫn xác nhận gói tin trạng thái đến muộn nhưng không đưa văn bản trở về trạng "
+            "thái 01",
         ),
     ),
     VendorScenario(
         name="recalling",
         title=BilingualText(
-            "your system recalls a document, and a late status arrives before the response "
+            en="your system recalls a document, and a late status arrives before the response "
             "to the recall",
-            "hệ thống của bạn thu hồi văn bản và nhận được một trạng thái đến muộn trước "
+            vi="hệ thống của bạn thu hồi văn bản và nhận được một trạng thái đến muộn trước "
             "khi có phản hồi về việc thu hồi",
         ),
         steps=(
@@ -65,17 +66,17 @@ SENDING_SCENARIOS: Final = (
             _REQUIRE_CONFIRMATION,
         ),
         hint=BilingualText(
-            "continue to confirm statuses for a recalled document; only status 15 or 16 is "
+            en="continue to confirm statuses for a recalled document; only status 15 or 16 is "
             "a response to the recall",
-            "vẫn xác nhận các gói tin trạng thái của văn bản đã thu hồi; chỉ trạng thái 15 "
+            vi="vẫn xác nhận các gói tin trạng thái của văn bản đã thu hồi; chỉ trạng thái 15 "
             "hoặc 16 mới là phản hồi cho yêu cầu thu hồi",
         ),
     ),
     VendorScenario(
         name="refused",
         title=BilingualText(
-            "the recipient refuses your document (status 02)",
-            "nơi nhận từ chối văn bản của bạn (trạng thái 02)",
+            en="the recipient refuses your document (status 02)",
+            vi="nơi nhận từ chối văn bản của bạn (trạng thái 02)",
         ),
         steps=(
             require(MUST_SEND_ANOTHER),
@@ -83,8 +84,8 @@ SENDING_SCENARIOS: Final = (
             _REQUIRE_CONFIRMATION,
         ),
         hint=BilingualText(
-            "show the reason given in Description to the user who sent the document",
-            "hiển thị lý do ghi trong trường Description cho người gửi văn bản",
+            en="show the reason given in Description to the user who sent the document",
+            vi="hiển thị lý do ghi trong trường Description cho người gửi văn bản",
         ),
     ),
 )

@@ -5,11 +5,13 @@ from __future__ import annotations
 from collections.abc import Iterable, Mapping
 from dataclasses import replace
 from datetime import datetime
+from functools import partial
 from typing import Final
 from uuid import UUID
 
 import sqlalchemy as sa
 
+from axis.bilingual import BilingualText, translated
 from axis.delivery.causes import describe_reason
 from axis.delivery.document_state import DocumentState
 from axis.delivery.states import DeliveryState
@@ -25,7 +27,6 @@ from axis.services.audit.evidence.statement import (
     PackageDescription,
     RecipientGroup,
     StatusPlacement,
-    TextPair,
 )
 from axis.services.search.trace.history import DocumentHistory
 from axis.services.search.trace.outcome import describe_outcome, describe_recipient
@@ -43,7 +44,6 @@ from axis.trust.attachments import translate_status
 from axis.trust.certificates import Certificate
 from axis.trust.pdf.values import SignatureStatus
 
-_LANGUAGES: Final[tuple[Lang, Lang]] = ("en", "vi")
 #: The words of :func:`translate_status` that describe a PDF signature.
 _SIGNATURE_WORDS: Final = ("unchecked", "seal", "timestamp", "signer", "weak", "unknown")
 
@@ -76,13 +76,17 @@ def describe_documents(history: DocumentHistory) -> tuple[DocumentDescription, .
             number=state.packages[0].sign,
             subject=state.version.subject,
             outcome=state.outcome.value,
-            text=(" ".join(describe_outcome(state, "en")), " ".join(describe_outcome(state, "vi"))),
+            text=translated(partial(_join_outcome, state)),
             version=str(state.version.id),
             withdrawn_by=tuple(str(package.id) for package in state.withdrawals),
             recipients=_group_recipients(state),
         )
         for state in history.derive_states()
     )
+
+
+def _join_outcome(state: DocumentState, lang: Lang) -> str:
+    return " ".join(describe_outcome(state, lang))
 
 
 def place_statuses(history: DocumentHistory) -> dict[str, StatusPlacement]:
@@ -120,7 +124,7 @@ def describe_packages(
         descriptions.append(
             PackageDescription(
                 id=str(package.id),
-                title=(en.title, vi.title),
+                title=BilingualText(en=en.title, vi=vi.title),
                 number=package.sign,
                 subject=package.subject,
                 document_type=package.document_type,
@@ -161,18 +165,18 @@ def load_party_names(engine: sa.Engine, history: DocumentHistory) -> dict[str, s
     return {code: name for code, name in names.items() if name}
 
 
-def build_labels(entries: Iterable[StoredLedgerEntry]) -> dict[str, dict[str, TextPair]]:
+def build_labels(entries: Iterable[StoredLedgerEntry]) -> dict[str, dict[str, BilingualText]]:
     """Return the texts for the codes in ledger entries. They are the same as in ``axis trace``."""
     reasons = sorted({reason for entry in entries if (reason := parse_leaf(entry.leaf).reason)})
-    labels: dict[str, Mapping[str, TextPair]] = {
+    labels: dict[str, Mapping[str, BilingualText]] = {
         "events": {event.value: texts for event, texts in EVENT_TEXTS.items()},
         "events_by_reason": TEXTS_BY_REASON,
         "outcomes": OUTCOME_TEXTS,
         "statuses": BUSINESS_STATUS_LABELS,
         "requests": REQUEST_KIND_LABELS,
-        "reasons": {r: (describe_reason(r, "en"), describe_reason(r, "vi")) for r in reasons},
+        "reasons": {r: translated(partial(describe_reason, r)) for r in reasons},
         "signatures": {
-            word: (translate_status(word, "en"), translate_status(word, "vi"))
+            word: translated(partial(translate_status, word))
             for word in (*SignatureStatus, *_SIGNATURE_WORDS)
         },
     }
@@ -180,10 +184,10 @@ def build_labels(entries: Iterable[StoredLedgerEntry]) -> dict[str, dict[str, Te
 
 
 def _group_recipients(state: DocumentState) -> tuple[RecipientGroup, ...]:
-    groups: dict[TextPair, list[str]] = {}
+    groups: dict[BilingualText, list[str]] = {}
     for recipient in state.recipients:
-        en, vi = (describe_recipient(recipient, state, lang) for lang in _LANGUAGES)
-        groups.setdefault((en, vi), []).append(recipient.addresses[0])
+        text = translated(partial(describe_recipient, recipient, state))
+        groups.setdefault(text, []).append(recipient.addresses[0])
     return tuple(RecipientGroup(text=text, addresses=tuple(groups[text])) for text in groups)
 
 

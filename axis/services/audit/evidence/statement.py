@@ -13,28 +13,41 @@ from typing import Final
 
 import msgspec
 
+from axis.bilingual import BilingualText
 from axis.ledger.events import LedgerEvent
 
-TextPair = tuple[str, str]  #: English and Vietnamese
-
-_PENDING: Final = ("waiting to be fetched", "đang chờ nơi nhận tải về")
+_PENDING: Final = BilingualText(en="waiting to be fetched", vi="đang chờ nơi nhận tải về")
 
 #: The state in which an event leaves a delivery, by its reason or else by the event itself. Other
 #: events do not change the state.
-OUTCOME_TEXTS: Final[Mapping[str, TextPair]] = {
-    "reported": ("received, according to the national axis", "đã nhận, theo Trục quốc gia"),
-    "national-axis": ("passed on to the national axis", "đã chuyển lên Trục quốc gia"),
-    LedgerEvent.CONTENT_HANDOVER: ("received", "đã nhận"),
-    LedgerEvent.CONTENT_FETCH: ("fetched but not confirmed", "đã tải về, chưa xác nhận"),
-    LedgerEvent.RELAY_ACCEPTANCE: ("passed on to a peer", "đã chuyển sang trục liên kết"),
+OUTCOME_TEXTS: Final[Mapping[str, BilingualText]] = {
+    "reported": BilingualText(
+        en="received, according to the national axis", vi="đã nhận, theo Trục quốc gia"
+    ),
+    "national-axis": BilingualText(
+        en="passed on to the national axis", vi="đã chuyển lên Trục quốc gia"
+    ),
+    LedgerEvent.CONTENT_HANDOVER: BilingualText(en="received", vi="đã nhận"),
+    LedgerEvent.CONTENT_FETCH: BilingualText(
+        en="fetched but not confirmed", vi="đã tải về, chưa xác nhận"
+    ),
+    LedgerEvent.RELAY_ACCEPTANCE: BilingualText(
+        en="passed on to a peer", vi="đã chuyển sang trục liên kết"
+    ),
     LedgerEvent.CONTENT_CONSIGNMENT: _PENDING,
     LedgerEvent.CONSIGNMENT_RELEASED: _PENDING,
-    LedgerEvent.CONSIGNMENT_HELD: ("held", "tạm giữ"),
-    LedgerEvent.CONSIGNMENT_PARKED: ("parked", "tạm dừng"),
-    LedgerEvent.CONSIGNMENT_REDIRECTED: ("redirected", "đã chuyển hướng"),
-    LedgerEvent.CONSIGNMENT_RECALLED: ("stopped before delivery", "đã dừng chuyển phát"),
-    LedgerEvent.CONTENT_HANDOVER_FAILURE: ("refused by its system", "hệ thống nhận từ chối"),
-    LedgerEvent.CONTENT_CONSIGNMENT_FAILURE: ("not delivered", "không chuyển phát được"),
+    LedgerEvent.CONSIGNMENT_HELD: BilingualText(en="held", vi="tạm giữ"),
+    LedgerEvent.CONSIGNMENT_PARKED: BilingualText(en="parked", vi="tạm dừng"),
+    LedgerEvent.CONSIGNMENT_REDIRECTED: BilingualText(en="redirected", vi="đã chuyển hướng"),
+    LedgerEvent.CONSIGNMENT_RECALLED: BilingualText(
+        en="stopped before delivery", vi="đã dừng chuyển phát"
+    ),
+    LedgerEvent.CONTENT_HANDOVER_FAILURE: BilingualText(
+        en="refused by its system", vi="hệ thống nhận từ chối"
+    ),
+    LedgerEvent.CONTENT_CONSIGNMENT_FAILURE: BilingualText(
+        en="not delivered", vi="không chuyển phát được"
+    ),
 }
 
 
@@ -68,7 +81,7 @@ class PackageDescription(msgspec.Struct, frozen=True, kw_only=True):
     """The header fields of a package, as the axis read them when it validated the package."""
 
     id: str
-    title: TextPair  #: such as "document" or "recall"
+    title: BilingualText  #: such as "document" or "recall"
     number: str | None
     subject: str | None
     document_type: str | None
@@ -83,7 +96,7 @@ class PackageDescription(msgspec.Struct, frozen=True, kw_only=True):
 class RecipientGroup(msgspec.Struct, frozen=True, kw_only=True):
     """The recipients at which a document is in the same state."""
 
-    text: TextPair
+    text: BilingualText
     addresses: tuple[str, ...]
 
 
@@ -93,7 +106,7 @@ class DocumentDescription(msgspec.Struct, frozen=True, kw_only=True):
     number: str | None
     subject: str | None
     outcome: str  #: a value of ``DocumentOutcome``
-    text: TextPair
+    text: BilingualText
     version: str  #: the id of the package with the version in force
     withdrawn_by: tuple[str, ...]  #: the ids of the recalls or replacements
     recipients: tuple[RecipientGroup, ...]
@@ -120,7 +133,7 @@ class EvidenceStatement(msgspec.Struct, frozen=True, kw_only=True):
     packages: tuple[PackageDescription, ...]
     offices: dict[str, str]  #: the name of each office when it first took part, by code
     status_notes: dict[str, str]  #: the text of each status, by the digest of its package
-    labels: dict[str, dict[str, TextPair]]  #: texts for codes, by the kind of code
+    labels: dict[str, dict[str, BilingualText]]  #: texts for codes, by the kind of code
     documents: tuple[DocumentDescription, ...] = ()  #: first the one that was asked for
     #: by entry id, the statuses that the ledger chains to another package, such as answers
     placements: dict[str, StatusPlacement] = {}

@@ -8,6 +8,7 @@ from dataclasses import dataclass, replace
 from datetime import datetime
 from typing import Final
 
+from axis.bilingual import untranslated
 from axis.errors import Lang
 from axis.ledger.events import LedgerEvent
 from axis.ledger.receipt import VerifiedReceipt
@@ -92,11 +93,11 @@ def summarize_evidence(evidence: EvidenceVerification, lang: Lang) -> list[Packa
 def summarize_documents(statement: EvidenceStatement, lang: Lang) -> Iterator[str]:
     """Yield lines that say what became of each document. Large groups of recipients are counted."""
     for document in statement.documents:
-        yield "  ".join(filter(None, (document.number, document.text[lang == "vi"])))
+        yield "  ".join(filter(None, (document.number, document.text.in_language(lang))))
         for group in document.recipients:
             names = [_format_office(code, statement.offices) for code in group.addresses]
             for name in names if len(names) <= MAX_DETAILED_RECEIVERS else [str(len(names))]:
-                yield f"  {name}: {group.text[lang == 'vi']}"
+                yield f"  {name}: {group.text.in_language(lang)}"
 
 
 def _summarize_recipients(
@@ -114,15 +115,17 @@ def _summarize_recipients(
             is_sent_again = leaf.event == LedgerEvent.CONTENT_CONSIGNMENT
             recipients[delivery] = RecipientSummary(
                 office=office,
-                outcome=OUTCOME_TEXTS.get(leaf.reason or "", OUTCOME_TEXTS[leaf.event])[
-                    lang == "vi"
-                ],
+                outcome=OUTCOME_TEXTS.get(leaf.reason or "", OUTCOME_TEXTS[leaf.event]).in_language(
+                    lang
+                ),
                 at=datetime.fromisoformat(leaf.time),
                 statuses=known.statuses if known and not is_sent_again else (),
             )
         elif known and leaf.status:
-            labels = BUSINESS_STATUS_LABELS.get(leaf.status, (leaf.status, leaf.status))
-            recipients[delivery] = replace(known, statuses=(*known.statuses, labels[lang == "vi"]))
+            labels = BUSINESS_STATUS_LABELS.get(leaf.status, untranslated(leaf.status))
+            recipients[delivery] = replace(
+                known, statuses=(*known.statuses, labels.in_language(lang))
+            )
     return list(recipients.values())
 
 
@@ -147,7 +150,7 @@ def _list_signatures(
 
 
 def _format_title(package: PackageDescription, lang: Lang) -> str:
-    name = " ".join(filter(None, (package.title[lang == "vi"], package.number)))
+    name = " ".join(filter(None, (package.title.in_language(lang), package.number)))
     return f"{name}: {package.subject}" if package.subject else name
 
 

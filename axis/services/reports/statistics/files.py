@@ -14,6 +14,7 @@ import msgspec
 import sqlalchemy as sa
 
 from axis import VIETNAM_TIMEZONE
+from axis.bilingual import untranslated
 from axis.durable import replace_durably
 from axis.errors import AxisError, Lang
 from axis.formats.writing import create_workbook, write_csv, write_sheet
@@ -117,7 +118,7 @@ def _iter_cells(engine: sa.Engine, rows: Iterable[Row], lang: Lang) -> Iterator[
         hour = datetime.fromisoformat(row.hour).astimezone(VIETNAM_TIMEZONE)
         yield dict(zip(FEED_COLUMNS, get_row_values(row), strict=True)) | {
             "hour": hour.replace(tzinfo=None),
-            "level": LEVEL_NAMES.get(row.level, ("", ""))[lang == "en"],
+            "level": LEVEL_NAMES.get(row.level, untranslated("")).in_language(lang),
             "type": name_type(row.type),
         }
 

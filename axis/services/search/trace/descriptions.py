@@ -37,27 +37,22 @@ class MessageField:
     value: str
 
 
-def select_translation(words: BilingualLabel, lang: Lang) -> str:
-    """Return the Vietnamese or English version of a bilingual text."""
-    return words.vi if lang == "vi" else words.en
-
-
 def format_message_title(message: MessageRecord, types: TypeRegistry, lang: Lang) -> str:
     """Return the title of a message, such as ``Dossier: result (3)``."""
     rules = find_message_rules(message, types)
     if rules is None:
         return message.step or message.type
     step = rules.steps.get(message.step or "")
-    title = select_translation(rules.name, lang)
+    title = rules.name.in_language(lang)
     if step is not None:
-        title += f": {select_translation(step, lang)}"
+        title += f": {step.in_language(lang)}"
     return title + (f" ({message.revision})" if message.revision is not None else "")
 
 
 def get_type_title(kind: str, types: TypeRegistry, lang: Lang) -> str:
     """Return the name of a message type."""
     known = types.named(kind)
-    return select_translation(known[0].name, lang) if known else kind
+    return known[0].name.in_language(lang) if known else kind
 
 
 def list_message_fields(
@@ -84,9 +79,7 @@ def list_message_fields(
         return []
     values = _iter_field_values(rules, package, message, lang, answers, stories, types)
     return [
-        MessageField(
-            key=key, label=select_translation(_get_field_label(rules, key), lang), value=value
-        )
+        MessageField(key=key, label=_get_field_label(rules, key).in_language(lang), value=value)
         for key, value in values
         if value
     ]
@@ -120,7 +113,7 @@ def _iter_field_values(
         yield "subject", package.subject or ""
     if read.step is not None and message.step is not None:
         step = rules.steps.get(message.step)
-        yield "step", select_translation(step, lang) if step is not None else message.step
+        yield "step", step.in_language(lang) if step is not None else message.step
     if read.due is not None and message.due_at is not None:
         yield "due", _format_local_time(message.due_at)
     yield "reply_to", ", ".join(answers)

@@ -20,7 +20,6 @@ from axis.delivery.status_rules import ChangeKind, ChangeOutcome
 from axis.delivery.values import Package
 from axis.envelope.types.rules import BilingualLabel
 from axis.errors import Lang
-from axis.services.search.trace.descriptions import select_translation
 from axis.services.search.trace.timeline import BUSINESS_STATUS_LABELS, REQUEST_OUTCOME_LABELS
 
 OUTCOME_LABELS: Final[Mapping[DocumentOutcome, BilingualLabel]] = {
@@ -76,7 +75,7 @@ _OWN_DUE: Final = BilingualLabel(en="due {:%d/%m/%Y}", vi="hạn xử lý {:%d/%
 def describe_withdrawal(outcome: DocumentOutcome, lang: Lang) -> str | None:
     """Return a phrase for a document that was recalled or replaced, or else None."""
     is_in_force = outcome is DocumentOutcome.IN_FORCE
-    return None if is_in_force else select_translation(OUTCOME_LABELS[outcome], lang)
+    return None if is_in_force else OUTCOME_LABELS[outcome].in_language(lang)
 
 
 def describe_outcome(state: DocumentState, lang: Lang) -> list[str]:
@@ -86,7 +85,7 @@ def describe_outcome(state: DocumentState, lang: Lang) -> list[str]:
         changes = ", ".join(map(_name_change, state.withdrawals[-3:]))
         sentences.append(f"{label} ({changes})." if changes else f"{label}.")
         if answers := _count_answers(state, lang):
-            sentences.append(select_translation(_ANSWER_COUNTS, lang).format(answers))
+            sentences.append(_ANSWER_COUNTS.in_language(lang).format(answers))
     # An office that an update has removed is not counted, unless it still has the document.
     receptions = [
         recipient.reception
@@ -96,13 +95,13 @@ def describe_outcome(state: DocumentState, lang: Lang) -> list[str]:
         or state.outcome is not DocumentOutcome.IN_FORCE
     ]
     received = receptions.count(ReceptionState.RECEIVED)
-    sentences.append(select_translation(_RECEIVED_COUNT, lang).format(received, len(receptions)))
+    sentences.append(_RECEIVED_COUNT.in_language(lang).format(received, len(receptions)))
     if state.outcome not in {DocumentOutcome.RECALLED, DocumentOutcome.REPLACED}:
         if state.version is not state.packages[0]:
             sent = _format_day(state.version)
-            sentences.append(select_translation(_VERSION, lang).format(sent))
+            sentences.append(_VERSION.in_language(lang).format(sent))
         if state.due_on is not None:
-            sentences.append(select_translation(_DUE, lang).format(state.due_on))
+            sentences.append(_DUE.in_language(lang).format(state.due_on))
     return sentences
 
 
@@ -123,13 +122,13 @@ def group_recipients(state: DocumentState, lang: Lang) -> list[tuple[str, list[s
 def _iter_recipient_phrases(
     recipient: RecipientState, state: DocumentState, lang: Lang
 ) -> Iterator[str]:
-    reception = select_translation(RECEPTION_LABELS[recipient.reception], lang)
+    reception = RECEPTION_LABELS[recipient.reception].in_language(lang)
     cause = DELIVERY_CAUSES.get(recipient.delivery.held_reason or "")
     is_explained = recipient.reception in {ReceptionState.STUCK, ReceptionState.FAILED}
     is_explained |= recipient.delivery.held_reason == REPORTED_CAUSE
     yield f"{reception} ({cause.get_text(lang)})" if cause and is_explained else reception
     if recipient.successor is not None:
-        yield select_translation(_SUCCESSOR, lang).format(recipient.successor)
+        yield _SUCCESSOR.in_language(lang).format(recipient.successor)
     version, expected = recipient.version, recipient.expected_version
     confirmed = {d.package_id for d in recipient.deliveries if d.confirmed_at or d.status_code}
     if (
@@ -138,11 +137,11 @@ def _iter_recipient_phrases(
         and expected.id not in confirmed
         and any(map(is_update, (version, expected)))
     ):
-        yield select_translation(_OTHER_VERSION, lang)
+        yield _OTHER_VERSION.in_language(lang)
     if recipient.status_code is not None:
-        yield BUSINESS_STATUS_LABELS[recipient.status_code][lang == "vi"]
+        yield BUSINESS_STATUS_LABELS[recipient.status_code].in_language(lang)
     if recipient.is_wanted and recipient.due_on not in {None, state.due_on}:
-        yield select_translation(_OWN_DUE, lang).format(recipient.due_on)
+        yield _OWN_DUE.in_language(lang).format(recipient.due_on)
     for request in recipient.requests:
         yield describe_request(request, lang)
 
@@ -154,13 +153,13 @@ def describe_request(request: RequestState, lang: Lang) -> str:
 
 def _describe_serialized_request(request: Mapping[str, Any], lang: Lang) -> str:
     kind = _UPDATE_RECALL if request["concerns_update"] else _REQUEST_LABELS[request["kind"]]
-    outcome = select_translation(REQUEST_OUTCOME_LABELS[request["outcome"]], lang)
+    outcome = REQUEST_OUTCOME_LABELS[request["outcome"]].in_language(lang)
     if request["outcome"] == ChangeOutcome.PENDING and not request.get("delivered", True):
-        outcome = select_translation(_NOT_DELIVERED, lang)
-    suffix = select_translation(_SENT_AGAIN, lang) if request["overridden"] else ""
+        outcome = _NOT_DELIVERED.in_language(lang)
+    suffix = _SENT_AGAIN.in_language(lang) if request["overridden"] else ""
     if request["kind"] == ChangeKind.REPLACE and request.get("withdrawn"):
-        suffix = select_translation(_WITHDRAWN, lang)
-    return f"{select_translation(kind, lang)}: {outcome}{suffix}"
+        suffix = _WITHDRAWN.in_language(lang)
+    return f"{kind.in_language(lang)}: {outcome}{suffix}"
 
 
 def describe_serialized_state(
@@ -173,10 +172,10 @@ def describe_serialized_state(
     lines = {}
     for recipient in document["recipients"]:
         code, requests = recipient["status_code"], recipient["requests"]
-        phrases = [BUSINESS_STATUS_LABELS[code][lang == "vi"]] if code else []
+        phrases = [BUSINESS_STATUS_LABELS[code].in_language(lang)] if code else []
         phrases += [_describe_serialized_request(request, lang) for request in requests]
         if phrases:
-            reception = select_translation(RECEPTION_LABELS[recipient["reception"]], lang)
+            reception = RECEPTION_LABELS[recipient["reception"]].in_language(lang)
             lines[recipient["addresses"][0]] = "; ".join([reception, *phrases])
     return describe_withdrawal(DocumentOutcome(document["outcome"]), lang), lines
 
@@ -189,7 +188,7 @@ def _count_answers(state: DocumentState, lang: Lang) -> str:
         if (requests := [r for r in recipient.requests if r.package_id in changes])
     )
     return ", ".join(
-        f"{counts[outcome]} {select_translation(REQUEST_OUTCOME_LABELS[outcome], lang)}"
+        f"{counts[outcome]} {REQUEST_OUTCOME_LABELS[outcome].in_language(lang)}"
         for outcome in ChangeOutcome
         if counts[outcome]
     )

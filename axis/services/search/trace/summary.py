@@ -6,6 +6,7 @@ from collections import Counter
 from collections.abc import Callable, Iterator, Mapping
 from typing import Final
 
+from axis.bilingual import BilingualText
 from axis.delivery.progress import DocumentProgress
 from axis.delivery.states import DeliveryState
 from axis.errors import Lang
@@ -18,34 +19,39 @@ MAX_DETAILED_RECEIVERS: Final = 12
 MAX_LISTED_UNCONFIRMED: Final = 20
 
 #: Names of the transport states, for officials.
-DELIVERY_STATE_LABELS: Final[Mapping[DeliveryState, tuple[str, str]]] = {
-    DeliveryState.HELD: ("held", "đang tạm giữ"),
-    DeliveryState.ROUTED: ("in transit", "đang chuyển"),
-    DeliveryState.OFFERED: ("notified", "đã thông báo cho hệ thống nhận"),
-    DeliveryState.FETCHED: ("fetched but not yet confirmed", "đã tải về nhưng chưa xác nhận"),
-    DeliveryState.CONFIRMED: ("confirmed", "đã xác nhận"),
-    DeliveryState.REFUSED: ("refused by the recipient's system", "bị hệ thống nhận từ chối"),
-    DeliveryState.EXPIRED: ("expired", "quá hạn chuyển phát"),
-    DeliveryState.RECALLED: ("recalled", "đã thu hồi"),
-    DeliveryState.UNDELIVERABLE: ("undeliverable", "không chuyển phát được"),
-    DeliveryState.REDIRECTED: ("redirected", "đã chuyển hướng"),
-    DeliveryState.PARKED: ("parked", "đang tạm dừng"),
+DELIVERY_STATE_LABELS: Final[Mapping[DeliveryState, BilingualText]] = {
+    DeliveryState.HELD: BilingualText(en="held", vi="đang tạm giữ"),
+    DeliveryState.ROUTED: BilingualText(en="in transit", vi="đang chuyển"),
+    DeliveryState.OFFERED: BilingualText(en="notified", vi="đã thông báo cho hệ thống nhận"),
+    DeliveryState.FETCHED: BilingualText(
+        en="fetched but not yet confirmed", vi="đã tải về nhưng chưa xác nhận"
+    ),
+    DeliveryState.CONFIRMED: BilingualText(en="confirmed", vi="đã xác nhận"),
+    DeliveryState.REFUSED: BilingualText(
+        en="refused by the recipient's system", vi="bị hệ thống nhận từ chối"
+    ),
+    DeliveryState.EXPIRED: BilingualText(en="expired", vi="quá hạn chuyển phát"),
+    DeliveryState.RECALLED: BilingualText(en="recalled", vi="đã thu hồi"),
+    DeliveryState.UNDELIVERABLE: BilingualText(en="undeliverable", vi="không chuyển phát được"),
+    DeliveryState.REDIRECTED: BilingualText(en="redirected", vi="đã chuyển hướng"),
+    DeliveryState.PARKED: BilingualText(en="parked", vi="đang tạm dừng"),
 }
 
 #: Names of the overall progress of a document, for officials.
-PROGRESS_LABELS: Final[Mapping[DocumentProgress, tuple[str, str]]] = {
-    DocumentProgress.REFUSED: ("refused by the axis", "bị Trục từ chối"),
-    DocumentProgress.STUCK: ("held or parked", "tạm giữ hoặc tạm dừng"),
-    DocumentProgress.NOWHERE: ("no recipients", "không có nơi nhận"),
-    DocumentProgress.UNDER_WAY: ("in transit", "đang chuyển"),
-    DocumentProgress.PARTLY: ("partially delivered", "một số nơi đã nhận"),
-    DocumentProgress.DELIVERED: ("delivered", "tất cả nơi nhận đã nhận"),
-    DocumentProgress.ENDED: (
-        "finished, delivered to some recipients only",
-        "đã kết thúc, có nơi không nhận được",
+PROGRESS_LABELS: Final[Mapping[DocumentProgress, BilingualText]] = {
+    DocumentProgress.REFUSED: BilingualText(en="refused by the axis", vi="bị Trục từ chối"),
+    DocumentProgress.STUCK: BilingualText(en="held or parked", vi="tạm giữ hoặc tạm dừng"),
+    DocumentProgress.NOWHERE: BilingualText(en="no recipients", vi="không có nơi nhận"),
+    DocumentProgress.UNDER_WAY: BilingualText(en="in transit", vi="đang chuyển"),
+    DocumentProgress.PARTLY: BilingualText(en="partially delivered", vi="một số nơi đã nhận"),
+    DocumentProgress.DELIVERED: BilingualText(en="delivered", vi="tất cả nơi nhận đã nhận"),
+    DocumentProgress.ENDED: BilingualText(
+        en="finished, delivered to some recipients only", vi="đã kết thúc, có nơi không nhận được"
     ),
-    DocumentProgress.FAILED: ("not delivered to any recipient", "không nơi nào nhận được"),
-    DocumentProgress.RECALLED: ("recalled", "đã thu hồi"),
+    DocumentProgress.FAILED: BilingualText(
+        en="not delivered to any recipient", vi="không nơi nào nhận được"
+    ),
+    DocumentProgress.RECALLED: BilingualText(en="recalled", vi="đã thu hồi"),
 }
 
 
@@ -58,20 +64,22 @@ def summarize_deliveries(
     chapter: PackageTimeline, *, lang: Lang, name_of: Callable[[str], str]
 ) -> Iterator[str]:
     """Yield text lines that count deliveries by state and list the unconfirmed receivers."""
-    lang_index = 1 if lang == "vi" else 0
     total = len(chapter.deliveries)
     counts = Counter(delivery.state for delivery in chapter.deliveries)
     parts = [
-        f"{counts[state]} {DELIVERY_STATE_LABELS[state][lang_index]}"
+        f"{counts[state]} {DELIVERY_STATE_LABELS[state].in_language(lang)}"
         for state in DELIVERY_STATE_LABELS
         if counts[state]
     ]
-    yield f"{total} {('recipients', 'nơi nhận')[lang_index]}: {', '.join(parts)}"
+    noun = BilingualText(en="recipients", vi="nơi nhận").in_language(lang)
+    yield f"{total} {noun}: {', '.join(parts)}"
     unconfirmed = [
         delivery for delivery in chapter.deliveries if delivery.state is not DeliveryState.CONFIRMED
     ]
     for delivery in unconfirmed[:MAX_LISTED_UNCONFIRMED]:
-        yield f"  {name_of(delivery.address)}: {DELIVERY_STATE_LABELS[delivery.state][lang_index]}"
+        state = DELIVERY_STATE_LABELS[delivery.state].in_language(lang)
+        yield f"  {name_of(delivery.address)}: {state}"
     if len(unconfirmed) > MAX_LISTED_UNCONFIRMED:
         rest = len(unconfirmed) - MAX_LISTED_UNCONFIRMED
-        yield f"  … {('and', 'và')[lang_index]} {rest} {('more', 'nơi nhận khác')[lang_index]}"
+        more = BilingualText(en=f"and {rest} more", vi=f"và {rest} nơi nhận khác")
+        yield f"  … {more.in_language(lang)}"

@@ -9,6 +9,7 @@ from datetime import datetime, timedelta
 from typing import Final
 from uuid import UUID
 
+from axis.bilingual import BilingualText, untranslated
 from axis.delivery.causes import (
     DUPLICATE_CAUSE,
     REPORTED_CAUSE,
@@ -43,160 +44,156 @@ from axis.store.messages import MessageRecord
 from axis.trust.attachments import AttachmentReport
 
 #: Texts of the events; ``{to}`` is the addressee, ``{by}`` the acting system.
-EVENT_TEXTS: Final[Mapping[LedgerEvent, tuple[str, str]]] = {
-    LedgerEvent.SUBMISSION_ACCEPTANCE: (
-        "the axis accepted the package from {by}",
-        "Trục đã tiếp nhận gói tin từ {by}",
+EVENT_TEXTS: Final[Mapping[LedgerEvent, BilingualText]] = {
+    LedgerEvent.SUBMISSION_ACCEPTANCE: BilingualText(
+        en="the axis accepted the package from {by}", vi="Trục đã tiếp nhận gói tin từ {by}"
     ),
-    LedgerEvent.SUBMISSION_REJECTION: (
-        "refused by the axis: {why}",
-        "Trục từ chối tiếp nhận: {why}",
+    LedgerEvent.SUBMISSION_REJECTION: BilingualText(
+        en="refused by the axis: {why}", vi="Trục từ chối tiếp nhận: {why}"
     ),
-    LedgerEvent.RELAY_ACCEPTANCE: (
-        "accepted by the peer for delivery to {to}",
-        "trục liên kết đã tiếp nhận để chuyển đến {to}",
+    LedgerEvent.RELAY_ACCEPTANCE: BilingualText(
+        en="accepted by the peer for delivery to {to}",
+        vi="trục liên kết đã tiếp nhận để chuyển đến {to}",
     ),
-    LedgerEvent.CONTENT_CONSIGNMENT: (
-        "queued for delivery to {to}",
-        "đã đưa vào hàng đợi để chuyển đến {to}",
+    LedgerEvent.CONTENT_CONSIGNMENT: BilingualText(
+        en="queued for delivery to {to}", vi="đã đưa vào hàng đợi để chuyển đến {to}"
     ),
-    LedgerEvent.CONSIGNMENT_HELD: (
-        "delivery to {to} held: {why}",
-        "tạm giữ văn bản gửi {to}: {why}",
+    LedgerEvent.CONSIGNMENT_HELD: BilingualText(
+        en="delivery to {to} held: {why}", vi="tạm giữ văn bản gửi {to}: {why}"
     ),
-    LedgerEvent.CONSIGNMENT_RELEASED: (
-        "released for delivery to {to}",
-        "đã cho chuyển tiếp đến {to}",
+    LedgerEvent.CONSIGNMENT_RELEASED: BilingualText(
+        en="released for delivery to {to}", vi="đã cho chuyển tiếp đến {to}"
     ),
-    LedgerEvent.CONTENT_FETCH: (
-        "fetched by the system serving {to}",
-        "hệ thống của {to} đã tải về",
+    LedgerEvent.CONTENT_FETCH: BilingualText(
+        en="fetched by the system serving {to}", vi="hệ thống của {to} đã tải về"
     ),
-    LedgerEvent.CONTENT_HANDOVER: (
-        "receipt confirmed by the system serving {to}",
-        "hệ thống của {to} xác nhận đã nhận",
+    LedgerEvent.CONTENT_HANDOVER: BilingualText(
+        en="receipt confirmed by the system serving {to}", vi="hệ thống của {to} xác nhận đã nhận"
     ),
-    LedgerEvent.CONSIGNMENT_ACCEPTANCE: (
-        "{by} reports {status}",
-        "{by} phản hồi trạng thái {status}",
+    LedgerEvent.CONSIGNMENT_ACCEPTANCE: BilingualText(
+        en="{by} reports {status}", vi="{by} phản hồi trạng thái {status}"
     ),
-    LedgerEvent.CONSIGNMENT_REJECTION: (
-        "{by} reports {status}",
-        "{by} phản hồi trạng thái {status}",
+    LedgerEvent.CONSIGNMENT_REJECTION: BilingualText(
+        en="{by} reports {status}", vi="{by} phản hồi trạng thái {status}"
     ),
-    LedgerEvent.BUSINESS_STATUS: ("{by} reports {status}", "{by} phản hồi trạng thái {status}"),
-    LedgerEvent.CONSIGNMENT_PARKED: (
-        "delivery to {to} parked: {why}",
-        "tạm dừng chuyển phát đến {to}: {why}",
+    LedgerEvent.BUSINESS_STATUS: BilingualText(
+        en="{by} reports {status}", vi="{by} phản hồi trạng thái {status}"
     ),
-    LedgerEvent.CONSIGNMENT_RECALLED: (
-        "delivery stopped before {to} fetched the package: {why}",
-        "đã dừng chuyển phát trước khi {to} tải về: {why}",
+    LedgerEvent.CONSIGNMENT_PARKED: BilingualText(
+        en="delivery to {to} parked: {why}", vi="tạm dừng chuyển phát đến {to}: {why}"
     ),
-    LedgerEvent.CONSIGNMENT_REDIRECTED: (
-        "redirected from {to} to {served}: {why}",
-        "đã chuyển hướng từ {to} sang {served}: {why}",
+    LedgerEvent.CONSIGNMENT_RECALLED: BilingualText(
+        en="delivery stopped before {to} fetched the package: {why}",
+        vi="đã dừng chuyển phát trước khi {to} tải về: {why}",
     ),
-    LedgerEvent.CONTENT_CONSIGNMENT_FAILURE: (
-        "not delivered to {to}: {why}",
-        "không chuyển phát được đến {to}: {why}",
+    LedgerEvent.CONSIGNMENT_REDIRECTED: BilingualText(
+        en="redirected from {to} to {served}: {why}",
+        vi="đã chuyển hướng từ {to} sang {served}: {why}",
     ),
-    LedgerEvent.CONTENT_HANDOVER_FAILURE: (
-        "not accepted by the system serving {to}: {why}",
-        "hệ thống của {to} không tiếp nhận: {why}",
+    LedgerEvent.CONTENT_CONSIGNMENT_FAILURE: BilingualText(
+        en="not delivered to {to}: {why}", vi="không chuyển phát được đến {to}: {why}"
     ),
-    LedgerEvent.CHANGE_REQUEST: (
-        "change request sent to {to}: {kind}",
-        "đã gửi yêu cầu đến {to}: {kind}",
+    LedgerEvent.CONTENT_HANDOVER_FAILURE: BilingualText(
+        en="not accepted by the system serving {to}: {why}",
+        vi="hệ thống của {to} không tiếp nhận: {why}",
     ),
-    LedgerEvent.DEADLINE_REMINDER: ("overdue at {to}: {why}", "quá hạn tại {to}: {why}"),
-    LedgerEvent.ATTACHMENT_CHECK: (
-        "verified the signatures of a PDF attachment: {why}",
-        "đã kiểm tra chữ ký số của tệp PDF đính kèm: {why}",
+    LedgerEvent.CHANGE_REQUEST: BilingualText(
+        en="change request sent to {to}: {kind}", vi="đã gửi yêu cầu đến {to}: {kind}"
     ),
-    LedgerEvent.BODY_PURGE: (
-        "the content was deleted at the end of its retention period",
-        "đã xóa nội dung gói tin do hết thời hạn lưu trữ",
+    LedgerEvent.DEADLINE_REMINDER: BilingualText(
+        en="overdue at {to}: {why}", vi="quá hạn tại {to}: {why}"
     ),
-    LedgerEvent.LEGAL_HOLD: ("legal hold placed: {why}", "đã áp dụng lệnh bảo lưu: {why}"),
-    LedgerEvent.LEGAL_HOLD_LIFTED: ("legal hold lifted: {why}", "đã gỡ bỏ lệnh bảo lưu: {why}"),
+    LedgerEvent.ATTACHMENT_CHECK: BilingualText(
+        en="verified the signatures of a PDF attachment: {why}",
+        vi="đã kiểm tra chữ ký số của tệp PDF đính kèm: {why}",
+    ),
+    LedgerEvent.BODY_PURGE: BilingualText(
+        en="the content was deleted at the end of its retention period",
+        vi="đã xóa nội dung gói tin do hết thời hạn lưu trữ",
+    ),
+    LedgerEvent.LEGAL_HOLD: BilingualText(
+        en="legal hold placed: {why}", vi="đã áp dụng lệnh bảo lưu: {why}"
+    ),
+    LedgerEvent.LEGAL_HOLD_LIFTED: BilingualText(
+        en="legal hold lifted: {why}", vi="đã gỡ bỏ lệnh bảo lưu: {why}"
+    ),
 }
 
 #: Texts of the reminders, by reason.
-REMINDER_TEXTS: Final[Mapping[str, tuple[str, str]]] = {
-    "due-soon": ("a reply from {to} is due soon", "{to} sắp đến hạn trả lời"),
-    "late-remind": ("overdue at {to}", "quá hạn tại {to}"),
-    "late-escalate": ("still overdue at {to}", "vẫn quá hạn tại {to}"),
+REMINDER_TEXTS: Final[Mapping[str, BilingualText]] = {
+    "due-soon": BilingualText(en="a reply from {to} is due soon", vi="{to} sắp đến hạn trả lời"),
+    "late-remind": BilingualText(en="overdue at {to}", vi="quá hạn tại {to}"),
+    "late-escalate": BilingualText(en="still overdue at {to}", vi="vẫn quá hạn tại {to}"),
 }
 
 #: All texts that depend on the reason of an event, not only on the event.
-TEXTS_BY_REASON: Final[Mapping[str, tuple[str, str]]] = {
+TEXTS_BY_REASON: Final[Mapping[str, BilingualText]] = {
     **REMINDER_TEXTS,
-    "misdelivered": (
-        "queued again for {to}, because a revoked directory change had sent it elsewhere",
-        "đã chuyển lại đến {to}, do trước đó bị chuyển nhầm theo một thay đổi danh mục đã hủy",
+    "misdelivered": BilingualText(
+        en="queued again for {to}, because a revoked directory change had sent it elsewhere",
+        vi="đã chuyển lại đến {to}, do trước đó bị chuyển nhầm theo một thay đổi danh mục đã hủy",
     ),
-    "reordered": (
-        "queued again for {to}, so that the versions of the document arrive in order",
-        "đã xếp lại hàng đợi chuyển đến {to} để các phiên bản của văn bản đến đúng thứ tự",
+    "reordered": BilingualText(
+        en="queued again for {to}, so that the versions of the document arrive in order",
+        vi="đã xếp lại hàng đợi chuyển đến {to} để các phiên bản của văn bản đến đúng thứ tự",
     ),
-    "national-sender": (
-        "received from the national axis, which reports {by} as the sender",
-        "đã nhận từ Trục quốc gia; nơi gửi theo thông báo của Trục quốc gia là {by}",
+    "national-sender": BilingualText(
+        en="received from the national axis, which reports {by} as the sender",
+        vi="đã nhận từ Trục quốc gia; nơi gửi theo thông báo của Trục quốc gia là {by}",
     ),
-    "national-axis": (
-        "the national axis reports that it has accepted the package for {to}",
-        "Trục quốc gia thông báo đã tiếp nhận gói tin để chuyển đến {to}",
+    "national-axis": BilingualText(
+        en="the national axis reports that it has accepted the package for {to}",
+        vi="Trục quốc gia thông báo đã tiếp nhận gói tin để chuyển đến {to}",
     ),
-    REPORTED_CAUSE: (
-        "the national axis reports that {to} has received the package",
-        "Trục quốc gia thông báo {to} đã nhận gói tin",
+    REPORTED_CAUSE: BilingualText(
+        en="the national axis reports that {to} has received the package",
+        vi="Trục quốc gia thông báo {to} đã nhận gói tin",
     ),
-    DUPLICATE_CAUSE: (
-        "sent to the national axis again, so {to} may receive the package twice",
-        "đã gửi lại lên Trục quốc gia nên {to} có thể nhận gói tin hai lần",
+    DUPLICATE_CAUSE: BilingualText(
+        en="sent to the national axis again, so {to} may receive the package twice",
+        vi="đã gửi lại lên Trục quốc gia nên {to} có thể nhận gói tin hai lần",
     ),
-    UNWANTED_COPY_CAUSE: (
-        "sent to the national axis for other recipients, so {to} may receive the package too",
-        "đã gửi lên Trục quốc gia cho các nơi nhận khác nên {to} cũng có thể nhận được gói tin",
+    UNWANTED_COPY_CAUSE: BilingualText(
+        en="sent to the national axis for other recipients, so {to} may receive the package too",
+        vi="đã gửi lên Trục quốc gia cho các nơi nhận khác nên {to} cũng có thể nhận được gói tin",
     ),
-    "registered": (
-        "treated as received because {to} has registered the document",
-        "được coi là đã nhận vì {to} đã vào sổ văn bản đến",
+    "registered": BilingualText(
+        en="treated as received because {to} has registered the document",
+        vi="được coi là đã nhận vì {to} đã vào sổ văn bản đến",
     ),
 }
 
 #: Names of the business statuses of QCVN 102, for officials.
-BUSINESS_STATUS_LABELS: Final[Mapping[str, tuple[str, str]]] = {
-    "01": ("01, arrived", "01, đã đến"),
-    "02": ("02, refused", "02, từ chối tiếp nhận"),
-    "03": ("03, registered", "03, đã tiếp nhận, vào sổ"),
-    "04": ("04, assigned", "04, đã phân công"),
-    "05": ("05, in progress", "05, đang xử lý"),
-    "06": ("06, completed", "06, hoàn thành"),
-    "13": ("13, recall requested", "13, yêu cầu lấy lại văn bản"),
-    "15": ("15, update or recall accepted", "15, đồng ý cập nhật hoặc lấy lại"),
-    "16": ("16, update or recall refused", "16, từ chối cập nhật hoặc lấy lại"),
+BUSINESS_STATUS_LABELS: Final[Mapping[str, BilingualText]] = {
+    "01": BilingualText(en="01, arrived", vi="01, đã đến"),
+    "02": BilingualText(en="02, refused", vi="02, từ chối tiếp nhận"),
+    "03": BilingualText(en="03, registered", vi="03, đã tiếp nhận, vào sổ"),
+    "04": BilingualText(en="04, assigned", vi="04, đã phân công"),
+    "05": BilingualText(en="05, in progress", vi="05, đang xử lý"),
+    "06": BilingualText(en="06, completed", vi="06, hoàn thành"),
+    "13": BilingualText(en="13, recall requested", vi="13, yêu cầu lấy lại văn bản"),
+    "15": BilingualText(en="15, update or recall accepted", vi="15, đồng ý cập nhật hoặc lấy lại"),
+    "16": BilingualText(en="16, update or recall refused", vi="16, từ chối cập nhật hoặc lấy lại"),
 }
 
 #: Names of the actions of document packages, by BussinessDocType.
 BUSINESS_TYPE_LABELS: Final = (
-    ("document", "văn bản"),
-    ("recall", "thu hồi văn bản"),
-    ("update", "cập nhật văn bản"),
-    ("replacement", "thay thế văn bản"),
+    BilingualText(en="document", vi="văn bản"),
+    BilingualText(en="recall", vi="thu hồi văn bản"),
+    BilingualText(en="update", vi="cập nhật văn bản"),
+    BilingualText(en="replacement", vi="thay thế văn bản"),
 )
 
 #: Names of requests to receivers.
-REQUEST_KIND_LABELS: Final[Mapping[str, tuple[str, str]]] = {
-    "recall": ("recall", "thu hồi văn bản"),
-    "update": ("update", "cập nhật văn bản"),
-    "removal": (
-        "recall (office removed from the recipient list)",
-        "thu hồi do cơ quan không còn thuộc danh sách nơi nhận",
+REQUEST_KIND_LABELS: Final[Mapping[str, BilingualText]] = {
+    "recall": BilingualText(en="recall", vi="thu hồi văn bản"),
+    "update": BilingualText(en="update", vi="cập nhật văn bản"),
+    "removal": BilingualText(
+        en="recall (office removed from the recipient list)",
+        vi="thu hồi do cơ quan không còn thuộc danh sách nơi nhận",
     ),
-    "replace": ("replacement", "thay thế văn bản"),
-    "take-back": ("recall (13)", "lấy lại văn bản (13)"),
+    "replace": BilingualText(en="replacement", vi="thay thế văn bản"),
+    "take-back": BilingualText(en="recall (13)", vi="lấy lại văn bản (13)"),
 }
 
 REQUEST_OUTCOME_LABELS: Final[Mapping[ChangeOutcome, BilingualLabel]] = {
@@ -353,22 +350,23 @@ def _build_timeline_event(
     leaf = parse_leaf(entry.leaf)
     values = verify_entry_opening(entry.leaf, entry.salt, entry.opening)
     event = LedgerEvent(leaf.event)
-    lang_index = 1 if lang == "vi" else 0
     sender, to = values.get("from"), values.get("to")
     status, reason = leaf.status or "", leaf.reason or ""
-    sentence = EVENT_TEXTS.get(event, (event.name.lower(),) * 2)
-    template = TEXTS_BY_REASON.get(reason, sentence)[lang_index]
+    sentence = EVENT_TEXTS.get(event, untranslated(event.name.lower()))
+    template = TEXTS_BY_REASON.get(reason, sentence).in_language(lang)
     text = template.format(
         by=name_of(sender) if sender else values.get("system", "–"),
         to=name_of(to) if to else "–",
-        status=BUSINESS_STATUS_LABELS.get(status, (status, status))[lang_index],
+        status=BUSINESS_STATUS_LABELS.get(status, untranslated(status)).in_language(lang),
         served=name_of(values["served"]) if "served" in values else "–",
-        kind=_get_request_kind_label(leaf, lang_index),
+        kind=_get_request_kind_label(leaf, lang),
         why=(refusals.get((entry.package_id, reason)) or describe_reason(reason, lang))
         + _describe_manual_action(values),
     )
     if status and leaf.weak:  # only the national axis vouches for such a status
-        text += (" (reported by the national axis)", " (theo Trục quốc gia)")[lang_index]
+        text += BilingualText(
+            en=" (reported by the national axis)", vi=" (theo Trục quốc gia)"
+        ).in_language(lang)
     return TimelineEvent(
         at=datetime.fromisoformat(leaf.time),
         event=event.value.rsplit("/", 1)[-1].rsplit(":", 1)[-1],
@@ -380,9 +378,9 @@ def _build_timeline_event(
     )
 
 
-def _get_request_kind_label(leaf: LedgerLeaf, lang_index: int) -> str:
+def _get_request_kind_label(leaf: LedgerLeaf, lang: Lang) -> str:
     kind = str(leaf.facts.get("kind", "")) if leaf.facts else ""
-    return REQUEST_KIND_LABELS.get(kind, (kind, kind))[lang_index]
+    return REQUEST_KIND_LABELS.get(kind, untranslated(kind)).in_language(lang)
 
 
 def _describe_manual_action(values: Mapping[str, str]) -> str:
@@ -400,18 +398,17 @@ def _build_package_title(package: Package, history: DocumentHistory, lang: Lang)
     message = history.messages.get(package.id)
     if message is not None:
         return format_message_title(message, history.types, lang)
-    lang_index = 1 if lang == "vi" else 0
     if package.status_code is not None:
         code = package.status_code
         return (
-            f"{('status', 'trạng thái')[lang_index]} "
-            f"{BUSINESS_STATUS_LABELS.get(code, (code, code))[lang_index]}"
+            f"{BilingualText(en='status', vi='trạng thái').in_language(lang)} "
+            f"{BUSINESS_STATUS_LABELS.get(code, untranslated(code)).in_language(lang)}"
         )
     if package.business_type is not None:
-        return BUSINESS_TYPE_LABELS[package.business_type][lang_index]
+        return BUSINESS_TYPE_LABELS[package.business_type].in_language(lang)
     if package.kind is not None:  # refused packages are stored without their action
         return get_type_title(package.kind, history.types, lang)
-    return ("unreadable package", "gói tin không đọc được")[lang_index]
+    return BilingualText(en="unreadable package", vi="gói tin không đọc được").in_language(lang)
 
 
 def _list_package_fields(

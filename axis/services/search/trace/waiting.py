@@ -11,6 +11,7 @@ from datetime import datetime
 from typing import Final
 
 from axis import VIETNAM_TIMEZONE
+from axis.bilingual import BilingualText
 from axis.delivery.backoff import NotificationHealth
 from axis.delivery.causes import (
     DELIVERY_CAUSES,
@@ -68,11 +69,10 @@ def explain_delivery(
     if refused is not None:
         return _explain_peer_refusal(refused, name, lang)
     known = _select_template(delivery, system, health)
-    language = 1 if lang == "vi" else 0
-    text = known.text[language].format(name=name, times=health.failures if health else 0)
+    text = known.text.in_language(lang).format(name=name, times=health.failures if health else 0)
     if known.owner is ResponsibleParty.RECEIVER:
         text += _describe_last_request(called, now, lang)
-    return DeliveryExplanation(text=text, owner=known.owner, next=known.next[language])
+    return DeliveryExplanation(text=text, owner=known.owner, next=known.next.in_language(lang))
 
 
 @dataclass(frozen=True, slots=True)
@@ -80,69 +80,68 @@ class _ExplanationTemplate:
     """The explanation for a delivery in progress, in English and Vietnamese."""
 
     owner: ResponsibleParty
-    text: tuple[str, str]
-    next: tuple[str, str]
+    text: BilingualText
+    next: BilingualText
 
 
 _FETCHED_TEMPLATE: Final = _ExplanationTemplate(
     ResponsibleParty.RECEIVER,
-    (
-        "the system {name} has fetched the document but has not confirmed receipt",
-        "hệ thống {name} đã tải văn bản về nhưng chưa xác nhận đã nhận",
+    BilingualText(
+        en="the system {name} has fetched the document but has not confirmed receipt",
+        vi="hệ thống {name} đã tải văn bản về nhưng chưa xác nhận đã nhận",
     ),
-    (
-        (
-            "the recipient should check its system; the axis will send another notification in "
-            "a few hours"
-        ),
-        "nơi nhận cần kiểm tra hệ thống của mình; Trục sẽ tự động gửi lại thông báo sau vài giờ",
+    BilingualText(
+        en="the recipient should check its system; the axis will send another notification in "
+        "a few hours",
+        vi="nơi nhận cần kiểm tra hệ thống của mình; Trục sẽ tự động gửi lại thông báo sau vài giờ",
     ),
 )
 _QUEUE_FAILING_TEMPLATE: Final = _ExplanationTemplate(
     WAITING_CAUSES[QUEUE_REJECTS_CAUSE].owner,
-    (
-        "the queue of system {name} is not accepting notifications (consecutive failures: {times})",
-        "không gửi được thông báo đến hàng đợi của hệ thống {name} ({times} lần liên tiếp)",
+    BilingualText(
+        en="the queue of system {name} is not accepting notifications (consecutive failures: "
+        "{times})",
+        vi="không gửi được thông báo đến hàng đợi của hệ thống {name} ({times} lần liên tiếp)",
     ),
-    (
-        "check RabbitMQ and the account of the recipient's system; the axis retries automatically",
-        "kiểm tra RabbitMQ và tài khoản của hệ thống nhận; Trục sẽ tự động thử lại",
+    BilingualText(
+        en="check RabbitMQ and the account of the recipient's system; the axis retries "
+        "automatically",
+        vi="kiểm tra RabbitMQ và tài khoản của hệ thống nhận; Trục sẽ tự động thử lại",
     ),
 )
 _NOTIFIED_TEMPLATE: Final = _ExplanationTemplate(
     ResponsibleParty.RECEIVER,
-    (
-        "the system {name} has been notified but has not fetched the document",
-        "hệ thống {name} đã được thông báo nhưng chưa tải văn bản về",
+    BilingualText(
+        en="the system {name} has been notified but has not fetched the document",
+        vi="hệ thống {name} đã được thông báo nhưng chưa tải văn bản về",
     ),
-    (
-        "the recipient should check its system; retrying the delivery sends another notification",
-        "nơi nhận cần kiểm tra hệ thống của mình; có thể thử lại để gửi thêm một thông báo",
+    BilingualText(
+        en="the recipient should check its system; retrying the delivery sends another "
+        "notification",
+        vi="nơi nhận cần kiểm tra hệ thống của mình; có thể thử lại để gửi thêm một thông báo",
     ),
 )
 _IN_MAILBOX_TEMPLATE: Final = _ExplanationTemplate(
     ResponsibleParty.RECEIVER,
-    (
-        "the document is waiting in the mailbox for the system {name} to fetch it",
-        "văn bản đang ở trong hộp thư, chờ hệ thống {name} tải về",
+    BilingualText(
+        en="the document is waiting in the mailbox for the system {name} to fetch it",
+        vi="văn bản đang ở trong hộp thư, chờ hệ thống {name} tải về",
     ),
-    (
-        "ask the recipient whether its system is running; resending does not speed up the fetch",
-        (
-            "đề nghị nơi nhận kiểm tra hoạt động và kết nối của hệ thống; gửi lại không giúp nơi "
-            "nhận tải về sớm hơn"
-        ),
+    BilingualText(
+        en="ask the recipient whether its system is running; resending does not speed up the fetch",
+        vi="đề nghị nơi nhận kiểm tra hoạt động và kết nối của hệ thống; gửi lại không giúp nơi "
+        "nhận tải về sớm hơn",
     ),
 )
 _NOTIFYING_TEMPLATE: Final = _ExplanationTemplate(
     ResponsibleParty.AXIS,
-    (
-        "the document has been routed, and the axis is notifying the system {name}",
-        "văn bản đã được định tuyến, Trục đang gửi thông báo đến hệ thống {name}",
+    BilingualText(
+        en="the document has been routed, and the axis is notifying the system {name}",
+        vi="văn bản đã được định tuyến, Trục đang gửi thông báo đến hệ thống {name}",
     ),
-    (
-        "no action is needed; contact the axis operator if this takes more than a few minutes",
-        "không cần xử lý; nếu sau vài phút vẫn chưa xong, liên hệ đơn vị vận hành Trục",
+    BilingualText(
+        en="no action is needed; contact the axis operator if this takes more than a few minutes",
+        vi="không cần xử lý; nếu sau vài phút vẫn chưa xong, liên hệ đơn vị vận hành Trục",
     ),
 )
 

@@ -16,6 +16,7 @@ from typing import NamedTuple
 
 import sqlalchemy as sa
 
+from axis.bilingual import BilingualText
 from axis.directory.snapshot import Directory
 from axis.directory.systems import (
     NewSystem,
@@ -93,9 +94,9 @@ def offer_enrollments(
         records, rights = [], []
         for office_code, system_id in systems.items():
             office = check_enrollment_offer(directory, office_code, system_id, now)
-            text = (
-                f"{office.name} ({office.code}) được đăng ký kết nối qua hệ thống {system_id}.",
-                f"{office.name} ({office.code}) may enroll with the system {system_id}.",
+            text = BilingualText(
+                vi=f"{office.name} ({office.code}) được đăng ký kết nối qua hệ thống {system_id}.",
+                en=f"{office.name} ({office.code}) may enroll with the system {system_id}.",
             )
             rights.append(_describe_step("new", text, office.office_id, system_id))
             records.append(
@@ -302,7 +303,7 @@ def _plan_connection(
 
 
 def _describe_step(
-    action: str, text: tuple[str, str], office_id: str | None, system_id: str | None
+    action: str, text: BilingualText, office_id: str | None, system_id: str | None
 ) -> RightChange:
     return RightChange(
         commands=(f"enrollment {action}",),
@@ -327,9 +328,9 @@ def reject_enrollment(
         found = lock_enrollment(connection, enrollment_id)
         if found is None:
             raise AxisError("enrollment.unknown")
-        text = (
-            f"Đăng ký kết nối của {found.office_code} bị từ chối.",
-            f"The enrollment of {found.office_code} is rejected.",
+        text = BilingualText(
+            vi=f"Đăng ký kết nối của {found.office_code} bị từ chối.",
+            en=f"The enrollment of {found.office_code} is rejected.",
         )
         rights = [_describe_step("reject", text, found.office_id, None)]
         if found.token_id is not None:

@@ -1,0 +1,41 @@
+"""A text in both of the product's languages."""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+
+import msgspec
+
+from axis.errors import Lang
+
+
+class BilingualText(msgspec.Struct, frozen=True, kw_only=True, array_like=True):
+    """A text in English and Vietnamese. Evidence files rely on its JSON form, ``[en, vi]``."""
+
+    en: str
+    vi: str
+
+    def in_language(self, lang: Lang) -> str:
+        """Return the text in the given language."""
+        return self.vi if lang == "vi" else self.en
+
+    def map(self, change: Callable[[str], str]) -> BilingualText:
+        """Return the result of the same change to both texts."""
+        return BilingualText(en=change(self.en), vi=change(self.vi))
+
+
+def translated(describe: Callable[[Lang], str]) -> BilingualText:
+    """Return the text that a function gives for each language."""
+    return BilingualText(en=describe("en"), vi=describe("vi"))
+
+
+def untranslated(text: str) -> BilingualText:
+    """Return a text that is the same in both languages, such as a code."""
+    return BilingualText(en=text, vi=text)
+
+
+def _select_text(text: BilingualText | tuple[str, str], lang: Lang) -> str:
+    """Stand in for the selection functions of earlier releases, whose pairs are ``(vi, en)``."""
+    if isinstance(text, tuple):
+        text = BilingualText(vi=text[0], en=text[1])
+    return text.in_language(lang)
