@@ -13,13 +13,14 @@ import sqlalchemy as sa
 from axis.durable import write_durably
 from axis.errors import AxisError
 from axis.ledger.checkpoint import verify_checkpoint
-from axis.ledger.entry import EntrySealer, LedgerEntry
+from axis.ledger.entry import EntrySealer, LedgerEntry, parse_leaf
 from axis.ledger.events import LedgerEvent
 from axis.ledger.handover import create_handover_line
 from axis.ledger.note import ED25519, NoteSigner, VerifierKey
 from axis.ledger.tokenuri import is_token_uri
 from axis.services.installation.key_files import create_notary_key
 from axis.services.ledger.checkpoints import get_latest_log, require_latest_checkpoint
+from axis.services.ledger.entries import list_entries
 from axis.services.ledger.rollback import find_rollback
 from axis.services.ledger.signing import (
     get_log_origin,
@@ -46,6 +47,7 @@ from axis.store.ledger import append_ledger_entries, claim_notary_role
 _FIRST_LOG = 2020
 #: An entry carries the time of the machine that made it, whose clock may be ahead.
 _CLOCK_TOLERANCE = timedelta(minutes=10)
+_RECENT_ENTRIES = 100_000
 
 
 def find_retiring_key(
@@ -102,6 +104,9 @@ def rotate_ledger_key(
     result = verify_log(url, log=log, folder=folder, key=retiring, processes=1, progress=progress)
     if not result.is_valid:
         raise AxisError("notary.rewritten", size=result.entries, where="axis ledger verify")
+    # The clock of the process that recorded an entry may have been ahead of this one.
+    recent = list_entries(engine, log=log, limit=_RECENT_ENTRIES)
+    latest = max((datetime.fromisoformat(parse_leaf(e.leaf).time) for e in recent), default=now)
     with transaction(engine) as connection:
         # 2. The notary signs nothing more with the key that it has loaded.
         claim_notary_role(connection, "key change", now)
@@ -121,7 +126,7 @@ def rotate_ledger_key(
         _install_successor(settings, retiring)
         new, *old = _load_signers(settings, retiring.name)
         signers = [new, *(() if is_lost else (s for s in old if s.verifier == retiring))]
-        seconds = int((max(now, signed_at) + _CLOCK_TOLERANCE).timestamp())
+        seconds = int((max(now, signed_at, latest) + _CLOCK_TOLERANCE).timestamp())
         position = max(finals), last.checkpoint.size, last.checkpoint.root, seconds
         line = create_handover_line(
             retiring.public,
