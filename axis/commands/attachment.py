@@ -88,7 +88,9 @@ def check(
 
 
 @click.command
-@click.option("--since", metavar="DAY", help="Check only the files that were sent since this day.")
+@click.option(
+    "--from", "since", metavar="DAY", help="Check only the files that were sent since this day."
+)
 @click.option("--dry-run", is_flag=True, help="List the corrections without recording them.")
 @add_output_format_options
 @click.pass_obj
@@ -100,7 +102,7 @@ def recheck(session: CommandSession, since: str | None, dry_run: bool, as_json: 
     \b
     Examples:
       axis attachment recheck --dry-run
-      axis attachment recheck --since 2026-01-01 --why "upgrade"
+      axis attachment recheck --from 2026-01-01 --why "upgrade"
     """
     from contextlib import closing
 

@@ -148,7 +148,7 @@ def test_an_expired_authority_proves_a_time_only_with_data_from_before_its_expir
         case.unsigned, *case.signer, signed_at=case.now - 20 * DAY, timestamper=stamper
     )
     listed = case.crl(0, revoked=10, signer=case.signer)
-    assert case.judge(stamped, listed) == UNPROVEN
+    assert case.judge(stamped, listed) == UNKNOWN  # a CRL of that time is missing
     assert case.judge(stamped, listed, case.crl(18)) == VALID
 
 

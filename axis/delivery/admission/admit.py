@@ -170,8 +170,8 @@ def admit_package(
             sender_office, path = authorize(signature)
     except AxisError as error:
         # A link that may submit unsigned packages may also submit those of unknown signers.
-        is_lenient = registry.policy(system_id, now) is SignaturePolicy.LEGACY_UNSIGNED
-        if not (is_national and is_lenient and error.code in _UNREGISTERED_CODES):
+        allowed = registry.policy(system_id, now) if is_national else None
+        if allowed is not SignaturePolicy.LEGACY_UNSIGNED or error.code not in _UNREGISTERED_CODES:
             raise
         signature = structs.replace(signature, weak=SignatureWeakness.UNREGISTERED)
         sender_office, path = authorize(signature)

@@ -29,7 +29,7 @@ office export, office list, office show, office history, office successors, offi
 office diff, office rehearse, office search, office changes, office snapshot,
 group list, group show, system list, system show, peer list, peer status, peer run, alert list,
 system token list, system secret list, system certificate list,
-courier, portal, enrollment list, ready,
+agent backup, agent restore, system dossiers list, courier, portal, enrollment list, ready,
 agent enroll, agent run, agent open, agent status, agent list, agent doctor, agent vxp,
 chaos soak, chaos cluster, chaos model, db upgrade, db check,
 ledger head, ledger key, ledger proof, ledger consistency,

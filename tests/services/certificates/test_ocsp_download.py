@@ -153,10 +153,10 @@ def test_nobody_else_may_answer(world: World) -> None:
     assert not list(world.crls.glob("*.ors"))
 
 
-def test_an_answer_without_an_end_is_not_taken(world: World) -> None:
+def test_an_answer_without_an_end_is_taken(world: World) -> None:
     with responding(world.home, world.issuing, minutes=None) as url:
         (answer,) = world.fetch(world.good, urls=(url,))
-    assert answer.refusal.code == "certificate.answer-not-fetched"
+    assert (answer.outcome, answer.refusal) == ("fetched", None)
 
 
 def test_a_refusal_leaves_the_answer_at_hand(world: World, responder: str) -> None:

@@ -211,10 +211,8 @@ def test_after_a_crash_at_any_write_the_next_notary_finishes_the_work(
 
         return wrapped
 
-    from axis.services.ledger import tilefolder
-
     with monkeypatch.context() as patch:
-        patch.setattr(tilefolder, "_write_atomically", crashing(tilefolder._write_atomically))
+        patch.setattr(Path, "replace", crashing(Path.replace))  # completes each durable write
         patch.setattr(publisher, "insert_checkpoint", crashing(publisher.insert_checkpoint))
         try:
             office(engine, settings, clock).run_round()
