@@ -335,7 +335,7 @@ def backup(file: Path, folder: Path, password_file: Path | None, as_json: bool) 
     \b
     Examples:
       axis agent backup /media/usb/truc.zip --folder /srv/truc
-      axis agent backup truc.zip --password-file password.txt
+      axis agent backup /media/usb/truc.zip --password-file password.txt
     """
     from adapters.agent.backup import iter_backup
     from adapters.agent.context import AgentContext
@@ -346,6 +346,8 @@ def backup(file: Path, folder: Path, password_file: Path | None, as_json: bool) 
         AgentContext(folder),
         read_text(password_file).strip() if password_file else None,
     )
+    if file.resolve().parent.is_relative_to(agent.places.home.resolve()):
+        raise AxisError("agent.backup-inside", path=str(agent.places.home))
     with open_durably(file, mode=0o600) as output:
         output.writelines(iter_backup(agent.places, agent.settings, password))
     if as_json:

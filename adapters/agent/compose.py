@@ -47,6 +47,8 @@ log = logging.getLogger(__name__)
 PARSE_LIMITS: Final = PackageLimits(package_bytes=256 * 1024 * 1024)
 #: Maximum file size. The axis has the same limit unless its operator changes it.
 MAX_FILE_BYTES: Final = 4 * 1024**3
+#: The name of a form that the web mailbox has written.
+MAILBOX_FORM_NAME: Final = "to-khai-hop-thu.json"
 #: Maximum total size of inline files, so that their base64 form fits the package size limit.
 _MAX_INLINE_BYTES: Final = PackageLimits().package_bytes * 2 // 3
 
@@ -296,7 +298,8 @@ def _build_attachment_names(paths: Sequence[Path]) -> list[str]:
 def _read_form(path: Path, settings: AgentSettings) -> PackageForm:
     """Read a form file, using this office as the default sender."""
     _check_size([path], SMALL_FILE_BYTES)
-    return parse_form(_read_file(path), {}, source=path.name, defaults={"sender": settings.office})
+    defaults, is_file = {"sender": settings.office}, path.name != MAILBOX_FORM_NAME
+    return parse_form(_read_file(path), {}, source=path.name, defaults=defaults, is_file=is_file)
 
 
 def _list_other_errors(item: OutboxItem, error: AxisError) -> list[str]:

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import hashlib
 import io
 from collections.abc import Collection, Iterator, Mapping
 from functools import partial
@@ -15,7 +16,13 @@ from adapters.agent.folders import FileContent
 from axis.envelope.base64 import decode_base64_chunks
 from axis.envelope.executables import FILE_HEAD_BYTES
 from axis.envelope.tree import EDXML_NAMESPACE, parse_tree
-from axis.envelope.unzip import DEFAULT_ZIP_LIMITS, AttachmentUnwrapper, ZipLimits, is_zip_wrapped
+from axis.envelope.unzip import (
+    DEFAULT_ZIP_LIMITS,
+    AttachmentUnwrapper,
+    ZipLimits,
+    is_attached_unchanged,
+    is_zip_wrapped,
+)
 from axis.envelope.values import CustomMessage, DocumentEnvelope
 
 
@@ -50,11 +57,15 @@ def extract_attachments(
         if content is not None:
             with _open_content(content) as file:
                 is_packed = is_zip_wrapped(file.read(FILE_HEAD_BYTES), name)
+                if is_packed:
+                    file.seek(0)
+                    digest = hashlib.file_digest(file, "sha256").digest()
+                    is_packed = not is_attached_unchanged(content_id, digest)
             found[safe] = partial(_unwrap, unwrapping, content) if is_packed else content
     return found
 
 
-def _open_content(content: bytes | Path) -> IO[bytes]:
+def _open_content(content: bytes | Path) -> io.BufferedReader | io.BytesIO:
     return content.open("rb") if isinstance(content, Path) else io.BytesIO(content)
 
 

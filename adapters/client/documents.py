@@ -73,6 +73,8 @@ class Document(msgspec.Struct, frozen=True, kw_only=True):
     due_on: date | None
     about: list[dict[str, str | None]]  #: earlier documents, in the format of a form
     reason: str | None
+    added: list[str]  #: the offices that an update adds
+    removed: list[str]
     status_code: str | None
     attachments: list[DocumentFile]
 

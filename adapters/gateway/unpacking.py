@@ -19,7 +19,7 @@ from axis.envelope.filenames import make_safe_filenames
 from axis.envelope.limits import DEFAULT_LIMITS
 from axis.envelope.package import parse_package
 from axis.envelope.reader import iter_inline_contents
-from axis.envelope.unzip import AttachmentUnwrapper, is_zip_wrapped
+from axis.envelope.unzip import AttachmentUnwrapper, is_attached_unchanged, is_zip_wrapped
 from axis.errors import AxisError
 from axis.services.deliveries.detached_attachments import list_attachments_by_package
 
@@ -154,6 +154,7 @@ class PackageUnpacker:
         envelope, content, unwrapper = parsed.envelope, TemporaryContent(), AttachmentUnwrapper()
         contents = iter_inline_contents(envelope.attachments, parsed.tree, parsed.skeleton)
         inline = dict(zip((a.content_id for a in envelope.attachments), contents, strict=True))
+        digests = {each.content_id: each.sha256 for each in envelope.attachments}
         stored = list_attachments_by_package(installation.engine, [package_id]).get(package_id, ())
         detached = {part.content_id: part for part in stored}
         named: list[ManifestReference | Attachment] = [*envelope.manifest, *envelope.attachments]
@@ -165,7 +166,8 @@ class PackageUnpacker:
             name, start = entry.attachment_name, content.size
             part = None if entry.content_id in inline else detached[entry.content_id]
             head, read = self._open_part(part) if part else inline[entry.content_id]
-            if is_zip_wrapped(head, name):
+            written = part.digest if part else digests[entry.content_id]
+            if is_zip_wrapped(head, name) and not is_attached_unchanged(entry.content_id, written):
                 sha256, part = content.append(_iter_unwrapped(unwrapper, read())), None
             else:
                 sha256 = part.digest if part else content.append(read())

@@ -87,7 +87,12 @@ def _decode_request(text: bytes) -> tuple[PackageForm, list[FileToAttach]]:
         digest = None if file.sha256 is None else parse_sha256_parameter("sha256", file.sha256)
         files.append(FileToAttach(file.name, file.content, digest))
     given = {key: value for key, value in fields.items() if value is not None}
-    return parse_form(msgspec.json.encode(given).decode(), {}, source="form"), files
+    form = parse_form(msgspec.json.encode(given).decode(), {}, source="form", is_file=False)
+    if form.type == "status" and form.recipients:
+        raise AxisError(
+            "http.parameter", name="recipients", reason="a status goes to about.organ_id"
+        )
+    return form, files
 
 
 OPERATIONS: Final = (

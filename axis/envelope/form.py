@@ -160,6 +160,7 @@ def parse_form(
     *,
     source: str,
     defaults: Mapping[str, object] | None = None,
+    is_file: bool = True,
 ) -> PackageForm:
     """Parse a package form from JSON or TOML.
 
@@ -170,6 +171,7 @@ def parse_form(
         overrides: values that take precedence over the form.
         source: the name of the form, for error messages.
         defaults: values for keys that the form does not set.
+        is_file: an editor saved the text, and may have replaced letters with question marks.
 
     Raises:
         AxisError: ``envelope.form-invalid``: it cannot be parsed, a key is unknown, or a value has
@@ -187,7 +189,7 @@ def parse_form(
     changed: dict[str, object] = {
         key: _split_codes(getattr(form, key)) for key in _OFFICE_CODE_KEYS
     }
-    for key, value in msgspec.structs.asdict(form).items():
+    for key, value in msgspec.structs.asdict(form).items() if is_file else ():
         if isinstance(value, str) and _LOST_CHARACTER.search(value) and "://" not in value:
             raise _build_form_error("form.letters-lost", source=source, key=key, got=value[:80])
     if form.type == "new" and form.status_code is not None:

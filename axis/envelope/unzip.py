@@ -285,6 +285,11 @@ def is_zip_wrapped(head: bytes, name: str | None) -> bool:
     return has_ending and is_generated if name.endswith(".zip") else has_ending or is_generated
 
 
+def is_attached_unchanged(content_id: str, sha256: bytes) -> bool:
+    """Return whether the axis's own writer, which never wraps a file, named an attachment."""
+    return content_id.endswith(f"-{sha256.hex()[:24]}")
+
+
 def unwrap_zip(
     file: IO[bytes], limits: ZipLimits = DEFAULT_ZIP_LIMITS
 ) -> tuple[ZipEntry, Iterator[bytes]]:

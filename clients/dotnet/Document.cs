@@ -40,6 +40,11 @@ namespace Axis.Client
 
         /// <summary>The earlier documents that it answers, changes or reports on.</summary>
         [DataMember(Name = "about")] public DocumentReference[] About { get; private set; }
+
+        /// <summary>The offices that an update adds.</summary>
+        [DataMember(Name = "added")] public string[] Added { get; private set; }
+
+        [DataMember(Name = "removed")] public string[] Removed { get; private set; }
     }
 
     /// <summary>An office or address group in a package.</summary>

@@ -227,7 +227,8 @@ export class AxisClient {
 
   async #read({ deliveryId, packageId }, folder) {
     const path = deliveryId ? `/v1/deliveries/${deliveryId}` : `/v1/packages/${packageId}`;
-    const document = await this.#get(`${path}/header?wait=20`);
+    const header = await this.#http.json(`${path}/header?wait=20`);
+    const document = { ...named(header), about: header.about };
     const own = join(folder, deliveryId ?? packageId);
     for (const [at, attachment] of document.attachments.entries()) {
       await mkdir(own, { recursive: true });

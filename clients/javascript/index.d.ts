@@ -137,8 +137,11 @@ export interface Document {
   /** From 0 (normal) to 4 (most urgent). */
   priority: number;
   dueOn: string | null;
-  /** The earlier documents that it answers, changes or reports on. */
-  about: { organId: string | null; code: string | null; documentId: string | null }[];
+  /** The earlier documents that it answers, changes or reports on, as in a form. */
+  about: { organ_id: string | null; code: string | null; document_id: string | null }[];
+  /** The offices that an update adds or removes. */
+  added: string[];
+  removed: string[];
   reason: string | null;
   statusCode: string | null;
   attachments: Attachment[];

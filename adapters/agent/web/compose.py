@@ -31,6 +31,7 @@ from adapters.agent.web.incoming import list_incoming_files
 from adapters.agent.web.labels import DOCUMENT_TYPES
 from adapters.agent.web.listing import parse_day
 from adapters.agent.web.numbering import save_paper_entry
+from adapters.agent.web.progress import get_incoming_state
 from adapters.agent.web.request import (
     REQUEST_TIMEOUT_S,
     MailboxRequest,
@@ -42,7 +43,7 @@ from adapters.gateway.request_body import get_content_length, read_body_chunks
 from axis import VIETNAM_TIMEZONE
 from axis.durable import open_durably
 from axis.envelope.limits import PackageLimits
-from axis.envelope.values import PRIORITY_LABELS
+from axis.envelope.values import PRIORITY_LABELS, StatusCode
 from axis.errors import AxisError
 
 _REFERRING_ACTIONS: Final = CHANGE_ACTIONS | {"reply"}
@@ -129,7 +130,7 @@ def render_form(
         fields=fields,
         base=saved.version if saved else "",
         tab=uuid4().hex,
-        is_registered=request.register.find(draft.id) is not None,
+        registered=request.register.find(draft.id),
         next_number=request.register.suggest_outgoing_number(),
         max_bytes=min(MAX_FILE_BYTES, free // _COPIES_ON_DISK),
         earlier=load_earlier_document(request, fields),
@@ -237,10 +238,20 @@ def _read_fields(request: MailboxRequest) -> DraftFields:
 
 
 def _forward(request: MailboxRequest) -> Response:
-    """Start a new document that carries the attachments of an incoming one."""
+    """Start a new document that carries the current attachments of an incoming one."""
     entry, places = request.get_entry("in"), request.agent.places
     draft, summary = Draft(places, uuid4().hex), entry.summary
-    for file in (each for each in list_incoming_files(request, entry) if each.is_attachment):
+    updates = [
+        each
+        for each in request.register.list_followers(entry.id)
+        if (each.direction, each.summary.action) == ("in", "update")
+        and get_incoming_state(request.spool, each) != StatusCode.CHANGE_REFUSED
+    ]
+    versions = (
+        [file for file in list_incoming_files(request, each) if file.is_attachment]
+        for each in (*reversed(updates), entry)
+    )
+    for file in next(filter(None, versions), []):
         with tempfile.TemporaryDirectory(dir=places.staging) as folder:
             with open_regular_file(file.path) as source, open_durably(Path(folder, "copy")) as copy:
                 shutil.copyfileobj(source, copy)

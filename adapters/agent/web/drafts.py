@@ -15,6 +15,7 @@ from typing import Final
 
 import msgspec
 
+from adapters.agent.compose import MAILBOX_FORM_NAME
 from adapters.agent.file_names import make_safe_file_name
 from adapters.agent.folders import AgentFolders, write_file_atomically
 from adapters.agent.spool import AgentSpool, SendJob
@@ -79,7 +80,7 @@ class Draft:
         self.id = draft_id
         self._paper = places.state / "paper" / draft_id
         self.folder = self._paper if self._paper.exists() else places.state / "drafts" / draft_id
-        self.form_path = self.folder / "to-khai-hop-thu.json"
+        self.form_path = self.folder / MAILBOX_FORM_NAME
 
     def load_fields(self) -> DraftFields | None:
         """Return the saved entries, or None if the form was never saved."""

@@ -96,7 +96,10 @@ def save_paper_entry(request: MailboxRequest, draft: Draft, fields: DraftFields)
     with request.spool.transaction():
         if known := register.find(draft.id):
             is_same_day = known.at.astimezone(VIETNAM_TIMEZONE).date() == fields.booked_on
-            register.correct(replace(known, summary=summary, at=known.at if is_same_day else at))
+            changed = replace(known, summary=summary, at=known.at if is_same_day else at)
+            if is_incoming and changed.year != known.year:
+                changed = replace(changed, number=register.get_next_number(changed))
+            register.correct(changed)
         else:
             entry = RegisterEntry(
                 id=draft.id,

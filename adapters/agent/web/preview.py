@@ -95,7 +95,7 @@ def _encode_form(request: MailboxRequest, draft: Draft, fields: DraftFields) -> 
         raise AxisError("agent.due-date")
     data = msgspec.json.format(msgspec.json.encode(keys))
     defaults = {"sender": request.agent.settings.office}
-    form = parse_form(data, {}, source=fields.sign, defaults=defaults)
+    form = parse_form(data, {}, source=fields.sign, defaults=defaults, is_file=False)
     if not form.notation:
         raise AxisError("agent.document-number", got=fields.sign)
     compose_envelope(form, [], now=datetime.now(UTC))

@@ -41,3 +41,12 @@ for (const form of document.querySelectorAll("form[data-once]")) {
   });
   window.addEventListener("pageshow", () => delete form.dataset.submitted);
 }
+
+// A recipient that was edited after the preview is previewed again instead of being ignored.
+document.querySelector("#target ~ form #confirm")?.addEventListener("click", (event) => {
+  const [target, fields] = [document.getElementById("target"), event.target.form.elements];
+  if (target.elements.to.value.trim() === fields.to.value) return;
+  event.preventDefault();
+  target.elements.why.value = fields.why.value;
+  target.requestSubmit();
+});

@@ -109,6 +109,10 @@ final readonly class Document
     public int $priority; // from 0 (normal) to 4 (most urgent)
     /** @var list<array<string, ?string>> the earlier documents that it answers, changes or reports on, as in a form */
     public array $about;
+    /** @var list<string> the offices that an update adds */
+    public array $added;
+    /** @var list<string> */
+    public array $removed;
     /** @var list<Attachment> */
     public array $attachments;
 
@@ -131,6 +135,8 @@ final readonly class Document
         $this->statusCode = $json['status_code'];
         $this->priority = $json['priority'];
         $this->about = $json['about'];
+        $this->added = $json['added'];
+        $this->removed = $json['removed'];
         $this->attachments = array_map(fn (array $file) => new Attachment($file, $folder), $json['attachments']);
     }
 }

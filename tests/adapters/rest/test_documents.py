@@ -21,7 +21,7 @@ from tests.support.gateway import EDXML
 from tests.support.paths import CHECKOUT
 
 FORM = {"sender": G22, "recipients": [H14, H41], "number": "12-CV/ĐU", "signer": "Lê Văn B"}
-FORM |= {"subject": "A & <b>", "date": "2026-01-05", "due_date": "2099-05-01", "priority": 2}
+FORM |= {"subject": "Sao?A & <b>", "date": "2026-01-05", "due_date": "2099-05-01", "priority": 2}
 
 
 async def compose(gateway, form=FORM, **files):
@@ -50,7 +50,7 @@ async def test_what_is_composed_is_read_and_unpacked_once(gateway, monkeypatch):
     )
     large = random.Random(1).randbytes(700_000)
     files = {"Phụ lục.html": b"<script>", "scan.tif": wrap(large), "../b.bin": large[:5000]}
-    plain = {"Phụ lục.html": b"<script>", "scan.tif": large, "_b.bin": large[:5000]}
+    plain = {"Phụ lục.html": b"<script>", "scan.tif": files["scan.tif"], "_b.bin": large[:5000]}
     package, delivery = await send(gateway, **files)
     for system, path in (("khac", delivery), ("vpcp", package)):
         client = gateway.of(system)
@@ -72,8 +72,8 @@ async def test_what_is_composed_is_read_and_unpacked_once(gateway, monkeypatch):
             assert disposition == f"attachment; filename*=UTF-8''{name}"
             assert got.headers["content-type"] == "application/octet-stream"
             assert got.headers["x-content-type-options"] == "nosniff"
-        part = await client.get(f"{path}/files/2", headers={"range": "bytes=699990-"})
-        assert (part.status_code, part.content) == (206, large[-10:])
+        part = await client.get(f"{path}/files/2", headers={"range": "bytes=-10"})
+        assert (part.status_code, part.content) == (206, files["scan.tif"][-10:])
         assert (await client.get(f"{path}/files/4")).json()["code"] == "attachment.no-such-number"
     assert parsed == [1]
 
@@ -104,6 +104,7 @@ async def test_composing_names_the_wrong_field_and_stores_nothing(gateway, monke
     for change, word in (
         ({"subjet": "x"}, "subjet"),
         ({"due_date": "31/02/2027"}, "due_date"),
+        ({"status_code": "03"}, "recipients"),
         ({"signer": None}, "signer"),
         ({"subject": "x" * 10_001}, "Subject"),
     ):
@@ -156,7 +157,7 @@ async def test_the_client_detaches_large_files_and_reads_them(gateway, tmp_path,
         signed = await client.compose(FORM, list(files), signer=gateway.axis.signers[G22])
         letter = await client.read(await client.submit(signed), tmp_path / "in")
     assert b"ContentTransferEncoded" not in signed
-    assert [each.file.read_bytes() for each in letter.attachments] == [b"plain text", b"wrapped"]
+    assert [each.file.read_bytes() for each in letter.attachments] == list(files.values())
 
 
 @pytest.mark.parametrize(

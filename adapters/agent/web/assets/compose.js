@@ -20,6 +20,9 @@ history.replaceState(null, "", draftUrl + location.search);
 const saved = document.getElementById("saved");
 let saving = null;
 let isChanged = false;
+let isUnsaved = false;
+// The correction of a registered document is saved only by its button.
+const registered = document.getElementById("registered");
 
 async function postDraft() {
   isChanged = false;
@@ -28,11 +31,13 @@ async function postDraft() {
   const options = { method: "POST", body, keepalive: String(body).length < 30000 };
   const response = await fetch(`${draftUrl}/save`, options).catch(() => null);
   const error = response && !response.ok && parse(await response.text()).querySelector("#error");
+  isUnsaved = !response?.ok;
   saved.className = response?.ok ? "" : "notice bad";
   saved.replaceChildren(...error ? error.childNodes : [response?.ok ? saved.dataset.saved : saved.dataset.failed]);
 }
 
 function saveDraft() {
+  if (registered) return;
   isChanged = true;
   saving ??= (async () => {
     while (isChanged) await postDraft();
@@ -40,13 +45,22 @@ function saveDraft() {
   })();
 }
 
-form.addEventListener("input", (event) => event.target.name && saveDraft());
+let isSubmitted = false;
+form.addEventListener("input", (event) => {
+  if (!event.target.name) return;
+  isUnsaved ||= Boolean(registered);
+  saveDraft();
+});
 form.addEventListener("submit", (event) => {
+  isSubmitted = true;
   if (!saving) return;
   event.preventDefault();
   saving.then(() => form.submit());
 });
-window.addEventListener("beforeunload", () => isChanged && postDraft());
+window.addEventListener("beforeunload", (event) => {
+  if (waiting > 0 || (isUnsaved && !isSubmitted)) event.preventDefault();
+  if (isChanged) postDraft();
+});
 
 function saveRecipients() {
   const codes = [...chosen.children].map((item) => item.dataset.code);
@@ -162,6 +176,7 @@ document.getElementById("file-input").addEventListener("change", (event) => {
 files.addEventListener("click", (event) => {
   const button = event.target.closest("button");
   const name = button?.parentElement.dataset.name;
+  if (registered && button?.dataset.action === "remove" && !confirm(`${registered.dataset.remove} ${name}`)) return;
   if (name) changeFiles(`/files/${button.dataset.action}`, new URLSearchParams({ form: formToken, name }), document.createElement("div"));
 });
 // A file that is dropped beside the area would otherwise replace the page.

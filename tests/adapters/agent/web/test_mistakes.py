@@ -121,6 +121,19 @@ def test_paper_and_electronic_documents_share_one_corrected_register(agent, cler
     assert "16/…" in clerk.page("/compose").xpath("string(//*[@name='sign']/@placeholder)")
 
 
+def test_a_corrected_year_gives_a_paper_document_the_next_number_of_that_year(clerk):
+    enter_paper(clerk)
+    paper = enter_paper(clerk, booked_on=f"01/01/{NOW.year - 1}").url.path
+    edit = {"action": "paper-in", "offices": "Bà B", "subject": "Đê điều", "booked_on": TODAY}
+    clerk.post(paper.replace("incoming", "drafts"), **edit)
+    assert [row[1] for row in print_register(clerk)] == [1, 2]
+
+
+def test_a_question_mark_inside_a_word_is_sent(clerk):
+    path = clerk.send(recipients="G22", subject="Xem dichvucong.gov.vn/tra-cuu?ma=12")
+    assert "tra-cuu?ma=12" in clerk.page(path).xpath("string(//main)")
+
+
 def test_the_work_lists_follow_the_work(agent, clerk):
     urgent = receive(agent, priority=3, due_on=NOW.date())
     late = receive(agent, at=NOW - timedelta(days=400), due_on=date(2020, 1, 1))
@@ -155,6 +168,7 @@ def test_a_backup_restores_the_mailbox_in_a_new_folder(agent, clerk, tmp_path):
     assert b"PRIVATE KEY" not in file.read_bytes()
     assert "keys.encrypted" not in zipfile.ZipFile(file).namelist()
     assert run("restore", file, "--folder", tmp_path / "bare") == 0
+    assert run("backup", home / "sent/a.zip", "--folder", home) == "agent.backup-inside"
     password.write_text("short")
     keys = "--password-file", password
     assert run("backup", file, "--folder", home, *keys) == "agent.backup-password"
@@ -250,6 +264,13 @@ def test_a_mistyped_number_is_questioned_and_corrected(page, agent, clerk):
     press(page, "Ghi vào sổ")
     page.wait_for_url("**/incoming/*")
     assert [row[1] for row in print_register(clerk)] == [1287, 1, 2, 3]
+    page.go_back()
+    page.click("#registered", position={"x": 3, "y": 3})
+    page.fill("[name=subject]", "Văn bản khác")
+    with page.expect_event("dialog") as leaving:
+        page.close(run_before_unload=True)
+    leaving.value.dismiss()
+    assert len(print_register(clerk)) == 4
 
 
 @pytest.mark.system

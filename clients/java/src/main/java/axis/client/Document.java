@@ -28,6 +28,9 @@ public final class Document {
     public final int priority;
     /** The earlier documents that it answers, changes or reports on, as in a form. */
     public final List<Map<String, Object>> about;
+    /** The offices that an update adds or removes. */
+    public final List<String> added = new ArrayList<>();
+    public final List<String> removed = new ArrayList<>();
     public final List<Attachment> attachments = new ArrayList<>();
 
     Document(Map<String, Object> json, Path folder) {
@@ -48,6 +51,8 @@ public final class Document {
         statusCode = Json.string(json.get("status_code"));
         priority = (int) Json.number(json.get("priority"));
         about = Json.objects(json.get("about"));
+        ((List<?>) json.get("added")).forEach(code -> added.add(code.toString()));
+        ((List<?>) json.get("removed")).forEach(code -> removed.add(code.toString()));
         for (Map<String, Object> file : Json.objects(json.get("attachments"))) {
             attachments.add(new Attachment(file, folder, attachments.size() + 1));
         }
