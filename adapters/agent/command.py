@@ -19,6 +19,7 @@ from axis.commands.support.output import (
     print_rows,
 )
 from axis.commands.support.session import CommandSession
+from axis.errors import AxisError
 
 _EXISTING_FILE = click.Path(exists=True, dir_okay=False, path_type=Path)
 
