@@ -8,6 +8,7 @@ content of a document except the invalid field.
 
 from __future__ import annotations
 
+import errno
 import re
 import tomllib
 from collections.abc import Iterator, Mapping
@@ -282,6 +283,50 @@ def _rebuild_error(
     error = cls.__new__(cls)
     AxisError.__init__(error, code, place=place, **facts)
     return error
+
+
+_MAX_CAUSES: Final = 8  #: libraries wrap the operating system's error several times
+_TIMED_OUT: Final = "timed out waiting for a response"
+_CLOSED: Final = "the server closed the connection without a complete response"
+#: The reasons for network errors. Classes are given by name to avoid importing their libraries.
+_NETWORK_REASONS: Final[Mapping[str, str]] = {
+    "ConnectionRefusedError": "no server accepts connections at this address and port",
+    "gaierror": "the host name could not be resolved",
+    "TimeoutError": _TIMED_OUT,
+    "TimeoutException": _TIMED_OUT,
+    "ConnectionError": _CLOSED,
+    "IncompleteRead": _CLOSED,
+    "SSLEOFError": _CLOSED,
+    "BadStatusLine": "the server did not respond with HTTP",
+    "InvalidURL": "the URL is not valid",
+    "UnsupportedProtocol": "only http and https URLs are allowed",
+}
+
+
+def describe_io_error(error: BaseException) -> str:
+    """Return the ``reason`` for a failed network or file operation, without a library's jargon.
+
+    Common causes get a text that ``error_details.toml`` translates. Others keep their own message.
+    """
+    cause = error
+    for _ in range(_MAX_CAUSES):
+        if reason := _find_network_reason(cause):
+            return reason
+        if isinstance(cause, BaseExceptionGroup):  # one error for each address of a host
+            cause = cause.exceptions[0]
+        else:
+            cause = cause.__cause__ or cause.__context__ or cause
+    return (getattr(error, "strerror", None) or str(error) or type(error).__name__)[:300]
+
+
+def _find_network_reason(error: BaseException) -> str | None:
+    if problem := getattr(error, "verify_message", None):
+        return f"the server's TLS certificate was not accepted ({problem.rstrip('.')})"
+    if getattr(error, "reason", None) in ("WRONG_VERSION_NUMBER", "RECORD_LAYER_FAILURE"):
+        return "the server does not use TLS on this port"
+    if getattr(error, "errno", None) in (errno.ENETUNREACH, errno.EHOSTUNREACH):
+        return "there is no network route to the server"
+    return next(filter(None, (_NETWORK_REASONS.get(c.__name__) for c in type(error).__mro__)), None)
 
 
 class _DisplayFacts(dict[str, Fact]):

@@ -2,11 +2,13 @@
 
 from __future__ import annotations
 
+import asyncio
 import copy
 import pickle
 import tomllib
 from pathlib import Path
 
+import httpx
 import pytest
 
 from axis.errors import (
@@ -15,12 +17,16 @@ from axis.errors import (
     ErrorLocation,
     FaultCategory,
     Refusal,
+    describe_io_error,
     load_error_catalogue,
     refusal_to_error,
+    translate_detail,
 )
 from axis.store.errors import DatabaseUnavailableError
 from axis.trust.keys import write_key
 from axis.trust.pki import KeyKind, generate_key
+from tests.support.crl_server import Site
+from tests.support.ports import REFUSING
 
 
 def test_a_refusal_survives_the_way_between_processes():
@@ -114,3 +120,23 @@ def test_a_key_that_cannot_be_saved_is_not_described_as_unreadable(tmp_path):
         "key.unreadable",
         "key.unwritable",
     )
+
+
+async def _get_asynchronously(url: str) -> None:
+    async with httpx.AsyncClient(trust_env=False) as client:
+        await client.get(url)
+
+
+def test_a_network_error_has_the_same_translated_reason_in_both_http_clients() -> None:
+    site = Site()
+    try:
+        for url in (f"http://127.0.0.1:{REFUSING}/", site.url.replace("http:", "https:")):
+            with pytest.raises(httpx.TransportError) as synchronous:
+                httpx.get(url, trust_env=False)
+            with pytest.raises(httpx.TransportError) as asynchronous:
+                asyncio.run(_get_asynchronously(url))
+            reason = describe_io_error(synchronous.value)
+            assert reason == describe_io_error(asynchronous.value)
+            assert translate_detail("client.unreachable", "reason", reason) != reason
+    finally:
+        site.close()

@@ -38,7 +38,7 @@ from adapters.client.errors import ProblemError, UnreachableError
 from adapters.client.exchange import ClientRequest
 from adapters.client.problem import parse_problem
 from adapters.client.setup import ClientConfig, build_retry_options
-from axis.errors import AxisError, Lang
+from axis.errors import AxisError, Lang, describe_io_error
 from axis.formats.bounded import read_file
 from axis.formats.forms import read_form, read_form_bytes
 from axis.services.installation.key_files import replace_private_file
@@ -318,7 +318,7 @@ def send_enrollment_request(
                 with attempt:
                     response = http.post("/enroll", content=json.dumps(payload))
     except httpx.TransportError as error:
-        raise UnreachableError(url=url, reason=str(error)) from error
+        raise UnreachableError(url=url, reason=describe_io_error(error)) from error
     if response.status_code not in (200, 202):
         raise ProblemError(parse_problem(response.status_code, response.content))
     try:

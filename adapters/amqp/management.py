@@ -8,7 +8,7 @@ from urllib.parse import unquote, urlsplit
 import httpx
 
 from axis.broker.management import MANAGEMENT_PORT, get_tls_verify_option
-from axis.errors import AxisError
+from axis.errors import AxisError, describe_io_error
 
 _TIMEOUT_S: Final = 30.0
 _HTTP_NOT_FOUND: Final = 404
@@ -67,7 +67,9 @@ class RabbitManagementClient:
         try:
             response = self._client.request(method, path, json=body)
         except httpx.HTTPError as error:
-            raise AxisError("amqp.management", command=command, reason=str(error)) from error
+            raise AxisError(
+                "amqp.management", command=command, reason=describe_io_error(error)
+            ) from error
         if response.status_code == _HTTP_NOT_FOUND:
             return None
         if response.is_error:

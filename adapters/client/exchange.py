@@ -18,7 +18,7 @@ import msgspec
 
 from adapters.client.errors import ProblemError, UnreachableError
 from adapters.client.problem import parse_problem
-from axis.errors import AxisError
+from axis.errors import AxisError, describe_io_error
 from axis.structs import describe_json_error, prepare_struct_type
 
 T = TypeVar("T")
@@ -206,4 +206,4 @@ def build_final_error(url: str, error: Exception) -> Exception:
         refusal = ProblemError(parse_problem(error.answer.status, error.answer.content))
         refusal.retry_after_s = error.wait.total_seconds() if error.wait else 0.0
         return refusal
-    return UnreachableError(url=url, reason=f"{type(error).__name__} {error}".strip()[:200])
+    return UnreachableError(url=url, reason=describe_io_error(error))

@@ -25,7 +25,7 @@ from adapters.peer.vxp_receiving import VxpReceiver
 from adapters.peer.vxp_sending import VxpSender
 from adapters.vxp.client import VxpClient
 from axis.broker.outage import sleep_unless_stopped
-from axis.errors import AxisError
+from axis.errors import AxisError, describe_io_error
 from axis.formats.decoding import read_text
 from axis.ledger.entry import EntrySealer
 from axis.ledger.errors import NotaryBusyError
@@ -263,7 +263,10 @@ def _read_credential(settings: Settings, peer: PeerRecord) -> str:
         return read_text(path)
     except (OSError, ValueError) as error:
         raise AxisError(
-            "peer.token-unreadable", system_id=peer.system_id, path=str(path), reason=str(error)
+            "peer.token-unreadable",
+            system_id=peer.system_id,
+            path=str(path),
+            reason=describe_io_error(error),
         ) from error
 
 

@@ -21,7 +21,7 @@ from adapters.vxp.codes import ERROR_AUTHENTICATION
 from adapters.vxp.hashfile import format_short_hex
 from adapters.vxp.signature import HEADER_PREFIX, compute_header_hmac
 from axis import VIETNAM_TIMEZONE
-from axis.errors import AxisError
+from axis.errors import AxisError, describe_io_error
 from axis.structs import prepare_struct_type
 
 #: No list has pages. That of 123,000 offices has about 25 MB.
@@ -193,9 +193,9 @@ class VxpClient:
                     raise self._build_error(operation, f"HTTP status {response.status_code}")
                 yield response.aiter_bytes()
         except (httpx.ConnectError, httpx.ConnectTimeout) as error:
-            raise VxpUnreachableError(url=self._url, reason=str(error) or "timeout") from error
+            raise VxpUnreachableError(url=self._url, reason=describe_io_error(error)) from error
         except (httpx.HTTPError, TimeoutError) as error:
-            raise self._build_error(operation, str(error) or "timeout") from error
+            raise self._build_error(operation, describe_io_error(error)) from error
 
     def _sign(self, parameters: Mapping[str, str], media_type: str) -> dict[str, bytes]:
         now = datetime.now(VIETNAM_TIMEZONE)

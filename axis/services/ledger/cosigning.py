@@ -12,7 +12,7 @@ from typing import Final
 
 import sqlalchemy as sa
 
-from axis.errors import AxisError
+from axis.errors import AxisError, describe_io_error
 from axis.ledger.checkpoint import verify_checkpoint
 from axis.ledger.merkle import build_consistency_proof
 from axis.ledger.note import SignedNote, VerifierKey, parse_note, parse_verifier_key
@@ -159,4 +159,6 @@ def _post_checkpoint(witness: WitnessAddress, body: bytes) -> tuple[int, str, st
         with error:
             return error.code, kind, error.read(_MAX_RESPONSE_BYTES).decode(errors="replace")
     except OSError as error:
-        raise WitnessUnusableError(name=witness.key.name, reason=str(error)) from error
+        raise WitnessUnusableError(
+            name=witness.key.name, reason=describe_io_error(error)
+        ) from error

@@ -7,7 +7,7 @@ import urllib.request
 from pathlib import Path
 from typing import Final, Protocol
 
-from axis.errors import AxisError
+from axis.errors import AxisError, describe_io_error
 from axis.ledger.tiles import LedgerTile
 from axis.services.ledger.tilefolder import TileFolder, derive_partial_tile
 
@@ -66,9 +66,15 @@ class HttpTileSource:
             with error:  # the error is also the response; this closes its connection
                 if error.code in (404, 410):
                     return None
-                raise AxisError("ledger.source-unavailable", url=url, reason=str(error)) from error
+                raise AxisError(
+                    "ledger.source-unavailable",
+                    url=url,
+                    reason=f"the server returned HTTP status {error.code}",
+                ) from error
         except OSError as error:
-            raise AxisError("ledger.source-unavailable", url=url, reason=str(error)) from error
+            raise AxisError(
+                "ledger.source-unavailable", url=url, reason=describe_io_error(error)
+            ) from error
 
 
 def open_tile_source(name: str) -> TileSource:

@@ -16,7 +16,7 @@ from typing import Final
 import sqlalchemy as sa
 from cryptography import x509
 
-from axis.errors import AxisError
+from axis.errors import AxisError, describe_io_error
 from axis.ledger.timestamp import build_timestamp_request, verify_timestamp_response
 from axis.services.installation.http import close_on_http_error
 from axis.settings import Settings
@@ -63,7 +63,7 @@ def timestamp_latest_checkpoint(
     try:
         token = request_timestamp(settings, checkpoint.note.encode())
     except (OSError, ValueError) as error:
-        failure = str(error)
+        failure = describe_io_error(error)
     except AxisError as error:
         failure = str(error)
     # 3. Record success or failure.
