@@ -127,7 +127,7 @@ def verify_legacy_signature(root: etree._Element) -> VerifiedSignature:
     if not hmac.compare_digest(
         actual.digest(), _decode_base64_text(child(reference, "DigestValue"))
     ):
-        raise AxisError("signature.digest-mismatch", uri="")
+        raise AxisError("signature.digest-mismatch", problem="signature.edited-package", uri="")
     return VerifiedSignature(
         shape=SignatureShape.WHOLE,
         algorithm=method,

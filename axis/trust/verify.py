@@ -199,11 +199,15 @@ def _verify_signature_value(
 
 def _check_digest(reference: ParsedReference, actual: bytes) -> None:
     if not hmac.compare_digest(reference.digest, actual):
+        # An empty URI refers to the whole package, so the message has no part to name.
+        exact = {} if reference.uri else {"problem": "signature.edited-package"}
         raise AxisError(
             "signature.digest-mismatch",
+            place=None,
             uri=reference.uri,
             expected=reference.digest.hex(),
             got=actual.hex(),
+            **exact,
         )
 
 

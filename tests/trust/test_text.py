@@ -155,6 +155,14 @@ def test_what_was_changed_after_signing_is_refused(
         assert verdict(changed) == "signature.digest-mismatch"
 
 
+def test_a_change_to_a_package_signed_as_a_whole_names_no_reference(office: Office) -> None:
+    body = sign_package(package(), office.signer, SignatureShape.WHOLE)
+    with pytest.raises(AxisError) as caught:
+        verify_package_signature(tree(body.replace(b">7816<", b">7817<")))
+    assert caught.value.code == "signature.digest-mismatch"
+    assert caught.value.facts["problem"] == "signature.edited-package"
+
+
 def test_redeclared_prefixes_that_mean_the_same_change_the_canonical_form(
     office: Office, shape: SignatureShape
 ) -> None:
