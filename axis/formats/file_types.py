@@ -21,6 +21,15 @@ _MARKUP_START: Final = re.compile(
     re.IGNORECASE,
 )
 _WEB_ARCHIVE_START: Final = re.compile(rb"\s*(?:[\w-]+:.*\n)*?MIME-Version:", re.IGNORECASE)
+_HTML_TAG: Final = re.compile(
+    rb"<(?:!doctype\s+html|html|head|body|meta|script|title)\b", re.IGNORECASE
+)
+
+
+def is_web_page(data: bytes) -> bool:
+    """Return whether data begins like an HTML page, such as an error page or a sign-in page."""
+    start = data[:4096].removeprefix(b"\xef\xbb\xbf").lstrip()
+    return start.startswith(b"<") and _HTML_TAG.search(start) is not None
 
 
 def detect_file_type(data: bytes) -> str | None:

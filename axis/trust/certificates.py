@@ -19,6 +19,7 @@ from cryptography.hazmat.primitives.serialization import Encoding, PublicFormat,
 
 from axis.errors import AxisError
 from axis.formats.bounded import read_file
+from axis.formats.file_types import is_web_page
 from axis.trust.algorithms import PublicKey, describe_key, is_strong_key
 from axis.trust.extensions import read_extensions
 from axis.trust.names import hide_identity_numbers
@@ -181,6 +182,8 @@ def _build_no_certificate_error(data: bytes, source: str, reason: str) -> AxisEr
     kind = describe_file_content(data)
     is_known = kind is not None and kind not in _CERTIFICATE_LABELS
     exact = "certificate.other-file" if is_known else "certificate.damaged"
+    if is_web_page(data):
+        exact = "certificate.saved-web-page"
     return AxisError(
         "certificate.unreadable", source=source, problem=exact, kind=kind, reason=reason
     )

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from axis.errors import AxisError
+from axis.formats.file_types import is_web_page
 
 
 class UnsignedPackageError(AxisError):
@@ -33,3 +34,9 @@ class TokenUnavailableError(AxisError):
     """The hardware token that holds the signing key does not respond."""
 
     code = "key.token-unavailable"
+
+
+def build_revocation_data_error(data: bytes, source: str, reason: str) -> AxisError:
+    """Build the error for data that cannot be parsed as a CRL or an OCSP response."""
+    exact = {"problem": "certificate.saved-web-page"} if is_web_page(data) else {}
+    return AxisError("certificate.unreadable", place=None, source=source, reason=reason, **exact)

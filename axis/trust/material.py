@@ -18,6 +18,7 @@ from cryptography.exceptions import UnsupportedAlgorithm
 
 from axis.errors import AxisError, Refusal, refusal_to_error
 from axis.trust.certificates import parse_certificates
+from axis.trust.errors import build_revocation_data_error
 from axis.trust.ocsp import OcspStatus, StoredOcspResponses, parse_ocsp_response
 
 _CERTIFICATE_SUFFIXES: Final = {".pem", ".crt", ".cer", ".der", ".p7b", ".p7c"}
@@ -101,7 +102,7 @@ def read_crl(data: bytes, *, source: str) -> x509.CertificateRevocationList:
         return x509.load_der_x509_crl(data)
     except (ValueError, TypeError, UnsupportedAlgorithm, x509.InvalidVersion) as error:
         reason = "the file is not a complete CRL in PEM or DER format"
-        raise AxisError("certificate.unreadable", source=source, reason=reason) from error
+        raise build_revocation_data_error(data, source, reason) from error
 
 
 def load_trust_material(folder: Path) -> TrustMaterial:

@@ -24,7 +24,11 @@ from cryptography.x509.oid import ExtendedKeyUsageOID
 
 from axis.errors import AxisError
 from axis.trust.der import read_children, read_content
-from axis.trust.errors import CertificateRevokedError, NoCertificatePathError
+from axis.trust.errors import (
+    CertificateRevokedError,
+    NoCertificatePathError,
+    build_revocation_data_error,
+)
 from axis.trust.links import PathCertificate, is_issued_by, is_signed_by, parse_path_certificate
 
 #: Unparsed responses by the serial number, and then by the SHA-256, of their certificate.
@@ -83,7 +87,7 @@ def parse_ocsp_response(data: bytes, *, source: str) -> list[OcspStatus]:
         ]
     except (ValueError, TypeError, UnsupportedAlgorithm) as error:
         reason = "the data is not a complete OCSP response in DER format"
-        raise AxisError("certificate.unreadable", source=source, reason=reason) from error
+        raise build_revocation_data_error(data, source, reason) from error
 
 
 class OcspResponseIndex:

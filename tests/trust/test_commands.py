@@ -475,8 +475,8 @@ def test_every_unusable_trust_file_is_named(axis: Call, ca: Path, tmp_path: Path
         "misnamed.txt": ("certificate.file-unusable", "certificate.file-ignored"),
         "foreign.crl": ("certificate.file-unusable", "certificate.list-signer-unknown"),
         "unsupported.crl": ("certificate.file-unusable", "certificate.list-unsupported"),
-        "damaged.cer": ("certificate.file-unreadable", "certificate.other-file"),
-        "damaged.crl": ("certificate.file-unreadable", "certificate.unreadable"),
+        "damaged.cer": ("certificate.file-unreadable", "certificate.saved-web-page"),
+        "damaged.crl": ("certificate.file-unreadable", "certificate.saved-web-page"),
     }
 
 

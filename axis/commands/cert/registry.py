@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from dataclasses import replace
 from datetime import UTC, datetime, timedelta
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
@@ -351,32 +352,34 @@ def fetch(context: click.Context, session: CommandSession, as_json: bool) -> Non
     settings, now = session.settings, datetime.now(UTC)
     source = open_trust_source(session.engine, settings)
     in_use = list_certificates_in_use(source, now=now) if settings.trust.ocsp_urls else []
-    rows = [
-        {
-            "url": crl.url,
-            "outcome": crl.outcome,
-            "next_update": crl.next_update,
-            "subject": None,
-            "reason": crl.refusal.text(session.lang) if crl.refusal else None,
-        }
-        for crl in fetch_crls(source, settings, now=now)
+    crls = list(fetch_crls(source, settings, now=now))
+    responses = fetch_ocsp_responses(source, settings, in_use, clock=lambda: datetime.now(UTC))
+    results = [
+        *((crl.url, crl.outcome, crl.next_update, None, crl.refusal) for crl in crls),
+        *((each.url, each.outcome, each.until, each.subject, each.refusal) for each in responses),
     ]
-    rows += [
-        {
-            "url": response.url,
-            "outcome": response.outcome,
-            "next_update": response.until,
-            "subject": response.subject,
-            "reason": response.refusal.text(session.lang) if response.refusal else None,
-        }
-        for response in fetch_ocsp_responses(
-            source, settings, in_use, clock=lambda: datetime.now(UTC)
+    rows = []
+    failures = {}  # a responder that fails for a thousand certificates is explained once
+    for url, outcome, next_update, subject, refusal in results:
+        code = str(refusal.facts.get("problem") or refusal.code) if refusal else None
+        if refusal and code:
+            failures[url, code] = replace(refusal, code=code)
+        rows.append(
+            {
+                "url": url,
+                "outcome": outcome,
+                "next_update": next_update,
+                "subject": subject,
+                "reason": refusal.text(session.lang) if refusal else None,
+                "code": code,
+            }
         )
-    ]
     print_rows(
         rows, as_json=as_json, columns=("url", "outcome", "next_update", "subject", "reason")
     )
-    if any(row["outcome"] == "failed" for row in rows):
+    for failure in failures.values():
+        print_refusal(failure, session.lang)
+    if failures:
         context.exit(3)
 
 

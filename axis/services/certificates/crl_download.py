@@ -18,14 +18,15 @@ from dataclasses import dataclass
 from datetime import datetime
 from email.message import Message
 from pathlib import Path
-from typing import IO, Final, Literal
+from typing import IO, Any, Final, Literal
 from urllib.parse import urljoin, urlsplit
 
 from cryptography import x509
 from cryptography.hazmat.primitives.serialization import Encoding
 
 from axis.durable import write_durably
-from axis.errors import AxisError, Refusal
+from axis.errors import AxisError, Refusal, describe_io_error
+from axis.formats.file_types import is_web_page
 from axis.services.installation.http import close_on_http_error
 from axis.trust.material import read_crl
 
@@ -45,6 +46,23 @@ class DownloadFailedError(Exception):
 
 class HostUnreachableError(DownloadFailedError):
     """Raised when a server does not send a complete HTTP response."""
+
+
+class WebPageError(DownloadFailedError):
+    """Raised when a server returns a web page instead of revocation data."""
+
+    def __init__(self) -> None:
+        super().__init__("the server returned a web page")
+
+
+def describe_download_failure(error: Exception) -> dict[str, Any]:
+    """Return the facts that explain a failed download in an error.
+
+    A web page is a ``problem`` of the general error, so that each source has only one alert.
+    """
+    if isinstance(error, WebPageError):
+        return {"reason": str(error), "problem": "certificate.web-page"}
+    return {"reason": describe_io_error(error) if isinstance(error, OSError) else str(error)}
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -92,7 +110,8 @@ def download_crl(
         data = download_url(url, hosts, max_bytes=MAX_CRL_BYTES, timeout_s=TIMEOUT_S)
         crl = read_crl(data, source=url)
     except DownloadFailedError as error:
-        raise build_crl_error(url, str(error)) from error
+        facts = describe_download_failure(error)
+        raise AxisError("certificate.list-not-fetched", url=url, **facts) from error
     except AxisError as error:
         raise build_crl_error(url, "the response is not a complete CRL") from error
     if crl.next_update_utc is None or crl.next_update_utc < now:
@@ -131,7 +150,9 @@ def _save_crl(url: str, crl: x509.CertificateRevocationList, target: Path) -> bo
             check_crl_replacement(url, crl, old)
         write_durably(target, crl.public_bytes(Encoding.DER))
     except (OSError, ValueError) as error:
-        raise build_crl_error(url, f"the CRL could not be saved: {error}") from error
+        raise build_crl_error(
+            url, f"the CRL could not be saved: {describe_io_error(error)}"
+        ) from error
     return True
 
 
@@ -162,6 +183,7 @@ def download_url(
         post: the media type and the body of a POST request, which is repeated after a redirect.
 
     Raises:
+        WebPageError: the response is a web page.
         DownloadFailedError: there is no successful response within the limits.
     """
     opener = urllib.request.build_opener(NoRedirectHandler)
@@ -177,7 +199,7 @@ def download_url(
             except urllib.error.HTTPError as error:
                 url = _follow_redirect(url, error, hosts)
     except (OSError, ValueError, http.client.HTTPException) as error:
-        raise HostUnreachableError(str(error) or type(error).__name__) from error
+        raise HostUnreachableError(describe_io_error(error)) from error
     raise DownloadFailedError(f"the server redirected more than {_MAX_REDIRECTS} times")
 
 
@@ -208,10 +230,15 @@ def _read_body(response: http.client.HTTPResponse, max_bytes: int, total_s: floa
     while piece := response.read1(64 * 1024):
         data += piece
         if len(data) > max_bytes:
-            raise DownloadFailedError(f"the response is larger than {max_bytes} bytes")
+            break
         if time.monotonic() > deadline:
-            raise TimeoutError(f"the download took more than {total_s:.0f} s")
-    return bytes(data)
+            raise HostUnreachableError(f"the download took more than {total_s:.0f} s")
+    body = bytes(data)
+    if is_web_page(body) and b"BEGIN X509 CRL" not in body:  # a page may quote a usable list
+        raise WebPageError
+    if len(body) > max_bytes:
+        raise DownloadFailedError(f"the response is larger than {max_bytes} bytes")
+    return body
 
 
 class NoRedirectHandler(urllib.request.HTTPRedirectHandler):

@@ -28,6 +28,7 @@ from axis.services.certificates.crl_download import (
     DownloadFailedError,
     HostUnreachableError,
     collect_hosts,
+    describe_download_failure,
     download_url,
 )
 from axis.trust.authorities import AuthorityIndex
@@ -115,15 +116,13 @@ class OcspClient:
                     )
                 save(response)
             except (DownloadFailedError, OSError) as error:
-                failures.append((url, str(error)))
+                failures.append((url, describe_download_failure(error)))
                 continue
             if good is None:
                 return result(outcome="revoked", url=url)
             return result(outcome="good", url=url, until=good.until)
-        url, reason = failures[0]
-        failure = AxisError(
-            "certificate.answer-not-fetched", subject=link.name, url=url, reason=reason
-        )
+        url, facts = failures[0]
+        failure = AxisError("certificate.answer-not-fetched", subject=link.name, url=url, **facts)
         return result(outcome="failed", url=url, refusal=failure.refusal)
 
     def _query(

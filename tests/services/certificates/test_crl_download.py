@@ -2,13 +2,20 @@
 
 from __future__ import annotations
 
+import json
 from datetime import datetime, timedelta
 from pathlib import Path
 
+import pytest
+from click.testing import CliRunner
 from cryptography.hazmat.primitives.serialization import Encoding
 
+from axis.errors import load_error_catalogue, translate_detail
 from axis.services.certificates.crl_download import download_crls
+from axis.settings import Settings
 from axis.trust.material import TrustFolder
+from axis.workers.serve.prepare import prepare_installation
+from cli import axis
 from tests.support.authority import Made, crl, make
 from tests.support.crl_server import Site
 from tests.support.ports import REFUSING
@@ -77,6 +84,47 @@ def test_an_address_that_fails_does_not_stop_the_others(
         "/list",
     )
     assert outcomes(site, tmp_path, now, *paths) == ["failed"] * 4 + ["taken"]
+
+
+@pytest.mark.parametrize(
+    "page",
+    [
+        b"<!DOCTYPE html><title>Sign in</title>",
+        b"\xef\xbb\xbf\r\n<!-- proxy --><HTML><BODY>Blocked</BODY></HTML>",
+        b"<script>location = '/login'</script>",
+    ],
+)
+def test_a_web_page_is_not_reported_as_a_damaged_list(
+    page: bytes, site: Site, tmp_path: Path, now: datetime
+) -> None:
+    site.files = {"/page": page, "/damaged": b"\x30\x82<html>"}
+    results = download_crls([f"{site.url}/page", f"{site.url}/damaged"], tmp_path, now=now)
+    assert [(r.refusal.code, r.refusal.facts.get("problem")) for r in results] == [
+        ("certificate.list-not-fetched", "certificate.web-page"),
+        ("certificate.list-not-fetched", None),
+    ]
+
+
+def test_cert_fetch_gives_the_code_and_the_next_step_for_a_web_page(
+    site: Site, tmp_path: Path
+) -> None:
+    site.files["/list"] = b"<html>Downloads</html>"
+    config = tmp_path / "axis.toml"
+    config.write_text(f'home = "{tmp_path}"\n[trust]\ncrl_urls = ["{site.url}/list"]\n')
+    prepare_installation(Settings(home=str(tmp_path)))
+    result = CliRunner().invoke(axis, ["cert", "fetch", "--json"], env={"AXIS_CONFIG": str(config)})
+    assert (result.exit_code, json.loads(result.stdout)["code"]) == (3, "certificate.web-page")
+    assert result.stderr.startswith("certificate.web-page: ")
+    assert load_error_catalogue()["certificate.web-page"].hint_en in result.stderr
+
+
+def test_network_failures_have_distinct_translated_reasons(
+    site: Site, tmp_path: Path, now: datetime
+) -> None:
+    urls = [f"http://127.0.0.1:{REFUSING}/", f"{site.url}/broken", "http://127.0.0.1:port/"]
+    reasons = {str(r.refusal.facts["reason"]) for r in download_crls(urls, tmp_path, now=now)}
+    assert len(reasons) == len(urls)
+    assert [text for text in reasons if translate_detail("", "reason", text) == text] == []
 
 
 def test_redirects_are_followed_only_within_the_configured_hosts(

@@ -153,10 +153,19 @@ def test_nobody_else_may_answer(world: World) -> None:
     assert not list(world.crls.glob("*.ors"))
 
 
-def test_an_answer_without_an_end_is_taken(world: World) -> None:
+def test_an_answer_without_an_end_counts_for_four_hours(world: World) -> None:
     with responding(world.home, world.issuing, minutes=None) as url:
         (answer,) = world.fetch(world.good, urls=(url,))
-    assert (answer.outcome, answer.refusal) == ("fetched", None)
+    assert answer.outcome == "good"
+    assert abs(answer.until - world.now - 4 * HOUR) < SECONDS
+
+
+@pytest.mark.parametrize("size", [10, 70_000])
+def test_a_web_page_of_any_size_is_reported_as_such(world: World, site: Site, size: int) -> None:
+    site.files["/"] = b"<html>" + b" " * size
+    (answer,) = world.fetch(world.good, urls=(f"{site.url}/",))
+    assert answer.refusal.code == "certificate.answer-not-fetched"
+    assert answer.refusal.facts["problem"] == "certificate.web-page"
 
 
 def test_a_refusal_leaves_the_answer_at_hand(world: World, responder: str) -> None:
