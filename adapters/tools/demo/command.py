@@ -88,6 +88,7 @@ def demo(
     import time
 
     from adapters.tools.demo.axes.run import run_two_axes_demo
+    from adapters.tools.demo.evidence import get_evidence_page
     from adapters.tools.demo.run import run_demo
     from adapters.tools.demo.types.run import run_message_types_demo
 
@@ -134,6 +135,13 @@ def demo(
         else f"\nall checks passed ({seconds:.0f} s)"
     )
     click.echo(_format_next_steps(vietnamese=vietnamese))
+    if not (types or two_axes):
+        click.echo(
+            "\nmở trang chứng cứ của văn bản chỉ đạo bằng trình duyệt:"
+            if vietnamese
+            else "\nopen the directive's evidence page in a browser (it has a button for English):"
+        )
+        click.echo(f"  {get_evidence_page(home)}")
 
 
 def _format_next_steps(*, vietnamese: bool) -> str:

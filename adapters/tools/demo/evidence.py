@@ -1,12 +1,19 @@
-"""Verify the ledger and print a document's history at the end of the demo."""
+"""Verify the ledger, and export or print a document's history at the end of a demo."""
 
 from __future__ import annotations
 
+import io
 import time
+import zipfile
 from datetime import UTC, datetime
+from pathlib import Path
 
 from adapters.tools.demo.installation import DemoAxis
 from adapters.tools.demo.steps import DemoReporter
+from axis.services.audit.evidence.container import PAGE_PATH
+from axis.services.audit.evidence.create import create_evidence_package
+from axis.services.audit.evidence.summary import summarize_documents
+from axis.services.audit.evidence.verify import verify_evidence
 from axis.services.ledger.signing import get_tile_folder, load_log_signer
 from axis.services.ledger.status import LedgerStatus, get_ledger_status
 from axis.services.ledger.verification import verify_log
@@ -34,12 +41,40 @@ def verify_ledger(axis: DemoAxis, teller: DemoReporter) -> None:
         key=load_log_signer(axis.settings, status.log).verifier,
         processes=1,
     )
-    size, root = status.size, verdict.checkpoint.root.hex()[:12]
+    size = status.size
     teller.check(
         verdict.is_valid and verdict.entries == size > 0,
-        f"{size} ledger entries, root hash {root}",
-        f"{size} bản ghi sổ cái, mã băm gốc {root}",
+        f"all {size} entries match the ledger's signature, so none was changed or removed",
+        f"cả {size} bản ghi đều khớp với chữ ký số của sổ cái, không bản ghi nào bị sửa hoặc xóa",
     )
+
+
+def get_evidence_page(home: Path) -> Path:
+    """Return the path of the evidence page. It is outside ``home``, which the demo deletes."""
+    return home.with_name(f"{home.name}-evidence") / PAGE_PATH
+
+
+def export_evidence(axis: DemoAxis, document: str, folder: Path, teller: DemoReporter) -> None:
+    """Verify the evidence file of a document, print its summary and extract it into a folder.
+
+    Raises:
+        AxisError: the evidence cannot be created or is invalid.
+    """
+    content = create_evidence_package(
+        axis.engine, axis.settings, document, now=lambda: datetime.now(UTC)
+    )
+    log = get_ledger_status(axis.engine, axis.settings).log
+    keys = [] if log is None else [load_log_signer(axis.settings, log).verifier]
+    statement = verify_evidence(content, keys).statement
+    teller.check(
+        statement is not None and not statement.unsigned_entries,
+        "the evidence was verified with only the ledger's public key, and states this outcome:",
+        "gói chứng cứ được xác minh chỉ bằng khóa công khai của sổ cái và ghi nhận kết quả sau:",
+    )
+    for line in summarize_documents(statement, teller.lang) if statement else ():
+        teller.print_note(f"  {line}")
+    with zipfile.ZipFile(io.BytesIO(content)) as container:
+        container.extractall(folder)
 
 
 def _wait_until_signed(axis: DemoAxis) -> LedgerStatus | None:

@@ -1,4 +1,4 @@
-"""Run the demo, which starts servers, sends a day's documents and verifies the ledger."""
+"""Run the demo, which starts servers, sends documents, verifies the ledger and exports evidence."""
 
 from __future__ import annotations
 
@@ -17,9 +17,9 @@ from adapters.tools.demo.channel_rest import RestDemoChannel
 from adapters.tools.demo.channel_vxp import VxpDemoChannel
 from adapters.tools.demo.channels import DemoChannel
 from adapters.tools.demo.country import SYSTEMS
-from adapters.tools.demo.evidence import show_history, verify_ledger
+from adapters.tools.demo.evidence import export_evidence, get_evidence_page, verify_ledger
 from adapters.tools.demo.installation import DemoAxis
-from adapters.tools.demo.sample_packages import SamplePackageBuilder
+from adapters.tools.demo.sample_packages import DIRECTIVE_CODE, SamplePackageBuilder
 from adapters.tools.demo.sending import DemoOffices
 from adapters.tools.demo.signed_documents import show_signed_documents
 from adapters.tools.demo.steps import DemoReporter, run_demo_steps
@@ -52,14 +52,20 @@ def run_demo(
 
     With a ``door`` of :data:`CHANNELS`, every document is sent by that protocol.
     Without a ``broker_url``, which names an empty virtual host, the demo starts its own RabbitMQ.
+    If all checks pass, the evidence of the directive is left at :func:`get_evidence_page`.
 
     Raises:
         NoRabbitMQError: there is no RabbitMQ on this machine.
     """
-    shutil.rmtree(home, ignore_errors=True)
+    evidence_folder = get_evidence_page(home).parent
+    for folder in (home, evidence_folder):
+        shutil.rmtree(folder, ignore_errors=True)
     home.mkdir(parents=True)
     reporter = DemoReporter(lang, echo)
-    reporter.print_heading("Starting RabbitMQ", "Khởi động RabbitMQ")
+    reporter.print_heading(
+        "Starting a temporary axis for the Government Office, Nghệ An province and three communes",
+        "Khởi động một Trục tạm thời cho Văn phòng Chính phủ, tỉnh Nghệ An và ba xã",
+    )
     kind = CHANNELS[door] if door else None
     by_amqp = kind is not None and kind.by_amqp
     with ExitStack() as stack:
@@ -76,10 +82,6 @@ def run_demo(
             metrics=MetricSettings(port=0),
             hub=HubSettings(management=management, refresh_s=0.5),
         )
-        reporter.print_heading(
-            "Setting up sample offices: the Government Office, one province and three communes",
-            "Thiết lập các cơ quan mẫu: Văn phòng Chính phủ, một tỉnh và ba xã",
-        )
         systems = SYSTEMS
         if by_amqp:
             systems = tuple(replace(system, receives_by=ReceiveMethod.AMQP) for system in SYSTEMS)
@@ -88,24 +90,31 @@ def run_demo(
         opened = kind(axis) if kind else None
         if door:
             reporter.print_note(
-                f"phương thức kết nối: {door}" if lang == "vi" else f"interface: {door}"
+                f"các cơ quan kết nối bằng phương thức {door}"
+                if lang == "vi"
+                else f"the offices connect through the {door} interface"
             )
         # Without a channel, the offices need neither the HTTP nor the AMQP API.
         axis.start(*() if door else ("notary", "clock"))
         sample_packages = SamplePackageBuilder(samples, now=datetime.now(UTC))
-        source = sample_packages.samples or "–"
-        reporter.print_note(
-            f"gói tin mẫu: {source}" if lang == "vi" else f"sample packages: {source}"
-        )
-        names = asyncio.run(_run_steps(axis, sample_packages, reporter, opened))
+        if source := sample_packages.samples:
+            reporter.print_note(
+                f"văn bản được tạo từ các gói tin mẫu trong {source}"
+                if lang == "vi"
+                else f"the documents are based on the sample packages in {source}"
+            )
+        asyncio.run(_run_steps(axis, sample_packages, reporter, opened))
         reporter.print_heading(
-            "7. Verifying every ledger entry and hash against the signed root hash",
-            "7. Đối chiếu từng bản ghi và mã băm của sổ cái với mã băm gốc đã ký",
+            "7. An auditor verifies the ledger, in which the axis has recorded these events",
+            "7. Người kiểm tra đối chiếu sổ cái, nơi Trục đã ghi lại các sự kiện trên",
         )
         verify_ledger(axis, reporter)
-        for name in names:
-            reporter.print_heading(f"axis trace {name}", f"axis trace {name}")
-            show_history(axis, name, reporter)
+        if not reporter.wrong:
+            reporter.print_heading(
+                "8. The auditor exports the evidence of who received the directive, and when",
+                "8. Người kiểm tra xuất gói chứng cứ về việc gửi, nhận văn bản chỉ đạo",
+            )
+            export_evidence(axis, DIRECTIVE_CODE.sign, evidence_folder, reporter)
     return reporter.wrong
 
 
@@ -114,8 +123,7 @@ async def _run_steps(
     sample_packages: SamplePackageBuilder,
     reporter: DemoReporter,
     door: DemoChannel | None,
-) -> list[str]:
+) -> None:
     async with door or nullcontext(), DemoOffices(axis, door) as offices:
-        names = await run_demo_steps(offices, sample_packages, reporter)
+        await run_demo_steps(offices, sample_packages, reporter)
         await show_signed_documents(axis, offices, reporter)
-        return names

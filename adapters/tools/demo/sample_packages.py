@@ -43,11 +43,13 @@ from axis.envelope.writer import encode_package
 DIRECTIVE_CODE: Final = DocumentNumber(number="7816", notation="VPCP-TTĐT")
 REPORT_CODE: Final = DocumentNumber(number="12", notation="BC-UBND")
 SUBJECT: Final = "V/v kết nối, liên thông phần mềm quản lý văn bản"
+REPORT_SUBJECT: Final = "Báo cáo kết quả kết nối phần mềm quản lý văn bản"
 
-_ATTACHMENT_TEXT: Final = (
-    "Văn phòng Chính phủ yêu cầu Ủy ban nhân dân tỉnh chỉ đạo kết nối phần mềm quản lý văn bản "
-    "của tỉnh và các xã với trục liên thông văn bản quốc gia.\n"
+_DIRECTIVE_TEXT: Final = (
+    f"{SUBJECT}\nVăn phòng Chính phủ yêu cầu Ủy ban nhân dân tỉnh chỉ đạo kết nối phần mềm quản lý "
+    "văn bản của tỉnh và các xã với trục liên thông văn bản quốc gia."
 )
+_RECALL_TEXT: Final = f"V/v thu hồi văn bản số {DIRECTIVE_CODE.sign}"
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -70,7 +72,7 @@ class SamplePackageBuilder:
     ) -> SamplePackage:
         """Build an urgent directive (Priority 1) with one attachment."""
         template, files = self._build_document(
-            "edoc_new.edxml", sender, recipients, PROMULGATION_DATE, code
+            "edoc_new.edxml", _DIRECTIVE_TEXT, sender, recipients, PROMULGATION_DATE, code
         )
         envelope = replace(
             template,
@@ -85,7 +87,12 @@ class SamplePackageBuilder:
     def build_recall(self, sender: str, recipients: tuple[str, ...]) -> SamplePackage:
         """Build a package that recalls the demo's directive (BussinessDocType 1)."""
         template, files = self._build_document(
-            "edoc_revocation.edxml", sender, recipients, PROMULGATION_DATE, DIRECTIVE_CODE
+            "edoc_revocation.edxml",
+            _RECALL_TEXT,
+            sender,
+            recipients,
+            PROMULGATION_DATE,
+            DIRECTIVE_CODE,
         )
         envelope = replace(
             template,
@@ -110,14 +117,16 @@ class SamplePackageBuilder:
     ) -> SamplePackage:
         """Return a commune's report in reply to the directive."""
         today = self._now.date()
-        template, files = self._build_document("edoc_new.edxml", sender, (recipient,), today, code)
+        template, files = self._build_document(
+            "edoc_new.edxml", REPORT_SUBJECT, sender, (recipient,), today, code
+        )
         envelope = replace(
             template,
             promulgation_info=PromulgationInfo(
                 place="Nghệ An", promulgation_date=format_edxml_date(today)
             ),
             document_type=DocumentType(type=14, type_name="Báo cáo"),
-            subject="Báo cáo kết quả kết nối phần mềm quản lý văn bản",
+            subject=REPORT_SUBJECT,
             content=None,
             due_date=None,
             other_info=OtherInfo(),
@@ -134,15 +143,24 @@ class SamplePackageBuilder:
         return SamplePackage(envelope=envelope, package=encode_package(envelope, {}))
 
     def _build_document(
-        self, sample: str, sender: str, recipients: tuple[str, ...], day: date, code: DocumentNumber
+        self,
+        sample: str,
+        text: str,
+        sender: str,
+        recipients: tuple[str, ...],
+        day: date,
+        code: DocumentNumber,
     ) -> tuple[DocumentEnvelope, dict[str, bytes]]:
         """Adapt a sample document and return its envelope and attachments.
 
-        The sample's offices, number and date are replaced with the given ones.
+        The sample's offices, number and date are replaced with the given ones. Without samples, the
+        attachment is a PDF file of ``text``.
         """
         if self.samples is None:
+            from adapters.tools.signed_pdfs import create_pdf  # slow to import
+
             envelope = build_document_envelope(7816, sender, recipients, subject=SUBJECT)
-            files = {"1": (_ATTACHMENT_TEXT * 40).encode()}
+            files = {"1": create_pdf(text, made_at=self._now)}
         else:
             tree = parse_tree((self.samples / sample).read_bytes())
             parsed = read_envelope(tree)

@@ -1,4 +1,4 @@
-"""Send signed PDF files in the demo and print their signature reports."""
+"""Send signed PDF files in the demo and check their signature reports."""
 
 from __future__ import annotations
 
@@ -13,29 +13,34 @@ from adapters.tools.demo.steps import DemoReporter
 from adapters.tools.documents import build_document_envelope
 from axis.envelope.writer import encode_package
 from axis.services.attachments.inspection.reports import list_attachment_reports
-from axis.trust.attachments import PENDING_STATUS, AttachmentReport, describe_report
+from axis.trust.attachments import PENDING_STATUS, AttachmentReport
 from axis.trust.certificates import parse_leaf_certificate
 from axis.trust.keys import load_key
 from axis.trust.pki import KeyKind, issue_certificate
 
 
 async def show_signed_documents(axis: DemoAxis, offices: DemoOffices, teller: DemoReporter) -> None:
-    """Send a signed PDF and an altered copy, and print the signature report for each."""
+    """Send a signed PDF and an altered copy, and check the signature report of each."""
     teller.print_heading(
-        "6. A signed decision is sent to a commune, followed by a copy that was re-saved "
-        "after signing",
-        "6. Gửi đến xã một quyết định đã ký số, sau đó gửi một bản sao đã bị lưu lại sau khi ký",
+        "6. A commune receives a digitally signed PDF decision, and a copy that was saved again",
+        "6. Một xã nhận quyết định dạng PDF đã ký số và một bản sao bị lưu lại sau khi ký",
     )
     intact, destroyed = await asyncio.to_thread(_sign_decision, axis)
     system = get_office_system(COMMUNES[0])
     for number, pdf, expected, en, vi in (
-        (4440, intact, "valid", "the signatures are valid", "các chữ ký số hợp lệ"),
+        (
+            4440,
+            intact,
+            "valid",
+            "the axis reports the original's signature and office seal as valid",
+            "Trục xác nhận chữ ký số của người ký và của cơ quan trên bản gốc đều hợp lệ",
+        ),
         (
             4441,
             destroyed,
             "invalid",
-            "the copy is reported as invalid",
-            "bản sao được xác định là không hợp lệ",
+            "the axis reports the copy as invalid, because saving it again broke its signatures",
+            "Trục báo bản sao không hợp lệ vì việc lưu lại tệp đã làm mất hiệu lực các chữ ký số",
         ),
     ):
         envelope = build_document_envelope(
@@ -47,8 +52,6 @@ async def show_signed_documents(axis: DemoAxis, offices: DemoOffices, teller: De
         await offices.receive(system.system_id, system.receives_by, 1)
         report = await _wait_for_report(axis, package.id)
         teller.check(report.status == expected, en, vi)
-        for line in describe_report(report, teller.lang):
-            teller.print_note(f"  {line}")
 
 
 def _sign_decision(axis: DemoAxis) -> tuple[bytes, bytes]:

@@ -3,9 +3,9 @@
 from __future__ import annotations
 
 import asyncio
-import hashlib
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass, field
+from typing import Final
 
 from adapters.tools.demo.country import (
     COMMUNES,
@@ -14,12 +14,19 @@ from adapters.tools.demo.country import (
     SYSTEMS,
     get_office_system,
 )
-from adapters.tools.demo.sample_packages import SamplePackage, SamplePackageBuilder
+from adapters.tools.demo.sample_packages import (
+    DIRECTIVE_CODE,
+    REPORT_CODE,
+    SamplePackage,
+    SamplePackageBuilder,
+)
 from adapters.tools.demo.sending import DemoOffices
 from axis.delivery.values import Package
 from axis.envelope.values import DocumentEnvelope, StatusCode
 from axis.errors import Lang
 from axis.services.deliveries.mailbox import list_pending_deliveries
+
+DIRECTIVE_RECIPIENTS: Final = (PROVINCE, *COMMUNES)
 
 
 @dataclass(slots=True)
@@ -48,36 +55,42 @@ class DemoReporter:
 
 async def run_demo_steps(
     offices: DemoOffices, papers: SamplePackageBuilder, teller: DemoReporter
-) -> list[str]:
-    """Run all demo steps and return the document numbers for tracing."""
-    everyone = (PROVINCE, *COMMUNES)
-    directive = papers.build_directive(GOVERNMENT_OFFICE, everyone)
+) -> None:
+    """Send a directive, its statuses, a report, a recall and three invalid packages."""
+    directive = papers.build_directive(GOVERNMENT_OFFICE, DIRECTIVE_RECIPIENTS)
     assert isinstance(directive.envelope, DocumentEnvelope)  # noqa: S101
-    await _send_directive(offices, directive, everyone, teller)
+    await _send_directive(offices, directive, teller)
     await _send_statuses(offices, papers, directive.envelope, teller)
-    report = await _send_report(offices, papers, teller)
-    await _send_recall(offices, papers, directive.envelope, everyone, teller)
+    await _send_report(offices, papers, teller)
+    await _send_recall(offices, papers, directive.envelope, teller)
     await _send_malformed_packages(offices, directive, teller)
-    return [directive.envelope.code.sign, report]
 
 
 async def _send_directive(
-    offices: DemoOffices, sample: SamplePackage, to: Sequence[str], teller: DemoReporter
+    offices: DemoOffices, sample: SamplePackage, teller: DemoReporter
 ) -> None:
+    number = DIRECTIVE_CODE.sign
     teller.print_heading(
-        "1. The Government Office sends an urgent directive to the province and all communes",
-        "1. Văn phòng Chính phủ gửi văn bản chỉ đạo khẩn đến tỉnh và tất cả các xã",
+        f"1. The Government Office sends urgent directive {number} to the other four offices",
+        f"1. Văn phòng Chính phủ gửi văn bản chỉ đạo khẩn số {number} đến bốn cơ quan còn lại",
     )
     signed = offices.sign(GOVERNMENT_OFFICE, sample.package)
     verdict = await offices.send(GOVERNMENT_OFFICE, signed)
-    _check_accepted(teller, verdict)
-    received = await _receive_packages(offices, to)
-    _check_same_bytes(teller, received, signed, to)
+    teller.check(
+        verdict.accepted,
+        "the axis verified the sender's digital signature and accepted the package",
+        "Trục đã kiểm tra chữ ký số của nơi gửi và tiếp nhận gói tin",
+    )
+    teller.check(
+        await _is_delivered(offices, verdict, signed, DIRECTIVE_RECIPIENTS, teller),
+        "all four offices received exactly the bytes that the sender signed",
+        "cả bốn cơ quan đã nhận nguyên vẹn gói tin mà nơi gửi đã ký",
+    )
     again = await offices.send(GOVERNMENT_OFFICE, signed)
     teller.check(
         again == verdict and not await _has_pending_deliveries(offices),
-        "resubmitting the package returns the same result and creates no duplicate delivery",
-        "gửi lại gói tin cho cùng kết quả và không phát sinh lượt chuyển phát trùng lặp",
+        "the package was sent again, as after a network failure, and no office received it twice",
+        "gói tin được gửi lại như khi gặp sự cố mạng, không cơ quan nào nhận trùng",
     )
 
 
@@ -88,68 +101,63 @@ async def _send_statuses(
     teller: DemoReporter,
 ) -> None:
     teller.print_heading(
-        "2. The province reports that the directive has arrived (01) and has been registered (03)",
-        "2. Tỉnh phản hồi trạng thái văn bản đã đến (01) và đã vào sổ (03)",
+        "2. The province reports its progress to the Government Office",
+        "2. Tỉnh phản hồi trạng thái xử lý cho Văn phòng Chính phủ",
     )
-    for code, text in (
-        (StatusCode.ARRIVED, "Đã đến - phần mềm đã nhận, văn thư chưa xử lý"),
-        (StatusCode.REGISTERED, "Đã tiếp nhận, vào sổ văn bản đến"),
+    for code, en, vi in (
+        (StatusCode.ARRIVED, "arrived", "Đã đến"),
+        (StatusCode.REGISTERED, "registered", "Đã vào sổ văn bản đến"),
     ):
-        sample = samples.build_status(code, reporter=PROVINCE, about=about, text=text)
-        signed = offices.sign(PROVINCE, sample.package)
-        _check_accepted(teller, await offices.send(PROVINCE, signed))
-        _check_same_bytes(
-            teller,
-            await _receive_packages(offices, (GOVERNMENT_OFFICE,)),
-            signed,
-            (GOVERNMENT_OFFICE,),
+        status = samples.build_status(code, reporter=PROVINCE, about=about, text=vi)
+        teller.check(
+            await _exchange_package(
+                offices, PROVINCE, status.package, (GOVERNMENT_OFFICE,), teller
+            ),
+            f'the Government Office received the status "{en}"',
+            f'Văn phòng Chính phủ đã nhận trạng thái "{vi}"',
         )
 
 
 async def _send_report(
     offices: DemoOffices, samples: SamplePackageBuilder, teller: DemoReporter
-) -> str:
+) -> None:
     teller.print_heading(
-        "3. A commune sends a report to the central government",
-        "3. Một xã gửi báo cáo lên Trung ương",
+        f"3. Vạn An commune sends report {REPORT_CODE.sign} directly to the Government Office",
+        f"3. Xã Vạn An gửi báo cáo số {REPORT_CODE.sign} trực tiếp đến Văn phòng Chính phủ",
     )
     commune = COMMUNES[2]
-    sample = samples.build_report(commune, GOVERNMENT_OFFICE)
-    assert isinstance(sample.envelope, DocumentEnvelope)  # noqa: S101
-    signed = offices.sign(commune, sample.package)
-    _check_accepted(teller, await offices.send(commune, signed))
-    _check_same_bytes(
-        teller, await _receive_packages(offices, (GOVERNMENT_OFFICE,)), signed, (GOVERNMENT_OFFICE,)
+    report = samples.build_report(commune, GOVERNMENT_OFFICE)
+    teller.check(
+        await _exchange_package(offices, commune, report.package, (GOVERNMENT_OFFICE,), teller),
+        "the Government Office received the report unchanged",
+        "Văn phòng Chính phủ đã nhận nguyên vẹn báo cáo",
     )
-    return sample.envelope.code.sign
 
 
 async def _send_recall(
     offices: DemoOffices,
     samples: SamplePackageBuilder,
     about: DocumentEnvelope,
-    to: Sequence[str],
     teller: DemoReporter,
 ) -> None:
     teller.print_heading(
-        "4. The Government Office recalls the directive, and the province agrees (status 15)",
-        "4. Văn phòng Chính phủ thu hồi văn bản chỉ đạo, tỉnh đồng ý thu hồi (trạng thái 15)",
+        "4. The Government Office recalls the directive",
+        "4. Văn phòng Chính phủ thu hồi văn bản chỉ đạo",
     )
-    signed = offices.sign(
-        GOVERNMENT_OFFICE, samples.build_recall(GOVERNMENT_OFFICE, tuple(to)).package
+    to = DIRECTIVE_RECIPIENTS
+    recall = samples.build_recall(GOVERNMENT_OFFICE, to)
+    teller.check(
+        await _exchange_package(offices, GOVERNMENT_OFFICE, recall.package, to, teller),
+        "all four offices received the recall request",
+        "cả bốn cơ quan đã nhận yêu cầu thu hồi",
     )
-    _check_accepted(teller, await offices.send(GOVERNMENT_OFFICE, signed))
-    _check_same_bytes(teller, await _receive_packages(offices, to), signed, to)
-    sample = samples.build_status(
-        StatusCode.CHANGE_AGREED,
-        reporter=PROVINCE,
-        about=about,
-        text="Đồng ý yêu cầu lấy lại văn bản",
+    status = samples.build_status(
+        StatusCode.CHANGE_AGREED, reporter=PROVINCE, about=about, text="Đồng ý thu hồi văn bản"
     )
-    signed = offices.sign(PROVINCE, sample.package)
-    _check_accepted(teller, await offices.send(PROVINCE, signed))
-    _check_same_bytes(
-        teller, await _receive_packages(offices, (GOVERNMENT_OFFICE,)), signed, (GOVERNMENT_OFFICE,)
+    teller.check(
+        await _exchange_package(offices, PROVINCE, status.package, (GOVERNMENT_OFFICE,), teller),
+        "the province agreed, and the Government Office received its answer",
+        "tỉnh đồng ý thu hồi và Văn phòng Chính phủ đã nhận phản hồi",
     )
 
 
@@ -157,8 +165,8 @@ async def _send_malformed_packages(
     offices: DemoOffices, directive: SamplePackage, teller: DemoReporter
 ) -> None:
     teller.print_heading(
-        "5. The axis must refuse three invalid packages",
-        "5. Trục phải từ chối ba gói tin không hợp lệ",
+        "5. Three invalid packages are sent, and the sender is told why each is refused",
+        "5. Ba gói tin không hợp lệ được gửi đi, nơi gửi được báo lý do từ chối từng gói",
     )
     signed = offices.sign(GOVERNMENT_OFFICE, directive.package)
     cut = signed[: len(signed) // 2]
@@ -167,61 +175,44 @@ async def _send_malformed_packages(
     )
     altered = signed.replace("kết nối, liên thông".encode(), "ngắt kết nối, liên".encode(), 1)
     for package, code, en, vi in (
-        (
-            cut,
-            "envelope.truncated",
-            "a truncated package is refused",
-            "gói tin không đầy đủ bị từ chối",
-        ),
+        (cut, "envelope.truncated", "half a package", "gói tin chỉ có một nửa"),
         (
             offices.sign(GOVERNMENT_OFFICE, nobody),
             "recipient.unknown",
-            "a package addressed to an unknown office is refused",
-            "gói tin gửi đến cơ quan không có trong danh mục bị từ chối",
+            "a wrong office code",
+            "gói tin ghi sai mã cơ quan",
         ),
-        (
-            altered,
-            "signature.digest-mismatch",
-            "a package modified after signing is refused",
-            "gói tin có nội dung thay đổi sau khi ký bị từ chối",
-        ),
+        (altered, "signature.digest-mismatch", "an edited subject", "gói tin bị sửa trích yếu"),
     ):
-        verdict = await offices.send(GOVERNMENT_OFFICE, package)
-        refusal = verdict.refusal
-        teller.check(refusal is not None and refusal.code == code, en, vi)
-        if refusal is not None:
-            place = refusal.place.xpath if refusal.place else None
-            teller.print_note(f"  {refusal.code}: {refusal.text(teller.lang)}")
-            if place:
-                teller.print_note(f"  {place}")
-            teller.print_note(f"  → {refusal.hint(teller.lang)}")
+        refusal = (await offices.send(GOVERNMENT_OFFICE, package)).refusal
+        reason = f": {refusal.summary(teller.lang)} ({refusal.code})" if refusal else ""
+        teller.check(
+            refusal is not None and refusal.code == code,
+            f"{en} is refused{reason}",
+            f"từ chối {vi}{reason}",
+        )
     teller.check(
         not await _has_pending_deliveries(offices),
-        "none of the invalid packages was delivered",
-        "các gói tin không hợp lệ đều không được chuyển phát",
+        "none of the three was delivered",
+        "cả ba gói tin đều không được chuyển phát",
     )
 
 
-def _check_accepted(teller: DemoReporter, verdict: Package) -> None:
-    teller.check(
-        verdict.accepted,
-        f"package accepted: {verdict.id}",
-        f"đã tiếp nhận gói tin: {verdict.id}",
-    )
+async def _exchange_package(
+    offices: DemoOffices, sender: str, package: bytes, to: Sequence[str], teller: DemoReporter
+) -> bool:
+    """Sign and send a package, and return whether every recipient received it unchanged."""
+    signed = offices.sign(sender, package)
+    return await _is_delivered(offices, await offices.send(sender, signed), signed, to, teller)
+
+
+async def _is_delivered(
+    offices: DemoOffices, verdict: Package, signed: bytes, to: Sequence[str], teller: DemoReporter
+) -> bool:
     if verdict.refusal is not None:
         teller.print_note(f"{verdict.refusal.code}: {verdict.refusal.text(teller.lang)}")
-
-
-def _check_same_bytes(
-    teller: DemoReporter, received: Sequence[tuple[str, bytes]], signed: bytes, to: Sequence[str]
-) -> None:
-    digest = hashlib.sha256(signed).hexdigest()[:12]
-    teller.check(
-        sorted(received) == sorted((code, signed) for code in to),
-        f"{len(received)} of {len(to)} recipients received an identical copy of the package "
-        f"({digest})",
-        f"{len(received)}/{len(to)} nơi nhận đã nhận được gói tin nguyên vẹn ({digest})",
-    )
+        return False
+    return sorted(await _receive_packages(offices, to)) == sorted((code, signed) for code in to)
 
 
 async def _receive_packages(offices: DemoOffices, to: Sequence[str]) -> list[tuple[str, bytes]]:

@@ -3,19 +3,32 @@
 from __future__ import annotations
 
 import os
+import shutil
+from datetime import datetime
 from pathlib import Path
 
 import pytest
 from click.testing import CliRunner
 
 from adapters.tools.demo.axes.run import run_two_axes_demo
+from adapters.tools.demo.evidence import get_evidence_page
 from adapters.tools.demo.run import CHANNELS, run_demo
 from adapters.tools.demo.sample_packages import SamplePackageBuilder
 from adapters.tools.demo.steps import DemoReporter
 from axis.envelope.package import parse_package
+from axis.envelope.reader import iter_attachment_bytes
+from axis.envelope.tree import parse_tree
 from axis.envelope.values import DocumentEnvelope
+from axis.services.audit.evidence.page import parse_statement
 from cli import axis
 from tests.support.processes import processes_below
+
+
+def _list_evidence_numbers(home: Path) -> list[str | None]:
+    """Delete the demo's folder, as the command does, and read the evidence page."""
+    shutil.rmtree(home)
+    statement = parse_statement(get_evidence_page(home).read_bytes())
+    return [document.number for document in statement.documents]
 
 
 def test_every_step_of_the_demo_is_as_it_should_be(tmp_path: Path) -> None:
@@ -27,7 +40,7 @@ def test_every_step_of_the_demo_is_as_it_should_be(tmp_path: Path) -> None:
     )
     assert wrong == [], "\n".join(lines)
     told = "\n".join(lines)
-    assert "axis trace 7816/VPCP-TTĐT" in told
+    assert _list_evidence_numbers(tmp_path / "demo") == ["7816/VPCP-TTĐT"]
     for code in ("envelope.truncated", "recipient.unknown", "signature.digest-mismatch"):
         assert code in told
     assert not processes_below(tmp_path)
@@ -46,7 +59,7 @@ def test_the_same_documents_go_through_each_door(door: str, tmp_path: Path, amqp
         broker_url=None if CHANNELS[door].by_amqp else amqp_url,  # the hub makes hosts and users
     )
     assert wrong == [], "\n".join(lines)
-    assert "axis trace 7816/VPCP-TTĐT" in "\n".join(lines)
+    assert _list_evidence_numbers(tmp_path / "demo") == ["7816/VPCP-TTĐT"]
     assert not processes_below(tmp_path)
 
 
@@ -75,6 +88,19 @@ def test_a_step_that_went_wrong_is_kept_and_told() -> None:
     teller.check(False, "broken", "hỏng")
     assert teller.wrong == ["broken"]
     assert lines == ["  ✓ right", "  ✗ broken"]
+
+
+def test_built_in_documents_have_a_real_pdf_attachment(now: datetime) -> None:
+    papers = SamplePackageBuilder(None, now=now)
+    sender, recipient = "000.00.00.G22", "000.00.00.H41"
+    for paper in (
+        papers.build_directive(sender, (recipient,)),
+        papers.build_recall(sender, (recipient,)),
+        papers.build_report(recipient, sender),
+    ):
+        content = b"".join(iter_attachment_bytes(parse_tree(paper.package), "1"))
+        assert content.startswith(b"%PDF-")
+        assert content.rstrip().endswith(b"%%EOF")
 
 
 def test_papers_made_from_the_samples_keep_their_texts_and_attachments(shared: Path, now) -> None:
