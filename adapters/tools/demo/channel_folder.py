@@ -7,6 +7,7 @@ from __future__ import annotations
 
 import asyncio
 import hashlib
+import logging
 import time
 from typing import Final
 from uuid import UUID
@@ -33,6 +34,10 @@ class FolderDemoChannel(DemoChannel):
 
         Each agent acts for the first office of its system.
         """
+        # The agents retry quickly until the notary signs each receipt, and warn every time.
+        log = logging.getLogger("adapters.agent")
+        self.stack.callback(log.setLevel, log.level)
+        log.setLevel(logging.ERROR)
         await self.axis.wait_until_ready()
         self._agents = {
             system.system_id: _create_agent(self.axis, system) for system in self.axis.systems
