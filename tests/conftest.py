@@ -30,6 +30,7 @@ import socket
 import tempfile
 import time
 import uuid
+from collections import defaultdict
 from collections.abc import Iterator
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import contextmanager
@@ -108,6 +109,18 @@ def pytest_itemcollected(item: pytest.Function) -> None:
 def pytest_collection_finish() -> None:
     """Exclude the modules and tests, which stay until the end, from garbage collection."""
     gc.freeze()
+
+
+@pytest.hookimpl(wrapper=True, tryfirst=True)
+def pytest_terminal_summary(terminalreporter: pytest.TerminalReporter) -> Iterator[None]:
+    """End with the number of skipped tests and their files, for each reason."""
+    yield
+    skipped = defaultdict(list)
+    for report in terminalreporter.stats.get("skipped", ()):
+        skipped[report.longrepr[2].removeprefix("Skipped: ")].append(report.fspath)
+    for reason, files in sorted(skipped.items()):
+        terminalreporter.write_line(f"skipped {len(files)}: {reason}", yellow=True)
+        terminalreporter.write_line(f"  in {', '.join(sorted(set(files)))}")
 
 
 @pytest.hookimpl(optionalhook=True)

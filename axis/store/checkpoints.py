@@ -32,7 +32,7 @@ class SignedCheckpoint(NamedTuple):
 def insert_checkpoint(connection: sa.Connection, checkpoint: SignedCheckpoint) -> None:
     """Insert a signed ledger checkpoint.
 
-    The caller must hold the lock on the notary's row (``ledger.demand_epoch``).
+    The caller must hold the lock on the notary's row (``require_notary_epoch``).
     """
     connection.execute(sa.insert(LEDGER_CHECKPOINT).values(**checkpoint._asdict()))
 

@@ -306,7 +306,7 @@ def select_raw_entries(
 ) -> list[LedgerRowTuple]:
     """Return the raw log rows in the index range ``[start, stop)`` for verification.
 
-    The rows are the input of :func:`examine_rows`.
+    The rows are the input of :func:`check_ledger_rows`.
     """
     if connection.dialect.name != "postgresql":
         return [to_row_tuple(row) for row in select_entries_in_bulk(connection, log, start, stop)]

@@ -7,7 +7,7 @@ the law names. Contents of a folder::
     anchors/root.pem                 the trust anchor
     intermediates/issuing.pem
     crls/root.crl crls/issuing.crl   revocation lists, to be renewed before they expire
-    offices/NAME.pem NAME.key        created by ``issue_into``
+    offices/NAME.pem NAME.key        created by ``issue_certificate_files``
     revoked.txt                      serial, time of revocation
 """
 

@@ -66,7 +66,7 @@ def test_the_commands_of_a_page_exist(name: str):
 def test_the_commands_of_the_trial_system_for_clients_exist():
     script = (CHECKOUT / "clients/practice.sh").read_text(encoding="utf-8")
     calls = re.findall(r"^\./run (axis [^|>\n]*)", script, re.MULTILINE)
-    assert len(calls) > 10
+    assert len(calls) == script.count("\n./run axis ") > 0
     for call in calls:
         refuse_wrong_call(call)
 

@@ -237,7 +237,7 @@ def _end_use_in_province(
 class CertificatePathStatus:
     """The result of validating a certificate chain."""
 
-    error: AxisError | None = None  #: with ``Fault.OUTAGE``, the status cannot be determined now
+    error: AxisError | None = None  #: if it is an outage, the status cannot be determined now
     weak: bool = False  #: it has a path through a legacy authority, even if revocation is unknown
 
     @property

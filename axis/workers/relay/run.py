@@ -32,8 +32,7 @@ def create_relay_worker(
     Raises:
         SchemaOutdatedError: the database schema is not that of this version.
         AxisError: ``store.unsafe``: the database could lose a commit.
-        AxisError: ``ledger.key-unreadable``: the salt key is missing; ``axis ledger init`` creates
-            one.
+        AxisError: ``ledger.key-unreadable``: the salt key is missing.
     """
     engine = open_checked_database(settings)
     limits = PackageLimits(package_bytes=settings.limits.package_bytes)
