@@ -50,12 +50,13 @@ from axis.operations.embedded.rabbitmq import PrivateRabbitMQ
 from axis.operations.embedded.server import PrivateServer
 from axis.store.engine import open_engine
 from axis.store.migrate import upgrade_schema
-from tests.support.installation import axis, axis_on_postgresql
+from tests.support.installation import axis, axis_on_postgresql, build_empty_database
 from tests.support.markers import mark_test
 from tests.support.passwords import cheap_passwords
 from tests.support.paths import CHECKOUT
+from tests.support.shortcuts import shortcuts
 
-__all__ = ["axis", "axis_on_postgresql", "cheap_passwords"]
+__all__ = ["axis", "axis_on_postgresql", "cheap_passwords", "shortcuts"]
 
 #: Renamed, because the axis refuses unknown variables that start with AXIS_.
 os.environ["TEST_SHARED"] = (
@@ -273,7 +274,7 @@ def _spares(
 def sqlite_template(tmp_path_factory: pytest.TempPathFactory) -> Path:
     """A template SQLite file with all tables."""
     path = tmp_path_factory.mktemp("sqlite") / "template.db"
-    _migrate(f"sqlite:///{path}")
+    path.write_bytes(build_empty_database())
     return path
 
 

@@ -48,12 +48,11 @@ from axis.store.deliveries import list_package_deliveries
 from axis.store.directory import load_directory
 from axis.store.directory_changes import revert_directory_change, update_directory
 from axis.store.engine import open_engine, transaction
-from axis.store.migrate import upgrade_schema
 from axis.store.packages import find_package
 from axis.store.requests import list_change_requests
 from axis.trust.pki import write_crls
 from tests.support.documents import document, package, status
-from tests.support.installation import SYSTEM_OF, Installation, build
+from tests.support.installation import SYSTEM_OF, Installation, build, build_empty_database
 
 MINISTRY, PROVINCE, OTHER = "000.00.00.G22", "000.00.00.H41", "000.00.00.H14"
 BUILDING, UNCONNECTED = "000.00.00.G17", "000.09.09.H41"  #: the latter has no system
@@ -61,8 +60,9 @@ BUILDING, UNCONNECTED = "000.00.00.G17", "000.09.09.H41"  #: the latter has no s
 
 def build_country(home: Path) -> Installation:
     """Prepare the installation that every test gets a copy of."""
+    home.mkdir(parents=True, exist_ok=True)
+    (home / "axis.db").write_bytes(build_empty_database())
     engine = open_engine(f"sqlite:///{home}/axis.db")
-    upgrade_schema(engine)
     axis = build(home, engine, "amqp://unused", now=datetime.now(UTC).replace(microsecond=0))
     engine.dispose()
     write_crls(axis.settings.path("certs"), now=datetime.now(UTC), days=365)

@@ -7,6 +7,7 @@ from collections.abc import AsyncIterator, Callable, Iterable, Sequence
 from contextlib import asynccontextmanager
 from dataclasses import dataclass, field
 from datetime import UTC, datetime, timedelta
+from functools import cache
 from pathlib import Path
 from tempfile import TemporaryDirectory
 from uuid import UUID
@@ -216,8 +217,8 @@ _TEMPLATES: dict[str, Template] = {}
 def _make_template(name: str, now: datetime) -> Template:
     """Import the offices, add the systems and certify the offices that sign."""
     with TemporaryDirectory() as folder:
+        Path(folder, "axis.db").write_bytes(build_empty_database())
         engine = open_engine(f"sqlite:///{folder}/axis.db")
-        upgrade_schema(engine)
         new = read_rows(engine)
         _change(
             engine,
@@ -309,3 +310,13 @@ def axis(tmp_path: Path, engine: sa.Engine, amqp_url: str) -> Installation:
 def axis_on_postgresql(tmp_path: Path, postgresql_engine: sa.Engine, amqp_url: str) -> Installation:
     """An installation on PostgreSQL, for tests that do not depend on the database."""
     return build(tmp_path, postgresql_engine, amqp_url, now=_now())
+
+
+@cache
+def build_empty_database() -> bytes:
+    """Return a SQLite file with all tables. The migrations run once in each process."""
+    with TemporaryDirectory() as folder:
+        engine = open_engine(f"sqlite:///{folder}/axis.db")
+        upgrade_schema(engine)
+        engine.dispose()
+        return Path(folder, "axis.db").read_bytes()

@@ -28,7 +28,7 @@ def mark_test(item: pytest.Function) -> None:
         # Tests with RabbitMQ use PostgreSQL by default, and repeat on SQLite as system tests.
         if "rabbitmq" in markers and item.callspec.params.get("engine") == "sqlite":
             markers.add("system")
-    if any(item.path.is_relative_to(folder) for folder in _SYSTEM_FOLDERS):
+    if item.get_closest_marker("slow") or any(map(item.path.is_relative_to, _SYSTEM_FOLDERS)):
         markers.add("system")
     if item.path.is_relative_to(CHECKOUT / "tests/system/deploy"):
         markers.add("deploy")
