@@ -33,14 +33,15 @@ def launch_chromium(playwright: Playwright, path: str) -> Browser:
 
 
 def check_page(page: Page, name: str) -> None:
-    """Save screenshots in both widths; check for overflow and for violations of axe's rules."""
+    """Check for overflow in both widths and for violations of axe's rules."""
     for viewport in (SMALL, WIDE):
         page.set_viewport_size(viewport)
-        page.screenshot(path=SCREENSHOTS / f"{name}-{viewport['width']}.png", full_page=True)
+        if os.environ.get("TEST_SCREENSHOTS"):
+            page.screenshot(path=SCREENSHOTS / f"{name}-{viewport['width']}.png", full_page=True)
         assert page.evaluate("document.documentElement.scrollWidth") <= viewport["width"], name
     found = Axe().run(page).response["violations"]
     page.emulate_media(color_scheme="dark")
-    found += Axe().run(page, options={"runOnly": ["color-contrast"]}).response["violations"]
+    found += page.evaluate("axe.run({runOnly: ['color-contrast']}).then((r) => r.violations)")
     page.emulate_media(color_scheme="light")
     violations = [(item["id"], [node["target"] for node in item["nodes"]][:5]) for item in found]
     assert violations == [], (name, violations)

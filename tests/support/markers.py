@@ -25,9 +25,9 @@ def mark_test(item: pytest.Function) -> None:
     # A fixture that runs a test on each database or storage requests its server at run time.
     if hasattr(item, "callspec"):
         markers |= {"postgresql", "s3"} & set(item.callspec.id.replace("_", "-").split("-"))
-        # Tests with RabbitMQ use PostgreSQL by default, and repeat on SQLite as system tests.
+        # Tests with RabbitMQ use PostgreSQL by default, and repeat on SQLite outside CI.
         if "rabbitmq" in markers and item.callspec.params.get("engine") == "sqlite":
-            markers.add("system")
+            markers |= {"system", "slow"}
     if item.get_closest_marker("slow") or any(map(item.path.is_relative_to, _SYSTEM_FOLDERS)):
         markers.add("system")
     if item.path.is_relative_to(CHECKOUT / "tests/system/deploy"):

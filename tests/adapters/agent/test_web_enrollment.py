@@ -46,7 +46,7 @@ def open_enrollment(browser: Browser, home: Path) -> Iterator[tuple[Page, Pendin
 
 def submit(page: Page, bundle: Path) -> None:
     page.set_input_files("[name=bundle]", bundle)
-    page.click("form[action='/enroll'] button")
+    page.click("form[action$='/enroll'] button")
 
 
 def expect_error(page: Page, code: str) -> None:
@@ -62,13 +62,13 @@ def test_a_clerk_sees_each_failure_and_starts_again(
         other.touch()
         submit(page, other)
         expect_error(page, "agent.enrollment-file")
-        page.click("a[href='/?source=file']")
+        page.click("a[href$='/?source=file']")
         page.set_input_files("[name=certificate]", bundle)
         submit(page, bundle)
         expect_error(page, "certificate.unreadable")
         check_page(page, "enrollment-file")
 
-        page.click("a[href='/?source=new']")
+        page.click("a[href$='/?source=new']")
         other.write_text(bundle.read_text().replace(world.url, f"http://127.0.0.1:{free_port()}"))
         submit(page, other)
         page.wait_for_selector("[data-stage=unreachable]")
@@ -108,7 +108,7 @@ def test_a_clerk_enrolls_with_a_usb_token(
         kind=KeyKind.RSA2048,
     )
     with open_enrollment(browser, home) as (page, pending):
-        page.click("a[href='/?source=token']")
+        page.click("a[href$='/?source=token']")
         page.wait_for_selector("#no-token")
         fresh.install(key, certificate)
         page.click("a[role=button]")
@@ -129,7 +129,7 @@ def test_a_clerk_enrolls_with_a_usb_token(
         page.wait_for_selector("[name=pin]")
         approve(world, config, fingerprint)
         page.fill("[name=pin]", PIN)
-        page.click("form[action='/enroll/pin'] button")
+        page.click("form[action$='/enroll/pin'] button")
         wait_for(pending, "enrolled")
     agent = OfficeAgent(home)
     assert (agent.uses_typed_pin, agent.needs_pin) == (True, False)

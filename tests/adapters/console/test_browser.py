@@ -241,6 +241,17 @@ def test_an_operator_acts_in_bulk_with_a_preview_and_a_reason(visitor: Visitor) 
     assert visitor.world.deliveries("script")[H14].state is DeliveryState.ROUTED
 
 
+def test_a_recipient_that_is_edited_after_the_preview_is_previewed_again(visitor: Visitor) -> None:
+    page = visitor.go(f"/stuck/preview?office={H14}&act=redirect&to={UNCONNECTED}")
+    visitor.sign_in("hoa")
+    page.get_by_label("Lý do").fill("gửi nhầm nơi")
+    page.fill("#target [name=to]", H41)
+    page.click("#confirm")
+    expect(page.locator("#effect")).to_contain_text(H41)
+    check_page(page, "stuck-redirect")
+    assert visitor.world.deliveries("script")[H14].state is DeliveryState.ROUTED
+
+
 def test_the_slider_goes_through_the_days_of_an_office(visitor: Visitor) -> None:
     page = visitor.go("/offices/28.22.H17")
     visitor.sign_in("hoa")
