@@ -2,7 +2,9 @@
 
 from __future__ import annotations
 
+import warnings
 from collections.abc import Callable
+from typing import TYPE_CHECKING
 
 import msgspec
 
@@ -22,6 +24,13 @@ class BilingualText(msgspec.Struct, frozen=True, kw_only=True, array_like=True):
     def map(self, change: Callable[[str], str]) -> BilingualText:
         """Return the result of the same change to both texts."""
         return BilingualText(en=change(self.en), vi=change(self.vi))
+
+    if not TYPE_CHECKING:  # for programs that were written when the label tables held tuples
+
+        def __getitem__(self, index: int) -> str:
+            message = "a label is no longer the tuple (en, vi); use its fields en and vi"
+            warnings.warn(message, DeprecationWarning, stacklevel=2)
+            return (self.en, self.vi)[index]
 
 
 def translated(describe: Callable[[Lang], str]) -> BilingualText:

@@ -319,8 +319,8 @@ class AttachmentUnwrapper:
         """Unzip one attachment to an empty file in chunks."""
         try:
             for piece in unwrap_zip(wrapper, replace(self._limits, total_bytes=self._left))[1]:
-                self._left -= len(piece)
                 file.write(piece)
+            self._left -= file.tell()
         except EnvelopeError:
             file.seek(0)
             file.truncate()

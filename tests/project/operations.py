@@ -81,7 +81,7 @@ def states_page() -> str:
 def causes_page_vi() -> str:
     """Return the page of the causes of delays, in Vietnamese."""
     rows = [
-        (f"`{code}`", RESPONSIBLE_PARTY_NAMES[cause.owner][1], cause.vi, cause.next_vi)
+        (f"`{code}`", RESPONSIBLE_PARTY_NAMES[cause.owner].vi, cause.vi, cause.next_vi)
         for code, cause in DELIVERY_CAUSES.items()
     ]
     headings = ("Mã", "Bên xử lý", "Nguyên nhân", "Cách xử lý")

@@ -11,6 +11,7 @@ import sys
 import pytest
 
 from axis._moved import load_alias_table
+from axis.bilingual import BilingualText
 from axis.errors import AxisError
 from tests.project.surface import check_python_line, describe_all, read_snapshot
 from tests.support.paths import CHECKOUT
@@ -101,6 +102,12 @@ def test_both_paths_give_the_same_class_in_either_order(first):
         "assert pickle.loads(pickle.dumps(old)) is new\n"
     )
     subprocess.run([sys.executable, "-c", code], cwd=CHECKOUT, check=True)
+
+
+def test_a_label_can_still_be_used_as_a_pair():
+    with pytest.warns(DeprecationWarning, match="no longer the tuple"):
+        english, vietnamese = BilingualText(vi="khẩn", en="urgent")
+    assert (english, vietnamese) == ("urgent", "khẩn")
 
 
 def test_a_path_or_name_that_never_existed_is_not_found():

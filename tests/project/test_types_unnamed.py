@@ -27,6 +27,7 @@ MAY = {
     "axis/envelope/": "reader and writer of edXML",
     "axis/envelope/form.py": "form from which the writer makes edXML",
     "adapters/agent/compose.py": "makes edXML of a folder's files",
+    "adapters/rest/composing.py": "makes edXML of a form in JSON",
     "adapters/vxp/kinds.py": "the two types that VXP knows by its words",
     "axis/services/peers/vxp_sending.py": "VXP lists a status without its subject",
     "adapters/portal/packages.py": "writer of the packages that carry Portal calls",

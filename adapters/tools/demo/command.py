@@ -7,6 +7,7 @@ from pathlib import Path
 import click
 
 from axis.commands.support.language import translate
+from axis.commands.support.output import print_line
 from axis.commands.support.session import CommandSession
 
 #: The example programs that ``--types`` runs; they are missing in an installed package.
@@ -141,7 +142,7 @@ def demo(
             if vietnamese
             else "\nopen the directive's evidence page in a browser (it has a button for English):"
         )
-        click.echo(f"  {get_evidence_page(home)}")
+        print_line(f"  {get_evidence_page(home)}")
 
 
 def _format_next_steps(*, vietnamese: bool) -> str:

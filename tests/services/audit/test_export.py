@@ -378,7 +378,8 @@ def test_the_export_command_takes_a_branch_and_names_offices(
         assert manifest["choice"]["branch"].startswith(f"{code}: 1 offices, sha256:")
         rows[code] = manifest["rows"]
     assert rows == {"000.00.00.G22": 20, "H44": 0}
-    for lang, event in zip(("en", "vi"), EVENT_LABELS[entry(0).event], strict=True):
+    for lang in ("en", "vi"):
+        event = EVENT_LABELS[entry(0).event].in_language(lang)
         assert run("--lang", lang, "audit", "export", str(tmp_path / f"{lang}.xlsx"), *WHY) == 0
         row = read_workbook(tmp_path / f"{lang}.xlsx" / "part-00000.xlsx")[0]
         local_time = entry(0).at.astimezone(VIETNAM_TIMEZONE).replace(tzinfo=None, microsecond=0)

@@ -335,7 +335,7 @@ def test_the_command_finds_and_says_when_it_does_not(
     row = json.loads(run("lien", "thong", "--json").stdout)
     assert (row["sign"], row["sum"]) == ("7816/VPCP-TTĐT", "under-way")
     shown = run("lien", "thong").stdout
-    assert PROGRESS_LABELS[DocumentProgress.UNDER_WAY][0] in shown
+    assert PROGRESS_LABELS[DocumentProgress.UNDER_WAY].en in shown
     assert "under-way" not in shown
     assert run("lien", "--from", "2026-11-20", "--to", "2026-11-20", "--json").exit_code == 0
     nothing = run("khong", "co")

@@ -139,7 +139,8 @@ def test_a_name_that_nobody_knows_is_a_no(axis_on_postgresql: Installation) -> N
 
 def test_every_status_and_sentence_has_both_languages() -> None:
     assert set(BUSINESS_STATUS_LABELS) == {code.value for code in StatusCode}
-    for english, vietnamese in (*EVENT_TEXTS.values(), *BUSINESS_STATUS_LABELS.values()):
+    for text in (*EVENT_TEXTS.values(), *BUSINESS_STATUS_LABELS.values()):
+        english, vietnamese = text.en, text.vi
         assert english
         assert vietnamese
         assert english != vietnamese
