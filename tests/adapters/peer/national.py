@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import asyncio
-from contextlib import suppress
 from dataclasses import dataclass
 from datetime import UTC, datetime, timedelta
 from functools import partial
@@ -13,8 +12,10 @@ import sqlalchemy as sa
 from msgspec import structs
 
 from adapters.peer.process import PeerLinkManager
+from axis.broker.errors import PublishUnconfirmedError
 from axis.directory.systems import plan_office_assignment
 from axis.errors import AxisError
+from axis.services.packages.errors import IntakeBusyError
 from axis.services.peers.links import PeerRecord, add_peer, list_peers
 from axis.services.peers.vxp_receiving import list_held_items
 from axis.settings import PeerSettings
@@ -49,10 +50,24 @@ class Province:
         self.query("update peer_relay set ask_at = asked_at where ask_at is not null")
 
     async def run_link(self, rounds: int = 1) -> None:
-        for _ in range(rounds):
-            self.skip_delays()
-            with suppress(AxisError):
-                await self.links.run_once(list_peers(self.axis.engine)[0])
+        """Run rounds of the link, which may fail only because of the national axis.
+
+        A round that our own intake turns away, as it does while RabbitMQ is slow, does not count.
+        """
+        async with asyncio.timeout(120):
+            while rounds:
+                self.skip_delays()
+                try:
+                    await self.links.run_once(list_peers(self.axis.engine)[0])
+                except (IntakeBusyError, PublishUnconfirmedError) as error:
+                    print("the intake was busy:", error)
+                    await asyncio.sleep(0.2)
+                    continue
+                except AxisError as error:
+                    print("the round failed:", error)
+                    if not error.code.startswith("peer."):
+                        raise
+                rounds -= 1
 
     async def send(self, package: bytes, sender: str = H41):
         ticket = await self.axis.submit(self.axis.sign(sender, package), system=SYSTEM_OF[sender])
