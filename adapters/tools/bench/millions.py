@@ -146,6 +146,16 @@ from (
   from generate_series(0, last) as position
 ) as addressed
 """
+_INSERT_DOCUMENTS_SQL: Final = """
+insert into document (id, sender_office, name, sign)
+select id, sender_office, document_id, sign
+from package where accepted and id > {first} and id <= {last}
+"""
+_INSERT_RECIPIENTS_SQL: Final = """
+insert into recipient (document_id, office_id, addresses)
+select package_id, office_id, json_build_array(json_build_object('code', address))::text
+from delivery where package_id > {first} and package_id <= {last}
+"""
 _INSERT_SEARCH_SQL: Final = """
 insert into document_search (package_id, at, words, offices)
 select package.id, decided_at,
@@ -193,8 +203,10 @@ def generate_documents(
 
         say("generating {docs} documents …", docs=docs)
         do_halves(_format_statement(_INSERT_PACKAGES_SQL, "(n % :offices)"))
+        do_halves(_format_statement(_INSERT_DOCUMENTS_SQL, "0"))
         say("generating deliveries …")
         do_halves(_format_statement(_INSERT_DELIVERIES_SQL, "office"))
+        do_halves(_format_statement(_INSERT_RECIPIENTS_SQL, "0"))
         say("generating search terms …")
         do([sa.text("analyze package"), sa.text("analyze delivery")], {})
         do_halves(_format_statement(_INSERT_SEARCH_SQL, "0"))

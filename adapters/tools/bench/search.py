@@ -179,7 +179,11 @@ def _build_document_paths(engine: sa.Engine, *, sender: str) -> dict[str, Callab
     ``sender`` is an SQL pattern for the office codes whose documents are opened.
     """
     rng = random.Random(2027)  # noqa: S311  only picks test queries
-    query = "select id, sign from package where accepted and sender like :sender order by digest"
+    # Every tenth generated office was merged into one of another province.
+    query = (
+        "select id, sign from package"
+        " where accepted and sender like :sender and sender not like '%0' order by digest"
+    )
     with open_read_connection(engine) as connection:
         packages = connection.execute(sa.text(f"{query} limit 100"), {"sender": sender}).all()
     states = list(DocumentStatusFilter)

@@ -67,7 +67,7 @@ class TwoAxesDemo:
         await self._interrupt_link()
         await self._check_receipts(directive, received)
         await self._use_vxp_link()
-        return [directive.sign, VXP_DOCUMENT_CODES[1].sign]
+        return [OUTAGE_DOCUMENT_CODES[0].sign, VXP_DOCUMENT_CODES[1].sign]
 
     async def _use_vxp_link(self) -> None:
         self.teller.print_heading(

@@ -71,7 +71,8 @@ def test_two_axes_carry_documents_over_a_line_that_breaks(tmp_path: Path) -> Non
     assert wrong == [], told
     # The data that the demo's checks use really existed.
     assert told.count("axis trace 7901/VPCP-TTĐT") == 2
-    assert told.count("trục liên kết đã tiếp nhận để chuyển đến UBND xã Vạn An") == 2
+    assert told.count("axis trace 14/BC-UBND") == 2
+    assert told.count("trục liên kết đã tiếp nhận để chuyển đến UBND xã Vạn An") == 1
     assert "✓ tổng cộng 8 lượt chuyển phát" in told
     assert not processes_below(tmp_path)
 
