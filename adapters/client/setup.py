@@ -31,6 +31,7 @@ from adapters.client.trust import Trust
 from axis import __version__
 from axis.errors import AxisError
 from axis.trust.sign import Signer
+from axis.trust.tls import create_client_context
 
 #: Timeouts in seconds, for connecting and between two chunks of a response.
 CONNECT_TIMEOUT_S: Final = 10.0
@@ -59,6 +60,7 @@ class ClientConfig:
 
         Raises:
             AxisError: ``client.plain-http``: the token would be sent unencrypted.
+            AxisError: ``settings.ca-file``: the CA's file cannot be used.
         """
         url = httpx.URL(self.url)
         if url.scheme != "https" and not _is_loopback_host(url.host):
@@ -69,7 +71,7 @@ class ClientConfig:
         # Without TLS, load no CA certificates, because that takes longer than a request.
         verify = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
         if url.scheme == "https":
-            verify = ssl.create_default_context(cafile=str(self.ca) if self.ca else None)
+            verify = create_client_context(self.ca)
             if self.certificate is not None:
                 verify.load_cert_chain(*map(str, self.certificate))
         return {

@@ -77,9 +77,12 @@ def add(
 
     from axis.services.accounts.os_account import get_os_account
     from axis.services.peers.links import PeerRecord, add_peer
+    from axis.trust.tls import create_client_context
 
     if (protocol == "vxp") != bool(vxp_system_id):
         raise AxisError("peer.options", protocol=protocol)
+    if ca:
+        create_client_context(ca)
     peer = PeerRecord(
         vxp_system_id=vxp_system_id,
         system_id=system_id,

@@ -144,8 +144,8 @@ class PeerLinkManager:
                             await client.me()  # checks the link even when it is idle
         except DatabaseUnavailableError:
             raise
-        except AxisError as error:
-            await self._record_link_state(peer, way, str(error), now)
+        except Exception as error:
+            await self._record_link_state(peer, way, str(error) or type(error).__name__, now)
             raise
         # The other loops of a VXP link may have been idle, which says nothing about the link.
         is_tested = progressed or way is LinkDirection.INCOMING or not peer.vxp_system_id

@@ -9,7 +9,6 @@ import asyncio
 import json
 import math
 import re
-import ssl
 import time
 import unicodedata
 from codecs import BOM_UTF8
@@ -34,6 +33,7 @@ from axis.errors import AxisError
 from axis.formats.decoding import read_text
 from axis.settings import Settings
 from axis.structs import prepare_struct_type
+from axis.trust.tls import create_client_context
 
 #: The callers limit their requests, and ``_post`` limits the time of each.
 _POOL: Final = httpx.Limits(max_connections=None, max_keepalive_connections=16)
@@ -81,11 +81,10 @@ class PortalEndpoint:
         self._url = _parse_url(portal.forward_url)
         self._password_file = settings.path(portal.forward_password_file)
         self._read_password()
-        context = ssl.create_default_context()
+        ca = settings.path(portal.forward_ca) if portal.forward_ca else None
         try:
-            if portal.forward_ca:
-                context.load_verify_locations(settings.path(portal.forward_ca))
-        except OSError as error:
+            context = create_client_context(ca, with_system=True)
+        except AxisError as error:
             raise AxisError("portal.forwarding-settings", setting="forward_ca") from error
         self._http = httpx.AsyncClient(verify=context, timeout=None, trust_env=False, limits=_POOL)  # noqa: S113
         self._sessions: dict[str, tuple[str, float]] = {}  #: by dstcode, with the time of login

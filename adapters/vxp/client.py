@@ -7,7 +7,6 @@ import base64
 import binascii
 import hashlib
 import json
-import ssl
 from collections.abc import AsyncIterator, Mapping
 from contextlib import asynccontextmanager, suppress
 from datetime import datetime
@@ -23,6 +22,7 @@ from adapters.vxp.signature import HEADER_PREFIX, compute_header_hmac
 from axis import VIETNAM_TIMEZONE
 from axis.errors import AxisError, describe_io_error
 from axis.structs import prepare_struct_type
+from axis.trust.tls import create_client_context
 
 #: No list has pages. That of 123,000 offices has about 25 MB.
 MAX_LIST_BYTES: Final = 128 * 1024 * 1024
@@ -68,7 +68,7 @@ class VxpClient:
     def _http(self) -> httpx.AsyncClient:
         """The connections. Loading the CA certificates is too slow to do for an idle round."""
         is_tls = self._url.lower().startswith("https:")
-        verify = ssl.create_default_context(cafile=self._ca) if is_tls else False
+        verify = create_client_context(self._ca) if is_tls else False
         return httpx.AsyncClient(timeout=_TIMEOUT, verify=verify, trust_env=False)
 
     async def __aenter__(self) -> Self:

@@ -4,14 +4,13 @@ from __future__ import annotations
 
 import smtplib
 import socket
-import ssl
 from collections.abc import Iterable, Mapping, Sequence
 from datetime import UTC, datetime
 from email.message import EmailMessage
 from email.utils import getaddresses
 from typing import Final
 
-from axis.errors import AxisError, Lang
+from axis.errors import AxisError, Lang, describe_io_error
 from axis.operations.alerts.compose import (
     ALERT_SIGNATURE_TAG,
     MAIL_CHANNEL,
@@ -25,6 +24,7 @@ from axis.services.systems.webhooks.notice import sign_webhook_request
 from axis.services.systems.webhooks.transport import WebhookClient, validate_webhook_url
 from axis.settings import Settings
 from axis.store.alarms import AlertMessage
+from axis.trust.tls import create_client_context
 
 _SMTP_SECURITY_MODES: Final = ("starttls", "tls", "none")
 
@@ -154,7 +154,7 @@ class AlertSender:
                 "alert.mail-unsent",
                 host=self._alerts.smtp_host,
                 target=", ".join(recipients),
-                reason=_shorten_reply(str(error)) or type(error).__name__,
+                reason=_shorten_reply(describe_io_error(error)),
             ) from error
         return {
             address: f"{code} {text.decode(errors='replace')}"
@@ -163,9 +163,8 @@ class AlertSender:
 
     def _send(self, mail: EmailMessage, recipients: Sequence[str]) -> dict[str, tuple[int, bytes]]:
         alerts = self._alerts
-        context = ssl.create_default_context()
-        if alerts.smtp_ca:
-            context.load_verify_locations(self._settings.path(alerts.smtp_ca))
+        ca = self._settings.path(alerts.smtp_ca) if alerts.smtp_ca else None
+        context = create_client_context(ca, with_system=True)
         timeout = alerts.smtp_timeout_s
         server: smtplib.SMTP
         if alerts.smtp_security == "tls":

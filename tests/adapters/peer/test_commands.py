@@ -9,14 +9,18 @@ from pathlib import Path
 import pytest
 import sqlalchemy as sa
 from click.testing import CliRunner, Result
+from cryptography import x509
+from cryptography.hazmat.primitives.serialization import Encoding
 
 from adapters.peer.process import PeerLinkManager
 from axis.errors import AxisError
 from axis.ledger.entry import EntrySealer
-from axis.settings import load_settings
+from axis.services.peers.links import list_peers
+from axis.settings import load_settings, parse_settings
 from axis.store.engine import transaction
 from axis.store.peers import save_peer_failure, save_peer_response, select_peers
 from cli import axis
+from tests.support.webhook_endpoint import make_certificate
 
 
 class Shell:
@@ -48,6 +52,27 @@ def test_an_axis_is_added_once_and_its_address_changed(shell: Shell) -> None:
     shell.rows("add", "truc-tinh", "--url", "https://moi.tinh.vn", "--token-file", token)
     (row,) = shell.rows("list")
     assert (row["url"], row["token_file"]) == ("https://moi.tinh.vn", token)
+
+
+async def test_a_ca_file_is_checked_when_it_is_given_and_whenever_it_is_used(shell: Shell) -> None:
+    pem, ca = make_certificate(shell.home, "127.0.0.1"), shell.home / "ca.cer"
+    token = shell.home / "token"
+    token.write_text("token")
+    words = ("add", "vdxp", "--url", "https://127.0.0.1:1", "--token-file", str(token))
+    words += ("--protocol", "vxp", "--system-id", "h41", "--ca", str(ca))
+    for content in (b"", b"<html>", b"0\x82 damaged"):
+        ca.write_bytes(content)
+        assert shell(*words).exception.code == "settings.ca-file"
+    assert shell.rows("list") == []
+    ca.write_bytes(x509.load_pem_x509_certificate(pem.read_bytes()).public_bytes(Encoding.DER))
+    shell.rows(*words)
+
+    ca.write_bytes(b"")
+    settings = parse_settings("", {"AXIS_HOME": str(shell.home)}, source="test")
+    links = PeerLinkManager(shell.engine, settings, EntrySealer(b"k" * 32))
+    with pytest.raises(AxisError):
+        await links.run_once(list_peers(shell.engine)[0])
+    assert "settings.ca-file" in shell("status", "--json").stdout
 
 
 def test_a_system_of_another_kind_does_not_become_an_axis(shell: Shell) -> None:

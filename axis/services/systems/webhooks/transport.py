@@ -19,6 +19,7 @@ import httpcore
 
 from axis.errors import AxisError
 from axis.services.systems.webhooks.notice import SignedWebhookRequest
+from axis.trust.tls import create_client_context
 
 IPNetwork = ipaddress.IPv4Network | ipaddress.IPv6Network
 
@@ -150,9 +151,7 @@ class WebhookClient:
             timeout_s: time-out for a whole request, in seconds.
             ca: PEM file with certificate authorities, in addition to the system's.
         """
-        context = ssl.create_default_context()
-        if ca is not None:
-            context.load_verify_locations(ca)
+        context = create_client_context(ca, with_system=True)
         self._timeout_s = timeout_s
         self._pool = httpcore.AsyncConnectionPool(
             ssl_context=context,
