@@ -375,6 +375,8 @@ class Settings(SettingsSection, frozen=True):
         prefix = "sqlite:///"
         if url.startswith(prefix):
             return f"{prefix}{self.path(url.removeprefix(prefix))}"
+        if not _DATABASE_URL_PATTERN.match(url):
+            raise AxisError("settings.database-url")
         return url.replace("postgresql://", "postgresql+psycopg://", 1)
 
 
@@ -418,6 +420,8 @@ _SERVICE_VARIABLE_PATTERN: Final = re.compile(
     )""",
     re.VERBOSE,
 )
+
+_DATABASE_URL_PATTERN: Final = re.compile(r"(sqlite(\+pysqlite)?|postgresql(\+psycopg)?)://")
 
 #: Environment variables that control commands and are not settings.
 _COMMAND_VARIABLES = frozenset({"AXIS_CONFIG", "AXIS_LANG", "AXIS_PKCS11_MODULE"})

@@ -94,6 +94,14 @@ def test_a_postgresql_url_is_read_by_the_driver_that_we_use():
     assert settings.database_url == "postgresql+psycopg://axis@db/axis"
 
 
+@pytest.mark.parametrize("url", ["not a url", "", "mysql://host/axis", "postgres://host/axis"])
+def test_a_url_of_another_database_is_refused(url: str):
+    settings = parse_settings(f'[database]\nurl = "{url}"', {}, source="axis.toml")
+    with pytest.raises(AxisError) as raised:
+        _ = settings.database_url
+    assert raised.value.code == "settings.database-url"
+
+
 def test_a_file_that_cannot_be_read_is_refused(tmp_path: Path):
     with pytest.raises(AxisError, match=r"^settings\.invalid:") as refused:
         load_settings(tmp_path / "missing.toml")

@@ -29,7 +29,7 @@ from adapters.client.exchange import ClientRequest, RequestFlow
 from adapters.client.ledger import LogKey
 from adapters.client.trust import Trust
 from axis.envelope.values import Envelope
-from axis.errors import AxisError
+from axis.errors import AxisError, describe_io_error, translate_detail
 from axis.trust.certificates import load_certificate
 from axis.trust.material import read_crl
 from axis.trust.ocsp import parse_ocsp_response
@@ -153,9 +153,9 @@ def refresh_trust(
     except AxisError as error:
         raise AxisError("agent.trust-not-refreshed", **error.describe_cause()) from error
     except (OSError, ValueError, x509.InvalidVersion) as error:
-        raise AxisError(
-            "agent.trust-not-refreshed", cause_en=str(error), cause_vi=str(error)
-        ) from error
+        reason = describe_io_error(error)
+        vi = translate_detail("agent.trust-not-refreshed", "reason", reason)
+        raise AxisError("agent.trust-not-refreshed", cause_en=reason, cause_vi=vi) from error
 
 
 def _fetch_statement(

@@ -15,13 +15,14 @@ from starlette.types import ASGIApp
 
 from adapters.gateway.protocol import create_protocol_class
 from adapters.gateway.router import GatewayRouter
-from axis.errors import AxisError
+from axis.errors import AxisError, describe_io_error
 from axis.settings import GatewaySettings, Settings
 
 log = logging.getLogger(__name__)
 
 
 LISTEN_BACKLOG: Final = 2048
+_UNUSABLE_TLS_FILES: Final = "a file is not in PEM format, or the key does not fit the certificate"
 #: At shutdown, requests in progress have this time (s) to complete.
 SHUTDOWN_GRACE_S: Final = 10
 
@@ -146,7 +147,9 @@ def _build_uvicorn_config(settings: Settings, app: ASGIApp) -> uvicorn.Config:
     try:
         config.load()
     except (OSError, ssl.SSLError, ValueError) as error:
-        raise AxisError("gateway.tls", reason=str(error)) from error
+        is_unusable = isinstance(error, ssl.SSLError)
+        reason = _UNUSABLE_TLS_FILES if is_unusable else describe_io_error(error)
+        raise AxisError("gateway.tls", reason=reason) from error
     if config.ssl is not None:
         config.ssl.minimum_version = ssl.TLSVersion.TLSv1_2
     return config

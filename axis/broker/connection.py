@@ -20,6 +20,7 @@ from aiormq.abc import AbstractConnection
 from aiormq.channel import Channel
 
 from axis.broker.errors import BusUnavailableError
+from axis.errors import describe_io_error
 
 CONNECT_TIMEOUT_S = 15.0
 #: Time-out for each node of a cluster, after which the next one is tried.
@@ -99,4 +100,7 @@ def _describe_error(error: BaseException) -> str:
             "RabbitMQ closed the connection because the virtual host does not exist or this "
             "user cannot access it"
         )
-    return str(error) or type(error).__name__
+    cause = error.__cause__ or error
+    if isinstance(cause, OSError) and not isinstance(cause, aiormq.exceptions.AMQPError):
+        return describe_io_error(cause)
+    return str(error) or type(error).__name__  # RabbitMQ's own reply

@@ -23,7 +23,7 @@ from urllib.parse import quote
 import sqlalchemy as sa
 from sqlalchemy.exc import DBAPIError, OperationalError
 
-from axis.errors import AxisError
+from axis.errors import AxisError, describe_io_error
 from axis.store.bulk import get_driver_error_class
 from axis.store.errors import DatabaseUnavailableError, SchemaOutdatedError
 from axis.store.review import ACTIVE_GUARD
@@ -220,8 +220,17 @@ def _translate_database_error(engine: sa.Engine, error: DBAPIError) -> None:
     if is_missing:
         raise_if_schema_outdated(engine, error)
         return
+    if text == "file is not a database":
+        raise DatabaseUnavailableError(reason="the file is not an SQLite database") from error
     if isinstance(error, OperationalError) or error.connection_invalidated:
-        raise DatabaseUnavailableError(reason=text) from error
+        raise DatabaseUnavailableError(reason=describe_database_error(error)) from error
+
+
+def describe_database_error(error: DBAPIError) -> str:
+    """Return the reason why the database is unavailable, in the server's words if it has any."""
+    text = str(error.orig).strip()
+    is_refused = text.count("Connection refused") >= max(1, text.count("connection to server"))
+    return describe_io_error(ConnectionRefusedError()) if is_refused else text
 
 
 def _restrict_file_permissions(path: str) -> None:

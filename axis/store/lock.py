@@ -17,7 +17,7 @@ import sqlalchemy as sa
 from sqlalchemy.exc import DBAPIError
 
 from axis.ledger.errors import NotaryBusyError
-from axis.store.engine import open_read_connection, transaction
+from axis.store.engine import describe_database_error, open_read_connection, transaction
 from axis.store.errors import DatabaseUnavailableError
 
 T = TypeVar("T")
@@ -64,7 +64,7 @@ class RoleLock:
         try:
             return query(self._connection)
         except DBAPIError as error:
-            raise DatabaseUnavailableError(reason=str(error.orig).strip()) from error
+            raise DatabaseUnavailableError(reason=describe_database_error(error)) from error
 
 
 @contextmanager
@@ -141,7 +141,7 @@ def _hold_advisory_lock(engine: sa.Engine, number: int) -> Iterator[RoleLock]:
     try:
         connection = engine.connect().execution_options(isolation_level="AUTOCOMMIT")
     except DBAPIError as error:
-        raise DatabaseUnavailableError(reason=str(error.orig).strip()) from error
+        raise DatabaseUnavailableError(reason=describe_database_error(error)) from error
     try:
         key = {"key": number}
         if not connection.scalar(sa.text("select pg_try_advisory_lock(:key)"), key):
@@ -152,7 +152,7 @@ def _hold_advisory_lock(engine: sa.Engine, number: int) -> Iterator[RoleLock]:
             if not connection.invalidated:
                 connection.execute(sa.text("select pg_advisory_unlock(:key)"), key)
     except DBAPIError as error:
-        raise DatabaseUnavailableError(reason=str(error.orig).strip()) from error
+        raise DatabaseUnavailableError(reason=describe_database_error(error)) from error
     finally:
         connection.close()
 

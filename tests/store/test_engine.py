@@ -1,9 +1,13 @@
 """Connections to the database."""
 
+import socket
 import subprocess
 import sys
 
+import pytest
+
 from axis.store.engine import open_engine, transaction
+from axis.store.errors import DatabaseUnavailableError
 
 COUNT = """
 import sqlite3, sys
@@ -30,3 +34,17 @@ def test_other_processes_see_commits_after_a_second_sqlite_connection_was_opened
     counted = count_in_another_process()
     engine.dispose()
     assert counted == 1
+
+
+def test_an_unusable_database_is_described_without_the_drivers_words(tmp_path):
+    (tmp_path / "axis.db").write_text("This file is not a database. " * 10)
+    with socket.socket() as closed:
+        closed.bind(("127.0.0.1", 0))
+        urls = {
+            f"sqlite:///{tmp_path}/axis.db": "tệp không phải là cơ sở dữ liệu SQLite",
+            f"postgresql+psycopg://127.0.0.1:{closed.getsockname()[1]}/axis": "không có máy chủ",
+        }
+        for url, reason in urls.items():
+            with pytest.raises(DatabaseUnavailableError) as raised, transaction(open_engine(url)):
+                pass
+            assert reason in raised.value.refusal.text("vi")
