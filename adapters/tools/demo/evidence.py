@@ -10,6 +10,8 @@ from pathlib import Path
 
 from adapters.tools.demo.installation import DemoAxis
 from adapters.tools.demo.steps import DemoReporter
+from axis import VIETNAM_TIMEZONE
+from axis.bilingual import BilingualText
 from axis.services.audit.evidence.container import PAGE_PATH
 from axis.services.audit.evidence.create import create_evidence_package
 from axis.services.audit.evidence.summary import summarize_documents
@@ -73,6 +75,11 @@ def export_evidence(axis: DemoAxis, document: str, folder: Path, teller: DemoRep
     )
     for line in summarize_documents(statement, teller.lang) if statement else ():
         teller.print_note(f"  {line}")
+    codes = BilingualText(
+        en="(03 and 15 are the national standard's codes for these statuses)",
+        vi="(03 và 15 là mã của các trạng thái này theo quy chuẩn quốc gia)",
+    )
+    teller.print_note(f"  {codes.in_language(teller.lang)}")
     with zipfile.ZipFile(io.BytesIO(content)) as container:
         container.extractall(folder)
 
@@ -108,4 +115,5 @@ def show_history(axis: DemoAxis, name: str, teller: DemoReporter, *, stories: bo
         teller.print_note(f"[{chapter.title}] {chapter.package.sign or ''}")
         for line in chapter.lines:
             index = "…" if line.index is None else line.index
-            teller.print_note(f"  {line.at.astimezone():%H:%M:%S}  {line.text}  #{index}")
+            at = line.at.astimezone(VIETNAM_TIMEZONE)
+            teller.print_note(f"  {at:%H:%M:%S} UTC+7  {line.text}  #{index}")

@@ -63,10 +63,7 @@ class DemoAxis:
         self._running = ExitStack()
 
     def start(self, *names: str) -> None:
-        """Start all processes, or only the relay and those in ``names``.
-
-        With ``names``, the processes do not log.
-        """
+        """Start all processes, or only the relay and those in ``names``. They do not log."""
         targets = get_process_targets(self.settings, adapter_processes)
         if names:
             targets = {
@@ -74,9 +71,7 @@ class DemoAxis:
                 for name, target in targets.items()
                 if name in names or name.startswith("relay-")
             }
-        supervisor = ProcessSupervisor(
-            self.settings, targets, before=disable_logging if names else None
-        )
+        supervisor = ProcessSupervisor(self.settings, targets, before=disable_logging)
         self._running.callback(supervisor.stop)
         supervisor.start()
         # As in `axis serve`, a process that exits is logged and restarted.

@@ -265,7 +265,7 @@ class TwoAxesDemo:
             package.body for package in received
         }
         title = self.clients.get_office_name(office)
-        shown = ", ".join(sorted(digest[:12] for digest in found))
+        shown = ", ".join(document.sign for document in sent)
         self.teller.check(
             found == wanted and bodies_same,
             f"{title} received {shown} unchanged, and the sender's signature is valid",

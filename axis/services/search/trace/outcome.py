@@ -62,7 +62,7 @@ _OTHER_VERSION: Final = BilingualLabel(
     en="does not have the version in force", vi="chưa có phiên bản đang có hiệu lực"
 )
 _RECEIVED_COUNT: Final = BilingualLabel(
-    en="Recipients that have the document: {} of {}.", vi="{}/{} nơi nhận đang có văn bản."
+    en="Recipients that now have the document: {} of {}.", vi="{}/{} nơi nhận đang có văn bản."
 )
 _ANSWER_COUNTS: Final = BilingualLabel(en="Answers: {}.", vi="Kết quả: {}.")
 _VERSION: Final = BilingualLabel(
