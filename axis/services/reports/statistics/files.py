@@ -14,7 +14,7 @@ import msgspec
 import sqlalchemy as sa
 
 from axis import VIETNAM_TIMEZONE
-from axis.bilingual import untranslated
+from axis.bilingual import BilingualText, untranslated
 from axis.durable import replace_durably
 from axis.errors import AxisError, Lang
 from axis.formats.writing import create_workbook, write_csv, write_sheet
@@ -30,20 +30,20 @@ from axis.store.types import load_type_registry
 
 #: Further rows continue on another sheet, because a sheet has at most 1,048,576 rows.
 MAX_SHEET_ROWS: Final = 1_000_000
-#: The Vietnamese and English heading and the width of each column, in the order of the feed.
-_SHEET_COLUMNS: Final[Mapping[str, tuple[str, str, int]]] = {
-    "hour": ("Giờ bắt đầu (giờ Việt Nam)", "Start of hour (Vietnam time)", 20),
-    "level": ("Cấp", "Level", 14),
-    "office": ("Mã định danh", "Office code", 16),
-    "name": ("Cơ quan", "Office", 48),
-    "type": ("Loại thông điệp", "Message type", 26),
-    "sent": ("Gói tin được tiếp nhận", "Packages accepted", 13),
-    "refused": ("Gói tin bị từ chối", "Packages refused", 13),
-    "came": ("Lượt chuyển phát được tạo", "Deliveries created", 14),
-    "express": ("Khẩn hoặc trạng thái", "Urgent or status", 12),
-    "confirmed": ("Đã xác nhận", "Confirmed", 14),
-    "ended": ("Kết thúc, không xác nhận", "Ended unconfirmed", 16),
-    "waiting": ("Đang chờ", "Pending", 12),
+#: The heading and the width of each column, in the order of the feed.
+_SHEET_COLUMNS: Final[Mapping[str, tuple[BilingualText, int]]] = {
+    "hour": (BilingualText(vi="Giờ bắt đầu (giờ Việt Nam)", en="Start of hour (Vietnam time)"), 20),
+    "level": (BilingualText(vi="Cấp", en="Level"), 14),
+    "office": (BilingualText(vi="Mã định danh", en="Office code"), 16),
+    "name": (BilingualText(vi="Cơ quan", en="Office"), 48),
+    "type": (BilingualText(vi="Loại thông điệp", en="Message type"), 26),
+    "sent": (BilingualText(vi="Gói tin được tiếp nhận", en="Packages accepted"), 13),
+    "refused": (BilingualText(vi="Gói tin bị từ chối", en="Packages refused"), 13),
+    "came": (BilingualText(vi="Lượt chuyển phát được tạo", en="Deliveries created"), 14),
+    "express": (BilingualText(vi="Khẩn hoặc trạng thái", en="Urgent or status"), 12),
+    "confirmed": (BilingualText(vi="Đã xác nhận", en="Confirmed"), 14),
+    "ended": (BilingualText(vi="Kết thúc, không xác nhận", en="Ended unconfirmed"), 16),
+    "waiting": (BilingualText(vi="Đang chờ", en="Pending"), 12),
 }
 
 
@@ -142,9 +142,9 @@ def _write_workbook(
             write_sheet(
                 book,
                 title if number == 1 else f"{title} {number}",
-                [vi if lang == "vi" else en for vi, en, _ in columns.values()],
+                [heading.in_language(lang) for heading, _ in columns.values()],
                 chain(first, islice(cells, MAX_SHEET_ROWS - 1)),
                 above=above,
-                widths=[width for _, _, width in columns.values()],
+                widths=[width for _, width in columns.values()],
                 printed=len(columns),
             )
