@@ -68,7 +68,7 @@ def _open_register(page: Page, showcase: Showcase, path: str, *states: str) -> N
     page.wait_for_url("**/incoming")
 
     def is_complete() -> bool:
-        page.goto(urljoin(page.url, path))
+        page.goto(urljoin(page.url, f".{path}"))  # below the secret path of the mailbox
         return all(page.locator(f"tbody [data-state='{state}']").count() for state in states)
 
     wait_for(is_complete, _TIMEOUT_S)
@@ -160,7 +160,7 @@ def take_screenshot(browser: Browser, showcase: Showcase, shot: Screenshot) -> P
         )
         page, failures = context.new_page(), []
         page.set_default_timeout(_TIMEOUT_S * 1000)
-        page.on("response", lambda answer: answer.status >= 400 and failures.append(answer.url))
+        page.on("response", lambda r: r.status >= 400 and failures.append(f"{r.url} ({r.status})"))
         shot.visit(page, showcase)
         if shot.account:  # the mailbox refreshes its pages, so the network is never idle
             page.wait_for_load_state("networkidle")
