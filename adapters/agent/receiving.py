@@ -14,6 +14,7 @@ refuses. The answer is in the spool before the eOffice gets its reply.
 from __future__ import annotations
 
 import logging
+import math
 import time
 from collections.abc import Callable, Mapping
 from datetime import UTC, datetime
@@ -128,9 +129,10 @@ class InboxReceiver:
         """Process all due deliveries, waiting up to ``wait_s`` seconds for new ones."""
         self._notes.refresh()
         wait_s = self._notes.limit_wait(wait_s)
-        progressed = self._poll_mailbox(
-            0 if self._spool.list_due(SpooledDelivery, self._open, time.time()) else wait_s
-        )
+        retry_in_s = self._spool.find_next_due(SpooledDelivery, self._open) - time.time()
+        if retry_in_s < wait_s:  # a long poll must not delay a retry
+            wait_s = max(0, math.ceil(retry_in_s))
+        progressed = self._poll_mailbox(wait_s)
         if not self._offers:
             self._confirm_withdrawn()
         return progressed + self._process_due_deliveries()
@@ -152,7 +154,9 @@ class InboxReceiver:
                 self._spool.put(delivery, due=now + self._settings.retry_first_s)
             elif self._process_delivery(delivery):
                 progressed += 1
-            elif delivery.state in _UNSAVED_STATES:
+            elif (self._spool.find(SpooledDelivery, delivery.id) or delivery).state in (
+                _UNSAVED_STATES
+            ):
                 waiting.add(document)
         return progressed
 

@@ -231,6 +231,13 @@ class AgentSpool:
         )
         return [msgspec.json.decode(row[0], type=prepare_struct_type(kind)) for row in rows]
 
+    def find_next_due(self, kind: type[T], states: Sequence[str]) -> float:
+        """Return when the next job or delivery in the given states is due, or infinity."""
+        marks = ", ".join("?" * len(states))
+        query = f"select min(due) from {_TABLE_BY_TYPE[kind]} where state in ({marks})"  # noqa: S608
+        (due,) = self.connection.execute(query, tuple(states)).fetchone()
+        return float("inf") if due is None else float(due)
+
     def has_tracked_jobs(self) -> bool:
         """Return whether any sent package will be checked again."""
         query = "select 1 from job where state = 'done' and due < ? limit 1"

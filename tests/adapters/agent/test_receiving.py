@@ -6,6 +6,7 @@ import io
 import json
 import random
 import re
+import time
 import zipfile
 from dataclasses import replace
 from datetime import UTC, datetime
@@ -19,6 +20,7 @@ from msgspec import structs
 from adapters.agent.compose import create_send_job
 from adapters.agent.folders import create_folder_atomically
 from adapters.agent.outbox import OutboxItem
+from adapters.agent.receiving import InboxReceiver
 from adapters.agent.run import OfficeAgent
 from adapters.agent.sending import OutboxSender
 from adapters.agent.settings import load_agent_settings
@@ -59,6 +61,18 @@ def test_what_is_for_another_is_set_aside_and_not_confirmed(
     receiver.take(until=lambda: states(receiver) == ["done"])
     assert len(receiver.names("inbox")) == 1
     assert not receiver.names("suspect")
+
+
+@pytest.mark.parametrize(("due_in_s", "longest_s"), [(-1, 0), (20, 20), (float("inf"), 600)])
+def test_a_long_poll_ends_when_a_retry_is_due(receiver: Office, monkeypatch, due_in_s, longest_s):
+    waits, agent = [], receiver.agent
+    monkeypatch.setattr(InboxReceiver, "_poll_mailbox", lambda _, wait_s: waits.append(wait_s) or 0)
+    monkeypatch.setattr(InboxReceiver, "_process_due_deliveries", lambda _: 0)
+    with agent.open_spool() as spool, receiver.world.client("vpcp") as client:
+        spool.put(SpooledDelivery(id=str(uuid4()), facts={}), due=time.time() + due_in_s)
+        InboxReceiver(agent.settings, agent.places, spool, client, None).run_once(wait_s=600)
+    assert waits == [pytest.approx(longest_s, rel=0.5)]
+    assert waits[0] <= longest_s
 
 
 def test_without_revocation_lists_it_is_tried_again_later(sender: Office, receiver: Office) -> None:
