@@ -154,10 +154,10 @@ class InboxReceiver:
                 self._spool.put(delivery, due=now + self._settings.retry_first_s)
             elif self._process_delivery(delivery):
                 progressed += 1
-            elif (self._spool.find(SpooledDelivery, delivery.id) or delivery).state in (
-                _UNSAVED_STATES
-            ):
-                waiting.add(document)
+            else:  # it may have been saved before a later step failed
+                current = self._spool.find(SpooledDelivery, delivery.id) or delivery
+                if current.state in _UNSAVED_STATES:
+                    waiting.add(document)
         return progressed
 
     def settle(self) -> int:

@@ -82,7 +82,7 @@ def add(
     if (protocol == "vxp") != bool(vxp_system_id):
         raise AxisError("peer.options", protocol=protocol)
     if ca:
-        create_client_context(ca)
+        create_client_context(ca)  # refuses an unusable file before the peer is saved
     peer = PeerRecord(
         vxp_system_id=vxp_system_id,
         system_id=system_id,
