@@ -12,7 +12,7 @@ import sqlalchemy as sa
 
 from axis.errors import Fact, Refusal
 from axis.store.bulk import build_upsert
-from axis.store.deliveries import build_due_filter
+from axis.store.scheduler import build_due_filter
 from axis.store.tables.alarms import ALARM
 from axis.store.tables.operations import ALARM_CARE, ALERT_MESSAGE, ALERT_SILENCE, CHECK_RESULT
 

@@ -15,15 +15,10 @@ from axis.delivery.lanes import PriorityLane
 from axis.delivery.states import DeliveryState
 from axis.delivery.values import Delivery, ListedDelivery, Package
 from axis.directory.values import ReceiveMethod, SystemState
-from axis.store.deliveries import (
-    IS_SERVED,
-    MAILBOX_COLUMNS,
-    OPEN_STATE_VALUES,
-    build_elapsed_filter,
-    row_to_delivery,
-    row_to_listed_delivery,
-)
+from axis.store.deliveries import OPEN_STATE_VALUES, row_to_delivery
+from axis.store.mailbox import IS_SERVED, MAILBOX_COLUMNS, row_to_listed_delivery
 from axis.store.packages import row_to_package
+from axis.store.scheduler import build_elapsed_filter
 from axis.store.tables.delivery import DELIVERY, PACKAGE
 from axis.store.tables.directory import SYSTEM
 

@@ -16,8 +16,9 @@ import sqlalchemy as sa
 
 from axis.delivery.states import OPEN_STATES, DeliveryState
 from axis.delivery.values import Delivery, Package
-from axis.store.deliveries import OPEN_STATE_VALUES, build_due_filter, row_to_delivery
+from axis.store.deliveries import OPEN_STATE_VALUES, row_to_delivery
 from axis.store.packages import row_to_package
+from axis.store.scheduler import build_due_filter
 from axis.store.tables.delivery import DELIVERY, PACKAGE
 from axis.store.tables.delivery_tracking import CHANGE_REQUEST
 from axis.store.tables.peers import PEER, PEER_REFUSAL, PEER_RELAY

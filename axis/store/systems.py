@@ -24,9 +24,10 @@ from axis.directory.values import (
     SystemState,
 )
 from axis.store.bulk import build_upsert
-from axis.store.deliveries import build_elapsed_filter, row_to_delivery
+from axis.store.deliveries import row_to_delivery
 from axis.store.directory import build_valid_at_filter, select_facts
 from axis.store.directory_changes import update_directory
+from axis.store.scheduler import build_elapsed_filter
 from axis.store.tables.access import SYSTEM_CALL
 from axis.store.tables.delivery import DELIVERY
 from axis.store.tables.delivery_tracking import SYSTEM_HEALTH

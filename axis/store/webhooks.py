@@ -13,8 +13,9 @@ import sqlalchemy as sa
 from axis.delivery.backoff import NotificationHealth
 from axis.delivery.values import ListedDelivery
 from axis.store.bulk import build_upsert
-from axis.store.deliveries import OPEN_STATE_VALUES, build_due_filter, build_elapsed_filter
+from axis.store.deliveries import OPEN_STATE_VALUES
 from axis.store.notifications import filter_open_deliveries
+from axis.store.scheduler import build_due_filter, build_elapsed_filter
 from axis.store.tables.delivery import DELIVERY
 from axis.store.tables.webhooks import WEBHOOK, WEBHOOK_HEALTH, WEBHOOK_PUSH
 

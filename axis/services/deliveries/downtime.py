@@ -9,7 +9,7 @@ from __future__ import annotations
 from datetime import datetime, timedelta
 from typing import Final
 
-from axis.store.deliveries import SchedulerRun
+from axis.store.scheduler import SchedulerRun
 
 #: Time between two rounds that counts as a gap; normally they are a few seconds apart.
 GAP_THRESHOLD: Final = timedelta(days=2)

@@ -44,7 +44,12 @@ from axis.services.documents.migration import migrate_next_batch
 from axis.services.documents.reading import read_documents
 from axis.settings import SchedulerSettings
 from axis.store.alarms import mark_alarms_ended, save_alarm
-from axis.store.deliveries import (
+from axis.store.delivery_changes import save_changes
+from axis.store.directory import load_directory, refresh_directory
+from axis.store.documents import LoadDepth
+from axis.store.engine import transaction
+from axis.store.routing import list_deliveries_under_revoked_changes, load_routing_facts
+from axis.store.scheduler import (
     DeliveryDestination,
     SchedulerRun,
     find_last_scheduler_run,
@@ -56,11 +61,6 @@ from axis.store.deliveries import (
     lock_overdue_deliveries,
     save_scheduler_run,
 )
-from axis.store.delivery_changes import save_changes
-from axis.store.directory import load_directory, refresh_directory
-from axis.store.documents import LoadDepth
-from axis.store.engine import transaction
-from axis.store.routing import list_deliveries_under_revoked_changes, load_routing_facts
 from axis.store.types import load_type_registry, select_types_version
 
 log = logging.getLogger(__name__)

@@ -30,15 +30,11 @@ from axis.services.deliveries.mailbox_batch import (
 )
 from axis.store import notifications
 from axis.store.bodies import BodyStore
-from axis.store.deliveries import (
-    find_deliveries_with_bodies,
-    lock_delivery_with_digest,
-    select_mailbox,
-    select_mailbox_page,
-)
+from axis.store.deliveries import find_deliveries_with_bodies, lock_delivery_with_digest
 from axis.store.delivery_changes import save_changes
 from axis.store.directory import load_directory
 from axis.store.engine import open_read_connection, transaction
+from axis.store.mailbox import select_mailbox, select_mailbox_page
 
 
 def list_pending_deliveries(

@@ -24,14 +24,10 @@ from axis.delivery.values import Delivery, DeliveryWithBody, ListedDelivery
 from axis.errors import AxisError
 from axis.ledger.entry import EntrySealer
 from axis.metrics import increment_counter, observe_histogram
-from axis.store.deliveries import (
-    filter_unserved_deliveries,
-    find_confirmed_copies,
-    find_deliveries_with_bodies,
-    lock_deliveries_with_bodies,
-)
+from axis.store.deliveries import find_deliveries_with_bodies, lock_deliveries_with_bodies
 from axis.store.delivery_changes import save_changes
 from axis.store.engine import open_read_connection, transaction
+from axis.store.mailbox import filter_unserved_deliveries, find_confirmed_copies
 from axis.store.notifications import (
     find_newest_open_times,
     find_recent_open_times,

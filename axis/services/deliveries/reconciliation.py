@@ -22,8 +22,8 @@ from axis.errors import Refusal
 from axis.formats.problems import TableErrorCollector, TableRefusedError
 from axis.formats.reading import read_table
 from axis.formats.spelling import to_comparison_key
-from axis.store.deliveries import list_system_deliveries
 from axis.store.engine import transaction
+from axis.store.mailbox import list_system_deliveries
 
 _ID_COLUMNS: Final = ("delivery_id", "sha256", "document_id")
 #: Alternative column headings, including the headings of the axis's own exports.

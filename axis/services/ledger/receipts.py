@@ -36,10 +36,11 @@ from axis.store.checkpoints import (
     find_last_cosigned_checkpoint,
     select_cosigned_note,
 )
-from axis.store.deliveries import find_deliveries_with_bodies, has_delivery, list_package_deliveries
+from axis.store.deliveries import find_deliveries_with_bodies, list_package_deliveries
 from axis.store.engine import open_read_connection, transaction
 from axis.store.ledger import find_entry_by_id
 from axis.store.ledger_pages import list_entries_about, select_entry_pages
+from axis.store.mailbox import has_delivery
 from axis.store.packages import find_package, find_sending_systems
 
 #: The number of tiles, of 37 kB each, whose hashes a :class:`ReceiptSource` caches.

@@ -9,10 +9,10 @@ import pytest
 import sqlalchemy as sa
 
 from axis.delivery.lanes import PriorityLane
-from axis.store.deliveries import lock_overdue_deliveries
 from axis.store.engine import transaction
 from axis.store.reminders import lock_deliveries_to_remind
 from axis.store.retention import list_pending_removals, list_purgeable_bodies
+from axis.store.scheduler import lock_overdue_deliveries
 
 pytestmark = pytest.mark.system
 

@@ -50,10 +50,11 @@ from axis.services.retention.purge import purge_expired_bodies
 from axis.services.search.trace.history import load_document_history
 from axis.settings import RetentionSettings
 from axis.store import webhooks
-from axis.store.deliveries import SchedulerRun, mark_offered, save_scheduler_run
+from axis.store.deliveries import mark_offered
 from axis.store.delivery_search import DeliveryFilter, UnansweredRequest
 from axis.store.engine import transaction
 from axis.store.peers import select_peers
+from axis.store.scheduler import SchedulerRun, save_scheduler_run
 from axis.store.systems import list_queued_systems
 from axis.trust.inspection.inspect import PackageInspection
 from axis.workers.notary.term import ActiveNotary
