@@ -28,9 +28,26 @@ class BilingualText(msgspec.Struct, frozen=True, kw_only=True, array_like=True):
     if not TYPE_CHECKING:  # for programs that were written when the label tables held tuples
 
         def __getitem__(self, index: int) -> str:
-            message = "a label is no longer the tuple (en, vi); use its fields en and vi"
+            message = "a label is no longer the tuple of two texts; use its fields en and vi"
             warnings.warn(message, DeprecationWarning, stacklevel=2)
-            return (self.en, self.vi)[index]
+            is_reversed = isinstance(self, VietnameseFirstText)
+            return ((self.vi, self.en) if is_reversed else (self.en, self.vi))[index]
+
+
+class VietnameseFirstText(BilingualText, frozen=True):
+    """A label that programs for earlier releases index as ``(vi, en)`` instead of ``(en, vi)``.
+
+    In every other respect, it equals the :class:`BilingualText` with the same texts.
+    """
+
+    def __eq__(self, other: object) -> bool:
+        return isinstance(other, BilingualText) and (self.en, self.vi) == (other.en, other.vi)
+
+    def __ne__(self, other: object) -> bool:
+        return not self == other
+
+    def __hash__(self) -> int:
+        return hash(BilingualText(en=self.en, vi=self.vi))
 
 
 def translated(describe: Callable[[Lang], str]) -> BilingualText:

@@ -8,7 +8,7 @@ from typing import Any, Final
 from adapters.agent.spool import SendJob, StaffNote
 from adapters.client.redirection import ProvenRedirection
 from adapters.client.values import RecipientStatus, Submission
-from axis.bilingual import BilingualText, untranslated
+from axis.bilingual import BilingualText, VietnameseFirstText, untranslated
 from axis.delivery.causes import DELIVERY_CAUSES
 from axis.delivery.states import OPEN_STATES, DeliveryState
 from axis.envelope.values import (
@@ -154,15 +154,15 @@ _CHANGE_VERBS: Final = {
 
 #: The status codes of QCVN 102 in words.
 STATUS_DESCRIPTIONS: Final[Mapping[str, BilingualText]] = {
-    "01": BilingualText(vi="đã đến", en="arrived"),
-    "02": BilingualText(vi="từ chối tiếp nhận", en="refused"),
-    "03": BilingualText(vi="đã tiếp nhận, vào sổ", en="registered"),
-    "04": BilingualText(vi="đã phân công xử lý", en="assigned"),
-    "05": BilingualText(vi="đang xử lý", en="in progress"),
-    "06": BilingualText(vi="đã hoàn thành", en="completed"),
-    "13": BilingualText(vi="yêu cầu lấy lại", en="recall requested"),
-    "15": BilingualText(vi="đồng ý cập nhật, lấy lại", en="update or recall accepted"),
-    "16": BilingualText(vi="từ chối cập nhật, lấy lại", en="update or recall refused"),
+    "01": VietnameseFirstText(vi="đã đến", en="arrived"),
+    "02": VietnameseFirstText(vi="từ chối tiếp nhận", en="refused"),
+    "03": VietnameseFirstText(vi="đã tiếp nhận, vào sổ", en="registered"),
+    "04": VietnameseFirstText(vi="đã phân công xử lý", en="assigned"),
+    "05": VietnameseFirstText(vi="đang xử lý", en="in progress"),
+    "06": VietnameseFirstText(vi="đã hoàn thành", en="completed"),
+    "13": VietnameseFirstText(vi="yêu cầu lấy lại", en="recall requested"),
+    "15": VietnameseFirstText(vi="đồng ý cập nhật, lấy lại", en="update or recall accepted"),
+    "16": VietnameseFirstText(vi="từ chối cập nhật, lấy lại", en="update or recall refused"),
 }
 
 

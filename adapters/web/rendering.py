@@ -19,17 +19,17 @@ from jinja2.runtime import Context
 from markupsafe import Markup, escape
 
 from axis import VIETNAM_TIMEZONE
-from axis.bilingual import BilingualText
+from axis.bilingual import VietnameseFirstText
 from axis.errors import Lang
 from axis.formats.days import parse_typed_date
 from axis.formats.sanitizing import redact_url_to_host, strip_control_chars
 
 #: The length in seconds and the labels of each time unit, the largest first.
 DURATION_UNITS: Final = (
-    (86400, BilingualText(vi="ngày", en="d")),
-    (3600, BilingualText(vi="giờ", en="h")),
-    (60, BilingualText(vi="phút", en="min")),
-    (1, BilingualText(vi="giây", en="s")),
+    (86400, VietnameseFirstText(vi="ngày", en="d")),
+    (3600, VietnameseFirstText(vi="giờ", en="h")),
+    (60, VietnameseFirstText(vi="phút", en="min")),
+    (1, VietnameseFirstText(vi="giây", en="s")),
 )
 _OMIT_SECONDS_FROM_S: Final = 600
 #: Matches the first telephone number in free text, up to an extension or another number.

@@ -2,12 +2,16 @@
 
 from __future__ import annotations
 
+import dataclasses
 import importlib
 import inspect
 import pickle
+import pkgutil
 import subprocess
 import sys
+from collections.abc import Mapping
 
+import msgspec
 import pytest
 
 from axis._moved import load_alias_table
@@ -108,6 +112,44 @@ def test_a_label_can_still_be_used_as_a_pair():
     with pytest.warns(DeprecationWarning, match="no longer the tuple"):
         english, vietnamese = BilingualText(vi="khẩn", en="urgent")
     assert (english, vietnamese) == ("urgent", "khẩn")
+
+
+def find_labels(value):
+    """Yield the labels in a table, a form or a field."""
+    if isinstance(value, BilingualText):
+        yield value
+    elif dataclasses.is_dataclass(value):
+        yield from find_labels([getattr(value, each.name) for each in dataclasses.fields(value)])
+    elif isinstance(value, Mapping | tuple | list):
+        for item in value.values() if isinstance(value, Mapping) else value:
+            yield from find_labels(item)
+
+
+@pytest.mark.filterwarnings("ignore:a label is no longer the tuple")
+@pytest.mark.parametrize(
+    "name",
+    [
+        "adapters.agent.staff_notes:STATUS_DESCRIPTIONS",
+        "adapters.console.admin.accounts:ROLE_LABELS",
+        "adapters.console.admin.credentials:SCOPE_LABELS",
+        "adapters.console.admin.directory.fields:OFFICE_LABEL",
+        "adapters.console.admin.index:ADMIN_FORMS",
+        "adapters.console.render:DURATION_UNITS",
+        "axis.services.reports.columns:LEVEL_NAMES",
+        "axis.services.reports.presentation:PROVINCE_HEADING",
+        "axis.services.reports.presentation:PROVINCE_SUMMARY_TITLE",
+        "axis.services.reports.tasks:TASK_LABELS",
+    ],
+)
+def test_a_table_of_vietnamese_and_english_pairs_keeps_its_order(name):
+    labels = list(find_labels(pkgutil.resolve_name(name)))
+    assert labels
+    for label in labels:
+        plain = BilingualText(vi=label.vi, en=label.en)
+        assert (label[0], label[1]) == tuple(label) == (label.vi, label.en)
+        assert {plain: 1}[label] == {label: 1}[plain]
+        assert (plain != label, label != plain) == (False, False)
+        assert msgspec.json.encode(label) == msgspec.json.encode(plain)
 
 
 def test_a_path_or_name_that_never_existed_is_not_found():

@@ -18,7 +18,7 @@ from adapters.console.naming import get_current_directory, make_office_lookup_by
 from adapters.console.render import render_page
 from adapters.console.request import ConsoleRequest
 from adapters.web.response import ConsoleResponse
-from axis.bilingual import BilingualText
+from axis.bilingual import BilingualText, VietnameseFirstText
 from axis.directory.scope import require_province
 from axis.directory.values import Office
 from axis.errors import AxisError
@@ -38,13 +38,13 @@ from axis.trust.roles import AdminRole, list_console_roles
 if TYPE_CHECKING:
     from axis.store.console import AccountRecord
 
-SECTION: Final = BilingualText(vi="Tài khoản", en="Accounts")
+SECTION: Final = VietnameseFirstText(vi="Tài khoản", en="Accounts")
 ROLE_LABELS: Final[dict[str, BilingualText]] = {
-    AdminRole.READER: BilingualText(vi="tra cứu", en="reader"),
-    AdminRole.OPERATOR: BilingualText(vi="vận hành", en="operator"),
-    AdminRole.REGISTRAR: BilingualText(vi="quản lý danh mục", en="registrar"),
-    AdminRole.KEEPER: BilingualText(vi="quản lý khóa", en="keeper"),
-    AdminRole.ADMINISTRATOR: BilingualText(vi="quản lý tài khoản", en="administrator"),
+    AdminRole.READER: VietnameseFirstText(vi="tra cứu", en="reader"),
+    AdminRole.OPERATOR: VietnameseFirstText(vi="vận hành", en="operator"),
+    AdminRole.REGISTRAR: VietnameseFirstText(vi="quản lý danh mục", en="registrar"),
+    AdminRole.KEEPER: VietnameseFirstText(vi="quản lý khóa", en="keeper"),
+    AdminRole.ADMINISTRATOR: VietnameseFirstText(vi="quản lý tài khoản", en="administrator"),
 }
 
 

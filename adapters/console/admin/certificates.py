@@ -22,7 +22,7 @@ from adapters.console.naming import get_current_directory, make_office_lookup_by
 from adapters.console.request import ConsoleRequest
 from adapters.web.rendering import format_date
 from adapters.web.uploads import UploadedFile
-from axis.bilingual import BilingualText
+from axis.bilingual import BilingualText, VietnameseFirstText
 from axis.errors import Refusal
 from axis.services.certificates.registry import (
     CertificatePathChecker,
@@ -42,8 +42,8 @@ from axis.trust.links import parse_path_certificate
 from axis.trust.path import check_key_usage
 from axis.trust.registry import RegisteredCertificate
 
-SECTION: Final = BilingualText(vi="Chứng thư số", en="Certificates")
-LIST_TITLE: Final = BilingualText(vi="Danh sách chứng thư số", en="List of certificates")
+SECTION: Final = VietnameseFirstText(vi="Chứng thư số", en="Certificates")
+LIST_TITLE: Final = VietnameseFirstText(vi="Danh sách chứng thư số", en="List of certificates")
 CERTIFICATE_SUFFIXES: Final = ".cer,.crt,.pem,.der,.p7b,.p7c"
 DIGEST_FIELD: Final = FormField(
     "digest",

@@ -28,20 +28,22 @@ from adapters.console.admin.system_fields import SYSTEM_FIELD, build_system_link
 from adapters.console.naming import get_current_directory
 from adapters.console.request import ConsoleRequest
 from adapters.web.rendering import format_date
-from axis.bilingual import BilingualText
+from axis.bilingual import BilingualText, VietnameseFirstText
 from axis.directory.values import System
 from axis.errors import AxisError
 from axis.services.systems import credentials
 from axis.trust.access.sealing import generate_secret, require_strong_secret
 from axis.trust.access.values import DEFAULT_SCOPES, AccessScope, SharedSecret, StoredToken
 
-SECTION: Final = BilingualText(vi="Thông tin xác thực", en="Credentials")
+SECTION: Final = VietnameseFirstText(vi="Thông tin xác thực", en="Credentials")
 SCOPE_LABELS: Final[dict[str, BilingualText]] = {
-    AccessScope.SEND: BilingualText(vi="gửi văn bản", en="send"),
-    AccessScope.RECEIVE: BilingualText(vi="nhận văn bản", en="receive"),
-    AccessScope.DIRECTORY: BilingualText(vi="tra cứu danh mục", en="read the directory"),
-    AccessScope.TYPES: BilingualText(vi="khai báo loại thông điệp", en="declare message types"),
-    AccessScope.STATISTICS: BilingualText(
+    AccessScope.SEND: VietnameseFirstText(vi="gửi văn bản", en="send"),
+    AccessScope.RECEIVE: VietnameseFirstText(vi="nhận văn bản", en="receive"),
+    AccessScope.DIRECTORY: VietnameseFirstText(vi="tra cứu danh mục", en="read the directory"),
+    AccessScope.TYPES: VietnameseFirstText(
+        vi="khai báo loại thông điệp", en="declare message types"
+    ),
+    AccessScope.STATISTICS: VietnameseFirstText(
         vi="xem thống kê toàn quốc", en="read national statistics"
     ),
 }

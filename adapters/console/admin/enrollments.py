@@ -36,7 +36,7 @@ from adapters.console.render import render_page
 from adapters.console.request import ConsoleRequest
 from adapters.web.response import ConsoleResponse, build_download_response
 from adapters.web.uploads import UploadedFile
-from axis.bilingual import BilingualText
+from axis.bilingual import BilingualText, VietnameseFirstText
 from axis.directory.values import Office
 from axis.errors import AxisError
 from axis.services.systems.enrollment import checks, steps
@@ -57,8 +57,8 @@ from axis.trust.certificates import (
 if TYPE_CHECKING:
     from axis.store.enrollment import EnrollmentRecord
 
-SECTION: Final = BilingualText(vi="Đăng ký kết nối", en="Enrollments")
-LIST_TITLE: Final = BilingualText(vi="Danh sách đăng ký kết nối", en="List of enrollments")
+SECTION: Final = VietnameseFirstText(vi="Đăng ký kết nối", en="Enrollments")
+LIST_TITLE: Final = VietnameseFirstText(vi="Danh sách đăng ký kết nối", en="List of enrollments")
 #: The style and the label of each state.
 _STATES: Final = {
     "requested": ("held", BilingualText(vi="chờ phê duyệt", en="waiting for approval")),

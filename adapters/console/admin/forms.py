@@ -12,7 +12,7 @@ from typing import Any, Final
 
 from adapters.console.request import ConsoleRequest
 from adapters.web.uploads import UploadedFile
-from axis.bilingual import BilingualText
+from axis.bilingual import BilingualText, VietnameseFirstText
 from axis.errors import Refusal
 from axis.services.accounts.console_accounts import ConsoleAccountKind
 from axis.trust.effects import ChangeEffect
@@ -56,6 +56,9 @@ class FormField:
     #: returns the part of an uploaded file that the form uses, or raises AxisError; no other part
     #: is recorded or sent back to the browser
     extract: Callable[[UploadedFile], UploadedFile] | None = None
+
+    def __post_init__(self) -> None:
+        _put_vietnamese_first(self, "label", "help", "choices")
 
 
 @dataclass(frozen=True, slots=True)
@@ -164,7 +167,22 @@ class AdminForm:
     #: its input or result is secret, so only the requester carries it out
     has_secrets: bool = False
 
+    def __post_init__(self) -> None:
+        _put_vietnamese_first(self, "section", "title", "description", "links")
+
     @property
     def has_files(self) -> bool:
         """Whether the form uploads a file."""
         return any(each.kind is FieldKind.FILE for each in self.fields)
+
+
+def _put_vietnamese_first(owner: object, *names: str) -> None:
+    """Keep the labels of forms and fields usable as the ``(vi, en)`` pairs of earlier releases."""
+
+    def convert(value: object) -> object:
+        if isinstance(value, BilingualText):
+            return VietnameseFirstText(en=value.en, vi=value.vi)
+        return type(value)(map(convert, value)) if isinstance(value, tuple | list) else value
+
+    for name in names:
+        object.__setattr__(owner, name, convert(getattr(owner, name)))

@@ -20,7 +20,7 @@ from adapters.console.render import render_page
 from adapters.console.request import ConsoleRequest
 from adapters.web.rendering import format_short_datetime
 from adapters.web.response import ConsoleResponse
-from axis.bilingual import BilingualText
+from axis.bilingual import BilingualText, VietnameseFirstText
 from axis.delivery.causes import QUARANTINED_CAUSE
 from axis.errors import AxisError
 from axis.services.accounts.console_accounts import ConsoleAccountKind
@@ -31,7 +31,7 @@ from axis.services.attachments.inspection.quarantine import (
     unblock_file,
 )
 
-SECTION: Final = BilingualText(vi="Cách ly", en="Quarantine")
+SECTION: Final = VietnameseFirstText(vi="Cách ly", en="Quarantine")
 _KINDS: Final = (ConsoleAccountKind.OPERATOR, ConsoleAccountKind.REGISTRAR)
 _DIGEST_LABEL: Final = BilingualText(vi="Mã băm SHA-256", en="SHA-256 digest")
 

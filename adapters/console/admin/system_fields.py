@@ -11,7 +11,7 @@ from adapters.console.admin.system_access import list_managed_systems
 from adapters.console.naming import get_current_directory, make_system_name_lookup
 from adapters.console.request import ConsoleRequest
 from axis import VIETNAM_TIMEZONE
-from axis.bilingual import BilingualText
+from axis.bilingual import VietnameseFirstText
 from axis.directory.values import Office, System
 
 _MAX_SUGGESTIONS: Final = 500
@@ -24,8 +24,8 @@ def suggest_systems(request: ConsoleRequest) -> list[tuple[str, str]]:
     return [] if len(managed) > _MAX_SUGGESTIONS else [(key, name(key)) for key in sorted(managed)]
 
 
-SYSTEM_LABEL: Final = BilingualText(vi="Mã hệ thống", en="System id")
-OFFICE_LABEL: Final = BilingualText(vi="Mã định danh của cơ quan", en="Office code")
+SYSTEM_LABEL: Final = VietnameseFirstText(vi="Mã hệ thống", en="System id")
+OFFICE_LABEL: Final = VietnameseFirstText(vi="Mã định danh của cơ quan", en="Office code")
 SYSTEM_FIELD: Final = FormField("system_id", SYSTEM_LABEL, suggest=suggest_systems)
 OFFICE_FIELD: Final = build_office_field("office", OFFICE_LABEL)
 

@@ -31,7 +31,7 @@ from adapters.console.labels import get_label, list_choices
 from adapters.console.naming import get_current_directory, make_office_lookup_by_id
 from adapters.console.request import ConsoleRequest
 from adapters.web.rendering import format_date
-from axis.bilingual import BilingualText
+from axis.bilingual import BilingualText, VietnameseFirstText
 from axis.directory.systems import (
     NewSystem,
     SystemChangePlan,
@@ -43,7 +43,7 @@ from axis.errors import AxisError
 from axis.services.systems.dossier_grants import list_dossier_grants, set_dossier_grants
 from axis.services.systems.registry import add_system_with_offices, assign_offices, update_system
 
-SECTION: Final = BilingualText(vi="Hệ thống", en="Systems")
+SECTION: Final = VietnameseFirstText(vi="Hệ thống", en="Systems")
 _NAME_LABEL: Final = BilingualText(vi="Tên hệ thống", en="System name")
 _METHOD_LABEL: Final = BilingualText(vi="Phương thức nhận", en="Delivery method")
 _STATE_LABEL: Final = BilingualText(vi="Trạng thái đăng ký", en="Registration state")

@@ -6,7 +6,7 @@ from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 from typing import Final
 
-from axis.bilingual import BilingualText
+from axis.bilingual import BilingualText, VietnameseFirstText
 from axis.errors import Lang
 
 
@@ -445,11 +445,11 @@ DAILY_COLUMNS: Final = ColumnGroup(
 DAILY_COLUMNS_BY_KEY: Final = {column.key: column for column in DAILY_COLUMNS.columns}
 
 LEVEL_NAMES: Final[Mapping[str, BilingualText]] = {
-    "central": BilingualText(vi="Trung ương", en="Central"),
-    "provincial": BilingualText(vi="Cấp tỉnh", en="Provincial"),
-    "district": BilingualText(vi="Cấp huyện (cũ)", en="District (former)"),
-    "commune": BilingualText(vi="Cấp xã", en="Commune"),
-    "": BilingualText(vi="Không rõ", en="Not known"),
+    "central": VietnameseFirstText(vi="Trung ương", en="Central"),
+    "provincial": VietnameseFirstText(vi="Cấp tỉnh", en="Provincial"),
+    "district": VietnameseFirstText(vi="Cấp huyện (cũ)", en="District (former)"),
+    "commune": VietnameseFirstText(vi="Cấp xã", en="Commune"),
+    "": VietnameseFirstText(vi="Không rõ", en="Not known"),
 }
 
 #: The column with the message type, in daily reports.

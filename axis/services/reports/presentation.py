@@ -6,7 +6,7 @@ from collections.abc import Iterable, Sequence
 from dataclasses import replace
 from typing import Final
 
-from axis.bilingual import BilingualText
+from axis.bilingual import BilingualText, VietnameseFirstText
 from axis.directory.values import OfficeLevel
 from axis.errors import Lang
 from axis.formats.reports.document import (
@@ -22,10 +22,10 @@ from axis.services.reports.locations import OfficeSnapshot
 from axis.services.reports.scope import ReportScope
 from axis.settings import Settings
 
-PROVINCE_SUMMARY_TITLE: Final = BilingualText(
+PROVINCE_SUMMARY_TITLE: Final = VietnameseFirstText(
     vi="Tổng hợp theo tỉnh, thành phố", en="Summary by province"
 )
-PROVINCE_HEADING: Final = BilingualText(vi="Tỉnh, thành phố", en="Province")
+PROVINCE_HEADING: Final = VietnameseFirstText(vi="Tỉnh, thành phố", en="Province")
 _MAX_BARS: Final = 10
 
 

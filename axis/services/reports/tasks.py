@@ -11,7 +11,7 @@ from typing import Final
 import sqlalchemy as sa
 
 from axis import VIETNAM_TIMEZONE
-from axis.bilingual import BilingualText
+from axis.bilingual import BilingualText, VietnameseFirstText
 from axis.delivery.resubmission import MAX_CLOCK_SKEW
 from axis.delivery.tasks import UNFINISHED_TASK_STATES, OfficeTask, TaskProgress, TaskState
 from axis.directory.snapshot import Directory
@@ -30,19 +30,19 @@ RECENT_TASK_DAYS: Final = 30
 
 #: The Vietnamese and English name of each state and step.
 TASK_LABELS: Final[dict[str, BilingualText]] = {
-    TaskState.OPEN: BilingualText(vi="Còn trong hạn", en="Open"),
-    TaskState.OVERDUE: BilingualText(vi="Quá hạn", en="Overdue"),
-    TaskState.COMPLETED: BilingualText(vi="Hoàn thành đúng hạn", en="Completed on time"),
-    TaskState.COMPLETED_LATE: BilingualText(vi="Hoàn thành muộn", en="Completed late"),
-    TaskState.RETURNED: BilingualText(vi="Đã trả lại", en="Returned"),
-    TaskProgress.NOT_RECEIVED: BilingualText(vi="Chưa nhận văn bản", en="Not received"),
-    TaskProgress.RECEIVED: BilingualText(vi="Đã nhận văn bản", en="Received"),
-    TaskProgress.ASSIGNED: BilingualText(vi="Đã phân công", en="Assigned"),
-    TaskProgress.IN_PROGRESS: BilingualText(vi="Đang xử lý", en="In progress"),
-    TaskProgress.REPORTED_COMPLETE: BilingualText(
+    TaskState.OPEN: VietnameseFirstText(vi="Còn trong hạn", en="Open"),
+    TaskState.OVERDUE: VietnameseFirstText(vi="Quá hạn", en="Overdue"),
+    TaskState.COMPLETED: VietnameseFirstText(vi="Hoàn thành đúng hạn", en="Completed on time"),
+    TaskState.COMPLETED_LATE: VietnameseFirstText(vi="Hoàn thành muộn", en="Completed late"),
+    TaskState.RETURNED: VietnameseFirstText(vi="Đã trả lại", en="Returned"),
+    TaskProgress.NOT_RECEIVED: VietnameseFirstText(vi="Chưa nhận văn bản", en="Not received"),
+    TaskProgress.RECEIVED: VietnameseFirstText(vi="Đã nhận văn bản", en="Received"),
+    TaskProgress.ASSIGNED: VietnameseFirstText(vi="Đã phân công", en="Assigned"),
+    TaskProgress.IN_PROGRESS: VietnameseFirstText(vi="Đang xử lý", en="In progress"),
+    TaskProgress.REPORTED_COMPLETE: VietnameseFirstText(
         vi="Đã báo hoàn thành", en="Reported as completed"
     ),
-    TaskProgress.REPLIED: BilingualText(vi="Đã có văn bản trả lời", en="Replied"),
+    TaskProgress.REPLIED: VietnameseFirstText(vi="Đã có văn bản trả lời", en="Replied"),
 }
 
 

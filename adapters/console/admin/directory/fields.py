@@ -8,19 +8,19 @@ from typing import Final
 from adapters.console.admin.forms import FieldKind, FormField, FormInput
 from adapters.console.admin.office_fields import build_office_field
 from adapters.console.request import ConsoleRequest
-from axis.bilingual import BilingualText
+from axis.bilingual import BilingualText, VietnameseFirstText
 from axis.directory.codes import normalize_new_code, normalize_new_name
 from axis.directory.values import Office, parse_timestamp
 
-SECTION: Final = BilingualText(vi="Cơ quan", en="Offices")
-REORGANISATION_SECTION: Final = BilingualText(vi="Sắp xếp tổ chức", en="Reorganisations")
-OFFICE_LABEL: Final = BilingualText(vi="Cơ quan", en="Office")
-PARENT_LABEL: Final = BilingualText(vi="Cơ quan cấp trên", en="Parent office")
-LEVEL_LABEL: Final = BilingualText(vi="Cấp", en="Level")
-CODE_LABEL: Final = BilingualText(vi="Mã định danh", en="Office code")
-NAME_LABEL: Final = BilingualText(vi="Tên cơ quan", en="Name")
-DATE_LABEL: Final = BilingualText(vi="Ngày có hiệu lực", en="Effective date")
-BASIS_LABEL: Final = BilingualText(vi="Căn cứ pháp lý", en="Legal basis")
+SECTION: Final = VietnameseFirstText(vi="Cơ quan", en="Offices")
+REORGANISATION_SECTION: Final = VietnameseFirstText(vi="Sắp xếp tổ chức", en="Reorganisations")
+OFFICE_LABEL: Final = VietnameseFirstText(vi="Cơ quan", en="Office")
+PARENT_LABEL: Final = VietnameseFirstText(vi="Cơ quan cấp trên", en="Parent office")
+LEVEL_LABEL: Final = VietnameseFirstText(vi="Cấp", en="Level")
+CODE_LABEL: Final = VietnameseFirstText(vi="Mã định danh", en="Office code")
+NAME_LABEL: Final = VietnameseFirstText(vi="Tên cơ quan", en="Name")
+DATE_LABEL: Final = VietnameseFirstText(vi="Ngày có hiệu lực", en="Effective date")
+BASIS_LABEL: Final = VietnameseFirstText(vi="Căn cứ pháp lý", en="Legal basis")
 
 OFFICE_FIELD: Final = build_office_field("code", OFFICE_LABEL)
 START_FIELD: Final = FormField(

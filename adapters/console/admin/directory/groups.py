@@ -29,7 +29,7 @@ from adapters.console.render import render_page
 from adapters.console.request import ConsoleRequest
 from adapters.web.rendering import format_date
 from adapters.web.response import ConsoleResponse
-from axis.bilingual import BilingualText
+from axis.bilingual import BilingualText, VietnameseFirstText
 from axis.directory.change_scope import is_group_in_scope
 from axis.directory.errors import GroupUnknownError, OfficeUnknownError
 from axis.directory.groups import OfficeGroups, expand_group
@@ -42,7 +42,7 @@ from axis.services.offices.groups import (
     save_office_group,
 )
 
-SECTION: Final = BilingualText(vi="Nhóm nơi nhận", en="Recipient groups")
+SECTION: Final = VietnameseFirstText(vi="Nhóm nơi nhận", en="Recipient groups")
 LIST_PATH: Final = "/admin/groups"
 _ID_FIELD: Final = FormField(
     "group_id",
