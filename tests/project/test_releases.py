@@ -39,6 +39,8 @@ INSTALLATIONS = [
     pytest.param(("b09d604", "postgresql"), id="b09d604-postgresql"),
     pytest.param(("4e83cd5", "sqlite"), id="4e83cd5-sqlite"),
     pytest.param(("4e83cd5", "postgresql"), id="4e83cd5-postgresql"),
+    pytest.param(("a0322d0", "sqlite"), id="a0322d0-sqlite"),
+    pytest.param(("a0322d0", "postgresql"), id="a0322d0-postgresql"),
 ]
 PRESERVED = (
     "select id, system_id, digest, accepted, document_id, sign from package order by id",
