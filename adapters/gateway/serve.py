@@ -17,6 +17,7 @@ from adapters.gateway.protocol import create_protocol_class
 from adapters.gateway.router import GatewayRouter
 from axis.errors import AxisError, describe_io_error
 from axis.settings import GatewaySettings, Settings
+from axis.sockets import open_listener
 
 log = logging.getLogger(__name__)
 
@@ -76,19 +77,13 @@ def _create_listen_socket(settings: GatewaySettings) -> socket.socket:
 
     Uvicorn's own function leaks the socket if the address is in use.
     """
-    family = socket.AF_INET6 if ":" in settings.host else socket.AF_INET
-    listening = socket.socket(family)
     try:
-        listening.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
-        listening.bind((settings.host, settings.port))
-        listening.listen(LISTEN_BACKLOG)
+        return open_listener(settings.host, settings.port, backlog=LISTEN_BACKLOG)
     except OSError as error:
-        listening.close()
         reason = error.strerror or str(error)
         raise AxisError(
             "gateway.address", host=settings.host, port=settings.port, reason=reason
         ) from error
-    return listening
 
 
 class _GatewayServer(uvicorn.Server):

@@ -17,6 +17,7 @@ from adapters.agent.web.app import create_app
 from adapters.agent.web.request import MailboxSite
 from adapters.agent.web.sessions import LOOPBACK_ADDRESS, SessionStore, read_address, write_address
 from axis.errors import AxisError
+from axis.sockets import open_listener
 
 if TYPE_CHECKING:
     from adapters.agent.run import OfficeAgent
@@ -62,8 +63,8 @@ def _listen(places: AgentFolders, port: int) -> socket.socket:
     """Listen on the given port, or else on the last one, so that open pages keep working."""
     if port == 0:
         with suppress(OSError):
-            return socket.create_server((LOOPBACK_ADDRESS, read_address(places)[0]))
+            return open_listener(LOOPBACK_ADDRESS, read_address(places)[0])
     try:
-        return socket.create_server((LOOPBACK_ADDRESS, port))
+        return open_listener(LOOPBACK_ADDRESS, port)
     except OSError as error:
         raise AxisError("agent.port", port=port) from error

@@ -6,7 +6,6 @@ Its port stays the same while the server behind it may restart on another port.
 from __future__ import annotations
 
 import asyncio
-import socket
 import threading
 from collections.abc import Callable, Coroutine
 from contextlib import suppress
@@ -14,6 +13,8 @@ from dataclasses import dataclass
 from enum import StrEnum
 from types import TracebackType
 from typing import Any, Final, Self
+
+from axis.sockets import open_listener
 
 #: The CommandComplete message of PostgreSQL's protocol for a COMMIT.
 COMMIT_COMPLETE: Final = b"C\x00\x00\x00\x0bCOMMIT\x00"
@@ -57,7 +58,7 @@ class FaultInjectingProxy:
 
     def __init__(self, target: Callable[[], int]) -> None:
         self.seen = ProxyCounters()
-        self._listener = socket.create_server(("127.0.0.1", 0))
+        self._listener = open_listener("127.0.0.1", 0)
         self.port: int = self._listener.getsockname()[1]
         self.mode = ProxyMode.PASS
         self._target = target

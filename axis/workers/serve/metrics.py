@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import os
 import signal
-import socket
 import threading
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager
@@ -16,6 +15,7 @@ from prometheus_client.multiprocess import MultiProcessCollector
 
 from axis.sections import MetricSettings
 from axis.settings import Settings
+from axis.sockets import disable_nagle, open_listener
 from axis.store.engine import open_read_only_engine
 from axis.workers.serve.collector import AxisMetricsCollector
 from axis.workers.serve.errors import MetricsAddressError
@@ -40,6 +40,7 @@ def start_metrics_server(settings: Settings) -> Iterator[int]:
         server, thread = start_http_server(metrics.port, metrics.host, registry=registry)
     except OSError as error:
         raise _build_address_error(metrics, error) from error
+    disable_nagle(server.socket)
     # Only after listening succeeded, because another process may be serving these files.
     remove_stale_metric_files(folder)
     try:
@@ -57,9 +58,8 @@ def check_metrics_address(settings: MetricSettings) -> None:
     Raises:
         MetricsAddressError: the address is unusable, for example because the port is in use.
     """
-    family = socket.AF_INET6 if ":" in settings.host else socket.AF_INET
     try:
-        socket.create_server((settings.host, settings.port), family=family).close()
+        open_listener(settings.host, settings.port).close()
     except OSError as error:
         raise _build_address_error(settings, error) from error
 

@@ -33,6 +33,7 @@ from adapters.tools.demo.showcase.registration import ACCOUNTS, ShowcaseAccount
 from axis.services.accounts.sessions import begin_session
 from axis.services.installation.resources import get_console_url
 from axis.settings import Settings
+from axis.sockets import disable_nagle
 from axis.structs import prepare_struct_type
 
 LINK_LIFETIME: Final = timedelta(hours=12)
@@ -76,6 +77,7 @@ def serve_signin_links(engine: sa.Engine, settings: Settings) -> Iterator[None]:
     settings.path(_LINKS_FOLDER).mkdir(mode=0o700)
     host, address_file = settings.gateway.host, settings.path(_ADDRESS_FILE)
     with ThreadingHTTPServer((host, 0), partial(_SigninHandler, engine, settings)) as server:
+        disable_nagle(server.socket)
         threading.Thread(target=server.serve_forever, name="sign-in links", daemon=True).start()
         try:
             address_file.write_text(f"http://{host}:{server.server_port}", encoding="utf-8")
