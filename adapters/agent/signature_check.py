@@ -2,8 +2,10 @@
 
 from __future__ import annotations
 
+import atexit
 import logging
 from datetime import UTC, datetime
+from functools import cache
 from pathlib import Path
 from typing import Final
 
@@ -31,11 +33,11 @@ def check_attachment(path: Path, settings: AgentSettings, places: AgentFolders) 
     thread, because it waits for a child process.
     """
     validator = PdfValidator(_load_material(places.home / settings.trust))
+    reader = _get_reader(PARSE_TIMEOUT_S)
     try:
-        with PdfReaderProcess(timeout_s=PARSE_TIMEOUT_S) as reader:
-            return check_local_file(
-                path, reader, validator, now=datetime.now(UTC), name=path.name, pdf_only=True
-            )
+        return check_local_file(
+            path, reader, validator, now=datetime.now(UTC), name=path.name, pdf_only=True
+        )
     except OSError:
         reason = SignatureReason.UNREADABLE
     except AxisError as error:
@@ -49,6 +51,14 @@ def check_attachment(path: Path, settings: AgentSettings, places: AgentFolders) 
         status=reason.status.value,
         reason=reason.value,
     )
+
+
+@cache
+def _get_reader(timeout_s: float) -> PdfReaderProcess:
+    """Return the reader of all checks. Starting its process costs far more than reading a file."""
+    reader = PdfReaderProcess(timeout_s=timeout_s)
+    atexit.register(reader.close)
+    return reader
 
 
 def _load_material(folder: Path) -> TrustMaterial:

@@ -13,9 +13,11 @@ from adapters.agent import signature_check
 from adapters.agent.folders import AgentFolders
 from adapters.agent.settings import AgentSettings
 from adapters.tools.signed_pdfs import create_pdf, sign_pdf
+from axis.services.attachments.inspection.pdf_process import PdfReaderProcess
 from axis.trust.attachments import AttachmentReport
 from axis.trust.pki import KeyKind, init_authority, issue_certificate
 from tests.support.attachments import PROGRAM
+from tests.support.mailbox import serve_offline, sign_in
 
 
 def check(path: Path, trust: Path) -> AttachmentReport:
@@ -52,6 +54,26 @@ def test_a_signature_is_valid_only_with_a_readable_trust_folder(tmp_path):
 @pytest.mark.system
 def test_an_unsigned_pdf_is_reported(tmp_path):
     (tmp_path / "a.pdf").write_bytes(create_pdf("Báo cáo"))
+    assert check(tmp_path / "a.pdf", tmp_path / "trust").status == "unsigned"
+
+
+def test_previews_share_one_reader_and_replace_it_when_it_dies(tmp_path, monkeypatch):
+    children, start = [], PdfReaderProcess._start
+
+    def record(reader):
+        children.append(start(reader))
+        return children[-1]
+
+    monkeypatch.setattr(PdfReaderProcess, "_start", record)
+    monkeypatch.setattr(signature_check, "PARSE_TIMEOUT_S", 100.0)  # no earlier test has its reader
+    files = {f"{number}.pdf": create_pdf("Báo cáo") for number in range(3)}
+    with serve_offline(tmp_path), sign_in(tmp_path) as clerk:
+        preview = clerk.draft(files, recipients="H14").raise_for_status().url
+        assert clerk.http.get(preview).is_success
+    assert len(children) == 1
+    children[0].kill()
+    children[0].wait()
+    (tmp_path / "a.pdf").write_bytes(files["0.pdf"])
     assert check(tmp_path / "a.pdf", tmp_path / "trust").status == "unsigned"
 
 

@@ -79,6 +79,9 @@ class PdfReaderProcess:
             except (OSError, EOFError, msgspec.DecodeError):
                 self._stop()
                 return PdfFacts(reasons=(SignatureReason.RESOURCE_LIMIT,))
+            except BaseException:
+                self._stop()  # its answer would be taken for that of the next file
+                raise
             finally:
                 watchdog.cancel()
 
