@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import os
 import secrets
+import stat
 from collections.abc import Iterator
 from contextlib import contextmanager
 from pathlib import Path
@@ -50,6 +51,29 @@ def write_durably(place: Path, content: bytes, *, mode: int | None = None) -> No
         file.write(content)
 
 
+def write_output_file(path: Path, content: bytes) -> None:
+    """Durably write a file that a user has named. Its folder must exist.
+
+    An ordinary file is replaced atomically and keeps its permissions. A link, a device, a pipe,
+    another user's file or a file in a read-only folder is written in place.
+    """
+    status = path.lstat() if os.path.lexists(path) else None
+    if os.access(path.parent, os.W_OK | os.X_OK) and _is_replaceable(path, status):
+        write_durably(path, content, mode=stat.S_IMODE(status.st_mode) if status else None)
+        return
+    path.write_bytes(content)
+    if path.is_file():
+        sync_file(path)
+
+
+def _is_replaceable(path: Path, status: os.stat_result | None) -> bool:
+    if status is None:
+        return path.parent.is_dir()
+    is_own = not hasattr(os, "geteuid") or status.st_uid == os.geteuid()
+    is_ordinary = stat.S_ISREG(status.st_mode) and status.st_nlink == 1
+    return is_own and is_ordinary and os.access(path, os.W_OK)
+
+
 def replace_durably(source: Path, target: Path) -> None:
     """Give a complete file that a library has written its final name."""
     with source.open("r+b") as file:
@@ -58,19 +82,30 @@ def replace_durably(source: Path, target: Path) -> None:
     sync_folder(target.parent)
 
 
-def create_folder(folder: Path) -> None:
-    """Create a folder and its missing parents durably."""
+def sync_file(path: Path) -> None:
+    """Flush a file that was written in place, and its entry in the folder."""
+    with path.open("ab") as file:
+        os.fsync(file.fileno())
+    sync_folder(path.resolve().parent)
+
+
+def create_folder(folder: Path, *, mode: int = 0o777) -> None:
+    """Create a folder and its missing parents durably. ``mode`` applies only to the folder."""
     if not folder.is_dir():
         create_folder(folder.parent)
-        folder.mkdir(exist_ok=True)
+        folder.mkdir(mode, exist_ok=True)
         sync_folder(folder.parent)
 
 
 def sync_folder(folder: Path) -> None:
     """Flush the entries of a folder to disk."""
-    if hasattr(os, "O_DIRECTORY"):  # Windows cannot open a folder
+    if not hasattr(os, "O_DIRECTORY"):  # Windows cannot open a folder
+        return
+    try:
         handle = os.open(folder, os.O_RDONLY | os.O_DIRECTORY)
-        try:
-            os.fsync(handle)
-        finally:
-            os.close(handle)
+    except PermissionError:
+        return  # a drop folder, which this user may write to but not open
+    try:
+        os.fsync(handle)
+    finally:
+        os.close(handle)

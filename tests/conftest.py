@@ -55,8 +55,9 @@ from tests.support.markers import mark_test
 from tests.support.passwords import cheap_passwords
 from tests.support.paths import CHECKOUT
 from tests.support.shortcuts import shortcuts
+from tests.support.syncs import syncs
 
-__all__ = ["axis", "axis_on_postgresql", "cheap_passwords", "shortcuts"]
+__all__ = ["axis", "axis_on_postgresql", "cheap_passwords", "shortcuts", "syncs"]
 
 #: Renamed, because the axis refuses unknown variables that start with AXIS_.
 os.environ["TEST_SHARED"] = (

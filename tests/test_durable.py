@@ -5,7 +5,12 @@ import stat
 
 import pytest
 
-from axis.durable import open_durably, write_durably
+from axis.durable import open_durably, write_durably, write_output_file
+from axis.trust.certificates import load_certificate
+from axis.trust.pki import KeyKind, init_authority, issue_certificate_files, revoke_certificate
+from tests.support.batch_axis import World, build_country
+from tests.support.commands import call
+from tests.support.documents import H14, document
 
 
 def test_the_file_and_every_new_folder_are_flushed(tmp_path, monkeypatch):
@@ -25,3 +30,45 @@ def test_a_failed_or_refused_write_changes_nothing(tmp_path):
     with pytest.raises(FileExistsError), open_durably(path, is_exclusive=True) as file:
         file.write(b"new")
     assert [(each.name, each.read_bytes()) for each in tmp_path.iterdir()] == [("state", b"old")]
+
+
+def test_every_file_of_a_trial_authority_survives_a_power_failure(tmp_path, syncs, now):
+    init_authority(folder := tmp_path / "new" / "ca", now=now)
+    certificate, _ = issue_certificate_files(folder, name="xã", now=now, kind=KeyKind.P256)
+    revoke_certificate(folder, load_certificate(certificate), now=now)
+    files = [path for path in folder.rglob("*") if path.is_file()]
+    assert sum(path.suffix == ".key" for path in files) == 3
+    assert [path for path in files if not syncs.survives(path, below=tmp_path)] == []
+
+
+@pytest.mark.parametrize("earlier", [None, "file", "symbolic link", "hard link"])
+def test_a_fetched_package_survives_a_power_failure(tmp_path, syncs, earlier):
+    world = World(build_country(tmp_path / "country"), tmp_path / "axis")
+    (delivery,) = world.deliveries(world.send(document(1, to=(H14,)))).values()
+    (folder := tmp_path / "received").mkdir()
+    stored = output = folder / "1.edxml"
+    if earlier:
+        stored.touch(0o640)
+    if earlier and earlier != "file":
+        output = folder / "link"
+        output.symlink_to(stored) if earlier == "symbolic link" else output.hardlink_to(stored)
+    result = call(world.axis, "fetch", str(delivery.id), "--system", "khac", "-o", str(output))
+    assert result.exit_code == 0, result.exception
+    assert stored.read_bytes() == output.read_bytes() == world.take(delivery)
+    assert syncs.survives(stored, below=folder)
+    assert not earlier or stat.S_IMODE(stored.stat().st_mode) == 0o640
+    world.engine.dispose()
+
+
+def test_an_output_file_can_be_a_pipe(tmp_path):
+    os.mkfifo(pipe := tmp_path / "pipe")
+    with os.fdopen(os.open(pipe, os.O_RDONLY | os.O_NONBLOCK), "rb") as reader:
+        write_output_file(pipe, b"package")
+        assert reader.read() == b"package"
+    assert pipe.is_fifo()
+
+
+def test_the_folder_of_an_output_file_must_exist(tmp_path):
+    with pytest.raises(FileNotFoundError) as caught:
+        write_output_file(path := tmp_path / "mistyped" / "1.edxml", b"package")
+    assert (caught.value.filename, list(tmp_path.iterdir())) == (str(path), [])

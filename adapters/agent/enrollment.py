@@ -38,6 +38,7 @@ from adapters.client.errors import ProblemError, UnreachableError
 from adapters.client.exchange import ClientRequest
 from adapters.client.problem import parse_problem
 from adapters.client.setup import ClientConfig, build_retry_options
+from axis.durable import create_folder
 from axis.errors import AxisError, Lang, describe_io_error
 from axis.formats.bounded import read_file
 from axis.formats.forms import read_form, read_form_bytes
@@ -120,10 +121,10 @@ def enroll_office(
     places = AgentFolders(home.absolute())
     if (places.home / SETTINGS_FILE_NAME).exists():
         raise AxisError("agent.enrolled", path=str(places.home), office=bundle.office)
-    places.home.mkdir(parents=True, exist_ok=True)
-    places.state.mkdir(mode=0o700, exist_ok=True)
+    create_folder(places.home)
+    create_folder(places.state, mode=0o700)
     keys = places.home / "keys"
-    keys.mkdir(mode=0o700, exist_ok=True)
+    create_folder(keys, mode=0o700)
     # 1. Create the key and the token, once; they stay at the office.
     bundle_id = hashlib.sha256(bundle.code.encode()).hexdigest()[:12]
     pending, last_bundle = f"pending-{bundle_id}", keys / "bundle-id"
@@ -338,10 +339,10 @@ def _write_agent_files(
     home = places.home
     for name, texts in (("anchors", bundle.anchors), ("intermediates", bundle.intermediates)):
         folder = home / "trust" / name
-        folder.mkdir(parents=True, exist_ok=True)
+        create_folder(folder)
         for number, text in enumerate(texts):
             write_file_atomically(folder / f"{number}.pem", text.encode())
-    (home / "trust/crls").mkdir(exist_ok=True)
+    create_folder(home / "trust/crls")
     write_file_atomically(home / "trust/axis.vkey", f"{bundle.log_key}\n".encode())
     if bundle.ca:
         write_file_atomically(home / "trust/ca.pem", bundle.ca.encode())

@@ -15,7 +15,7 @@ from pathlib import Path
 from typing import IO, Final, TypeAlias
 
 from adapters.agent.file_names import MAX_NAME_LENGTH
-from axis.durable import sync_folder, write_durably
+from axis.durable import create_folder, sync_folder, write_durably
 from axis.errors import AxisError
 from axis.trust.file_modes import restrict_to_owner_and_group
 
@@ -98,11 +98,11 @@ class AgentFolders:
         Only the owner can read the state folder. The owner's group can read the other folders.
         """
         for folder in (self.outbox, self.sent, self.rejected, self.inbox, self.suspect):
-            folder.mkdir(parents=True, exist_ok=True)
+            create_folder(folder)
             restrict_to_owner_and_group(folder)
-        self.state.mkdir(mode=0o700, exist_ok=True)
-        self.bytes.mkdir(exist_ok=True)
-        self.staging.mkdir(exist_ok=True)
+        create_folder(self.state, mode=0o700)
+        create_folder(self.bytes)
+        create_folder(self.staging)
 
     def remove_unfinished(self) -> None:
         """Delete the incomplete folders left by a crash.
@@ -110,7 +110,7 @@ class AgentFolders:
         Call this only while no agent is running. The staging folder itself is kept, because on
         Windows the document folders inherit the clerks' permissions from it.
         """
-        self.staging.mkdir(exist_ok=True)
+        create_folder(self.staging)
         for path in list(self.staging.iterdir()):
             remove_path(path)
 

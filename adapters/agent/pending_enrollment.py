@@ -30,6 +30,7 @@ from adapters.agent.token_discovery import (
 )
 from adapters.client.errors import ProblemError, UnreachableError
 from adapters.web.uploads import UploadedFile
+from axis.durable import create_folder
 from axis.errors import AxisError, Lang
 from axis.formats.forms import read_form
 from axis.services.installation.key_files import replace_private_file
@@ -143,7 +144,7 @@ class PendingEnrollment:
             if self.state.stage != "new":
                 return
             request = SavedEnrollmentRequest(bundle=_parse_bundle(bundle), lang=lang)
-            self._keys.mkdir(mode=0o700, parents=True, exist_ok=True)
+            create_folder(self._keys, mode=0o700)
             if isinstance(key, UploadedKey):
                 self._save_uploaded_key(key)
                 request = msgspec.structs.replace(request, has_key_file=True)

@@ -8,7 +8,7 @@ from pathlib import Path
 from typing import Final
 
 from adapters.agent.settings import AgentSettings, AgentVxpSettings
-from axis.durable import write_durably
+from axis.durable import create_folder, write_durably
 from axis.errors import AxisError
 from axis.formats.decoding import read_secret
 
@@ -84,5 +84,5 @@ def renew_secret(settings: AgentSettings, home: Path) -> bytes:
 
 
 def _create_secret_file(path: Path) -> None:
-    path.parent.mkdir(mode=0o700, parents=True, exist_ok=True)
+    create_folder(path.parent, mode=0o700)
     write_durably(path, f"{secrets.token_urlsafe(SECRET_BYTES)}\n".encode(), mode=0o600)

@@ -17,7 +17,7 @@ from adapters.client.digests import hash_content
 from adapters.client.exchange import ClientRequest, DownloadSink, RequestFlow
 from adapters.client.flows import upload_attachment
 from adapters.client.state import ClientStateStore
-from axis.durable import open_durably
+from axis.durable import create_folder, open_durably
 from axis.envelope.limits import PackageLimits
 from axis.envelope.package import parse_package
 from axis.envelope.tree import EDXML_NAMESPACE
@@ -147,7 +147,7 @@ def read_document(path: str, folder: Path) -> RequestFlow[Document]:
     document, saved = response.read(Document), []
     for number, listed in enumerate(document.attachments, 1):
         target = folder / path.rpartition("/")[2] / Path(listed.file_name).name
-        target.parent.mkdir(parents=True, exist_ok=True)
+        create_folder(target.parent)
         with open_durably(target) as file:
             yield ClientRequest(
                 method="GET", path=f"{path}/files/{number}", sink=DownloadSink(file)

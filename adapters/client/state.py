@@ -6,7 +6,7 @@ import hashlib
 from pathlib import Path
 from typing import Protocol
 
-from axis.durable import write_durably
+from axis.durable import create_folder, write_durably
 
 
 class ClientStateStore(Protocol):
@@ -62,7 +62,7 @@ class FolderStateStore:
 
     def __init__(self, folder: Path | str) -> None:
         self._folder = Path(folder)
-        self._folder.mkdir(parents=True, exist_ok=True)
+        create_folder(self._folder)
 
     def checkpoint(self, origin: str) -> str | None:
         """Return the last verified ledger checkpoint for the given origin, or None."""

@@ -21,7 +21,7 @@ from axis.commands.support.output import (
 from axis.commands.support.renamed_options import RenamedOption
 from axis.commands.support.selection import DELIVERY_ID_TYPE, validate_system_option
 from axis.commands.support.session import CommandSession
-from axis.durable import open_durably
+from axis.durable import open_durably, write_output_file
 
 if TYPE_CHECKING:
     from axis.ledger.entry import EntrySealer
@@ -158,7 +158,7 @@ def fetch(
             return
     target = output or Path(f"{delivery_id}.edxml")
     if output != Path("-"):
-        target.write_bytes(body)
+        write_output_file(target, body)
     downloaded = _download_attachments(
         session,
         bodies,
@@ -279,7 +279,6 @@ def _download_attachments(
             content_id=attachment.content_id,
             now=datetime.now(UTC),
         )
-        folder.mkdir(parents=True, exist_ok=True)
         target = folder / make_safe_filename(attachment.name, number)
         with open_durably(target) as opened:
             opened.writelines(chunks)

@@ -17,6 +17,7 @@ from cryptography.hazmat.primitives.serialization import (
     pkcs12,
 )
 
+from axis.durable import open_durably
 from axis.errors import AxisError
 from axis.formats.bounded import read_file
 from axis.trust.algorithms import describe_key
@@ -88,19 +89,16 @@ def has_certificate(path: Path) -> bool:
 
 
 def write_key(path: Path, key: PrivateKey) -> None:
-    """Write a private key to a new file that only its owner may read (mode 0600).
+    """Durably write a private key to a new file that only its owner may read (mode 0600).
 
     Raises:
         AxisError: ``key.unreadable``: the file exists already, or cannot be written.
     """
     pem = key.private_bytes(Encoding.PEM, PrivateFormat.PKCS8, NoEncryption())
     try:
-        path.touch(mode=0o600, exist_ok=False)
-        try:
-            path.write_bytes(pem)
-        except OSError:
-            path.unlink()  # a partial file would block the next attempt
-            raise
+        path.parent.stat()  # a missing folder is an error, because the path may be mistyped
+        with open_durably(path, mode=0o600, is_exclusive=True) as file:
+            file.write(pem)
     except FileExistsError as error:
         reason = "the file already exists and will not be overwritten"
         raise AxisError(

@@ -30,7 +30,7 @@ from cryptography.hazmat.primitives.serialization import (
 )
 from cryptography.x509.oid import NameOID
 
-from axis.durable import write_durably
+from axis.durable import create_folder, sync_file, write_durably
 from axis.errors import AxisError
 from axis.trust.algorithms import PublicKey
 from axis.trust.certificates import Certificate, load_certificate, parse_der_certificate
@@ -76,7 +76,7 @@ def init_authority(folder: Path, *, now: datetime, name: str = "Axis development
     if (folder / "root.key").exists():
         raise AxisError("certificate.authority-exists", path=str(folder))
     for subfolder in ("anchors", "intermediates", "crls", "offices"):
-        (folder / subfolder).mkdir(parents=True, exist_ok=True)
+        create_folder(folder / subfolder)
     folder.chmod(0o700)
     root_key, issuing_key = generate_key(KeyKind.P384), generate_key(KeyKind.P384)
     root_name, issuing_name = _build_name(f"{name} root"), _build_name(f"{name} issuing")
@@ -211,8 +211,10 @@ def revoke_certificate(folder: Path, certificate: Certificate, *, now: datetime)
 
     The certificate is added to the CRL of the issuing CA.
     """
-    with (folder / "revoked.txt").open("a", encoding="utf-8") as file:
+    listed = folder / "revoked.txt"
+    with listed.open("a", encoding="utf-8") as file:
         file.write(f"{certificate.serial} {now.isoformat()}\n")
+    sync_file(listed)
     write_crls(folder, now=now)
 
 
@@ -343,4 +345,4 @@ def _read_certificate(path: Path) -> x509.Certificate:
 
 
 def _write_certificate(path: Path, certificate: x509.Certificate) -> None:
-    path.write_bytes(certificate.public_bytes(Encoding.PEM))
+    write_durably(path, certificate.public_bytes(Encoding.PEM))

@@ -12,6 +12,7 @@ from axis.commands.support.file_formats import choose_file_format
 from axis.commands.support.ledger_files import log_year_option, required_reason_option
 from axis.commands.support.letterhead import add_letterhead_options
 from axis.commands.support.session import CommandSession
+from axis.durable import write_output_file
 
 _FORMATS = ("html", "pdf", "xlsx")
 
@@ -85,5 +86,5 @@ def report(
         letterhead=Letterhead(**letterhead),
         lang="vi" if session.lang == "vi" else "en",
     )
-    file.write_bytes(content)
+    write_output_file(file, content)
     click.echo(str(file))

@@ -19,6 +19,7 @@ from axis.commands.support.output import (
 )
 from axis.commands.support.renamed_options import RenamedOption
 from axis.commands.support.session import CommandSession
+from axis.durable import write_output_file
 from axis.formats.bounded import read_files, read_package
 
 if TYPE_CHECKING:
@@ -148,7 +149,7 @@ def new(
     if out is None:
         sys.stdout.buffer.write(body)
     else:
-        out.write_bytes(body)
+        write_output_file(out, body)
         print_message("{out}: {body} bytes", out=out, body=len(body))
 
 

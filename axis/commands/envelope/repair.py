@@ -20,6 +20,7 @@ from axis.commands.support.signing_key import (
     create_signer_from_options,
     resolve_password,
 )
+from axis.durable import write_output_file
 from axis.formats.bounded import read_package
 
 _EXISTING_FILE_TYPE = click.Path(exists=True, dir_okay=False, path_type=Path)
@@ -110,7 +111,7 @@ def mend(
         context.exit(1)
     if out is not None and key is not None and rows:
         signer = create_signer_from_options(key, cert, resolve_password(password, password_file))
-        out.write_bytes(sign_modified_package(repaired.body, signer))
+        write_output_file(out, sign_modified_package(repaired.body, signer))
         print_message(
             "{out}: signed by {subject}; submit it with `axis send`",
             out=out,

@@ -26,6 +26,7 @@ from axis.commands.support.signing_key import (
     create_signer_from_options,
     resolve_password,
 )
+from axis.durable import open_durably, write_output_file
 from axis.errors import AxisError
 from axis.formats.bounded import read_file, read_package
 
@@ -121,7 +122,7 @@ def sign(
     if out is None:
         sys.stdout.buffer.write(signed)
     else:
-        out.write_bytes(signed)
+        write_output_file(out, signed)
         print_message(
             "signed by {subject} ({sha256}): {out}",
             subject=signer.certificate.subject,
@@ -155,9 +156,8 @@ def _detach_attachments(
         )
     for number, attachment in enumerate(inside, 1):
         assert attachment.attachment is not None and parts is not None  # noqa: PT018, S101  chosen above
-        parts.mkdir(parents=True, exist_ok=True)
         target = parts / make_safe_filename(attachment.name, number)
-        with target.open("wb") as opened:
+        with open_durably(target) as opened:
             opened.writelines(unsigned.content(attachment.content_id))
         digests[attachment.content_id] = attachment.attachment.sha256
         print_message(

@@ -20,6 +20,7 @@ from axis.commands.support.ledger_files import (
 from axis.commands.support.output import json_option, print_json_object, print_message
 from axis.commands.support.renamed_options import RenamedOption
 from axis.commands.support.session import CommandSession
+from axis.durable import write_output_file
 from axis.errors import AxisError
 from axis.formats.bounded import read_file
 
@@ -202,7 +203,7 @@ def consistency(
     if compared.split is not None:
         contradiction = compared.split.encode()
         if convict is not None:
-            convict.write_bytes(contradiction)
+            write_output_file(convict, contradiction)
         print_message(
             "the checkpoints conflict, which means that the ledger has forked; keep this evidence:"
         )

@@ -31,6 +31,7 @@ from axis.commands.support.output import (
 )
 from axis.commands.support.selection import OFFICE_LEVEL_TYPE
 from axis.commands.support.session import CommandSession
+from axis.durable import write_output_file
 from axis.services.accounts.os_account import get_os_account
 
 if TYPE_CHECKING:
@@ -235,7 +236,7 @@ def export(session: CommandSession, target: Path, form: str | None, at_text: str
         offices = export_offices(
             load_office_directory(session), parse_time_option(at_text), as_workbook=is_workbook
         )
-        target.write_bytes(offices)
+        write_output_file(target, offices)
         return
     contents = export_2025_reform_files(session.engine)
     target.mkdir(parents=True, exist_ok=True)

@@ -23,6 +23,7 @@ from axis.commands.support.output import (
     print_rows,
 )
 from axis.commands.support.session import CommandSession
+from axis.durable import write_output_file
 
 
 @click.command
@@ -151,7 +152,7 @@ def snapshot(session: CommandSession, target: Path, as_json: bool) -> None:
         now=datetime.now(UTC),
         engine=session.engine,
     )
-    target.write_bytes(signed.data)
+    write_output_file(target, signed.data)
     if as_json:
         print_json_object({"offices": count, "version": version, "size_bytes": len(signed.data)})
     else:

@@ -15,6 +15,7 @@ from axis.commands.support.language import translate
 from axis.commands.support.output import json_option, print_json_object, print_message, print_result
 from axis.commands.support.renamed_options import RenamedOption
 from axis.commands.support.session import CommandSession
+from axis.durable import write_output_file
 from axis.formats.bounded import MAX_PACKAGE_FILE_BYTES, read_files
 
 if TYPE_CHECKING:
@@ -124,7 +125,7 @@ def frame(payload: Path, type_id: str, paths: tuple[Path, ...], out: Path | None
     if out is None:
         sys.stdout.buffer.write(package)
     else:
-        out.write_bytes(package)
+        write_output_file(out, package)
 
 
 def _build_attachment_file(path: Path, data: bytes) -> MessageAttachmentFile:

@@ -9,6 +9,7 @@ from typing import Final
 
 import msgspec
 
+from axis.durable import create_folder
 from axis.formats.decoding import decode_text
 from axis.formats.forms import resolve_saved_path
 from axis.services.installation.key_files import (
@@ -45,7 +46,7 @@ def prepare_installation(settings: Settings) -> None:
     """
     trust = settings.trust
     for name in (settings.bodies.path, trust.anchors, trust.intermediates, trust.crls):
-        settings.path(name).mkdir(parents=True, exist_ok=True)
+        create_folder(settings.path(name))
     engine = open_engine(settings.database_url)
     try:
         upgrade_schema(engine)

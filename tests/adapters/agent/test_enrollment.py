@@ -89,6 +89,16 @@ def paper_to(code: str) -> bytes:
     return package(document(77, to=(code,)))
 
 
+def test_the_key_is_on_disk_before_its_certificate_is_requested(
+    world: Running, config: Path, tmp_path: Path, syncs
+) -> None:
+    bundle = enrollment.read_bundle(bundle_of(world, config, tmp_path))
+    with pytest.raises(enrollment.ApprovalPendingError):
+        enrollment.enroll_office(tmp_path / "xa", bundle)
+    (key,) = (tmp_path / "xa").rglob("*.key")
+    assert syncs.survives(key, below=tmp_path)
+
+
 def test_an_office_with_a_certificate_of_its_own_enrols_with_it(
     world: Running, config: Path, tmp_path: Path
 ) -> None:
