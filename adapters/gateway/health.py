@@ -8,6 +8,8 @@ from __future__ import annotations
 
 import asyncio
 import time
+from collections.abc import Callable
+from functools import partial
 from typing import Final
 
 import msgspec
@@ -16,13 +18,14 @@ from starlette.types import ASGIApp, Receive, Scope, Send
 from adapters.gateway.identity import get_client_address
 from adapters.gateway.installation import GatewayServices
 from adapters.gateway.limits import GatewayRateLimiter
+from axis.background import BackgroundCall
 from axis.errors import AxisError
 from axis.services.installation.resources import ping_database
 
 #: How long (s) a result is cached, so that frequent polling causes no load.
 _CACHE_TTL_S: Final = 1.0
-#: The database counts as unavailable after this time (s).
-_DATABASE_TIMEOUT_S: Final = 3.0
+#: The database or the content store counts as unavailable after this time (s).
+_CHECK_TIMEOUT_S: Final = 3.0
 #: Refusals that do not depend on this process: another gateway would give the same answer.
 _CLUSTER_WIDE_REASONS: Final = frozenset({"queue", "witnesses", "notary", "database-restored"})
 _LOOPBACK_PREFIXES: Final = ("127.", "::1", "::ffff:127.")
@@ -36,6 +39,9 @@ class _ReadinessProbe:
         self._turn = asyncio.Lock()
         self._checked_at = float("-inf")
         self._problems: dict[str, str] = {}
+        self._calls = {
+            name: BackgroundCall[None](f"ready {name}") for name in ("database", "bodies")
+        }
 
     async def get_problems(self) -> dict[str, str]:
         """Return the readiness problems by component, or an empty dict if there are none."""
@@ -46,18 +52,13 @@ class _ReadinessProbe:
             return self._problems
 
     async def _check(self) -> dict[str, str]:
-        problems: dict[str, str] = {}
-        try:
-            async with asyncio.timeout(_DATABASE_TIMEOUT_S):
-                await asyncio.to_thread(ping_database, self._installation.engine)
-        except TimeoutError:
-            problems["database"] = f"no response within {_DATABASE_TIMEOUT_S:g} s"
-        except AxisError as error:
-            problems["database"] = error.code
-        try:
-            await asyncio.to_thread(self._installation.bodies.check_available)
-        except AxisError as error:
-            problems["bodies"] = error.code
+        installation = self._installation
+        checks: dict[str, Callable[[], None]] = {
+            "database": partial(ping_database, installation.engine),
+            "bodies": installation.bodies.check_available,
+        }
+        found = await asyncio.gather(*(self._find_problem(*each) for each in checks.items()))
+        problems = {name: problem for name, problem in zip(checks, found, strict=True) if problem}
         try:
             await self._installation.check_capacity()
         except AxisError as error:
@@ -68,6 +69,15 @@ class _ReadinessProbe:
             elif reason not in _CLUSTER_WIDE_REASONS:
                 problems["broker"] = reason
         return problems
+
+    async def _find_problem(self, component: str, check: Callable[[], None]) -> str | None:
+        try:
+            await asyncio.to_thread(self._calls[component].run, check, timeout_s=_CHECK_TIMEOUT_S)
+        except TimeoutError:
+            return f"no response within {_CHECK_TIMEOUT_S:g} s"
+        except AxisError as error:
+            return error.code
+        return None
 
 
 def make_health_app(_installation: GatewayServices, _limits: GatewayRateLimiter) -> ASGIApp:

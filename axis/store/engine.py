@@ -40,6 +40,15 @@ _DEAD_CLIENT_PARAMETERS: Final = {
     "tcp_keepalives_count": "3",
     "tcp_user_timeout": "12000",
 }
+#: With these, a process that awaits the answer of a vanished server gives up after a minute instead
+#: of two hours. The same parameters in the URL take precedence.
+_DEAD_SERVER_PARAMETERS: Final = {
+    "keepalives_idle": "30",
+    "keepalives_interval": "10",
+    "keepalives_count": "3",
+}
+#: The maximum number of connections of a read-only engine.
+READ_ONLY_POOL_SIZE: Final = 8
 _FILE_CREATION_LOCK: Final = threading.Lock()
 
 
@@ -62,15 +71,20 @@ def open_engine(url: str, *, pool_size: int = 5) -> sa.Engine:
         sa.event.listen(engine, "connect", _prepare_sqlite)
         sa.event.listen(engine, "begin", _begin_immediate)
         return engine
-    engine = sa.create_engine(
-        url,
-        hide_parameters=True,
-        pool_size=pool_size,
-        max_overflow=pool_size,
-        pool_use_lifo=True,
-    )
+    return _open_postgresql(url, {}, pool_size=pool_size, max_overflow=pool_size)
+
+
+def _open_postgresql(url: str, parameters: Mapping[str, str], **options: Any) -> sa.Engine:
+    """Create an engine whose sessions have the given parameters, and notice a vanished peer."""
+    engine = sa.create_engine(url, hide_parameters=True, pool_use_lifo=True, **options)
+
+    def add_keepalives(_dialect: object, _record: object, _args: object, given: Any) -> None:
+        if "service" not in given:  # a service file has its own
+            given.update(_DEAD_SERVER_PARAMETERS | given)
+
+    sa.event.listen(engine, "do_connect", add_keepalives)
     _install_idle_check(engine)
-    _set_session_parameters(engine, _DEAD_CLIENT_PARAMETERS)
+    _set_session_parameters(engine, {**_DEAD_CLIENT_PARAMETERS, **parameters})
     return engine
 
 
@@ -126,15 +140,26 @@ def open_read_only_engine(url: str, *, answer_s: float = 4.0) -> sa.Engine:
         )
         sa.event.listen(engine, "connect", _prepare_sqlite_reader)
         return engine
-    engine = sa.create_engine(
+    limits = {"default_transaction_read_only": "on", "statement_timeout": f"{answer_s * 1000:.0f}"}
+    return _open_postgresql(
         url,
-        hide_parameters=True,
-        pool_size=8,
+        limits,
+        pool_size=READ_ONLY_POOL_SIZE,
+        max_overflow=0,
         connect_args={"connect_timeout": max(2, int(answer_s))},
     )
-    limits = {"default_transaction_read_only": "on", "statement_timeout": f"{answer_s * 1000:.0f}"}
-    _set_session_parameters(engine, _DEAD_CLIENT_PARAMETERS | limits)
-    return engine
+
+
+def open_pooled_connection(engine: sa.Engine) -> sa.Connection:
+    """Take a connection from the engine's pool. The caller translates the driver's errors.
+
+    Raises:
+        DatabaseUnavailableError: earlier queries have kept all of the pool's connections for 30 s.
+    """
+    try:
+        return engine.connect()
+    except sa.exc.TimeoutError as error:
+        raise DatabaseUnavailableError(reason="earlier queries have not been answered") from error
 
 
 @contextmanager
@@ -148,7 +173,7 @@ def transaction(engine: sa.Engine) -> Iterator[sa.Connection]:
         SchemaOutdatedError: the schema does not match this version.
     """
     try:
-        with engine.begin() as connection:
+        with open_pooled_connection(engine) as connection, connection.begin():
             yield connection
             if (guard := ACTIVE_GUARD.get()) is not None and not guard.may_commit:
                 connection.rollback()
@@ -172,7 +197,7 @@ def open_read_connection(engine: sa.Engine) -> Iterator[sa.Connection]:
             yield connection
         return
     try:
-        with engine.connect() as opened:
+        with open_pooled_connection(engine) as opened:
             yield opened.execution_options(isolation_level="AUTOCOMMIT")
     except DBAPIError as error:
         _translate_database_error(engine, error)
@@ -338,9 +363,9 @@ def raise_if_schema_outdated(engine: sa.Engine, error: BaseException) -> None:
         SchemaOutdatedError: the schema has another revision.
     """
     try:
-        with engine.connect() as connection:
+        with open_pooled_connection(engine) as connection:
             got = select_current_revision(connection) or "empty"
-    except DBAPIError:
+    except (DBAPIError, DatabaseUnavailableError):
         return  # the database is unavailable now; the caller raises the first error
     if got != (expected := get_head_revision()):
         raise SchemaOutdatedError(got=got, expected=expected) from error

@@ -17,7 +17,12 @@ import sqlalchemy as sa
 from sqlalchemy.exc import DBAPIError
 
 from axis.ledger.errors import NotaryBusyError
-from axis.store.engine import describe_database_error, open_read_connection, transaction
+from axis.store.engine import (
+    describe_database_error,
+    open_pooled_connection,
+    open_read_connection,
+    transaction,
+)
 from axis.store.errors import DatabaseUnavailableError
 
 T = TypeVar("T")
@@ -139,7 +144,7 @@ def _get_lock_file_path(engine: sa.Engine, role: str) -> Path:
 @contextmanager
 def _hold_advisory_lock(engine: sa.Engine, number: int) -> Iterator[RoleLock]:
     try:
-        connection = engine.connect().execution_options(isolation_level="AUTOCOMMIT")
+        connection = open_pooled_connection(engine).execution_options(isolation_level="AUTOCOMMIT")
     except DBAPIError as error:
         raise DatabaseUnavailableError(reason=describe_database_error(error)) from error
     try:

@@ -3,11 +3,13 @@
 import socket
 import subprocess
 import sys
+from contextlib import ExitStack
 
 import pytest
 
-from axis.store.engine import open_engine, transaction
+from axis.store.engine import open_engine, open_read_connection, transaction
 from axis.store.errors import DatabaseUnavailableError
+from axis.store.lock import hold_role_lock
 
 COUNT = """
 import sqlite3, sys
@@ -48,3 +50,24 @@ def test_an_unusable_database_is_described_without_the_drivers_words(tmp_path):
             with pytest.raises(DatabaseUnavailableError) as raised, transaction(open_engine(url)):
                 pass
             assert reason in raised.value.refusal.text("vi")
+
+
+@pytest.mark.parametrize("use", [transaction, open_read_connection, hold_role_lock])
+def test_an_exhausted_pool_is_an_outage_and_not_a_bug(postgresql_engine, monkeypatch, use):
+    monkeypatch.setattr(postgresql_engine.pool, "_timeout", 0)
+    with ExitStack() as held:
+        for _ in range(10):
+            held.enter_context(transaction(postgresql_engine))
+        with pytest.raises(DatabaseUnavailableError), use(postgresql_engine):
+            pass
+    with use(postgresql_engine):
+        pass
+
+
+@pytest.mark.parametrize(("query", "idle_s"), [("", "30"), ("?keepalives_idle=3", "3")])
+def test_a_connection_notices_a_vanished_server(postgresql_engine, query, idle_s):
+    engine = open_engine(postgresql_engine.url.render_as_string(hide_password=False) + query)
+    with transaction(engine) as connection:
+        parameters = connection.connection.driver_connection.info.get_parameters()
+    engine.dispose()
+    assert (parameters["keepalives_idle"], parameters["keepalives_count"]) == (idle_s, "3")

@@ -5,13 +5,15 @@ from __future__ import annotations
 import logging
 import threading
 import time
-from collections.abc import Callable, Collection, Sequence
+from collections.abc import Callable, Collection, Iterator, Sequence
+from contextlib import contextmanager
 from datetime import UTC, datetime
-from functools import lru_cache
+from functools import lru_cache, partial
 from typing import Final
 
 import sqlalchemy as sa
 
+from axis.background import BackgroundCall
 from axis.errors import AxisError
 from axis.operations.doctor.checks import ALL_CHECKS, CHECKS
 from axis.operations.doctor.errors import CheckIncompleteError
@@ -46,6 +48,8 @@ def run_checks(
 ) -> list[CheckOutcome]:
     """Run the read-only health checks and return their results in definition order.
 
+    A check that timed out in an earlier call and still runs is awaited again, not repeated.
+
     Args:
         settings: the settings of the installation.
         only: the names of the checks to run; empty means all. Their prerequisites also run, but
@@ -60,20 +64,22 @@ def run_checks(
             raise AxisError("doctor.no-such-check", name=name, known=", ".join(CHECKS))
     wanted = [check for check in ALL_CHECKS if not only or check.name in only]
     needed = {name for check in wanted for name in check.needs}
-    engine = _get_read_only_engine(settings.database_url, settings.doctor.answer_s / 2)
-    context = CheckContext(settings, engine, now)
+    resources = _get_resources(settings.home, settings.database_url, settings.doctor.answer_s)
+    context = CheckContext(settings, resources.engine, now)
     until = time.monotonic() + settings.doctor.answer_s
     first_until = time.monotonic() + settings.doctor.answer_s * _PREREQUISITE_TIME_SHARE
     first = [check for check in ALL_CHECKS if check.name in needed]
     independent = [check for check in wanted if not check.needs and check.name not in needed]
-    try:
-        runs = {check.name: _CheckThread(check, context) for check in (*first, *independent)}
+    with resources.hold():
+        runs = {
+            check.name: _CheckThread(check, context, resources) for check in (*first, *independent)
+        }
         outcomes = {check.name: runs[check.name].wait_for_outcome(first_until) for check in first}
         unavailable = {name for name, outcome in outcomes.items() if _is_blocking(outcome)}
         later = [check for check in wanted if check.needs]
         for check in later:
             if not unavailable & set(check.needs):
-                runs[check.name] = _CheckThread(check, context)
+                runs[check.name] = _CheckThread(check, context, resources)
         for check in wanted:
             if check.name in outcomes:
                 continue
@@ -83,18 +89,7 @@ def run_checks(
                 if blocked
                 else runs[check.name].wait_for_outcome(until)
             )
-    finally:
-        engine.dispose()
     return [outcomes[check.name] for check in wanted]
-
-
-@lru_cache(maxsize=1)
-def _get_read_only_engine(url: str, answer_s: float) -> sa.Engine:
-    """Return a cached read-only database engine.
-
-    The engine keeps its compiled statements but does not keep connections open.
-    """
-    return open_read_only_engine(url, answer_s=answer_s)
 
 
 def get_worst_status(answers: Sequence[CheckOutcome]) -> CheckStatus:
@@ -104,48 +99,84 @@ def get_worst_status(answers: Sequence[CheckOutcome]) -> CheckStatus:
     )
 
 
-class _CheckThread:
-    """A daemon thread that runs one health check.
+class _CheckResources:
+    """The threads and database connections that all rounds of checks in a process share.
 
-    The thread is abandoned if the check hangs.
+    Each check has at most one thread, and all checks use one pool, however many of them hang.
     """
 
-    def __init__(self, check: HealthCheck, context: CheckContext) -> None:
-        self._check = check
-        self._findings = CheckFindings()
-        self._began = time.monotonic()
-        self._took_s = 0.0
-        self._done = threading.Event()
-        threading.Thread(
-            target=self._run_check, args=(context,), name=f"check {check.name}", daemon=True
-        ).start()
+    def __init__(self, engine: sa.Engine) -> None:
+        self.engine = engine
+        self._calls: dict[str, BackgroundCall[CheckOutcome]] = {}
+        self._lock = threading.Lock()
+        self._users = 0
 
-    def _run_check(self, context: CheckContext) -> None:
+    def get_call(self, name: str) -> BackgroundCall[CheckOutcome]:
+        """Return the call that runs the check with this name."""
+        return self._calls.setdefault(name, BackgroundCall(f"check {name}"))
+
+    @contextmanager
+    def hold(self) -> Iterator[None]:
+        """Use the engine for the duration of a block. Its last user closes its connections.
+
+        Disposing of the engine any earlier would replace its pool, and nothing would close the
+        connections that running checks return to the former pool.
+        """
+        with self._lock:
+            self._users += 1
         try:
-            self._check.look(context, self._findings)
-        except AxisError as error:
-            self._findings.add(error)
-        except Exception as error:
-            # Catch everything: a bug in one check must not hide the results of the others.
-            log.exception(
-                "health check failed with an exception", extra={"check": self._check.name}
-            )
-            self._findings.add(
-                _build_incomplete_error(self._check, f"{type(error).__name__}: {error}")
-            )
-        self._took_s = time.monotonic() - self._began
-        self._done.set()
+            yield
+        finally:
+            with self._lock:
+                self._users -= 1
+                if not self._users:
+                    self.engine.dispose()
+
+
+@lru_cache(maxsize=1)
+def _get_resources(_home: str, url: str, answer_s: float) -> _CheckResources:
+    """Return an installation's resources. The engine keeps its compiled statements."""
+    return _CheckResources(open_read_only_engine(url, answer_s=answer_s / 2))
+
+
+class _CheckThread:
+    """One health check that runs in the background, and is abandoned if it hangs."""
+
+    def __init__(
+        self, check: HealthCheck, context: CheckContext, resources: _CheckResources | None = None
+    ) -> None:
+        resources = resources or _CheckResources(context.engine)
+        self._check = check
+        self._call = resources.get_call(check.name)
+        self._outcome = self._call.start(partial(_run_check, check, context, resources))
 
     def wait_for_outcome(self, until: float) -> CheckOutcome:
         """Wait for the health check to finish and return its outcome.
 
         ``until`` is a deadline on the monotonic clock. If it passes, the outcome reports a timeout.
         """
-        if not self._done.wait(max(0.0, until - time.monotonic())):
-            waited = time.monotonic() - self._began
+        try:
+            return self._outcome.result(max(0.0, until - time.monotonic()))
+        except TimeoutError:
+            waited = self._call.elapsed_s
             late = _build_incomplete_error(self._check, f"timed out after {waited:.1f} s")
             return _build_outcome(self._check, CheckFindings(troubles=[late]), waited)
-        return _build_outcome(self._check, self._findings, self._took_s)
+
+
+def _run_check(
+    check: HealthCheck, context: CheckContext, resources: _CheckResources
+) -> CheckOutcome:
+    findings, began = CheckFindings(), time.monotonic()
+    try:
+        with resources.hold():
+            check.look(context, findings)
+    except AxisError as error:
+        findings.add(error)
+    except Exception as error:
+        # Catch everything: a bug in one check must not hide the results of the others.
+        log.exception("health check failed with an exception", extra={"check": check.name})
+        findings.add(_build_incomplete_error(check, f"{type(error).__name__}: {error}"))
+    return _build_outcome(check, findings, time.monotonic() - began)
 
 
 def _build_outcome(check: HealthCheck, findings: CheckFindings, took_s: float) -> CheckOutcome:

@@ -8,7 +8,6 @@ soon as the notary works again.
 from __future__ import annotations
 
 import logging
-import threading
 import time
 from collections.abc import Callable
 from contextlib import suppress
@@ -17,6 +16,7 @@ from typing import Final, NamedTuple
 
 import sqlalchemy as sa
 
+from axis.background import BackgroundCall
 from axis.errors import AxisError
 from axis.ledger.errors import CosignersOverdueError
 from axis.services.ledger.rollback import find_rollback
@@ -61,7 +61,7 @@ class LedgerHealth:
         self._elapsed = elapsed
         self._behind: tuple[int | None, int, float] | None = None
         self._is_rolled_back = False
-        self._rollback_check: threading.Thread | None = None
+        self._rollback_check: BackgroundCall[None] = BackgroundCall("rollback check")
 
     def find_stop_reason(self) -> str | None:
         """Return the reason to stop accepting packages, or None if the ledger is healthy.
@@ -98,10 +98,8 @@ class LedgerHealth:
             with suppress(AxisError):
                 self._is_rolled_back = find_rollback(self._engine, self._settings) is not None
 
-        if self._rollback_check is None or not self._rollback_check.is_alive():
-            self._rollback_check = threading.Thread(target=check, daemon=True)
-            self._rollback_check.start()
-            self._rollback_check.join(_ROLLBACK_CHECK_TIMEOUT_S)
+        with suppress(TimeoutError):
+            self._rollback_check.run(check, timeout_s=_ROLLBACK_CHECK_TIMEOUT_S)
         return self._is_rolled_back
 
     def _read_progress(self) -> _SigningProgress:

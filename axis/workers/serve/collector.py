@@ -8,11 +8,13 @@ from collections import Counter
 from collections.abc import Callable, Iterator
 from datetime import datetime
 from pathlib import Path
+from typing import Final
 
 import sqlalchemy as sa
 from prometheus_client.core import GaugeMetricFamily
 from prometheus_client.registry import Collector
 
+from axis.background import BackgroundCall
 from axis.delivery.states import DeliveryState
 from axis.errors import AxisError
 from axis.metrics import SCRAPE_TIME_METRICS
@@ -35,32 +37,40 @@ from axis.store.systems import list_queued_systems
 #: One sample: name of the metric, values of its labels, value.
 MetricSample = tuple[str, tuple[str, ...], float]
 
+#: Prometheus gives up a scrape after 10 s by default.
+READ_TIMEOUT_S: Final = 8.0
+_DATABASE_DOWN: Final[MetricSample] = ("axis_database_up", (), 0)
+_BROKER_DOWN: Final[MetricSample] = ("axis_broker_up", (), 0)
+
 
 class AxisMetricsCollector(Collector):
     """A Prometheus collector for the server's metrics.
 
-    Samples are cached for ``[metrics] records_s`` seconds.
+    Samples are cached for ``[metrics] records_s`` seconds. If a server does not answer in time,
+    a scrape reports it as down and omits the samples that have not been read yet.
     """
 
     def __init__(self, settings: Settings, engine: sa.Engine, now: Callable[[], datetime]) -> None:
         self._settings = settings
         self._engine = engine
         self._now = now
-        self._lock = threading.Lock()
+        self._reading: BackgroundCall[list[MetricSample]] = BackgroundCall("metrics")
         self._read_at = float("-inf")
-        self._samples: list[MetricSample] = []
+        self._samples = [_DATABASE_DOWN]
+        self._turn = threading.Lock()
+        self._answer: list[MetricSample] = []
 
     def collect(self) -> Iterator[GaugeMetricFamily]:
         """Return all metrics with their samples."""
-        with self._lock:
-            if time.monotonic() - self._read_at >= self._settings.metrics.records_s:
-                self._samples = [
-                    *self._read_database_metrics(),
-                    *self._read_broker_metrics(),
-                    *self._read_disk_metrics(),
-                ]
-                self._read_at = time.monotonic()
-            samples = list(self._samples)
+        # Each scrape has a thread and a socket, so only one waits. The others get the last answer.
+        if self._turn.acquire(blocking=False):
+            try:
+                self._answer = self._reading.run(self._read_samples, timeout_s=READ_TIMEOUT_S)
+            except TimeoutError:
+                self._answer = self._samples
+            finally:
+                self._turn.release()
+        samples = self._answer
         for metric in SCRAPE_TIME_METRICS:
             family = GaugeMetricFamily(metric.name, metric.en, labels=metric.labels)
             for name, labels, value in samples:
@@ -74,6 +84,17 @@ class AxisMetricsCollector(Collector):
             GaugeMetricFamily(metric.name, metric.en, labels=metric.labels)
             for metric in SCRAPE_TIME_METRICS
         ]
+
+    def _read_samples(self) -> list[MetricSample]:
+        """Refresh old samples. While a step runs, ``_samples`` is the answer if that step hangs."""
+        if time.monotonic() - self._read_at >= self._settings.metrics.records_s:
+            self._samples = [_DATABASE_DOWN]
+            database = self._read_database_metrics()
+            self._samples = [*database, _BROKER_DOWN]
+            self._samples = [*database, *self._read_broker_metrics()]
+            self._samples = [*self._samples, *self._read_disk_metrics()]
+            self._read_at = time.monotonic()
+        return self._samples
 
     def _read_database_metrics(self) -> list[MetricSample]:
         found: list[MetricSample] = []
@@ -114,14 +135,14 @@ class AxisMetricsCollector(Collector):
                     found.append(("axis_database_connections", (), server.connections))
                     found.append(("axis_database_connections_most", (), server.most))
         except AxisError:
-            return [("axis_database_up", (), 0)]
+            return [_DATABASE_DOWN]
         return [("axis_database_up", (), 1), *found]
 
     def _read_broker_metrics(self) -> list[MetricSample]:
         try:
             broker: BrokerState = read_broker_state(self._settings, self._engine, self._now)
         except AxisError:
-            return [("axis_broker_up", (), 0)]
+            return [_BROKER_DOWN]
         found: list[MetricSample] = [("axis_broker_up", (), 1 if broker.takes else 0)]
         for queue, seen in broker.queues.items():
             found.append(("axis_queue_messages", (queue,), seen.messages))
