@@ -8,16 +8,21 @@ pytest-xdist share them, and they end with the last process that holds them.
 ``now``                a fixed time
 ``same_hour``          keeps the end of an hour, and thus of any reporting period, out of the test
 ``rabbitmq``           the private RabbitMQ, shared by all tests: never stop it
-``amqp_url``           an empty virtual host for this test alone
+``amqp_url``           a virtual host whose standard queues are empty; see ``fresh_vhost``
 ``postgresql``         the private PostgreSQL, shared by all tests: never stop it
 ``postgresql_url``     an empty database for this test alone
 ``engine``             runs the test twice, with SQLite and with PostgreSQL, with all tables
 ``sqlite_engine``      only SQLite, for tests where the kind of database does not matter
-``postgresql_engine``  only PostgreSQL
+``postgresql_engine``  only PostgreSQL; see ``fresh_database``
+``tmp_path``           a folder in memory, except for tests that are marked ``disk`` or ``system``
 ``own_rabbitmq``       a private RabbitMQ for this test alone, which may kill and restart it
 ``own_postgresql``     a private PostgreSQL for this test alone, which may kill and restart it
+``syncs``              tells whether a file that the test has written would survive a power failure
 ``uncalled_url``       a server that nothing may connect to; the test fails if something does
 =====================  =============================================================================
+
+A worker's tests use one virtual host and one PostgreSQL database in turn. A test that changes more
+than their contents fails, unless the marker ``fresh_vhost`` or ``fresh_database`` gives it its own.
 """
 
 from __future__ import annotations
@@ -25,6 +30,8 @@ from __future__ import annotations
 import fcntl
 import gc
 import os
+import random
+import re
 import shutil
 import socket
 import tempfile
@@ -33,7 +40,7 @@ import uuid
 from collections import defaultdict
 from collections.abc import Iterator
 from concurrent.futures import ThreadPoolExecutor
-from contextlib import contextmanager
+from contextlib import contextmanager, suppress
 from datetime import UTC, datetime
 from pathlib import Path
 from typing import Any
@@ -43,6 +50,7 @@ import sqlalchemy as sa
 from hypothesis import settings
 
 from adapters.tools.servers.postgresql import PrivatePostgreSQL
+from axis.broker.management import parse_vhost
 from axis.operations.doctor.disks import VOLATILE_FILE_SYSTEMS, get_file_system_type
 from axis.operations.embedded.errors import NoPostgreSQLError, NoRabbitMQError
 from axis.operations.embedded.lease import is_keeper_running, wait_for_keeper_exit
@@ -54,6 +62,9 @@ from tests.support.installation import axis, axis_on_postgresql, build_empty_dat
 from tests.support.markers import mark_test
 from tests.support.passwords import cheap_passwords
 from tests.support.paths import CHECKOUT
+from tests.support.reuse import Lender
+from tests.support.reused_database import ReusedDatabase
+from tests.support.reused_vhost import ReusedVirtualHost
 from tests.support.shortcuts import shortcuts
 from tests.support.syncs import syncs
 
@@ -77,6 +88,7 @@ def pytest_addoption(parser: pytest.Parser) -> None:
         action="store_true",
         help="fail, do not skip, where RabbitMQ or PostgreSQL is not installed",
     )
+    parser.addoption("--shuffle", type=int, metavar="SEED", help="run the tests in a random order")
     parser.addoption(
         "--portal-dossiers",
         type=int,
@@ -108,9 +120,23 @@ def pytest_itemcollected(item: pytest.Function) -> None:
     mark_test(item)
 
 
-def pytest_collection_finish() -> None:
+@pytest.hookimpl(trylast=True)
+def pytest_collection_modifyitems(config: pytest.Config, items: list[pytest.Item]) -> None:
+    """Shuffle the modules and the tests in each, so that module fixtures are still built once."""
+    if (seed := config.getoption("--shuffle")) is not None:
+        random.Random(seed).shuffle(items)
+        items.sort(key=lambda item: random.Random(f"{seed} {item.nodeid.split('::')[0]}").random())
+
+
+@pytest.hookimpl(wrapper=True)
+def pytest_collection() -> Iterator[None]:
     """Exclude the modules and tests, which stay until the end, from garbage collection."""
-    gc.freeze()
+    gc.disable()
+    try:
+        return (yield)
+    finally:
+        gc.freeze()
+        gc.enable()
 
 
 @pytest.hookimpl(wrapper=True, tryfirst=True)
@@ -149,6 +175,8 @@ SERVERS = pytest.StashKey[Path]()
 DISK = CHECKOUT / "var" / "test" / "servers"
 MEMORY = Path("/dev/shm/axis-test")
 _NEEDED_BYTES = 6 * 1024**3
+#: The markers of tests that judge a disk, or that may write more than memory should hold.
+ON_DISK = ("disk", "system")
 
 
 @pytest.fixture(autouse=True)
@@ -158,6 +186,24 @@ def _same_umask() -> Iterator[None]:
     os.umask(before)
     yield
     os.umask(before)
+
+
+@pytest.fixture
+def tmp_path(
+    request: pytest.FixtureRequest, tmp_path_factory: pytest.TempPathFactory
+) -> Iterator[Path]:
+    """A temporary folder in memory, which is moved to pytest's usual place if the test fails."""
+    name = re.sub(r"\W", "_", request.node.name)[:30]
+    servers = request.config.stash[SERVERS]
+    if servers.parent != MEMORY.parent or any(map(request.node.get_closest_marker, ON_DISK)):
+        yield tmp_path_factory.mktemp(name)
+        return
+    folder, failures = Path(tempfile.mkdtemp(prefix=name, dir=servers)), request.session.testsfailed
+    yield folder
+    if request.session.testsfailed > failures:
+        with suppress(OSError):  # sockets and pipes cannot be copied
+            shutil.copytree(folder, tmp_path_factory.mktemp(name), True, dirs_exist_ok=True)
+    shutil.rmtree(folder, ignore_errors=True)
 
 
 @pytest.fixture(scope="session")
@@ -193,18 +239,29 @@ def rabbitmq(pytestconfig: pytest.Config) -> Iterator[PrivateRabbitMQ]:
 
 @pytest.fixture(scope="session")
 def _background() -> Iterator[ThreadPoolExecutor]:
-    """A thread that creates and deletes databases in the background."""
+    """A thread that deletes databases and virtual hosts in the background."""
     with ThreadPoolExecutor(1, thread_name_prefix="background") as background:
         yield background
 
 
+@pytest.fixture(scope="session")
+def vhosts(rabbitmq: PrivateRabbitMQ, _background: ThreadPoolExecutor) -> Iterator[Lender]:
+    """The virtual hosts of this worker."""
+    lender = Lender(
+        "fresh_vhost",
+        create=lambda: rabbitmq.add_vhost(f"test-{uuid.uuid4().hex[:12]}"),
+        remove=lambda url: _background.submit(rabbitmq.delete_vhost, parse_vhost(url)),
+        reuse=lambda url: ReusedVirtualHost(url, rabbitmq.management_url),
+    )
+    yield lender
+    lender.close()
+
+
 @pytest.fixture
-def amqp_url(rabbitmq: PrivateRabbitMQ, _background: ThreadPoolExecutor) -> Iterator[str]:
-    """The URL of an empty virtual host for this test alone."""
-    name = f"test-{uuid.uuid4().hex[:12]}"
-    yield rabbitmq.add_vhost(name)
-    if rabbitmq.is_running:
-        _background.submit(rabbitmq.delete_vhost, name)
+def amqp_url(request: pytest.FixtureRequest, vhosts: Lender) -> Iterator[str]:
+    """The URL of a virtual host without messages. With ``fresh_vhost``, it has no queues either."""
+    with vhosts.lend(request.node) as url:
+        yield url
 
 
 @pytest.fixture(scope="session")
@@ -239,36 +296,19 @@ def postgresql_url(postgresql: PrivatePostgreSQL, _background: ThreadPoolExecuto
     _background.submit(postgresql.drop_database, name)
 
 
-class SpareDatabases:
-    """Creates databases with all tables; the next one is made while a test uses the last."""
-
-    def __init__(
-        self, server: PrivatePostgreSQL, template: str, background: ThreadPoolExecutor
-    ) -> None:
-        self._server, self._template, self._background = server, template, background
-        self._next = background.submit(self._make)
-
-    def _make(self) -> str:
-        name = _new_name()
-        self._server.create_database(name, template=self._template)
-        return name
-
-    @contextmanager
-    def provide(self) -> Iterator[str]:
-        """Provide the URL of an unused database, and drop it afterwards."""
-        try:
-            name = self._next.result()
-        finally:
-            self._next = self._background.submit(self._make)
-        yield self._server.database_url(name)
-        self._background.submit(self._server.drop_database, name)
-
-
 @pytest.fixture(scope="session")
-def _spares(
+def databases(
     postgresql: PrivatePostgreSQL, postgresql_template: str, _background: ThreadPoolExecutor
-) -> SpareDatabases:
-    return SpareDatabases(postgresql, postgresql_template, _background)
+) -> Iterator[Lender]:
+    """The databases of this worker, with all tables."""
+    lender = Lender(
+        "fresh_database",
+        create=lambda: postgresql.create_database(_new_name(), template=postgresql_template),
+        remove=lambda url: _background.submit(postgresql.drop_database, url.rpartition("/")[2]),
+        reuse=ReusedDatabase,
+    )
+    yield lender
+    lender.close()
 
 
 @pytest.fixture(scope="session")
@@ -290,9 +330,9 @@ def sqlite_engine(tmp_path: Path, sqlite_template: Path) -> Iterator[sa.Engine]:
 
 
 @pytest.fixture
-def postgresql_engine(_spares: SpareDatabases) -> Iterator[sa.Engine]:
-    """A PostgreSQL database with all tables for this test alone."""
-    with _spares.provide() as url:
+def postgresql_engine(request: pytest.FixtureRequest, databases: Lender) -> Iterator[sa.Engine]:
+    """A PostgreSQL database with all tables and their initial rows."""
+    with databases.lend(request.node) as url:
         engine = open_engine(_sqlalchemy_url(url))
         yield engine
         engine.dispose()
@@ -375,6 +415,8 @@ def _locked(folder: Path, name: str) -> Iterator[None]:
 
 def _has_memory() -> bool:
     if not MEMORY.parent.is_dir() or shutil.disk_usage(MEMORY.parent).free < _NEEDED_BYTES:
+        return False
+    if os.statvfs(MEMORY.parent).f_flag & os.ST_NOEXEC:  # some tests write programs
         return False
     given = dict(line.split(":") for line in Path("/proc/meminfo").read_text().splitlines())
     return int(given["MemAvailable"].split()[0]) * 1024 > 2 * _NEEDED_BYTES

@@ -18,6 +18,7 @@ WAITING = sa.text(
 
 
 @pytest.mark.parametrize("tables", [("delivery", "package"), ("package", "delivery")])
+@pytest.mark.fresh_database
 def test_an_upgrade_does_not_deadlock_with_a_request(postgresql_engine, tables) -> None:
     downgrade_schema(postgresql_engine, "0025_updates_without_original")
     url = postgresql_engine.url.render_as_string(hide_password=False)

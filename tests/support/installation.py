@@ -312,6 +312,13 @@ def axis_on_postgresql(tmp_path: Path, postgresql_engine: sa.Engine, amqp_url: s
     return build(tmp_path, postgresql_engine, amqp_url, now=_now())
 
 
+def open_empty_database(url: str) -> sa.Engine:
+    """Create a SQLite file with all tables, and open it."""
+    engine = open_engine(url)
+    Path(engine.url.database).write_bytes(build_empty_database())
+    return engine
+
+
 @cache
 def build_empty_database() -> bytes:
     """Return a SQLite file with all tables. The migrations run once in each process."""

@@ -112,6 +112,7 @@ def test_a_lost_session_is_opened_again_but_not_with_a_wrong_pin(fresh: Token) -
     assert_signs(key)
 
 
+@pytest.mark.disk
 def test_a_token_signs_again_after_it_was_unplugged(
     token: Token, fresh: Token, tmp_path: Path
 ) -> None:

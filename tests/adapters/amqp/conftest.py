@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator
 from datetime import UTC, datetime
 from pathlib import Path
-from urllib.parse import urlsplit
+from uuid import uuid4
 
 import pytest
 import sqlalchemy as sa
@@ -24,7 +24,7 @@ def door(
 ) -> Iterator[Door]:
     """The AMQP API, with an account for each system of the small axis."""
     axis = build(tmp_path, sqlite_engine, amqp_url, now=datetime.now(UTC).replace(microsecond=0))
-    prefix = f"{urlsplit(amqp_url).path.lstrip('/')}."
+    prefix = f"test-{uuid4().hex[:12]}."
     axis.settings = structs.replace(
         axis.settings,
         hub=HubSettings(

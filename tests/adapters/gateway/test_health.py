@@ -6,6 +6,7 @@ import asyncio
 from urllib.parse import urlsplit
 
 import httpx
+import pytest
 import sqlalchemy as sa
 from msgspec import structs
 
@@ -23,6 +24,8 @@ async def _until(client: httpx.AsyncClient, status: int, **headers: str) -> dict
             await asyncio.sleep(0.1)
 
 
+@pytest.mark.fresh_database
+@pytest.mark.fresh_vhost
 async def test_a_gateway_is_ready_while_its_servers_answer(
     axis_on_postgresql: Installation, rabbitmq: PrivateRabbitMQ
 ) -> None:

@@ -4,15 +4,18 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 from pathlib import Path
-from uuid import uuid4
 
 import pytest
 import sqlalchemy as sa
 
-from axis.operations.embedded.rabbitmq import PrivateRabbitMQ
 from tests.adapters.peer.axes import NATION, PROVINCE, Axis, join, make_axis, some_time_ago
+from tests.support.reuse import Lender
 
-VHOST = "second-axis"
+
+@pytest.fixture
+def second_amqp_url(request: pytest.FixtureRequest, vhosts: Lender) -> Iterator[str]:
+    with vhosts.lend(request.node) as url:
+        yield url
 
 
 @pytest.fixture
@@ -21,10 +24,9 @@ def axes(
     sqlite_engine: sa.Engine,
     postgresql_engine: sa.Engine,
     amqp_url: str,
-    rabbitmq: PrivateRabbitMQ,
-) -> Iterator[tuple[Axis, Axis]]:
+    second_amqp_url: str,
+) -> tuple[Axis, Axis]:
     now = some_time_ago()
-    name = f"{VHOST}-{uuid4().hex}"
     nation = make_axis(
         NATION, tmp_path / "nation", postgresql_engine, amqp_url, now=now, origin="truc.gov.vn/log"
     )
@@ -32,14 +34,13 @@ def axes(
         PROVINCE,
         tmp_path / "province",
         sqlite_engine,
-        rabbitmq.add_vhost(name),
+        second_amqp_url,
         now=now,
         origin="truc.tinh.vn/log",
     )
     join(nation, province, now=now)
     join(province, nation, now=now)
-    yield nation, province
-    rabbitmq.delete_vhost(name)
+    return nation, province
 
 
 @pytest.fixture

@@ -38,6 +38,8 @@ from tests.operations.doctor.conftest import answer_of, codes, now
 from tests.support.ports import REFUSING
 
 
+@pytest.mark.disk
+@pytest.mark.fresh_vhost
 def test_a_new_installation_has_no_faults_except_missing_processes(settings: Settings) -> None:
     answers = {answer.check.name: answer for answer in run_checks(settings)}
     assert list(answers) == [check.name for check in ALL_CHECKS]
@@ -86,6 +88,7 @@ def test_a_readable_or_missing_key_file_is_found(settings: Settings) -> None:
     assert codes(settings, "secrets") == ["doctor.secret-absent", "doctor.secret-open"]
 
 
+@pytest.mark.disk
 def test_a_missing_or_volatile_body_store_is_found(settings: Settings) -> None:
     bodies = settings.path(settings.bodies.path)
     before = sorted(path for path in bodies.rglob("*") if path.is_file())
@@ -151,6 +154,7 @@ def test_an_old_server_and_one_without_free_connections_are_found() -> None:
     ]
 
 
+@pytest.mark.fresh_database
 def test_grants_and_triggers_that_were_changed_are_found(axis_on_postgresql) -> None:
     axis = axis_on_postgresql
     made = [
@@ -218,6 +222,7 @@ def test_a_check_that_hangs_or_fails_does_not_delay_the_others(settings: Setting
         assert [trouble.code for trouble in answer.troubles] == [CheckIncompleteError.code]
 
 
+@pytest.mark.disk
 def test_the_command_shows_each_problem_its_reason_and_next_step(settings: Settings) -> None:
     settings.path("axis.toml").write_bytes(msgspec.toml.encode(settings))
     settings.path("axis.toml").chmod(0o600)

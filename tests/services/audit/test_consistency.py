@@ -206,6 +206,7 @@ async def test_an_axis_at_work_contradicts_nothing(axis: Installation) -> None:
     assert findings(axis, queues={"notice-parked": 0, "notice-unrouted": 0}) == set()
 
 
+@pytest.mark.fresh_database
 async def test_each_way_to_break_the_records_is_found_and_named(
     axis_on_postgresql: Installation, postgresql: PrivatePostgreSQL
 ) -> None:

@@ -32,11 +32,11 @@ from axis.services.ledger.tilefolder import TileFolder
 from axis.services.ledger.verification import LogVerificationResult, verify_log
 from axis.settings import NotarySettings, Settings, load_settings
 from axis.store import ledger
-from axis.store.engine import open_engine, transaction
-from axis.store.tables import METADATA
+from axis.store.engine import transaction
 from axis.store.tables.ledger import LEDGER_ENTRY
 from axis.workers.notary.process import sequence_pending_entries
 from cli import axis
+from tests.support.installation import open_empty_database
 from tests.support.ledger import entry, sealed
 
 SIZE = 600
@@ -131,7 +131,8 @@ def test_several_processes_come_to_the_same_verdict(engine: sa.Engine, settings:
         ),
     ],
 )
-def test_what_the_administrator_of_the_database_changes_is_named(
+@pytest.mark.fresh_database
+def test_a_change_by_the_database_administrator_is_reported(
     engine: sa.Engine, settings: Settings, statement: str, due: set[tuple[int, LedgerFindingKind]]
 ) -> None:
     build(engine, settings)
@@ -143,6 +144,7 @@ def test_what_the_administrator_of_the_database_changes_is_named(
     assert {(f.at, f.wrong) for f in verdict.findings} == due
 
 
+@pytest.mark.fresh_database
 def test_a_row_that_was_exchanged_for_a_right_one_is_named_by_the_tree(
     engine: sa.Engine, settings: Settings
 ) -> None:
@@ -160,6 +162,7 @@ def test_a_row_that_was_exchanged_for_a_right_one_is_named_by_the_tree(
     ]
 
 
+@pytest.mark.fresh_database
 def test_a_log_that_was_cut_short_misses_every_row_that_was_signed_for(
     engine: sa.Engine, settings: Settings
 ) -> None:
@@ -405,9 +408,7 @@ def test_a_log_without_a_checkpoint_has_no_proofs(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setenv("AXIS_HOME", str(tmp_path))
-    engine = open_engine(load_settings().database_url)
-    METADATA.create_all(engine)
-    engine.dispose()
+    open_empty_database(load_settings().database_url).dispose()
     for words in (("ledger", "head"), ("ledger", "verify"), ("ledger", "proof", "0")):
         refused = call(*words)
         assert isinstance(refused.exception, AxisError)

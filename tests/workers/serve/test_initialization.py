@@ -52,6 +52,7 @@ async def has_intake_queue(url):
         return bool(await channel.queue_declare(INTAKE_QUEUE, passive=True))
 
 
+@pytest.mark.fresh_vhost
 def test_simultaneous_and_repeated_runs_create_everything_once(settings):
     with ThreadPoolExecutor(2) as pool:
         list(pool.map(initialize_installation, [settings] * 2))

@@ -52,6 +52,7 @@ def test_json_keeps_the_exact_text(capsys: pytest.CaptureFixture[str]) -> None:
     assert json.loads(line)["why"] == HOSTILE
 
 
+@pytest.mark.fresh_database
 def test_an_error_of_the_database_shows_no_document(
     engine: sa.Engine, capsys: pytest.CaptureFixture[str]
 ) -> None:

@@ -120,6 +120,7 @@ def test_a_postgresql_that_could_lose_commits_is_refused(
     assert "synchronous_commit = off" in line
 
 
+@pytest.mark.fresh_vhost
 async def test_a_queue_that_could_lose_messages_is_refused(
     amqp_url: str, sqlite_engine: sa.Engine, tmp_path: Path
 ) -> None:

@@ -186,6 +186,7 @@ async def test_an_update_or_a_resubmission_does_not_bypass_the_quarantine(axis):
     assert states(axis, package) == {H14: "quarantined", G17: "quarantined"}
 
 
+@pytest.mark.fresh_database
 async def test_an_upgraded_installation_warns_and_still_finds_older_packages(axis):
     digest = hashlib.sha256(b"older").hexdigest()
     older = await send(axis, document(1), {"a.txt": b"text", "b.txt": b"older"})
