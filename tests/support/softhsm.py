@@ -109,7 +109,9 @@ def token(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Token]:
     settings.write_text(f"directories.tokendir = {folder / 'tokens'}\nobjectstore.backend = file\n")
     with pytest.MonkeyPatch.context() as patch:
         patch.setitem(os.environ, "SOFTHSM2_CONF", str(settings))
-        yield Token(folder, module)
+        made = Token(folder, module)
+        reset_library(module)  # it may still show the token of another test module
+        yield made
 
 
 @pytest.fixture(scope="module")
