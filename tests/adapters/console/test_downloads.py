@@ -112,6 +112,7 @@ def read_text(content: bytes) -> str:
 
 
 @pytest.mark.parametrize("hours_later", [0, 8], ids=["open day", "closed day"])
+@pytest.mark.system
 def test_every_file_of_a_provincial_account_has_only_its_province(
     console: AdminConsole, time_machine: TimeMachineFixture, hours_later: int
 ) -> None:

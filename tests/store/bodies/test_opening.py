@@ -116,6 +116,7 @@ def test_bodies_do_not_travel_in_the_clear(tmp_path: Path) -> None:
 
 
 @pytest.mark.parametrize("listening", [False, True], ids=["refuses", "says nothing"])
+@pytest.mark.system
 def test_a_store_that_is_away_is_an_outage(tmp_path: Path, listening: bool) -> None:
     pytest.importorskip("obstore")
     with socket.socket() as service:
@@ -132,6 +133,7 @@ def test_a_store_that_is_away_is_an_outage(tmp_path: Path, listening: bool) -> N
             assert caught.value.code == "body.store-unavailable"
 
 
+@pytest.mark.system
 def test_a_body_may_take_much_longer_than_the_service_may_be_silent(tmp_path: Path) -> None:
     """Each piece arrives in time, but all together take longer than the retries of a request."""
     pytest.importorskip("obstore")

@@ -136,7 +136,7 @@ def test_a_refusal_comes_back_as_a_value(pool: InspectionProcessPool, signed: by
 @pytest.mark.parametrize(
     ("bomb", "reason"),
     [
-        (b"spin", "the CPU time limit was exceeded"),
+        pytest.param(b"spin", "the CPU time limit was exceeded", marks=pytest.mark.system),
         (b"fat", "out of memory"),
         (b"die", "the validation process was terminated by SIGSEGV"),
         (b"leave", "the validation process exited unexpectedly"),
@@ -162,6 +162,7 @@ def test_an_examiner_that_was_taken_over_runs_nothing_here(
     assert ctypes.CDLL(None).getenv(LOADED.encode()) == 0
 
 
+@pytest.mark.system
 def test_an_examiner_that_hangs_is_ended_by_the_clock(
     monkeypatch: pytest.MonkeyPatch, signed: bytes
 ) -> None:

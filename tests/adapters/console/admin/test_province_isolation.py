@@ -175,12 +175,14 @@ def test_the_observer_sees_working_offices(untouched):
 
 
 @pytest.mark.parametrize("seed", range(FIRST, LAST + 1))
+@pytest.mark.system
 def test_no_sequence_of_forms_affects_others(two_provinces, untouched, tmp_path, seed):
     user, violations = run_sequence(two_provinces, untouched, tmp_path, seed)
     assert not violations, "\n".join(map(str, (*violations, *user.log)))
     assert len(user.done) >= 8, user.done
 
 
+@pytest.mark.system
 def test_the_observer_notices_a_missing_guard(two_provinces, untouched, tmp_path, monkeypatch):
     monkeypatch.setattr(ChangeEffect, "require_within", lambda *_: None)
     monkeypatch.setattr(changes, "find_scope_violations", lambda *_, **__: set())
