@@ -37,7 +37,7 @@ from axis.services.deliveries.reconciliation import DiscrepancyKind
 from axis.trust.inspection.explain import InspectionOutcome
 from axis.trust.registry import CertificateState
 from cli import SECTIONS, SUMMARIES, SUMMARIES_BELOW, axis
-from tests.support.project import commands, committed
+from tests.support.project import commands, committed, list_nodes
 
 FILE: Final = LOCALE_FOLDER / "vi" / "LC_MESSAGES" / f"{GETTEXT_DOMAIN}.po"
 COMPILED: Final = FILE.with_suffix(".mo")
@@ -166,7 +166,7 @@ def _texts() -> Iterator[tuple[Key, str]]:
 
 
 def _arguments(source: str, names: frozenset[str] | set[str]) -> Iterator[Key]:
-    for node in ast.walk(ast.parse(source)):
+    for node in list_nodes(source):
         if not isinstance(node, ast.Call) or not isinstance(node.func, ast.Name):
             continue
         if node.func.id not in names:
@@ -184,7 +184,7 @@ def _arguments(source: str, names: frozenset[str] | set[str]) -> Iterator[Key]:
 
 def _headings(source: str) -> Iterator[str]:
     """Return the headings of tables, from ``columns=``, ``headings=`` or the tuples named."""
-    nodes = list(ast.walk(ast.parse(source)))
+    nodes = list_nodes(source)
     named: dict[str, list[ast.expr]] = {}
     for node in nodes:
         if isinstance(node, ast.Assign | ast.AnnAssign) and node.value is not None:
@@ -207,7 +207,7 @@ def _headings(source: str) -> Iterator[str]:
 
 def _fields(source: str) -> Iterator[str]:
     """Return the names of the fields of objects, in functions that print one."""
-    for function in ast.walk(ast.parse(source)):
+    for function in list_nodes(source):
         if not isinstance(function, ast.FunctionDef):
             continue
         nodes = list(ast.walk(function))

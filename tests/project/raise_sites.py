@@ -10,7 +10,7 @@ from functools import cache
 import adapters  # noqa: F401  adds its part of the catalogue
 from axis.errors import load_error_catalogue
 from tests.support.paths import CHECKOUT
-from tests.support.project import committed
+from tests.support.project import committed, list_nodes
 
 
 @dataclass(frozen=True)
@@ -30,7 +30,7 @@ def find_raise_sites() -> list[RaiseSite]:
     nodes = [
         (path, node)
         for path in committed("axis/*.py", "adapters/*.py", "cli.py")
-        for node in ast.walk(ast.parse(path.read_text(encoding="utf-8")))
+        for node in list_nodes(path.read_text(encoding="utf-8"))
         if isinstance(node, ast.Call | ast.ClassDef)
     ]
     classes = {node.name: node for _, node in nodes if isinstance(node, ast.ClassDef)}

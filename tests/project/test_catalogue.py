@@ -10,7 +10,7 @@ from axis.commands.support.language import activate_language, translate_command
 from tests.project import catalogue
 from tests.project.raise_sites import iter_literals
 from tests.support.paths import CHECKOUT
-from tests.support.project import committed
+from tests.support.project import committed, list_nodes
 
 HOW = "run .venv/bin/python -m tests.project.catalogue and translate what it names in " + str(
     catalogue.FILE.relative_to(CHECKOUT)
@@ -54,7 +54,7 @@ def test_translated_texts_are_literals_with_placeholders():
     found = [
         f"{path.relative_to(CHECKOUT)}:{node.lineno}"
         for path in committed("axis/commands/*.py", "adapters/*/command*.py")
-        for node in ast.walk(ast.parse(path.read_text(encoding="utf-8")))
+        for node in list_nodes(path.read_text(encoding="utf-8"))
         if isinstance(node, ast.Call)
         and isinstance(node.func, ast.Name)
         and node.func.id in catalogue.SPEAKERS
@@ -78,7 +78,7 @@ def test_usage_errors_are_translated():
         f"{path.relative_to(CHECKOUT)}:{node.lineno}"
         for path in committed("axis/*.py", "adapters/*.py", "cli.py")
         if "click" in (source := path.read_text(encoding="utf-8"))
-        for node in ast.walk(ast.parse(source))
+        for node in list_nodes(source)
         if isinstance(node, ast.Call)
         and ast.unparse(node.func).endswith(("UsageError", "BadParameter", "self.fail"))
         for argument in node.args[:1]

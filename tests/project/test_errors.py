@@ -16,7 +16,7 @@ from axis.errors import (
     translate_detail,
 )
 from tests.project.raise_sites import find_raise_sites, iter_literals
-from tests.support.project import committed
+from tests.support.project import committed, list_nodes
 
 ALL = load_error_catalogue()
 RETIRED = {code for code, entry in ALL.items() if entry.retired}
@@ -70,7 +70,7 @@ def _facts(text: str) -> set[str]:
 def test_errors_are_raised_with_codes_of_the_catalogue_and_each_code_is_used():
     used = set()
     for path in committed("axis/*.py", "adapters/*.py"):
-        for node in ast.walk(ast.parse(path.read_text(encoding="utf-8"))):
+        for node in list_nodes(path.read_text(encoding="utf-8")):
             if isinstance(node, ast.Call) and ast.unparse(node.func).endswith("Error"):
                 codes = [arg.value for arg in node.args[:1] if isinstance(arg, ast.Constant)]
                 assert [

@@ -9,6 +9,7 @@ import sys
 import pytest
 
 from tests.support.paths import CHECKOUT
+from tests.support.project import list_nodes
 
 #: Types for which the library prepares nothing.
 PLAIN = {"dict", "list", "tuple", "str", "bytes", "int", "bool", "Any", "object"}
@@ -60,7 +61,7 @@ def test_every_decoded_type_is_prepared_first() -> None:
         for path in sorted((CHECKOUT / folder).rglob("*.py")):
             if path == CHECKOUT / "axis" / "structs.py":
                 continue
-            for node in ast.walk(ast.parse(path.read_text())):
+            for node in list_nodes(path.read_text()):
                 kind = _into(node) if isinstance(node, ast.Call) else None
                 if kind is None:
                     continue

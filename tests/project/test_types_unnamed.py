@@ -14,6 +14,7 @@ from pathlib import Path
 import pytest
 
 from tests.support.paths import CHECKOUT
+from tests.support.project import list_nodes
 
 #: The names of all built-in types.
 NAMES = {path.parent.parent.name for path in CHECKOUT.glob("xsd/*/*/type.toml")}
@@ -52,7 +53,7 @@ def _sources() -> Iterator[tuple[str, Path]]:
 def named_types(source: str) -> list[int]:
     """Return the lines of a source that compare with, look up or default to the name of a type."""
     found = []
-    for node in ast.walk(ast.parse(source)):
+    for node in list_nodes(source):
         sides: list[ast.expr] = []
         if isinstance(node, ast.Compare):
             sides = [node.left, *node.comparators]

@@ -9,8 +9,7 @@ from pathlib import Path
 import pytest
 
 import cli
-from axis.store.engine import open_engine
-from axis.store.tables import METADATA
+from tests.support.installation import open_empty_database
 
 COUNTRY = """code,name,level,parent_code
 G22,Văn phòng Chính phủ,central,
@@ -37,9 +36,7 @@ def axis(
     monkeypatch.chdir(tmp_path)
     (tmp_path / "axis.toml").write_text(RULES, encoding="utf-8")
     (tmp_path / "offices.csv").write_text(COUNTRY, encoding="utf-8")
-    engine = open_engine(database(tmp_path))
-    METADATA.create_all(engine)
-    engine.dispose()
+    open_empty_database(database(tmp_path)).dispose()
 
     def call(*words: object) -> tuple[int, str, str]:
         monkeypatch.setattr(sys, "argv", ["axis", *map(str, words)])

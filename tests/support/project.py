@@ -8,6 +8,7 @@ import re
 import shlex
 import subprocess
 from collections.abc import Iterator
+from functools import cache
 from pathlib import Path
 
 import click
@@ -28,6 +29,12 @@ def committed(*patterns: str) -> list[Path]:
         check=True,
     ).stdout
     return [CHECKOUT / name for name in sorted(listed.split("\0")) if (CHECKOUT / name).is_file()]
+
+
+@cache
+def list_nodes(source: str) -> tuple[ast.AST, ...]:
+    """Return all nodes of a module. The tests that search the whole source share one parse."""
+    return tuple(ast.walk(ast.parse(source)))
 
 
 def commands() -> Iterator[tuple[str, click.Command]]:

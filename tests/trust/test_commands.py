@@ -23,7 +23,6 @@ from cryptography.hazmat.primitives.serialization.pkcs12 import serialize_key_an
 
 import cli
 from axis.store.engine import open_engine
-from axis.store.tables import METADATA
 from axis.store.tables.trust import CERTIFICATE
 from axis.trust.certificates import parse_leaf_certificate
 from axis.trust.file_problems import find_file_problems
@@ -31,6 +30,7 @@ from axis.trust.keys import load_key
 from axis.trust.material import TrustFolder
 from axis.trust.pki import init_authority, issue_certificate_files, revoke_certificate, write_crls
 from tests.support.authority import crl, make, malformed, usage
+from tests.support.installation import open_empty_database
 from tests.support.signing import package
 
 Call = Callable[..., tuple[int, str, str]]
@@ -47,9 +47,7 @@ def axis(
     monkeypatch.setenv("AXIS_HOME", str(tmp_path / "home"))
     monkeypatch.setenv("LC_ALL", "C.UTF-8")
     monkeypatch.chdir(tmp_path)
-    engine = open_engine(f"sqlite:///{tmp_path / 'home' / 'axis.db'}")
-    METADATA.create_all(engine)
-    engine.dispose()
+    open_empty_database(f"sqlite:///{tmp_path / 'home' / 'axis.db'}").dispose()
 
     def call(*words: object) -> tuple[int, str, str]:
         monkeypatch.setattr(sys, "argv", ["axis", *map(str, words)])

@@ -13,7 +13,7 @@ from playwright.sync_api import Browser, sync_playwright
 from adapters.tools.servers.postgresql import PrivatePostgreSQL
 from axis.operations.embedded.rabbitmq import PrivateRabbitMQ
 from axis.store.engine import open_engine
-from tests.adapters.console.troubles import Troubles, build_troubles
+from tests.adapters.console.troubles import Troubles, build_troubles, copy_troubles
 from tests.adapters.console.world import World, world_of
 from tests.support.chromium import find_chromium, launch_chromium
 from tests.support.installation import build
@@ -46,15 +46,20 @@ def world(
 
 
 @pytest.fixture(scope="session")
-def troubles(cheap_passwords: None, tmp_path_factory: pytest.TempPathFactory) -> Troubles:
+def _troubles_template(cheap_passwords: None, tmp_path_factory: pytest.TempPathFactory) -> Troubles:
+    return build_troubles(tmp_path_factory.mktemp("template"))
+
+
+@pytest.fixture(scope="session")
+def troubles(_troubles_template: Troubles, tmp_path_factory: pytest.TempPathFactory) -> Troubles:
     """An installation with each kind of trouble, for tests that change nothing."""
-    return build_troubles(tmp_path_factory.mktemp("troubles"))
+    return copy_troubles(_troubles_template, tmp_path_factory.mktemp("troubles"))
 
 
 @pytest.fixture
-def own_troubles(cheap_passwords: None, tmp_path: Path) -> Troubles:
+def own_troubles(_troubles_template: Troubles, tmp_path: Path) -> Troubles:
     """The same installation, for a test that changes it."""
-    return build_troubles(tmp_path)
+    return copy_troubles(_troubles_template, tmp_path)
 
 
 # Not per session: it keeps an event loop in this thread, and other tests need their own.

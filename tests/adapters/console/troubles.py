@@ -94,13 +94,29 @@ def build_troubles(home: Path) -> Troubles:
     check_all(axis, world.now)
     sequence_pending_entries(world.engine, settings)
     SearchIndexer(world.engine).run_round(world.now)
-    services = GatewayServices(settings, world.engine)
-    console = AdminConsole(axis, services, ConsoleApp(services, GatewayRateLimiter(gateway)))
+    console = _open_console(world)
     troubles.users["national"] = console.sign_in("quocgia", "operator")
     troubles.users["foreign"] = console.sign_in(FOREIGN_ACCOUNT, "operator", province=H14)
     for kind in ("operator", "registrar", "auditor"):
         troubles.users[kind] = console.sign_in(f"{kind}41", kind, province=H41)
+    world.engine.dispose()  # the database file is now complete, and can be copied
     return troubles
+
+
+def copy_troubles(template: Troubles, home: Path) -> Troubles:
+    """Copy an installation that has not been used since it was built."""
+    world = World(template.world.axis, home / "axis")
+    world.now = max(world.now, template.world.now)
+    app = _open_console(world).app
+    users = {role: Client(app, user.session) for role, user in template.users.items()}
+    return Troubles(world, dict(template.packages), dict(template.enrollments), users)
+
+
+def _open_console(world: World) -> AdminConsole:
+    settings = world.axis.settings
+    services = GatewayServices(settings, world.engine)
+    limits = GatewayRateLimiter(settings.gateway)
+    return AdminConsole(world.axis, services, ConsoleApp(services, limits))
 
 
 def _add_offices(troubles: Troubles) -> None:

@@ -44,10 +44,10 @@ from axis.store.bodies import DiskBodyStore
 from axis.store.engine import open_engine, transaction
 from axis.store.ledger import append_ledger_entries
 from axis.store.packages import insert_packages
-from axis.store.tables import METADATA
 from axis.workers.notary.process import sequence_pending_entries
 from cli import axis
 from tests.support.evidence import AT, flip_bit, make_seal, read_container, repacked, sealed
+from tests.support.installation import open_empty_database
 from tests.support.paths import CHECKOUT
 from tests.support.time_stamp_authority import DevelopmentTsa
 
@@ -102,8 +102,7 @@ def home(tmp_path_factory: pytest.TempPathFactory, tsa: DevelopmentTsa) -> Setti
         sign=SIGN,
         sender="000.00.00.G22",
     )
-    engine = open_engine(settings.database_url)
-    METADATA.create_all(engine)
+    engine = open_empty_database(settings.database_url)
     with transaction(engine) as connection:
         insert_packages(connection, [record])
         append_ledger_entries(connection, [EntrySealer(b"k" * 32).seal(accepted)])

@@ -26,9 +26,9 @@ from axis.store.deliveries import insert_deliveries
 from axis.store.engine import open_engine, transaction
 from axis.store.ledger import append_ledger_entries
 from axis.store.packages import find_package, insert_packages
-from axis.store.tables import METADATA
 from axis.workers.notary.process import sequence_pending_entries
 from cli import axis
+from tests.support.installation import open_empty_database
 
 BODY = b"<edXML/>"
 AT = datetime(2026, 11, 21, 20, 0, tzinfo=UTC)
@@ -42,8 +42,7 @@ def home(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Settings:
     monkeypatch.setenv("AXIS_HOME", str(tmp_path))
     monkeypatch.chdir(tmp_path)
     settings = load_settings()
-    engine = open_engine(settings.database_url)
-    METADATA.create_all(engine)
+    engine = open_empty_database(settings.database_url)
     create_notary_key(settings.path(settings.notary.key))
     sealer = EntrySealer(b"k" * 32)
     digest = hashlib.sha256(BODY).digest()
