@@ -104,6 +104,7 @@ nav:
       - glossary.md
       - project/changelog.md
       - project/contributing.md
+      - project/security.md
   - Tiếng Việt:
       - vi/README.md
       - vi/bat-dau.md

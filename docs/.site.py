@@ -16,6 +16,7 @@ OUTSIDE = {
     "README.md": "project/readme.md",
     "CHANGELOG.md": "project/changelog.md",
     "CONTRIBUTING.md": "project/contributing.md",
+    "SECURITY.md": "project/security.md",
     "certs/README.md": "project/certificates.md",
     "clients/dotnet/README.md": "project/dotnet.md",
     "clients/java/README.md": "project/java.md",
