@@ -88,7 +88,9 @@ def raw(key: rsa.RSAPrivateKey, padded: bytes) -> bytes:
     numbers = key.private_numbers()
     size = key.key_size // 8
     assert len(padded) == size
-    value = pow(int.from_bytes(padded, "big"), numbers.d, numbers.public_numbers.n)
+    message, p, q = int.from_bytes(padded, "big"), numbers.p, numbers.q
+    s1, s2 = pow(message, numbers.dmp1, p), pow(message, numbers.dmq1, q)
+    value = s2 + q * ((s1 - s2) * numbers.iqmp % p)
     return value.to_bytes(size, "big")
 
 

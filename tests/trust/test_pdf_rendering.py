@@ -293,6 +293,7 @@ def authority(tmp_path_factory):
 
 
 @pytest.mark.parametrize("seed", range(FIRST, LAST + 1))
+@pytest.mark.system
 def test_the_verdict_agrees_with_the_rendered_pages(authority, seed):
     rng = random.Random(seed)
     document, level = Document(rng), rng.choice((None, None, *fields.MDPPerm))

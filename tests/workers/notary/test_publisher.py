@@ -186,6 +186,7 @@ class PowerCutError(Exception):
 
 @pytest.mark.parametrize("took_effect", [False, True])
 @pytest.mark.parametrize("step", range(14))
+@pytest.mark.system
 def test_after_a_crash_at_any_write_the_next_notary_finishes_the_work(
     sqlite_engine: sa.Engine,
     settings: Settings,
