@@ -13,6 +13,7 @@ from typing import Final
 
 from aiormq.channel import Channel
 
+from axis.background import BackgroundCall
 from axis.broker.connection import CONNECTION_ERRORS
 from axis.broker.topology import INTAKE_QUEUE
 from axis.services.packages.errors import IntakeBusyError
@@ -26,6 +27,7 @@ CHECK_CACHE_S: Final = 1.0
 #: Timeout for a query to RabbitMQ, which does not respond on a connection that it has blocked.
 QUEUE_QUERY_TIMEOUT_S: Final = 2.0
 _TIMEOUT_STEPS: Final = 20
+_DISK_TIMEOUT_S: Final = 5.0
 
 
 class IntakeBackpressure:
@@ -60,6 +62,7 @@ class IntakeBackpressure:
         self._checked_at: float | None = None
         self._reason: str | None = None
         self._lock = asyncio.Lock()
+        self._disk_check: BackgroundCall[int] = BackgroundCall("disk check")
         self._counting: asyncio.Task[int] | None = None
 
     async def check(self) -> None:
@@ -79,9 +82,13 @@ class IntakeBackpressure:
 
     async def _find_stop_reason(self) -> str | None:
         try:
-            free = await asyncio.to_thread(get_free_bytes, self._bodies)
+            free = await asyncio.to_thread(
+                self._disk_check.run,
+                lambda: get_free_bytes(self._bodies),
+                timeout_s=_DISK_TIMEOUT_S,
+            )
         except OSError:
-            return "disk-away"  # the disk is not mounted or cannot be read
+            return "disk-away"  # the disk is not mounted, cannot be read or does not answer
         if free < self._settings.free_bytes:
             return "disk"
         try:

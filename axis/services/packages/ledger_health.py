@@ -12,6 +12,7 @@ import time
 from collections.abc import Callable
 from contextlib import suppress
 from datetime import UTC, datetime
+from functools import partial
 from typing import Final, NamedTuple
 
 import sqlalchemy as sa
@@ -30,6 +31,7 @@ from axis.store.ledger import find_latest_log, find_log_size, has_inbox_entries
 _LOG: Final = logging.getLogger(__name__)
 
 _ROLLBACK_CHECK_TIMEOUT_S: Final = 2.0
+_SIGNING_CHECK_TIMEOUT_S: Final = 5.0
 
 
 def _get_current_time() -> datetime:
@@ -62,6 +64,7 @@ class LedgerHealth:
         self._behind: tuple[int | None, int, float] | None = None
         self._is_rolled_back = False
         self._rollback_check: BackgroundCall[None] = BackgroundCall("rollback check")
+        self._signing_check: BackgroundCall[str | None] = BackgroundCall("signing check")
 
     def find_stop_reason(self) -> str | None:
         """Return the reason to stop accepting packages, or None if the ledger is healthy.
@@ -79,6 +82,15 @@ class LedgerHealth:
         if not strict and notary.stop_after_s <= 0:
             return None
         try:
+            return self._signing_check.run(
+                partial(self._check_signing, strict=strict), timeout_s=_SIGNING_CHECK_TIMEOUT_S
+            )
+        except (DatabaseUnavailableError, TimeoutError):
+            return "database-away"  # the ledger's state cannot be determined
+
+    def _check_signing(self, *, strict: bool) -> str | None:
+        notary = self._settings.notary
+        try:
             signed = self._read_progress()
             if notary.stop_after_s > 0 and self._measure_lag(signed) > notary.stop_after_s:
                 return "notary"
@@ -87,8 +99,6 @@ class LedgerHealth:
         except CosignersOverdueError as error:
             _LOG.warning("package intake has been stopped", extra={"code": error.code})
             return "witnesses"
-        except DatabaseUnavailableError:
-            return "database-away"  # the ledger's state cannot be determined
         return None
 
     def _check_rollback(self) -> bool:

@@ -11,6 +11,7 @@ import sqlalchemy as sa
 from msgspec import structs
 
 from axis.operations.embedded.rabbitmq import PrivateRabbitMQ
+from axis.services.packages import ledger_health
 from tests.support.gateway import gateway_of
 from tests.support.installation import Installation
 
@@ -60,3 +61,18 @@ async def test_a_gateway_is_ready_while_its_servers_answer(
     async with gateway_of(axis) as gateway:
         found = await _until(gateway.of(None), 503)
         assert found == {"ok": False, "in_the_way": {"disk": "disk"}}
+
+
+async def test_the_probe_answers_while_the_ledgers_tables_are_locked(
+    axis_on_postgresql: Installation, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    axis = axis_on_postgresql
+    notary = structs.replace(axis.settings.notary, stop_after_s=600)
+    axis.settings = structs.replace(axis.settings, notary=notary)
+    async with gateway_of(axis) as gateway:
+        await _until(client := gateway.of(None), 200)
+        with monkeypatch.context() as patch, axis.engine.begin() as connection:
+            patch.setattr(ledger_health, "_SIGNING_CHECK_TIMEOUT_S", 0.1)
+            connection.execute(sa.text("lock table ledger_inbox"))
+            await _until(client, 503)
+        await _until(client, 200)
