@@ -32,7 +32,9 @@ from axis.metrics import (
 from axis.sections import MetricSettings
 from axis.settings import AmqpSettings, DatabaseSettings, Settings
 from axis.store.alarms import CheckResult, save_check_results
-from axis.store.engine import transaction
+from axis.store.engine import open_read_only_engine, transaction
+from axis.store.tables import METADATA
+from axis.workers.serve.collector import AxisMetricsCollector
 from axis.workers.serve.errors import MetricsAddressError
 from axis.workers.serve.metrics import remove_stale_metric_files, start_metrics_server
 from tests.support.paths import CHECKOUT
@@ -123,6 +125,18 @@ def test_metrics_of_processes_and_database_are_served_together(
     assert list(folder.glob("*.db"))
     remove_stale_metric_files(folder)
     assert list(folder.glob("*.db")) == []
+
+
+def test_locked_tables_are_not_blamed_on_rabbitmq(axis_on_postgresql) -> None:
+    settings = axis_on_postgresql.settings
+    engine, connections = open_read_only_engine(settings.database_url, answer_s=0.05), []
+    sa.event.listen(engine, "checkout", lambda *_: connections.append(1))
+    with axis_on_postgresql.engine.begin() as connection:
+        connection.execute(sa.text(f"lock table {', '.join(METADATA.tables)}"))
+        families = AxisMetricsCollector(settings, engine, lambda: datetime.now(UTC)).collect()
+        shown = {sample.name: sample.value for family in families for sample in family.samples}
+    engine.dispose()
+    assert (shown["axis_database_up"], shown["axis_broker_up"], len(connections)) == (0, 1, 1)
 
 
 def _figures(port: int) -> dict[tuple[object, ...], float]:

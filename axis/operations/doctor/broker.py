@@ -6,6 +6,7 @@ import asyncio
 import re
 import time
 from collections.abc import Callable, Iterable, Mapping
+from contextlib import suppress
 from dataclasses import dataclass, field
 from datetime import datetime
 from email.utils import parsedate_to_datetime
@@ -80,19 +81,20 @@ class BrokerState:
 
 
 def read_broker_state(
-    settings: Settings, engine: sa.Engine, now: Callable[[], datetime]
+    settings: Settings, engine: sa.Engine | None, now: Callable[[], datetime]
 ) -> BrokerState:
-    """Read the state of RabbitMQ.
+    """Read the state of RabbitMQ. Without a database, the systems' queues are left out.
 
     Raises:
         BusUnavailableError: RabbitMQ cannot be reached.
     """
     systems: list[str] = []
-    try:
-        with transaction(engine) as connection:
+    if engine is not None:
+        with (
+            suppress(DatabaseUnavailableError, SchemaOutdatedError),
+            transaction(engine) as connection,
+        ):
             systems = sorted(list_queued_systems(connection))
-    except (DatabaseUnavailableError, SchemaOutdatedError):
-        pass  # the queues that every installation has are checked anyway
     wanted = {
         **{get_intake_queue(lane): INTAKE_ARGUMENTS for lane in PriorityLane},
         **DELAY_QUEUES,

@@ -91,7 +91,9 @@ class AxisMetricsCollector(Collector):
             self._samples = [_DATABASE_DOWN]
             database = self._read_database_metrics()
             self._samples = [*database, _BROKER_DOWN]
-            self._samples = [*database, *self._read_broker_metrics()]
+            # Waiting for the database again would make RabbitMQ seem to be down.
+            engine = None if _DATABASE_DOWN in database else self._engine
+            self._samples = [*database, *self._read_broker_metrics(engine)]
             self._samples = [*self._samples, *self._read_disk_metrics()]
             self._read_at = time.monotonic()
         return self._samples
@@ -138,9 +140,9 @@ class AxisMetricsCollector(Collector):
             return [_DATABASE_DOWN]
         return [("axis_database_up", (), 1), *found]
 
-    def _read_broker_metrics(self) -> list[MetricSample]:
+    def _read_broker_metrics(self, engine: sa.Engine | None) -> list[MetricSample]:
         try:
-            broker: BrokerState = read_broker_state(self._settings, self._engine, self._now)
+            broker: BrokerState = read_broker_state(self._settings, engine, self._now)
         except AxisError:
             return [_BROKER_DOWN]
         found: list[MetricSample] = [("axis_broker_up", (), 1 if broker.takes else 0)]
