@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import os
 import secrets
-import stat
 from collections.abc import Iterator
 from contextlib import contextmanager
 from pathlib import Path
@@ -54,24 +53,15 @@ def write_durably(place: Path, content: bytes, *, mode: int | None = None) -> No
 def write_output_file(path: Path, content: bytes) -> None:
     """Durably write a file that a user has named. Its folder must exist.
 
-    An ordinary file is replaced atomically and keeps its permissions. A link, a device, a pipe,
-    another user's file or a file in a read-only folder is written in place.
+    A new file appears only when it is complete. An existing one is written in place, because it
+    may be a link, a mount, a device or a pipe, or have an owner and permissions of its own.
     """
-    status = path.lstat() if os.path.lexists(path) else None
-    if os.access(path.parent, os.W_OK | os.X_OK) and _is_replaceable(path, status):
-        write_durably(path, content, mode=stat.S_IMODE(status.st_mode) if status else None)
+    if not os.path.lexists(path) and path.parent.is_dir() and os.access(path.parent, os.W_OK):
+        write_durably(path, content)
         return
     path.write_bytes(content)
     if path.is_file():
         sync_file(path)
-
-
-def _is_replaceable(path: Path, status: os.stat_result | None) -> bool:
-    if status is None:
-        return path.parent.is_dir()
-    is_own = not hasattr(os, "geteuid") or status.st_uid == os.geteuid()
-    is_ordinary = stat.S_ISREG(status.st_mode) and status.st_nlink == 1
-    return is_own and is_ordinary and os.access(path, os.W_OK)
 
 
 def replace_durably(source: Path, target: Path) -> None:

@@ -60,6 +60,12 @@ def test_a_fetched_package_survives_a_power_failure(tmp_path, syncs, earlier):
     world.engine.dispose()
 
 
+def test_an_existing_output_file_keeps_its_identity(tmp_path):
+    with (path := tmp_path / "open").open("w+b") as file:
+        write_output_file(path, b"package")
+        assert file.read() == b"package"
+
+
 def test_an_output_file_can_be_a_pipe(tmp_path):
     os.mkfifo(pipe := tmp_path / "pipe")
     with os.fdopen(os.open(pipe, os.O_RDONLY | os.O_NONBLOCK), "rb") as reader:
