@@ -23,7 +23,7 @@ class BilingualText(msgspec.Struct, frozen=True, kw_only=True, array_like=True):
 
     def map(self, change: Callable[[str], str]) -> BilingualText:
         """Return the result of the same change to both texts."""
-        return BilingualText(en=change(self.en), vi=change(self.vi))
+        return type(self)(en=change(self.en), vi=change(self.vi))
 
     if not TYPE_CHECKING:  # for programs that were written when the label tables held tuples
 

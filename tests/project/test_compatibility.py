@@ -134,6 +134,7 @@ def find_labels(value):
         "adapters.console.admin.credentials:SCOPE_LABELS",
         "adapters.console.admin.directory.fields:OFFICE_LABEL",
         "adapters.console.admin.index:ADMIN_FORMS",
+        "adapters.console.admin.systems:SERVER_STEPS",
         "adapters.console.render:DURATION_UNITS",
         "axis.services.reports.columns:LEVEL_NAMES",
         "axis.services.reports.presentation:PROVINCE_HEADING",

@@ -52,11 +52,11 @@ _YES_NO: Final = {"yes": BilingualText(vi="có", en="yes"), "no": BilingualText(
 
 #: The work on the server without which a delivery method does not function.
 SERVER_STEPS: Final[dict[ReceiveMethod, BilingualText]] = {
-    ReceiveMethod.AMQP: BilingualText(
+    ReceiveMethod.AMQP: VietnameseFirstText(
         vi="Tài khoản AMQP của hệ thống do đơn vị vận hành Trục cấp trên máy chủ.",
         en="The axis operator must create the system’s AMQP account on the server.",
     ),
-    ReceiveMethod.WEBHOOK: BilingualText(
+    ReceiveMethod.WEBHOOK: VietnameseFirstText(
         vi="Địa chỉ webhook của hệ thống do đơn vị vận hành Trục thiết lập trên máy chủ.",
         en="The axis operator must set the system’s webhook address on the server.",
     ),
