@@ -11,13 +11,18 @@ import psycopg
 _DEFINITIONS = """
 with own as (select oid from pg_database where datname = current_database())
 select 'table, index or sequence ' || relname,
-       (oid, relnamespace, relkind, relowner, relacl, reloptions, relrowsecurity)::text
+       (oid, relnamespace, relkind, relowner, relacl, reloptions, relrowsecurity,
+        relforcerowsecurity, relreplident)::text
 from pg_class where oid >= 16384 and relpersistence <> 't'
 union all select 'columns', string_agg(a.xmin::text, ' ' order by attrelid, attnum)
 from pg_attribute a join pg_class c on c.oid = attrelid
 where attrelid >= 16384 and attnum > 0 and relkind = 'r' and relpersistence <> 't'
 union all select 'constraint ' || conname, oid || ' ' || xmin from pg_constraint
 where oid >= 16384 and connamespace <> pg_my_temp_schema()
+union all select 'an object in ' || classid::regclass, objid::text from pg_depend
+where objid >= 16384
+union all select 'publication ' || pubname, xmin::text from pg_publication
+union all select 'large object', oid::text from pg_largeobject_metadata
 union all select 'trigger ' || tgname, oid || ' ' || xmin from pg_trigger
 union all select 'function ' || proname, oid || ' ' || xmin from pg_proc where oid >= 16384
 union all select 'rule ' || rulename, xmin::text from pg_rewrite where oid >= 16384
@@ -27,7 +32,7 @@ union all select 'default', xmin::text from pg_attrdef
 union all select 'default privileges', xmin::text from pg_default_acl
 union all select 'schema ' || nspname, xmin::text from pg_namespace where nspname !~ '^pg_'
 union all select 'settings', setconfig::text from pg_db_role_setting
-where setdatabase in (table own)
+where setdatabase in (table own) or (setdatabase = 0 and setrole in (0, current_user::regrole))
 union all select 'database', (datdba, datacl, datallowconn, datconnlimit)::text
 from pg_database where oid in (table own)
 """

@@ -73,7 +73,8 @@ class ReusedVirtualHost:
     def _read_definitions(self, ignored: frozenset[str] | set[str] = frozenset()) -> set[str]:
         """Describe the permissions, policies, limits, exchanges, queues and bindings."""
         definitions = self._management.read("definitions", self._name)
-        definitions["permissions"] = self._management.read("vhosts", self._name, "permissions")
+        for kind in ("permissions", "topic-permissions"):
+            definitions[kind] = self._management.read("vhosts", self._name, kind)
         return {
             f"{kind} {json.dumps(item, sort_keys=True)}"
             for kind, items in definitions.items()

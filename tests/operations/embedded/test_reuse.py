@@ -49,6 +49,9 @@ def test_a_reset_database_equals_a_new_one(databases, tmp_path):
         "alter table delivery alter column lane set default 'normal'",
         "alter table ledger_entry disable trigger user",
         "create index on delivery (tries)",
+        "create type colour as enum ('red')",
+        "alter table delivery force row level security",
+        "select lo_create(0)",
         "grant select on package to public",
         "alter database {name} set synchronous_commit = off",
     ],
@@ -85,6 +88,7 @@ async def test_a_reset_virtual_host_has_only_empty_standard_queues(vhosts, rabbi
     [
         ("PUT", "permissions/{}/axis", {"configure": "", "write": ".*", "read": ".*"}),
         ("PUT", "policies/{}/short", {"pattern": ".*", "definition": {"max-length": 1}}),
+        ("PUT", "topic-permissions/{}/axis", {"exchange": "amq.topic", "write": "", "read": ""}),
         ("PUT", "exchanges/{}/other", {"type": "direct"}),
         ("DELETE", f"queues/{{}}/{INTAKE_QUEUE}", None),
     ],
