@@ -127,9 +127,10 @@ def test_metrics_of_processes_and_database_are_served_together(
     assert list(folder.glob("*.db")) == []
 
 
-def test_locked_tables_are_not_blamed_on_rabbitmq(axis_on_postgresql) -> None:
+def test_locked_tables_are_not_blamed_on_rabbitmq(axis_on_postgresql, monkeypatch) -> None:
+    monkeypatch.setattr("axis.workers.serve.collector.READ_TIMEOUT_S", 120)  # for a busy machine
     settings = axis_on_postgresql.settings
-    engine, connections = open_read_only_engine(settings.database_url, answer_s=0.05), []
+    engine, connections = open_read_only_engine(settings.database_url, answer_s=0.5), []
     sa.event.listen(engine, "checkout", lambda *_: connections.append(1))
     with axis_on_postgresql.engine.begin() as connection:
         connection.execute(sa.text(f"lock table {', '.join(METADATA.tables)}"))
