@@ -142,6 +142,7 @@ def answer(body: bytes) -> str:
 
 
 @pytest.mark.parametrize("seed", range(4))
+@pytest.mark.system
 def test_a_changed_package_is_read_or_refused_with_a_code(seed: int):
     chance = random.Random(seed)
     answers = {answer(mutate(chance.choice(SEEDS), chance)) for _ in range(100)}

@@ -142,6 +142,7 @@ def measure(data):
 
 
 @pytest.mark.parametrize("first", range(0, 120, 40))
+@pytest.mark.system
 def test_the_cost_of_a_table_grows_no_faster_than_its_size(first, monkeypatch):
     monkeypatch.setattr(reading, "_MAX_INLINE_BYTES", 1 << 30)  # to measure this process
     for seed in range(first, first + 40):

@@ -1,5 +1,7 @@
 """Remove costs that every test would repeat, without changing their results."""
 
+import gettext
+import os
 import socketserver
 import sys
 from contextlib import contextmanager
@@ -59,6 +61,18 @@ def _share_pdf_reader(patch):
     close(spare)
 
 
+def _cache_catalogue_search(patch):
+    """gettext searches the disk for each text that it translates."""
+    find = gettext.find
+    search = cache(lambda _variables, *arguments: find(*arguments))
+
+    def find_cached(domain, localedir=None, languages=None, all=False):  # noqa: A002
+        variables = tuple(map(os.environ.get, ("LANGUAGE", "LC_ALL", "LC_MESSAGES", "LANG")))
+        return search(variables, domain, localedir, languages and tuple(languages), all)
+
+    patch.setattr(gettext, "find", find_cached)
+
+
 def _skip_rsa_work(patch):
     """Generate keys from known primes, and spare pyHanko a check of the key for each signature."""
     load = partial(serialization.load_der_private_key, unsafe_skip_rsa_key_validation=True)
@@ -82,6 +96,7 @@ def shortcuts():
 
     with pytest.MonkeyPatch.context() as patch, _share_pdf_reader(patch):
         _skip_rsa_work(patch)
+        _cache_catalogue_search(patch)
         patch.setattr(sa.Engine, "_compiled_cache", statements, raising=False)
         patch.setattr(httpx._transports.default, "create_ssl_context", get_context)
         patch.setattr(socketserver.BaseServer.serve_forever, "__defaults__", (0.02,))
