@@ -40,7 +40,7 @@ def redis_port(tmp_path: Path) -> Iterator[int]:
     command = [program, "--bind", "127.0.0.1", "--port", str(port), "--save", ""]
     with subprocess.Popen(command, cwd=tmp_path, stdout=subprocess.DEVNULL) as server:
         try:
-            with redis.Redis("127.0.0.1", port) as client:
+            with redis.Redis("127.0.0.1", port, retry=None) as client:  # no back-off of its own
                 Retrying(stop=stop_after_delay(30), wait=wait_fixed(0.05))(client.ping)
             yield port
         finally:
