@@ -8,6 +8,7 @@ from __future__ import annotations
 import re
 from collections import defaultdict
 from collections.abc import Iterable
+from functools import cache
 from typing import Final
 
 import msgspec
@@ -78,8 +79,12 @@ def build_operation_table(*, submitting: int = 1, prefix: str = "") -> tuple[Api
         *about.OPERATIONS,
     )
 
+    @cache
+    def encode_description() -> bytes:
+        return msgspec.json.encode(build_openapi_document(everything, prefix))
+
     async def describe(call: RestRequest) -> ApiResponse:
-        return ApiResponse(body=described, headers={"content-type": "application/json"})
+        return ApiResponse(body=encode_description(), headers={"content-type": "application/json"})
 
     description = ApiOperation(
         method="GET",
@@ -112,7 +117,6 @@ def build_operation_table(*, submitting: int = 1, prefix: str = "") -> tuple[Api
     )
     deprecations = list_deprecations(table)
     everything = (*table, listing, description)
-    described = msgspec.json.encode(build_openapi_document(everything, prefix))
     return everything
 
 
