@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import random
 import socket
+from itertools import chain
 
 #: Below the ports that systems use for outgoing connections, and low enough for the offset that
 #: RabbitMQ adds for its tools (+10000).
@@ -18,7 +19,8 @@ def find_free_ports(count: int) -> list[int]:
     before it is used; the caller must then retry with new ports.
     """
     ports: list[int] = []
-    for port in random.SystemRandom().sample(_PORT_RANGE, len(_PORT_RANGE)):
+    start = random.SystemRandom().randrange(len(_PORT_RANGE))
+    for port in chain(_PORT_RANGE[start:], _PORT_RANGE[:start]):
         if reserve_port(port):
             ports.append(port)
             if len(ports) == count:
