@@ -60,7 +60,7 @@ from axis.store.engine import open_engine
 from axis.store.migrate import upgrade_schema
 from tests.support.installation import axis, axis_on_postgresql, build_empty_database
 from tests.support.markers import mark_test
-from tests.support.passwords import cheap_passwords
+from tests.support.passwords import cheap_passwords, make_database_login_cheap
 from tests.support.paths import CHECKOUT
 from tests.support.reuse import Lender
 from tests.support.reused_database import ReusedDatabase
@@ -270,6 +270,8 @@ def postgresql(pytestconfig: pytest.Config) -> Iterator[PrivatePostgreSQL]:
     folder = pytestconfig.stash[SERVERS]
     server = PrivatePostgreSQL(folder / "postgresql", disposable=True)
     with _running(server, folder, pytestconfig):
+        with _locked(folder, "login"):
+            make_database_login_cheap(server.url)
         yield server
 
 

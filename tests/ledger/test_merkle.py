@@ -6,6 +6,7 @@ import base64
 import hashlib
 import json
 import random
+from functools import cache
 from pathlib import Path
 
 import pytest
@@ -72,7 +73,9 @@ def naive_root(leaves: list[bytes]) -> bytes:
     return hash_children(naive_root(leaves[:k]), naive_root(leaves[k:]))
 
 
-ROOTS = [naive_root(LEAVES[:size]) for size in range(MOST + 1)]
+@cache
+def root_of(size: int) -> bytes:
+    return naive_root(LEAVES[:size])
 
 
 def test_the_roots_of_the_published_inputs_are_the_published_ones() -> None:
@@ -86,7 +89,7 @@ def test_the_roots_of_the_published_inputs_are_the_published_ones() -> None:
 def test_the_root_of_every_size_is_that_of_the_definition() -> None:
     tree = IncrementalMerkleTree()
     for size in range(MOST):
-        assert tree.root == compute_root_hash(nodes, size) == ROOTS[size]
+        assert tree.root == compute_root_hash(nodes, size) == root_of(size)
         tree.append(f"entry {size}".encode())
 
 
@@ -96,7 +99,7 @@ def test_every_entry_of_every_size_to_530_proves_its_place() -> None:
     for size in range(1, ALL_PAIRS + 1):
         for index in range(size):
             verify_inclusion(
-                LEAVES[index], index, size, build_inclusion_proof(nodes, index, size), ROOTS[size]
+                LEAVES[index], index, size, build_inclusion_proof(nodes, index, size), root_of(size)
             )
 
 
@@ -106,7 +109,7 @@ def test_every_pair_of_sizes_to_530_proves_consistency() -> None:
     for new in range(ALL_PAIRS + 1):
         for old in range(new + 1):
             verify_consistency(
-                old, new, build_consistency_proof(nodes, old, new), ROOTS[old], ROOTS[new]
+                old, new, build_consistency_proof(nodes, old, new), root_of(old), root_of(new)
             )
 
 
@@ -115,7 +118,7 @@ def test_no_changed_inclusion_proof_passes(data: st.DataObject) -> None:
     size = data.draw(st.integers(1, MOST))
     index = data.draw(st.integers(0, size - 1))
     proof = build_inclusion_proof(nodes, index, size)
-    values = [LEAVES[index], ROOTS[size], *proof]
+    values = [LEAVES[index], root_of(size), *proof]
     victim = data.draw(st.integers(0, len(values) - 1))
     bit = data.draw(st.integers(0, 255))
     values[victim] = (int.from_bytes(values[victim]) ^ 1 << bit).to_bytes(32)
@@ -124,13 +127,13 @@ def test_no_changed_inclusion_proof_passes(data: st.DataObject) -> None:
     assert refused.value.code == "ledger.not-included"
     for shorter in (proof[:-1], proof[1:]) if proof else ():
         with pytest.raises(AxisError):
-            verify_inclusion(LEAVES[index], index, size, shorter, ROOTS[size])
+            verify_inclusion(LEAVES[index], index, size, shorter, root_of(size))
     other = data.draw(st.integers(-3, size + 3))
     if other != index:
         with pytest.raises(AxisError):
-            verify_inclusion(LEAVES[index], other, size, proof, ROOTS[size])
+            verify_inclusion(LEAVES[index], other, size, proof, root_of(size))
     with pytest.raises(AxisError):
-        verify_inclusion(LEAVES[index], index, size, [*proof, bytes(32)], ROOTS[size])
+        verify_inclusion(LEAVES[index], index, size, [*proof, bytes(32)], root_of(size))
 
 
 @given(st.data())
@@ -138,7 +141,7 @@ def test_no_changed_consistency_proof_passes(data: st.DataObject) -> None:
     new = data.draw(st.integers(2, MOST))
     old = data.draw(st.integers(1, new - 1))
     proof = build_consistency_proof(nodes, old, new)
-    values = [ROOTS[old], ROOTS[new], *proof]
+    values = [root_of(old), root_of(new), *proof]
     victim = data.draw(st.integers(0, len(values) - 1))
     bit = data.draw(st.integers(0, 255))
     values[victim] = (int.from_bytes(values[victim]) ^ 1 << bit).to_bytes(32)
@@ -147,7 +150,7 @@ def test_no_changed_consistency_proof_passes(data: st.DataObject) -> None:
     assert refused.value.code == "ledger.not-consistent"
     for other in (proof[:-1], proof[1:], [*proof, bytes(32)], [bytes(32), *proof]):
         with pytest.raises(AxisError):
-            verify_consistency(old, new, other, ROOTS[old], ROOTS[new])
+            verify_consistency(old, new, other, root_of(old), root_of(new))
 
 
 @pytest.mark.parametrize("length", [0, 31, 33])
@@ -155,9 +158,9 @@ def test_a_hash_of_another_length_proves_nothing(length: int) -> None:
     odd = bytes(length)
     for attempt in (
         lambda: verify_inclusion(odd, 0, 1, [], odd),
-        lambda: verify_inclusion(LEAVES[0], 0, 2, [odd], ROOTS[2]),
+        lambda: verify_inclusion(LEAVES[0], 0, 2, [odd], root_of(2)),
         lambda: verify_consistency(1, 1, [], odd, odd),
-        lambda: verify_consistency(1, 2, [odd], ROOTS[1], ROOTS[2]),
+        lambda: verify_consistency(1, 2, [odd], root_of(1), root_of(2)),
     ):
         with pytest.raises(AxisError) as refused:
             attempt()
@@ -174,14 +177,14 @@ def test_proofs_of_impossible_places_are_refused() -> None:
             build_consistency_proof(nodes, old, new)
         assert refused.value.code == "ledger.not-consistent"
         with pytest.raises(AxisError):
-            verify_consistency(old, new, [], ROOTS[2], ROOTS[2])
+            verify_consistency(old, new, [], root_of(2), root_of(2))
 
 
 def test_the_empty_tree_is_the_beginning_of_every_tree_but_only_by_its_own_root() -> None:
-    verify_consistency(0, 7, [], EMPTY_ROOT, ROOTS[7])
-    for proof, root in (([bytes(32)], EMPTY_ROOT), ([], ROOTS[1])):
+    verify_consistency(0, 7, [], EMPTY_ROOT, root_of(7))
+    for proof, root in (([bytes(32)], EMPTY_ROOT), ([], root_of(1))):
         with pytest.raises(AxisError):
-            verify_consistency(0, 7, proof, root, ROOTS[7])
+            verify_consistency(0, 7, proof, root, root_of(7))
 
 
 def test_the_published_vectors_get_the_published_verdicts(shared: Path) -> None:
@@ -224,7 +227,7 @@ def test_pymerkle_gives_the_same_roots_and_takes_our_proofs() -> None:
     theirs = pymerkle.InmemoryTree(algorithm="sha256")
     for n in range(200):
         theirs.append_entry(f"entry {n}".encode())
-        assert theirs.get_root() == ROOTS[n + 1]
+        assert theirs.get_root() == root_of(n + 1)
     chosen = random.Random(1)
     for _ in range(200):
         size = chosen.randrange(1, 201)
@@ -243,4 +246,4 @@ def test_sigstore_takes_our_inclusion_proofs() -> None:
             inner, border = merkle._decomp_inclusion_proof(index, size)
             assert inner + border == len(proof)
             result = merkle._chain_inner(LEAVES[index], proof[:inner], index)
-            assert merkle._chain_border_right(result, proof[inner:]) == ROOTS[size]
+            assert merkle._chain_border_right(result, proof[inner:]) == root_of(size)

@@ -51,6 +51,8 @@ def measure_queries(engine, queries):
     with engine.connect() as connection:
         connection.exec_driver_sql("analyze")
         connection.exec_driver_sql("set local enable_seqscan = off")  # as with large tables
+        # That setting inflates the estimated costs, so PostgreSQL would compile each query.
+        connection.exec_driver_sql("set local jit = off")
         return sorted(
             (count_scanned_rows(plan[0]["Plan"]), statement)
             for (statement, _), parameters in queries.items()
