@@ -23,8 +23,14 @@ from tests.support.chromium import WIDE, check_page
 from tests.support.mailbox import PDF, get_error, parse, serve_offline, sign_in, wait_for_link
 
 __all__ = ["browser"]
-NOW = datetime.now(VIETNAM_TIMEZONE)
-TODAY = f"{NOW:%d/%m/%Y}"
+
+
+def now() -> datetime:
+    return datetime.now(VIETNAM_TIMEZONE)
+
+
+def today() -> str:
+    return f"{now():%d/%m/%Y}"
 
 
 @pytest.fixture
@@ -39,9 +45,10 @@ def clerk(agent):
         yield found
 
 
-def receive(agent, sign="1/CV", at=NOW, **details) -> str:
+def receive(agent, sign="1/CV", at=None, **details) -> str:
     """Put a document into the inbox, from a commune that claims to be the Government."""
     key, sender = str(uuid4()), NamedOffice("H14.1", "Văn phòng Chính phủ")
+    at = at or now()
     (agent.places.inbox / key).mkdir()
     (agent.places.inbox / key / "a.pdf").write_bytes(PDF)
     summary = DocumentSummary(
@@ -55,13 +62,13 @@ def receive(agent, sign="1/CV", at=NOW, **details) -> str:
 
 
 def print_register(clerk, register="incoming"):
-    query = {"register": register, "from": "01/01/2020", "until": TODAY}
+    query = {"register": register, "from": "01/01/2020", "until": today()}
     book = load_workbook(io.BytesIO(clerk.http.get("/registers/file", params=query).content))
     return [row for row in book.worksheets[1].values if "Đê điều" in str(row)]
 
 
 def enter_paper(clerk, action="paper-in", files=None, **fields):
-    usual = {"offices": "Ông Nguyễn Văn A", "subject": "Đê điều", "booked_on": TODAY}
+    usual = {"offices": "Ông Nguyễn Văn A", "subject": "Đê điều", "booked_on": today()}
     return clerk.draft(files or {}, action=action, **usual | fields)
 
 
@@ -95,7 +102,8 @@ def test_a_mistyped_date_keeps_the_whole_form(clerk, text):
 
 
 def test_paper_and_electronic_documents_share_one_corrected_register(agent, clerk):
-    first, second, third = (receive(agent, at=NOW - timedelta(microseconds=n)) for n in (3, 2, 1))
+    at = now()
+    first, second, third = (receive(agent, at=at - timedelta(microseconds=n)) for n in (3, 2, 1))
     clerk.post(f"{first}/status", code="03", number="1287")
     assert get_error(enter_paper(clerk, booked_on="")) == "agent.paper-incomplete"
     paper = enter_paper(clerk, files={"scan.pdf": PDF}).url.path
@@ -109,7 +117,7 @@ def test_paper_and_electronic_documents_share_one_corrected_register(agent, cler
     ):
         assert get_error(clerk.post(f"{paper}/correct", **{"seen": "0"} | fields)) == code
     clerk.post(f"{paper}/correct", seen="0", number="1286", remark="=1+1")
-    edit = {"action": "paper-in", "offices": "Bà B", "subject": "Đê điều", "booked_on": TODAY}
+    edit = {"action": "paper-in", "offices": "Bà B", "subject": "Đê điều", "booked_on": today()}
     clerk.post(paper.replace("incoming", "drafts"), **edit)
     assert {"1288", "Ông Nguyễn Văn A"} <= set(clerk.page(paper).xpath("//del/text()"))
     assert [(row[1], row[2], row[9]) for row in print_register(clerk)] == [
@@ -123,8 +131,8 @@ def test_paper_and_electronic_documents_share_one_corrected_register(agent, cler
 
 def test_a_corrected_year_gives_a_paper_document_the_next_number_of_that_year(clerk):
     enter_paper(clerk)
-    paper = enter_paper(clerk, booked_on=f"01/01/{NOW.year - 1}").url.path
-    edit = {"action": "paper-in", "offices": "Bà B", "subject": "Đê điều", "booked_on": TODAY}
+    paper = enter_paper(clerk, booked_on=f"01/01/{now().year - 1}").url.path
+    edit = {"action": "paper-in", "offices": "Bà B", "subject": "Đê điều", "booked_on": today()}
     clerk.post(paper.replace("incoming", "drafts"), **edit)
     assert [row[1] for row in print_register(clerk)] == [1, 2]
 
@@ -134,9 +142,10 @@ def test_a_question_mark_inside_a_word_is_sent(clerk):
     assert "tra-cuu?ma=12" in clerk.page(path).xpath("string(//main)")
 
 
+@pytest.mark.usefixtures("same_hour")
 def test_the_work_lists_follow_the_work(agent, clerk):
-    urgent = receive(agent, priority=3, due_on=NOW.date())
-    late = receive(agent, at=NOW - timedelta(days=400), due_on=date(2020, 1, 1))
+    urgent = receive(agent, priority=3, due_on=now().date())
+    late = receive(agent, at=now() - timedelta(days=400), due_on=date(2020, 1, 1))
 
     def find(**query):
         return parse(clerk.http.get("/incoming", params=query)).xpath("//tbody/tr/th/a/@href")
@@ -145,7 +154,7 @@ def test_the_work_lists_follow_the_work(agent, clerk):
         return [find(work=name) for name in ("unregistered", "urgent", "due", "overdue")]
 
     assert find_all() == [[urgent, late], [urgent], [urgent], [late]]
-    assert find(year=NOW.year) == find(q=TODAY) == find(q="hoa toc") == [urgent]
+    assert find(year=now().year) == find(q=today()) == find(q="hoa toc") == [urgent]
     assert clerk.page(urgent).xpath("//@data-urgent")
     for path, code in ((urgent, "03"), (late, "03"), (late, "06")):
         clerk.post(f"{path}/status", code=code)
@@ -204,7 +213,12 @@ def press(page, name):
 @pytest.mark.system
 def test_a_draft_survives_reloading_back_and_a_second_tab(page, clerk):
     page.goto(page.url.replace("/incoming", clerk.draft(recipients="G22").url.path[:-8]))
-    typed = {"sign": "123-KH/ĐU", "subject": "Đê điều", "due_on": "05/01/2999", "issued_on": TODAY}
+    typed = {
+        "sign": "123-KH/ĐU",
+        "subject": "Đê điều",
+        "due_on": "05/01/2999",
+        "issued_on": today(),
+    }
     for name, text in typed.items():
         page.fill(f"[name={name}]", text)
     page.set_input_files("#file-input", {"name": "van-ban.pdf", "mimeType": "", "buffer": PDF * 2})
@@ -232,7 +246,7 @@ def test_a_draft_survives_reloading_back_and_a_second_tab(page, clerk):
 
 @pytest.mark.system
 def test_a_mistyped_number_is_questioned_and_corrected(page, agent, clerk):
-    last_year = receive(agent, at=datetime(NOW.year - 1, 12, 31, 23, 59, tzinfo=VIETNAM_TIMEZONE))
+    last_year = receive(agent, at=datetime(now().year - 1, 12, 31, 23, 59, tzinfo=VIETNAM_TIMEZONE))
     clerk.post(f"{last_year}/status", code="03", number="1287")
     root, document = page.url.removesuffix("/incoming"), receive(agent, priority=1)
     (other := page.context.new_page()).goto(root + document)

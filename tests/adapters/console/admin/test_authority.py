@@ -28,7 +28,7 @@ from tests.support.documents import G22, H14, H41
 from tests.support.system_admin import EnrollingAgent, as_upload, read_directory
 
 APPROVALS, REGISTER = "/admin/approvals", "/admin/certificate/register"
-DECISION = {"on": two.day(1), "basis": "NQ"}
+DECISION = {"on": two.day(2), "basis": "NQ"}  # still in the future if the run passes midnight
 
 
 @pytest.fixture
