@@ -48,12 +48,10 @@ async def forwarding(axis):
         await task
 
 
-def count_waiting(axis) -> int:
-    return axis.count("delivery", "state not in ('confirmed', 'refused')")
-
-
-def count_unvalidated(axis) -> int:
-    return axis.count("dossier_call", "package_id not in (select id from package)")
+def count_waiting(axis, states: str = "not in ('confirmed', 'refused')") -> int:
+    """Include the calls without a verdict, because a call can be answered before it has one."""
+    unvalidated = axis.count("dossier_call", "package_id not in (select id from package)")
+    return unvalidated + axis.count("delivery", f"state {states}")
 
 
 def get_alarms(axis) -> dict[str, dict]:
@@ -104,7 +102,7 @@ async def test_the_portal_ends_with_every_final_state_and_step(axis, portal, con
             portal.sessions.clear()
             await publish(2)
             portal.is_down = False
-            await wait_until(lambda: not count_unvalidated(axis) and not count_waiting(axis), 600)
+            await wait_until(lambda: not count_waiting(axis), 600)
     final, steps = {}, {code: {} for code in states}
     for item in (item for each in portal.calls for item in each["data"]):
         if "TrangThaiHoSo" in item:
@@ -128,7 +126,7 @@ async def test_a_corrected_dossier_arrives_with_its_steps(axis, portal, connect,
             delivery_id = get_alarms(axis)["portal.calls-failing"]["delivery_id"]
             assert call(axis, "give-up", delivery_id, "--why", "sai", "--yes").exit_code == 0
         await province.publish(ONE, "24")
-        await wait_until(lambda: not axis.count("delivery", "state in ('routed', 'fetched')"))
+        await wait_until(lambda: not count_waiting(axis, "in ('routed', 'fetched')"))
     history = portal.list_history()[ONE]
     assert [each for each in history if each[0] != "steps"] == [("False", "2"), ("True", "4")]
     assert [each[1] for each in history if each[0] == "steps"] == ["2", "2", "4"]
@@ -213,7 +211,7 @@ async def test_a_call_is_forwarded_unchanged_except_for_its_session(axis, portal
         sent = province.last_body.replace(province.session.encode(), b"phien-1")
         await province.insert(dossier(TWO))
         await wait_until(lambda: not count_waiting(axis))
-    assert portal.bodies[0] == sent
+    assert portal.bodies.count(sent) == 1  # different dossiers arrive in any order
     assert portal.list_history()[TWO] == [("True", "2")]
 
 
