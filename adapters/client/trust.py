@@ -24,6 +24,7 @@ from axis.envelope.values import DocumentEnvelope, Envelope
 from axis.errors import AxisError
 from axis.ledger.receipt import VerifiedReceipt
 from axis.trust.certificates import parse_certificates, parse_der_certificate
+from axis.trust.errors import UNKNOWN_SIGNER_CODES
 from axis.trust.inspection.inspect import PackageInspection, inspect_package
 from axis.trust.material import TrustFolder, TrustMaterial, load_trust_material
 from axis.trust.path import check_validity, get_path_validator
@@ -34,11 +35,6 @@ from axis.trust.values import SignatureWeakness, VerifiedSignature
 CLIENT_PARSE_LIMITS: Final = PackageLimits(package_bytes=256 * 1024 * 1024)
 #: A package is verified for the time of its acceptance, which may precede every available response.
 _PATH_RULES: Final = PathRules(accept_later_responses=True)
-#: The signer is not known to be good, but nothing speaks against it.
-_UNKNOWN_SIGNER_CODES: Final = frozenset(
-    {"client.no-trust"}
-    | {f"certificate.{name}" for name in ("no-anchors", "no-issuer", "no-path", "root-not-trusted")}
-)
 
 
 class Trust:
@@ -118,7 +114,7 @@ class Trust:
             return found.envelope, self._validate_signer(found.envelope, signature, at)
         except AxisError as error:
             is_allowed = SignatureWeakness.UNREGISTERED in self._weak
-            if not (is_allowed and error.code in _UNKNOWN_SIGNER_CODES):
+            if not (is_allowed and error.code in UNKNOWN_SIGNER_CODES):
                 raise
         return found.envelope, replace(signature, weak=SignatureWeakness.UNREGISTERED)
 

@@ -14,9 +14,16 @@ from lxml import etree
 from axis.errors import AxisError
 
 
-def canonicalize_element(element: etree._Element) -> bytes:
-    """Return the exclusive canonical form of an element, without comments."""
-    return etree.tostring(element, method="c14n", exclusive=True, with_comments=False)
+def canonicalize_element(element: etree._Element, *, exclusive: bool = True) -> bytes:
+    """Return the canonical form of an element, without comments.
+
+    Raises:
+        AxisError: ``signature.relative-namespace``: C14N does not define a form for the element.
+    """
+    try:
+        return etree.tostring(element, method="c14n", exclusive=exclusive, with_comments=False)
+    except etree.C14NError as error:
+        raise AxisError("signature.relative-namespace") from error
 
 
 def canonicalize_unsigned(

@@ -2,8 +2,23 @@
 
 from __future__ import annotations
 
+from typing import Final
+
 from axis.errors import AxisError
 from axis.formats.file_types import is_web_page
+
+#: The signer is not known to be good, but nothing speaks against it.
+UNKNOWN_SIGNER_CODES: Final = frozenset(
+    {
+        "certificate.no-anchors",
+        "certificate.no-issuer",
+        "certificate.no-path",
+        "certificate.not-for-office",
+        "certificate.root-not-trusted",
+        "certificate.unregistered",
+        "client.no-trust",
+    }
+)
 
 
 class UnsignedPackageError(AxisError):

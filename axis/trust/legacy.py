@@ -3,9 +3,9 @@
 They are accepted only if an administrator has allowed a system to send them until a date, and are
 then marked as weak, because SHA-1 no longer proves integrity. The accepted form is as narrow as
 possible: one reference to the whole document, the enveloped transform and at most one
-canonicalization, and one certificate with a strong key. A package whose legacy signature is invalid
-is refused under every policy. A placeholder, which only has the form of a signature, counts as no
-signature.
+canonicalization, and one certificate with a strong key. An invalid legacy signature is an error,
+which only a VXP link's policy can tolerate. A placeholder, which only has the form of a signature,
+counts as no signature.
 """
 
 from __future__ import annotations
@@ -29,7 +29,7 @@ from axis.trust.algorithms import (
     EXCLUSIVE_C14N,
     XMLDSIG_NAMESPACE,
 )
-from axis.trust.canonical import split_around_signature
+from axis.trust.canonical import canonicalize_element, split_around_signature
 from axis.trust.certificates import parse_der_certificate
 from axis.trust.errors import UnsignedPackageError
 from axis.trust.profile import ENVELOPE_TAG, HEADER_TAG, QCVN_NAMESPACE, refuse_foreign_nodes
@@ -246,7 +246,7 @@ def _canonicalize(element: etree._Element, *, exclusive: bool) -> bytes:
         # Inclusive C14N of an element includes its ancestors' namespaces, and so does serializing
         # it.
         element = etree.fromstring(etree.tostring(element, with_tail=False), _PARSER)
-    return etree.tostring(element, method="c14n", exclusive=exclusive, with_comments=False)
+    return canonicalize_element(element, exclusive=exclusive)
 
 
 def _decode_base64_text(element: etree._Element) -> bytes:

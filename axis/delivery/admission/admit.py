@@ -13,8 +13,6 @@ from functools import partial
 from types import MappingProxyType
 from typing import TYPE_CHECKING, Final
 
-from msgspec import structs
-
 from axis.delivery.admission.policy import ALLOW_ALL_POLICY, SendingPolicy, enforce_policy
 from axis.delivery.admission.types import enforce_type_rules
 from axis.delivery.dossiers import PORTAL_DOOR
@@ -56,7 +54,6 @@ _UNKNOWN_ADDRESS_ERRORS: Final = (
 VXP_LINK_DOOR: Final = "vxp-link"
 #: The national axis decides how long a closed office may still send.
 _NATIONAL_GRACE: Final = timedelta(days=36500)
-_UNREGISTERED_CODES: Final = frozenset({"certificate.unregistered", CertificateNotBoundError.code})
 NO_SYSTEM = "no-system"  #: the office is known, but no system receives its documents
 
 
@@ -116,6 +113,8 @@ class AdmissionResult:
     unnamed: tuple[DeliveryRoute, ...] = ()
     from_peer: bool = False  #: whether another axis forwarded it
     is_national: bool = False  #: whether it came over a VXP link
+    #: the code of the error in its signature or certificate, if the link's policy tolerated one
+    signature_problem: str | None = None
     attachments: tuple[ScreenedAttachment, ...] = ()  #: with the results of their screening
 
 
@@ -145,8 +144,18 @@ def admit_package(
     """
     envelope = inspection.envelope
     is_national = door == VXP_LINK_DOOR and directory.is_peer(system_id)
+    # A link that may submit unsigned packages gains nothing from a bad signature or certificate.
+    is_lenient = is_national and registry.policy(system_id, now) is SignaturePolicy.LEGACY_UNSIGNED
+    problem: AxisError | None = None
     # 1. The signature, before any content is trusted.
-    signature = registry.accept(inspection.signature, inspection.weak, system_id=system_id, at=now)
+    try:
+        signature = registry.accept(
+            inspection.signature, inspection.weak, system_id=system_id, at=now
+        )
+    except AxisError as error:
+        if not is_lenient:
+            raise
+        signature, problem = inspection.discard_signature(error), error
     # 2. All signed attachments are here, inside the package or uploaded before it.
     detached = _match_detached_attachments(envelope, signature, parts)
     # 3. The sender: system, certificate and From must belong to the same office.
@@ -169,11 +178,9 @@ def admit_package(
         else:
             sender_office, path = authorize(signature)
     except AxisError as error:
-        # A link that may submit unsigned packages may also submit those of unknown signers.
-        allowed = registry.policy(system_id, now) if is_national else None
-        if allowed is not SignaturePolicy.LEGACY_UNSIGNED or error.code not in _UNREGISTERED_CODES:
+        if not (is_lenient and error.code.startswith("certificate.")):
             raise
-        signature = structs.replace(signature, weak=SignatureWeakness.UNREGISTERED)
+        signature, problem = inspection.downgrade_signature(signature, error), error
         sender_office, path = authorize(signature)
     if is_national and _is_local_code(envelope.sender.organ_id, system_id, directory, now):
         raise AxisError(
@@ -221,6 +228,7 @@ def admit_package(
         envelope=envelope,
         from_peer=from_peer,
         is_national=is_national,
+        signature_problem=problem.code if problem else None,
         sender_office=sender_office,
         lists=path.sources if path else (),
         parts=detached,

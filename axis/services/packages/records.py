@@ -132,13 +132,16 @@ def _build_acceptance_facts(
 ) -> dict[str, str | int] | None:
     """Return the public fields for the ledger entry that records a package's acceptance.
 
-    They name the revocation lists that were used and the ledger entry of the sending peer.
+    They name the revocation lists that were used, the ledger entry of the sending peer, and a
+    tolerated problem with the signature.
     """
     facts: dict[str, str | int] = {}
     if admission.lists:
         facts["lists"] = ",".join(admission.lists)
     if admission.from_peer and validated.notice.relayed:
         facts["relayed"] = validated.notice.relayed
+    if admission.signature_problem:
+        facts["signature"] = admission.signature_problem
     return facts or None
 
 

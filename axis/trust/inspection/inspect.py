@@ -23,11 +23,11 @@ from axis.envelope.package import (
 from axis.envelope.screening import screen_package
 from axis.envelope.tree import parse_tree
 from axis.envelope.values import CustomMessage, Envelope
-from axis.errors import AxisError
-from axis.trust.errors import UnsignedPackageError
+from axis.errors import AxisError, FaultCategory
+from axis.trust.errors import UNKNOWN_SIGNER_CODES, UnsignedPackageError
 from axis.trust.legacy import build_unsigned_result, verify_legacy_signature
 from axis.trust.second_verifier import compare_verifiers
-from axis.trust.values import VerifiedSignature
+from axis.trust.values import SignatureWeakness, VerifiedSignature
 from axis.trust.verify import verify_signature_in_steps
 
 
@@ -52,6 +52,37 @@ class PackageInspection(msgspec.Struct, frozen=True, kw_only=True, gc=False):
         if isinstance(self.signature, AxisError):
             raise self.signature
         return self.signature
+
+    def discard_signature(self, cause: AxisError) -> VerifiedSignature:
+        """Return the result for an unsigned package, in place of a signature that proves nothing.
+
+        Raises:
+            AxisError: ``cause``, if the message type requires a signature.
+            EnvelopeError: ``attachment.missing``: only the signature identified a detached file.
+        """
+        envelope = self.envelope
+        if isinstance(envelope, CustomMessage) and not envelope.may_be_unsigned:
+            raise cause
+        inline = {attachment.content_id for attachment in envelope.attachments}
+        for reference in envelope.manifest:
+            if reference.content_id not in inline:
+                raise EnvelopeError("attachment.missing", expected=reference.content_id, got="–")
+        return build_unsigned_result()
+
+    def downgrade_signature(
+        self, signature: VerifiedSignature, cause: AxisError
+    ) -> VerifiedSignature:
+        """Return what an intact signature still proves after its certificate was refused.
+
+        If the certificate is only unknown, or cannot be checked now, the signer is unverified. If
+        it is known to be invalid, such as expired or revoked, the package counts as unsigned.
+
+        Raises:
+            AxisError: see :meth:`discard_signature`.
+        """
+        if cause.code in UNKNOWN_SIGNER_CODES or cause.fault is FaultCategory.OUTAGE:
+            return msgspec.structs.replace(signature, weak=SignatureWeakness.UNREGISTERED)
+        return self.discard_signature(cause)
 
 
 def inspect_package(

@@ -104,8 +104,11 @@ async def test_only_the_link_may_use_an_unknown_signer_and_never_for_a_local_off
     nation.post(letters[1].replace(b"Subject>", b"Subject>x", 1))
     nation.post(package(document(4, sender=H14)))
     await province.run_link(2)
-    assert [copy.status for copy in nation.select()] == ["done", "fail", "initial"]
-    assert province.query("select weak from package where accepted") == [("legacy-unregistered",)]
+    assert [copy.status for copy in nation.select()] == ["done", "done", "initial"]
+    marks = "select weak, certificate is null from package where accepted order by weak"
+    assert province.query(marks) == [("legacy-unregistered", False), ("legacy-unsigned", True)]
+    leaves = [leaf for (leaf,) in province.query("select leaf from ledger_inbox")]
+    assert sum(b'"signature":"signature.digest-mismatch"' in leaf for leaf in leaves) == 1
     assert province.list_held() == ["sender.not-of-system"]
     ticket = await axis.submit(letters[2], system=LINK)
     assert (await axis.verdict(ticket.package_id)).refusal.code == "certificate.unregistered"
