@@ -1,7 +1,7 @@
 """Write an envelope as an unsigned package, in the element order of the common SDKs.
 
 ``read(parse_tree(encode(x, attachments))) == x`` for every value whose texts are stripped. Fields
-that are None are omitted, or written as empty elements if the schema requires them.
+that are None are omitted, or written as empty elements if the standard requires them.
 """
 
 from __future__ import annotations
@@ -73,7 +73,7 @@ _STANDARD_ELEMENT_ORDER: Final = [
     "DocumentId",
     "ResponseForTask",
 ]
-#: Elements that the schema requires, but that may be empty.
+#: Elements that the standard and earlier releases require, but that may be empty.
 _ALWAYS_WRITTEN_ELEMENTS: Final = frozenset({"Place", "TypeName", "BussinessDocReason"})
 _ILLEGAL_XML_CHARACTERS: Final = re.compile(
     "[^\t\n\r\x20-\ud7ff\ue000-\ufffd\U00010000-\U0010ffff]"
