@@ -5,6 +5,7 @@ pytest-xdist share them, and they end with the last process that holds them.
 
 =====================  =============================================================================
 ``shared``             the folder of external test data; the test is skipped if it is missing
+``real_rebuild``       the Government's Java library; the test is skipped without AXIS_EDXML_JARS
 ``now``                a fixed time
 ``same_hour``          keeps the end of an hour, and thus of any reporting period, out of the test
 ``rabbitmq``           the private RabbitMQ, shared by all tests: never stop it
@@ -58,6 +59,7 @@ from axis.operations.embedded.rabbitmq import PrivateRabbitMQ
 from axis.operations.embedded.server import PrivateServer
 from axis.store.engine import open_engine
 from axis.store.migrate import upgrade_schema
+from tests.support.edxml_library import real_rebuild
 from tests.support.installation import axis, axis_on_postgresql, build_empty_database
 from tests.support.markers import mark_test
 from tests.support.passwords import cheap_passwords, make_database_login_cheap
@@ -68,7 +70,7 @@ from tests.support.reused_vhost import ReusedVirtualHost
 from tests.support.shortcuts import shortcuts
 from tests.support.syncs import syncs
 
-__all__ = ["axis", "axis_on_postgresql", "cheap_passwords", "shortcuts", "syncs"]
+__all__ = ["axis", "axis_on_postgresql", "cheap_passwords", "real_rebuild", "shortcuts", "syncs"]
 
 #: Renamed, because the axis refuses unknown variables that start with AXIS_.
 os.environ["TEST_SHARED"] = (
@@ -76,6 +78,8 @@ os.environ["TEST_SHARED"] = (
     or os.environ.get("TEST_SHARED")
     or str(CHECKOUT.parent / "shared")
 )
+if "AXIS_EDXML_JARS" in os.environ:
+    os.environ["TEST_EDXML_JARS"] = os.environ.pop("AXIS_EDXML_JARS")
 
 # The same examples in every run, and no limit on wall-clock time.
 settings.register_profile("seeded", derandomize=True, database=None, deadline=None)

@@ -84,6 +84,25 @@ def parse_time(text: str) -> EdxmlTimestamp | None:
         return EdxmlTimestamp(text, None)
 
 
+def normalize_date_text(text: str, *, has_time: bool) -> str:
+    """Return a date or time in the standard format, or the text itself if it is neither.
+
+    A day that does not exist overflows into the next month, as it does in Java.
+    """
+    form = _DATETIME_PATTERN.fullmatch(text)
+    if form is None:
+        return text
+    year, month, day, hour, minute, second = (int(part or 0) for part in form.groups()[:6])
+    year, month = divmod(year * 12 + month - 1, 12)
+    try:
+        at = datetime(year, month + 1, 1, tzinfo=_parse_timezone(form[7])) + timedelta(day - 1)
+        if not has_time:
+            return format_edxml_date(at).raw
+        return format_edxml_time(at + timedelta(hours=hour, minutes=minute, seconds=second)).raw
+    except (ValueError, OverflowError):
+        return text
+
+
 def discard_early_due_date(due_on: date | None, issued_on: date | None) -> date | None:
     """Return a due date, or None if it is before the date of issue.
 
