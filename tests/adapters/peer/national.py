@@ -25,7 +25,7 @@ from axis.store.trust import save_signature_policy
 from axis.trust.registry import SignaturePolicy
 from tests.support.documents import G22, H14, H41
 from tests.support.installation import SYSTEM_OF, Installation
-from tests.support.national_axis import SECRET, SYSTEM, NationalAxis
+from tests.support.national_axis import SECRET, SYSTEM, Behaviour, NationalAxis
 
 G17, A80, LINK = "000.00.00.G17", "000.00.00.A80", "vdxp"
 
@@ -108,7 +108,7 @@ async def province(axis_on_postgresql: Installation):
     secret = axis.settings.path("secret")
     secret.write_text(f"{SECRET}\n")
     secret.chmod(0o600)
-    with NationalAxis({H41, H14, "28.22.H17"}, offices) as nation:
+    with NationalAxis({H41, H14, "28.22.H17"}, offices, Behaviour(rebuilds=False)) as nation:
         peer = PeerRecord(
             system_id=LINK,
             url=nation.url,

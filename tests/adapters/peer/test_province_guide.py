@@ -57,7 +57,7 @@ async def test_the_guide_leads_to_a_document_in_each_direction(
             await axis.verdict((await axis.submit(letter, system="eoffice")).package_id)
             await Province(axis, nation).run_link()
         assert "7816" in await asyncio.to_thread(follow, axis, third, nation.url)
-        assert [copy.body for copy in nation.select(to=G22)] == [letter]
+        assert [copy.original for copy in nation.select(to=G22)] == [letter]
 
     today = f"{datetime.now(UTC).date()}"
     axis.settings = structs.replace(settings, peer=PeerSettings(moved_on=today))

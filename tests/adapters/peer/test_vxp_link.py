@@ -85,7 +85,7 @@ async def test_real_packages_cross_in_both_directions_with_the_real_clients_requ
     recorded = {}
     for request in map(json.loads, lines):
         recorded.setdefault((request["method"], request["path"]), dict(request["headers"]))
-    assert len({path for _, path, *_ in nation.requests}) == 8
+    assert len({path for _, path, *_ in nation.requests}) == 7
     for method, path, headers, _ in nation.requests:
         real = recorded[method, path]
         names = [name for name in headers if name.startswith("Xroad")]
@@ -236,7 +236,7 @@ async def test_a_recall_waits_for_its_document_and_a_later_copy_is_delivered(pro
             nation,
             "answer",
             lambda name, headers, body: (
-                b"<html>"
+                (200, b"<html>")
                 if headers.get("XroadVnpt-docId") == first
                 else answer(name, headers, body)
             ),
