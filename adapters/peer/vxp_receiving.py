@@ -185,7 +185,7 @@ class VxpReceiver:
         try:
             await client.download(item.doc_id, file, limit=self.settings.limits.package_bytes)
         except AxisError as error:
-            if error.code != "peer.no-answer":
+            if error.code not in {"peer.no-answer", "peer.refused"}:  # older servers lack it
                 raise
             return False
         file.seek(0)

@@ -21,7 +21,13 @@ from typing import IO, TYPE_CHECKING, Final
 from adapters.peer.refusals import is_permanent_refusal_code
 from adapters.peer.tasks import run_limited
 from adapters.vxp import codes
-from adapters.vxp.client import VxpClient, VxpRefusedError, VxpUnreachableError, parse_vxp_time
+from adapters.vxp.client import (
+    REFUSING_STATUSES,
+    VxpClient,
+    VxpRefusedError,
+    VxpUnreachableError,
+    parse_vxp_time,
+)
 from adapters.vxp.inlining import check_inlined_size, iter_inlined_file
 from adapters.vxp.kinds import VXP_MESSAGE_TYPES, to_vxp_message_type
 from axis.delivery.states import DeliveryState
@@ -263,7 +269,9 @@ def _find_final_states(
 
 def _is_certain(error: AxisError) -> bool:
     """Return whether a failed request has certainly left no copy at the other axis."""
-    is_refusal = isinstance(error, VxpRefusedError) and error.facts["number"] in _CERTAIN_NUMBERS
+    is_refusal = isinstance(error, VxpRefusedError) and (
+        error.facts["number"] in _CERTAIN_NUMBERS or error.facts["status"] in REFUSING_STATUSES
+    )
     return is_refusal or isinstance(error, VxpUnreachableError)
 
 

@@ -30,11 +30,20 @@ _CHUNK_BYTES: Final = 256 * 1024
 _TIMEOUT: Final = httpx.Timeout(60, connect=10)
 #: A response that keeps trickling in is abandoned after this time (s).
 _MAX_REQUEST_S: Final = 900
+#: HTTP statuses with which a server turns a request away. Any other may follow its execution.
+REFUSING_STATUSES: Final = frozenset({*range(400, 499), 301, 302, 307, 308, 501, 505}) - {408, 409}
+#: Refusals that concern the link and not one request.
+_LINK_STATUSES: Final = frozenset({401, 407, 429})
+_MAX_ERROR_BYTES: Final = 64 * 1024
 _TIME_FORMATS: Final = ("%d/%m/%Y %H:%M:%S", "%Y/%m/%d %H:%M:%S")
 
 
 class VxpRefusedError(AxisError):
-    """The other axis has answered with a VXP error number."""
+    """The other axis has answered with a VXP error number, or with a definite HTTP refusal.
+
+    The fact ``status`` is the HTTP status. Without a VXP error number, ``number`` is ``HTTP 413``
+    or similar.
+    """
 
     code = "peer.refused"
 
@@ -80,7 +89,9 @@ class VxpClient:
 
     async def check_link(self) -> None:
         """Make a request that changes nothing, to find out whether the link works."""
-        await self._call("countReceiveEdoc", {}, b"{}")
+        # Every server has this operation, and statuses are the shorter list when a backlog drains.
+        parameters = {"servicetype": "eDoc", "messagetype": "status"}
+        await self._call("getReceivedEdocList", parameters, b"")
 
     async def send(self, file: IO[bytes], *, sender: str, kind: str, to: list[str]) -> str:
         """Send a package and return its DocId. ``to`` may name the recipients that need it."""
@@ -158,19 +169,47 @@ class VxpClient:
             async for chunk in chunks:
                 text += chunk
                 _check_size(len(text), limit)
-        try:
-            response = msgspec.json.decode(
-                text.decode("utf-8-sig", "replace"), type=prepare_struct_type(_Response)
-            )
-        except (msgspec.DecodeError, RecursionError) as error:
-            raise self._build_error(operation, "the response is not the expected JSON") from error
+        response = _decode_response(text)
+        if response is None:
+            raise self._build_error(operation, "the response is not the expected JSON")
+        if error := self._find_refusal(operation, response, httpx.codes.OK):
+            raise error
+        return response
+
+    def _find_refusal(self, operation: str, response: _Response, status: int) -> AxisError | None:
         number = str(response.ErrorCode or "0")
         if response.status.upper() == "OK" and not number.strip("0"):
-            return response
+            return None
         reason = _to_text(response.ErrorDesc)[-500:]
-        if number == ERROR_AUTHENTICATION:
-            raise VxpUnreachableError(url=self._url, reason=f"{number}: {reason}")
-        raise VxpRefusedError(operation=operation, number=number[:16], reason=reason)
+        if number == ERROR_AUTHENTICATION or status in _LINK_STATUSES:
+            return VxpUnreachableError(url=self._url, reason=f"{number[:16]}: {reason}")
+        return VxpRefusedError(
+            operation=operation, number=number[:16], reason=reason, status=int(status)
+        )
+
+    async def _read_http_error(self, operation: str, response: httpx.Response) -> AxisError:
+        """Interpret a response that has an error status. Its JSON says more than the status."""
+        text, status = bytearray(), response.status_code
+        with suppress(httpx.HTTPError):  # a proxy may close the connection after its headers
+            async for chunk in response.aiter_bytes():
+                text += chunk
+                if len(text) > _MAX_ERROR_BYTES:
+                    break
+        decoded = _decode_response(text)
+        if (
+            decoded
+            and decoded.ErrorCode
+            and (error := self._find_refusal(operation, decoded, status))
+        ):
+            return error
+        phrase = httpx.codes.get_reason_phrase(status)
+        if status in _LINK_STATUSES:
+            return VxpUnreachableError(url=self._url, reason=f"HTTP {status} {phrase}")
+        if status in REFUSING_STATUSES:
+            return VxpRefusedError(
+                operation=operation, number=f"HTTP {status}", reason=phrase, status=status
+            )
+        return self._build_error(operation, f"HTTP status {status}")
 
     @asynccontextmanager
     async def _open(
@@ -190,7 +229,7 @@ class VxpClient:
                 self._http.stream(method, url, headers=headers, content=body) as response,  # type: ignore[arg-type]
             ):
                 if response.status_code != httpx.codes.OK:
-                    raise self._build_error(operation, f"HTTP status {response.status_code}")
+                    raise await self._read_http_error(operation, response)
                 yield response.aiter_bytes()
         except (httpx.ConnectError, httpx.ConnectTimeout) as error:
             raise VxpUnreachableError(url=self._url, reason=describe_io_error(error)) from error
@@ -229,6 +268,15 @@ def parse_vxp_time(text: str) -> datetime | None:
         with suppress(ValueError):
             return datetime.strptime(text, form).replace(tzinfo=VIETNAM_TIMEZONE)
     return None
+
+
+def _decode_response(text: bytearray) -> _Response | None:
+    try:
+        return msgspec.json.decode(
+            text.decode("utf-8-sig", "replace"), type=prepare_struct_type(_Response)
+        )
+    except (msgspec.DecodeError, RecursionError):
+        return None
 
 
 def _check_size(size: int, limit: int) -> None:
