@@ -77,9 +77,8 @@ class AgentSettings(msgspec.Struct, frozen=True, kw_only=True, forbid_unknown_fi
     crl_urls: tuple[str, ...] = ()  #: revocation lists to download to the trust folder
     crl_every_s: float = 21600.0  #: how often they are fetched
     log_key: str = "trust/axis.vkey"  #: file with the line of ``axis ledger key``
-    weak: tuple[
-        SignatureWeakness, ...
-    ] = ()  #: signature weaknesses to tolerate from existing systems
+    #: the only signature weaknesses to tolerate; None: those that the axis confirms for a package
+    weak: tuple[SignatureWeakness, ...] | None = None
     arrived: bool = True  #: report 01 (arrived) automatically
     apart_bytes: int = 16 * 1024 * 1024  #: larger files are sent as detached attachments
     settle_s: float = 2.0  #: a file unchanged for this time is complete

@@ -10,7 +10,6 @@ from __future__ import annotations
 
 import hashlib
 import logging
-import secrets
 import threading
 import time
 from collections.abc import Collection
@@ -28,12 +27,13 @@ from adapters.client.errors import ForeignOfficeError, NotAddressedError
 from adapters.client.exchange import ClientRequest, RequestFlow
 from adapters.client.ledger import LogKey
 from adapters.client.trust import Trust
+from adapters.client.verification import fetch_trust_statement
 from axis.envelope.values import Envelope
 from axis.errors import AxisError, describe_io_error, translate_detail
 from axis.trust.certificates import load_certificate
 from axis.trust.material import read_crl
 from axis.trust.ocsp import parse_ocsp_response
-from axis.trust.statement import SignedStatement, TrustStatement, verify_statement
+from axis.trust.statement import TrustStatement
 from axis.trust.values import VerifiedSignature
 
 log = logging.getLogger(__name__)
@@ -104,7 +104,7 @@ class RefreshingTrust(Trust):
             anchors=folder,
             offices=self._collect_codes(),
             groups=self._collect_groups(),
-            weak=settings.weak,
+            weak=settings.weak if settings.trust_from_axis else settings.weak or (),
         )
 
 
@@ -132,6 +132,7 @@ def refresh_trust(
         AxisError: ``agent.trust-not-refreshed`` (fault OUTAGE), so that a delivery is retried.
     """
     home = places.home
+    about = {"certificate": certificate_sha256.hex()} if certificate_sha256 else {}
     try:
         key = LogKey(read_configured_file(home, settings.log_key))
         handovers = places.state / "handovers"
@@ -142,7 +143,7 @@ def refresh_trust(
             _WRITE_LOCK,
             Client(settings.url, token=token, patience_s=_RETRY_TIMEOUT_S, ca=ca) as client,
         ):
-            statement = client.run(_fetch_statement(key, settings.office, certificate_sha256))
+            statement = client.run(fetch_trust_statement(key, settings.office, **about))
             if statement is None:
                 return
             if lines := key.undated.list_lines()[1:]:
@@ -156,24 +157,6 @@ def refresh_trust(
         reason = describe_io_error(error)
         vi = translate_detail("agent.trust-not-refreshed", "reason", reason)
         raise AxisError("agent.trust-not-refreshed", cause_en=reason, cause_vi=vi) from error
-
-
-def _fetch_statement(
-    key: LogKey, office: str, certificate_sha256: bytes | None
-) -> RequestFlow[TrustStatement | None]:
-    nonce = secrets.token_hex(16)
-    query = {"nonce": nonce, "office": office}
-    if certificate_sha256:
-        query["certificate"] = certificate_sha256.hex()
-    response = yield ClientRequest(
-        method="GET", path="/v1/trust", query=query, expected=frozenset({404})
-    )
-    if response.status == 404:
-        return None
-    signed = response.read(SignedStatement)
-    statement = verify_statement(signed, key.undated, nonce=nonce, office=office)
-    key.follow(signed.note)
-    return statement
 
 
 def _fetch_crl(digest: str) -> RequestFlow[bytes]:

@@ -48,6 +48,7 @@ from adapters.client.values import (
     SubmissionPage,
     SystemIdentity,
 )
+from adapters.client.verification import open_delivered_package
 from axis.delivery.reach import CONNECTION_CHECK
 from axis.directory.values import GroupEntry
 from axis.errors import AxisError
@@ -340,8 +341,7 @@ def fetch_package(
     digest = hashlib.sha256(body).hexdigest()
     if digest != delivery.sha256:
         raise AxisError("client.digest-mismatch", expected=delivery.sha256, got=digest)
-    at = min(delivery.routed_at or datetime.now(UTC), datetime.now(UTC))
-    envelope, signature = trust.open(body, at=at)
+    envelope, signature = yield from open_delivered_package(body, delivery, trust, key, memory)
     instead: ProvenRedirection | None = None
     try:
         # Check the address that the sender signed, not the one that the axis states …

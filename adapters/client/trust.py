@@ -24,7 +24,7 @@ from axis.envelope.values import DocumentEnvelope, Envelope
 from axis.errors import AxisError
 from axis.ledger.receipt import VerifiedReceipt
 from axis.trust.certificates import parse_certificates, parse_der_certificate
-from axis.trust.errors import UNKNOWN_SIGNER_CODES
+from axis.trust.errors import UNKNOWN_SIGNER_CODES, UnsignedPackageError
 from axis.trust.inspection.inspect import PackageInspection, inspect_package
 from axis.trust.material import TrustFolder, TrustMaterial, load_trust_material
 from axis.trust.path import check_validity, get_path_validator
@@ -35,6 +35,8 @@ from axis.trust.values import SignatureWeakness, VerifiedSignature
 CLIENT_PARSE_LIMITS: Final = PackageLimits(package_bytes=256 * 1024 * 1024)
 #: A package is verified for the time of its acceptance, which may precede every available response.
 _PATH_RULES: Final = PathRules(accept_later_responses=True)
+#: The weaknesses that a signature policy of the axis can allow.
+_POLICY_WEAKNESSES: Final = frozenset(SignatureWeakness) - {SignatureWeakness.AUTHORITY}
 
 
 class Trust:
@@ -47,7 +49,7 @@ class Trust:
         pins: Mapping[str, Iterable[Path | str | bytes]] | None = None,
         offices: Collection[str] = (),
         groups: Collection[str] = (),
-        weak: Collection[SignatureWeakness] = (),
+        weak: Collection[SignatureWeakness] | None = None,
         types: MessageTypeReader | None = None,
     ) -> None:
         """Load the trust anchors and the pinned certificates.
@@ -60,9 +62,10 @@ class Trust:
                 is compared with the delivery.
             groups: codes of the address groups that our offices belong to; a package to a group
                 does not name its members.
-            weak: weaknesses of present systems' signatures to accept, while the axis accepts them;
-                ``signature.weak`` tells when this was used. ``legacy-authority`` needs no entry
-                here: it is accepted if ``anchors`` contains the Government's G1 authorities.
+            weak: the only weaknesses to accept; ``signature.weak`` tells when one was. By default,
+                a client with ``log_key`` accepts those that the axis confirms for a package in its
+                trust statement. ``legacy-authority`` needs no entry: it is accepted if ``anchors``
+                contains the Government's G1 authorities.
             types: message types beyond edXML's own; default: those shipped with this library.
 
         Raises:
@@ -74,7 +77,8 @@ class Trust:
         }
         self._offices = frozenset(offices)
         self._groups = frozenset(groups)
-        self._weak = frozenset(weak)
+        self._weak = frozenset(weak or ())
+        self._tolerated = _POLICY_WEAKNESSES if weak is None else _POLICY_WEAKNESSES & self._weak
         self._types = types or load_bundled_types()
 
     def verify(
@@ -105,9 +109,7 @@ class Trust:
                 OUTAGE it cannot be decided now, such as without a fresh revocation list.
         """
         # 1. Repeat the axis's checks of the package itself.
-        found = inspect_package(
-            body, limits=CLIENT_PARSE_LIMITS, second_opinion=True, types=self._types
-        )
+        found = self._inspect(body)
         signature = self._select_signature(found)
         # 2. Check the signer.
         try:
@@ -117,6 +119,66 @@ class Trust:
             if not (is_allowed and error.code in UNKNOWN_SIGNER_CODES):
                 raise
         return found.envelope, replace(signature, weak=SignatureWeakness.UNREGISTERED)
+
+    def tolerates(self, weak: str | None) -> bool:
+        """Return whether a weakness is acceptable in a package that the axis has accepted."""
+        return weak in self._tolerated
+
+    def refuses(self, weak: str | None) -> bool:
+        """Return whether the ``weak`` argument excludes a weakness that the axis can allow."""
+        return weak in _POLICY_WEAKNESSES - self._tolerated
+
+    def apply_weakness(
+        self, envelope: Envelope, signature: VerifiedSignature, weak: str | None
+    ) -> VerifiedSignature:
+        """Return a verified signature with the weakness that the axis reports, if that is worse.
+
+        Only the axis knows whether a certificate is registered for the sender, or revoked there.
+
+        Raises:
+            UnsignedPackageError: the axis counts the package as unsigned.
+            AxisError: ``certificate.unregistered``: the ``weak`` argument excludes this weakness.
+        """
+        if signature.weak is SignatureWeakness.UNSIGNED:
+            return signature
+        if weak == SignatureWeakness.UNSIGNED:
+            raise UnsignedPackageError
+        if weak != SignatureWeakness.UNREGISTERED or envelope.sender.organ_id in self._pins:
+            return signature
+        if self.refuses(weak):
+            raise AxisError("certificate.unregistered", sha256=signature.certificate_sha256.hex())
+        return replace(signature, weak=SignatureWeakness.UNREGISTERED)
+
+    def open_accepted(
+        self, body: bytes, weak: str | None, *, at: datetime
+    ) -> tuple[Envelope, VerifiedSignature] | None:
+        """Verify a package as far as its weakness allows. Return None if it is not acceptable.
+
+        The caller must have proof that the axis accepted these bytes with this weakness. That never
+        replaces a pinned certificate.
+
+        Raises:
+            AxisError: see :meth:`open`.
+        """
+        if not self.tolerates(weak):
+            return None
+        found = self._inspect(body)
+        envelope = found.envelope
+        if weak != SignatureWeakness.SHA1 and envelope.sender.organ_id in self._pins:
+            return None
+        if weak == SignatureWeakness.UNSIGNED:
+            return envelope, found.discard_signature(UnsignedPackageError())
+        is_sha1 = found.weak is not None and found.weak.weak is SignatureWeakness.SHA1
+        is_tolerated = is_sha1 and self.tolerates(SignatureWeakness.SHA1)
+        signature = found.weak if found.weak and is_tolerated else found.verified()
+        if weak == SignatureWeakness.UNREGISTERED:
+            return envelope, replace(signature, weak=SignatureWeakness.UNREGISTERED)
+        return envelope, self._validate_signer(envelope, signature, at)
+
+    def _inspect(self, body: bytes) -> PackageInspection:
+        return inspect_package(
+            body, limits=CLIENT_PARSE_LIMITS, second_opinion=True, types=self._types
+        )
 
     def _select_signature(self, found: PackageInspection) -> VerifiedSignature:
         if found.weak is not None and found.weak.weak in self._weak:

@@ -75,6 +75,7 @@ class Delivery(msgspec.Struct, frozen=True, kw_only=True):
     routed_at: datetime | None = None
     fetched_at: datetime | None = None
     earlier_package_id: UUID | None = None  #: the sender's previous package with this DocumentId
+    weak: str | None = None  #: the weakness of its signature, as the axis reports it
 
 
 class MailboxPage(msgspec.Struct, frozen=True, kw_only=True):

@@ -148,6 +148,7 @@ class Package(ApiSchema, frozen=True, omit_defaults=True):
     refusal: Fault | None = None
     #: the sender's latest package before it with the same DocumentId
     earlier_package_id: UUID | None = None
+    weak: str | None = None  #: the weakness of its signature, such as ``legacy-unsigned``
     recipient_count: int = 0
     recipient_states: dict[str, int] = {}
     recipients: list[Recipient] = []
@@ -184,6 +185,7 @@ class Item(ApiSchema, frozen=True):
     fetched_at: datetime | None
     #: the sender's latest package before it with the same DocumentId
     earlier_package_id: UUID | None
+    weak: str | None = None  #: the weakness of its signature, such as ``legacy-unsigned``
 
 
 class Mailbox(ApiSchema, frozen=True):
@@ -268,6 +270,7 @@ def to_api_package(
         priority=record.priority,
         refusal=refusal,
         earlier_package_id=record.earlier_package_id,
+        weak=record.weak,
         recipient_count=len(deliveries),
         recipient_states=dict(Counter(delivery.state.value for delivery in deliveries)),
         recipients=[to_api_recipient(delivery, reasons.get(delivery.id)) for delivery in shown],
@@ -316,6 +319,7 @@ def to_mailbox_item(waiting: values.ListedDelivery, office: str) -> Item:
         routed_at=delivery.routed_at,
         fetched_at=delivery.fetched_at,
         earlier_package_id=waiting.earlier_package_id,
+        weak=waiting.weak,
     )
 
 

@@ -3,13 +3,20 @@
 from __future__ import annotations
 
 import re
+from functools import partial
 from typing import Final
 
+from adapters.gateway.parameters import parse_uuid_parameter
 from adapters.gateway.request import RestRequest, parse_sha256_parameter
 from adapters.gateway.response import ApiResponse, make_json_response
 from adapters.rest.operation import ApiContent, ApiOperation, ApiParameter
 from axis.errors import AxisError
-from axis.services.certificates.trust_statement import build_trust_statement, find_current_crl
+from axis.services.certificates.trust_statement import (
+    build_package_statement,
+    build_trust_statement,
+    find_current_crl,
+)
+from axis.services.deliveries.mailbox_batch import DeliveryBodyRequest
 from axis.trust.statement import SignedStatement
 
 _CRL_MEDIA_TYPE: Final = "application/pkix-crl"
@@ -26,6 +33,17 @@ async def get_trust_statement(call: RestRequest) -> ApiResponse:
     office, certificate = call.get_query_text("office") or "", call.get_query_text("certificate")
     digest = None if certificate is None else parse_sha256_parameter("certificate", certificate)
     installation = call.installation
+    if delivery := call.get_query_text("delivery"):
+        request = DeliveryBodyRequest(
+            delivery_id=parse_uuid_parameter("delivery", delivery), system_id=call.caller.system_id
+        )
+        package_id = (await installation.own_deliveries.submit(request)).delivery.package_id
+        sign = partial(build_package_statement, office=office, nonce=nonce, now=call.now)
+        return make_json_response(
+            await installation.in_thread(
+                sign, installation.engine, installation.settings, package_id
+            )
+        )
 
     def build() -> SignedStatement:
         # An agent may ask because of a delivery to a group that was changed a moment ago.
@@ -80,6 +98,12 @@ OPERATIONS: Final = (
                 meaning="Include the OCSP responses for the registered certificate with this "
                 "SHA-256 fingerprint",
                 schema={"type": "string", "pattern": "^[0-9a-fA-F]{64}$"},
+            ),
+            ApiParameter(
+                name="delivery",
+                meaning="State only the digest and the signature weakness of this delivery's "
+                "package",
+                schema={"type": "string", "format": "uuid"},
             ),
         ),
         answers={200: ApiContent(meaning="The statement and its signature", shape=SignedStatement)},

@@ -88,6 +88,7 @@ class ListedDelivery:
     document_id: str | None
     earlier_package_id: UUID | None  #: an earlier package of the sender with the same DocumentId
     business_type: int | None  #: the action of a document package; see ``BusinessType``
+    weak: str | None = None  #: the weakness of the package's signature
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

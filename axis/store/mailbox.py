@@ -30,6 +30,7 @@ MAILBOX_COLUMNS = (
     PACKAGE.c.document_id,
     PACKAGE.c.earlier_package_id,
     PACKAGE.c.business_type,
+    PACKAGE.c.weak,
 )
 
 _IS_ASSIGNMENT: Final = (
@@ -123,6 +124,7 @@ def row_to_listed_delivery(row: sa.Row[Any]) -> ListedDelivery:
         document_id=row.document_id,
         earlier_package_id=row.earlier_package_id,
         business_type=row.business_type,
+        weak=row.weak,
     )
 
 

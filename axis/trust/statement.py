@@ -21,6 +21,13 @@ from axis.ledger.note import (
 from axis.structs import prepare_struct_type
 
 
+class AcceptedPackage(msgspec.Struct, frozen=True, kw_only=True):
+    """The result of the axis's signature policy for one package that it has accepted."""
+
+    sha256: str  #: of the package, in hexadecimal digits
+    weak: str | None  #: the weakness that the policy allowed; None if there is none
+
+
 class TrustStatement(msgspec.Struct, frozen=True, kw_only=True):
     """The certificates and revocation data that the server provides about one office.
 
@@ -35,6 +42,7 @@ class TrustStatement(msgspec.Struct, frozen=True, kw_only=True):
     #: OCSP responses (DER) by the SHA-256 of the certificate that each is about
     responses: dict[str, bytes]
     groups: list[str] = []  #: the address groups that the office belongs to or used to belong to
+    package: AcceptedPackage | None = None  #: only in the statement about a delivery
 
 
 class SignedStatement(msgspec.Struct, frozen=True, kw_only=True):

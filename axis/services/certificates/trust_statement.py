@@ -1,10 +1,12 @@
-"""Build the signed statement of trusted authorities that the axis sends to agents."""
+"""Build the signed statements about trusted authorities and weak packages for recipients."""
 
 from __future__ import annotations
 
 from contextlib import suppress
 from datetime import datetime
+from uuid import UUID
 
+import sqlalchemy as sa
 from cryptography import x509
 from cryptography.hazmat.primitives.serialization import Encoding
 
@@ -16,11 +18,12 @@ from axis.services.certificates.trust_source import TrustSource
 from axis.services.ledger.signing import load_current_signer
 from axis.settings import Settings
 from axis.store.engine import open_read_connection
+from axis.store.packages import find_packages
 from axis.store.trust import find_certificate_der
 from axis.trust.links import parse_path_certificate
 from axis.trust.path import PathValidator, get_path_validator
 from axis.trust.policies import PathRules
-from axis.trust.statement import SignedStatement, TrustStatement, sign_statement
+from axis.trust.statement import AcceptedPackage, SignedStatement, TrustStatement, sign_statement
 
 
 def build_trust_statement(
@@ -66,8 +69,44 @@ def build_trust_statement(
         if der
         else {},
     )
+    return _sign(statement, source.engine, settings, nonce, now)
+
+
+def build_package_statement(
+    engine: sa.Engine,
+    settings: Settings,
+    package_id: UUID,
+    *,
+    office: str,
+    nonce: str,
+    now: datetime,
+) -> SignedStatement:
+    """Build and sign the statement that says with which weakness a delivered package was accepted.
+
+    A statement about the package stays true when a policy ends or an office changes its system,
+    and its size does not depend on the directory. It has no trust material.
+
+    It raises the same errors as :func:`build_trust_statement`.
+    """
+    with open_read_connection(engine) as connection:
+        package = find_packages(connection, [package_id])[package_id]
+    statement = TrustStatement(
+        office=office,
+        codes=[],
+        anchors=[],
+        intermediates=[],
+        crls=[],
+        responses={},
+        package=AcceptedPackage(sha256=package.digest.hex(), weak=package.weak),
+    )
+    return _sign(statement, engine, settings, nonce, now)
+
+
+def _sign(
+    statement: TrustStatement, engine: sa.Engine, settings: Settings, nonce: str, now: datetime
+) -> SignedStatement:
     try:
-        signer = load_current_signer(source.engine, settings, settings.notary.origin, now)
+        signer = load_current_signer(engine, settings, settings.notary.origin, now)
         return sign_statement(statement, signer, nonce=nonce)
     except AxisError as error:
         raise AxisError("certificate.trust-unavailable") from error
