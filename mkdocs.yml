@@ -69,6 +69,7 @@ nav:
       - operate/upgrade.md
       - operate/onboard.md
       - operate/province.md
+      - operate/proxy.md
       - console.md
       - operate/access.md
       - operate/keys.md

@@ -21,6 +21,7 @@ import msgspec
 
 from axis.errors import AxisError
 from axis.formats.forms import read_form, read_form_bytes, resolve_saved_path
+from axis.proxy import parse_proxy_setting
 from axis.sections import (
     AccessSettings,
     AlertSettings,
@@ -233,11 +234,13 @@ class PortalSettings(SettingsSection, frozen=True):
     forward_user: str = ""  #: the user name with which the axis logs in to the Portal
     forward_password_file: str = ""  #: path of the file with that user's password
     forward_ca: str = ""  #: PEM file of additional CAs trusted for the Portal's certificate
+    forward_proxy: str = ""  #: outgoing proxy's URL, or ``none``; empty: as in ``HTTPS_PROXY``
     forward_timeout_s: float = 30.0  #: timeout for the Portal's response
     retry_first_s: float = 2.0  #: initial retry delay after a failed attempt; doubles each time
     retry_most_s: float = 60.0  #: maximum retry delay
 
     def __post_init__(self) -> None:
+        parse_proxy_setting(self.forward_proxy, source="[portal] forward_proxy")
         for entry in self.services:
             if not re.fullmatch(r"[\w-]+(/[\w-]+)* +\w+( +\S+)+", entry, re.ASCII):
                 raise ValueError(f'the service {entry!r} is not of the form "mapi/g LayThuTuc *"')
@@ -297,9 +300,11 @@ class PeerSettings(SettingsSection, frozen=True):
     poll_s: float = 10.0  #: how often a VXP link asks for incoming packages
     offices_every_h: float = 24.0  #: how often a VXP link synchronises the office list
     moved_on: str = ""  #: statuses about unknown documents issued up to this ISO date are relayed
+    proxy: str = ""  #: outgoing proxy's URL, or ``none``; empty: as in ``HTTPS_PROXY``
 
     def __post_init__(self) -> None:
         _ = self.move_date
+        parse_proxy_setting(self.proxy, source="[peer] proxy")
 
     @property
     def move_date(self) -> date | None:

@@ -70,6 +70,13 @@ def _add_folder_option(command: Callable[..., None]) -> Callable[..., None]:
     type=_EXISTING_FILE,
     help="File that contains the USB token's PIN. Required with --module.",
 )
+@click.option(
+    "--proxy",
+    default="",
+    metavar="URL",
+    hide_input=True,
+    help="Outgoing proxy to use and to save in agent.toml, or none. Overrides HTTPS_PROXY.",
+)
 @click.option("--wait", is_flag=True, help="Wait until the operator approves the enrollment.")
 @json_option
 @click.pass_obj
@@ -83,6 +90,7 @@ def enroll(
     token: str | None,
     label: str | None,
     pin_file: Path | None,
+    proxy: str,
     wait: bool,
     as_json: bool,
 ) -> None:
@@ -118,7 +126,9 @@ def enroll(
     parsed_bundle, is_shown = read_bundle(bundle), False
     while True:
         try:
-            places = enroll_office(folder, parsed_bundle, own=credentials, lang=session.lang)
+            places = enroll_office(
+                folder, parsed_bundle, own=credentials, lang=session.lang, proxy=proxy
+            )
             break
         except ApprovalPendingError as error:
             if not is_shown:

@@ -113,4 +113,5 @@ class AgentContext:
             patience_s=patience_s,
             lang=settings.lang,
             ca=home / settings.ca if settings.ca else None,
+            proxy=settings.proxy,
         )

@@ -10,9 +10,11 @@ from __future__ import annotations
 import base64
 import hashlib
 import json
+from collections.abc import Callable
 from contextlib import suppress
 from dataclasses import dataclass
 from datetime import UTC, datetime
+from functools import partial
 from pathlib import Path
 
 import httpx
@@ -38,10 +40,12 @@ from adapters.client.errors import ProblemError, UnreachableError
 from adapters.client.exchange import ClientRequest
 from adapters.client.problem import parse_problem
 from adapters.client.setup import ClientConfig, build_retry_options
+from adapters.client.transport import describe_connection_error
 from axis.durable import create_folder
-from axis.errors import AxisError, Lang, describe_io_error
+from axis.errors import AxisError, Lang
 from axis.formats.bounded import read_file
 from axis.formats.forms import read_form, read_form_bytes
+from axis.proxy import parse_proxy_setting
 from axis.services.installation.key_files import replace_private_file
 from axis.services.systems.enrollment.request import build_proof_payload, compute_key_fingerprint
 from axis.structs import prepare_struct_type
@@ -107,10 +111,12 @@ def enroll_office(
     own: ExistingCredentials | None = None,
     lang: Lang = "vi",
     patience_s: float = 20.0,
+    proxy: str = "",
 ) -> AgentFolders:
     """Request enrollment and, once it is approved, save the credentials and settings.
 
-    A request that fails on the network is retried for ``patience_s`` seconds.
+    A request that fails on the network is retried for ``patience_s`` seconds. ``proxy`` is used
+    for the request and becomes the agent's setting.
 
     Raises:
         AxisError: ``agent.enrolled``: the folder is already enrolled.
@@ -121,6 +127,7 @@ def enroll_office(
     places = AgentFolders(home.absolute())
     if (places.home / SETTINGS_FILE_NAME).exists():
         raise AxisError("agent.enrolled", path=str(places.home), office=bundle.office)
+    parse_proxy_setting(proxy)
     create_folder(places.home)
     create_folder(places.state, mode=0o700)
     keys = places.home / "keys"
@@ -133,13 +140,21 @@ def enroll_office(
     current_key = keys / "office.key"
     key_file = keys / f"{pending}.key" if (keys / "office.pem").exists() else current_key
     # 2. Send the request. Repeating it after approval returns the credentials.
+    send = partial(
+        send_enrollment_request,
+        bundle.url,
+        ca=bundle.ca,
+        lang=lang,
+        patience_s=patience_s,
+        proxy=proxy,
+    )
     try:
-        status = _request_approval(places, bundle, own or key_file, token, lang, patience_s)
+        status = _request_approval(places, bundle, own or key_file, token, send)
     except ProblemError as error:
         if error.code != "enrollment.used" or own is not None or not current_key.exists():
             raise
         key_file = current_key  # the current key may have been enrolled with this bundle
-        status = _request_approval(places, bundle, key_file, token, lang, patience_s)
+        status = _request_approval(places, bundle, key_file, token, send)
     # 3. Write the folder's files. The settings come last and complete the enrollment.
     if own is None and key_file != current_key:
         replace_private_file(current_key, key_file.read_bytes())
@@ -149,7 +164,7 @@ def enroll_office(
     replace_private_file(keys / "token", token.encode())
     write_file_atomically(last_bundle, bundle_id.encode())
     remove_path(keys / "token.next")  # left by a renewal under the earlier enrollment
-    _write_agent_files(places, bundle, status, own)
+    _write_agent_files(places, bundle, status, own, proxy)
     for path in keys.glob("pending-*"):
         remove_path(path)
     places.prepare()
@@ -161,8 +176,7 @@ def _request_approval(
     bundle: AgentEnrollmentBundle,
     identity: ExistingCredentials | Path,
     token: str,
-    lang: Lang,
-    patience_s: float,
+    send: Callable[[dict[str, str]], EnrollmentResponse],
 ) -> EnrollmentResponse:
     """Send the enrollment request and return the response if it is approved.
 
@@ -179,9 +193,7 @@ def _request_approval(
         signer = _create_signer(identity, places)
         payload = build_request_with_certificate(bundle.code, signer, token)
         spki = signer.certificate.key.public_bytes(Encoding.DER, PublicFormat.SubjectPublicKeyInfo)
-    status = send_enrollment_request(
-        bundle.url, payload, ca=bundle.ca, lang=lang, patience_s=patience_s
-    )
+    status = send(payload)
     if not status.certificate:
         raise ApprovalPendingError(fingerprint=status.fingerprint or compute_key_fingerprint(spki))
     return status
@@ -295,7 +307,13 @@ def _build_signed_request(
 
 
 def send_enrollment_request(
-    url: str, payload: dict[str, str], *, ca: str, lang: Lang, patience_s: float = 20.0
+    url: str,
+    payload: dict[str, str],
+    *,
+    ca: str,
+    lang: Lang,
+    patience_s: float = 20.0,
+    proxy: str = "",
 ) -> EnrollmentResponse:
     """Send an enrollment request to the server and return the response.
 
@@ -304,13 +322,9 @@ def send_enrollment_request(
         UnreachableError: the axis does not answer; call again.
     """
     # Not a secret: with a token, the URL must be https.
-    setup = ClientConfig(url=url, token="-", lang=lang, patience_s=patience_s)  # noqa: S106
-    options = dict(setup.options())
+    setup = ClientConfig(url=url, token="-", lang=lang, patience_s=patience_s, proxy=proxy)  # noqa: S106
+    options = dict(setup.options(ca_text=ca))
     options["headers"] = {"Accept-Language": lang}
-    if ca:
-        import ssl
-
-        options["verify"] = ssl.create_default_context(cadata=ca)
     try:
         with httpx.Client(**options, timeout=setup.timeout(0)) as http:
             for attempt in Retrying(
@@ -319,7 +333,7 @@ def send_enrollment_request(
                 with attempt:
                     response = http.post("/enroll", content=json.dumps(payload))
     except httpx.TransportError as error:
-        raise UnreachableError(url=url, reason=describe_io_error(error)) from error
+        raise UnreachableError(url=url, **describe_connection_error(error)) from error
     if response.status_code not in (200, 202):
         raise ProblemError(parse_problem(response.status_code, response.content))
     try:
@@ -335,6 +349,7 @@ def _write_agent_files(
     bundle: AgentEnrollmentBundle,
     status: EnrollmentResponse,
     credentials: ExistingCredentials | None,
+    proxy: str,
 ) -> None:
     home = places.home
     for name, texts in (("anchors", bundle.anchors), ("intermediates", bundle.intermediates)):
@@ -355,6 +370,8 @@ def _write_agent_files(
         "ca": "trust/ca.pem" if bundle.ca else "",
         "log_key": defaults.log_key,
     }
+    if proxy:
+        settings["proxy"] = proxy
     if credentials is not None and credentials.key is not None:
         settings["key"] = str(credentials.key.absolute())
     if credentials is not None and credentials.pkcs11 is not None:
@@ -364,4 +381,5 @@ def _write_agent_files(
             if value or name == "token"
         }
     load_or_create_secret(defaults, home)  # for a local eOffice, if there is one
-    write_file_atomically(home / SETTINGS_FILE_NAME, tomli_w.dumps(settings).encode())
+    write = replace_private_file if "@" in proxy else write_file_atomically  # it has a password
+    write(home / SETTINGS_FILE_NAME, tomli_w.dumps(settings).encode())

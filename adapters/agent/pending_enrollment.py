@@ -33,6 +33,7 @@ from adapters.web.uploads import UploadedFile
 from axis.durable import create_folder
 from axis.errors import AxisError, Lang
 from axis.formats.forms import read_form
+from axis.proxy import parse_proxy_setting
 from axis.services.installation.key_files import replace_private_file
 from axis.structs import prepare_struct_type
 from axis.trust.certificates import Certificate, load_certificate, parse_leaf_certificate
@@ -89,6 +90,7 @@ class SavedEnrollmentRequest(msgspec.Struct, frozen=True, kw_only=True):
     lang: Lang = "vi"
     has_key_file: bool = False
     pkcs11: Pkcs11TokenSettings | None = None
+    proxy: str = ""
     fingerprint: str = ""
 
 
@@ -132,18 +134,20 @@ class PendingEnrollment:
         key: UploadedKey | ChosenTokenKey | None = None,
         *,
         lang: Lang = "vi",
+        proxy: str = "",
     ) -> None:
         """Validate and save a request, which :meth:`wait` sends. Without a key, one is generated.
 
         If a request exists already, for example after a double click, it is kept.
 
         Raises:
-            AxisError: the bundle, the certificate, the key or the PIN cannot be used.
+            AxisError: the bundle, the certificate, the key, the PIN or the proxy cannot be used.
         """
         with self._lock:
             if self.state.stage != "new":
                 return
-            request = SavedEnrollmentRequest(bundle=_parse_bundle(bundle), lang=lang)
+            parse_proxy_setting(proxy)
+            request = SavedEnrollmentRequest(bundle=_parse_bundle(bundle), lang=lang, proxy=proxy)
             create_folder(self._keys, mode=0o700)
             if isinstance(key, UploadedKey):
                 self._save_uploaded_key(key)
@@ -222,7 +226,12 @@ class PendingEnrollment:
             )
         try:
             enroll_office(
-                self.places.home, request.bundle, own=own, lang=request.lang, patience_s=0
+                self.places.home,
+                request.bundle,
+                own=own,
+                lang=request.lang,
+                patience_s=0,
+                proxy=request.proxy,
             )
         except ApprovalPendingError as pending:
             fingerprint = str(pending.facts["fingerprint"])

@@ -65,4 +65,6 @@ def _request_renewal(
 ) -> EnrollmentResponse:
     ca = read_configured_file(home, settings.ca) if settings.ca else ""
     payload = build_request_with_certificate(token, signer, next_token)
-    return send_enrollment_request(settings.url, payload, ca=ca, lang=settings.lang)
+    return send_enrollment_request(
+        settings.url, payload, ca=ca, lang=settings.lang, proxy=settings.proxy
+    )

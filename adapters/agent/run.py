@@ -79,7 +79,8 @@ class OfficeAgent(AgentContext):
         If a download fails, the previous version of that list is kept.
         """
         folder = self.places.home / self.settings.trust / "crls"
-        for revocation_list in download_crls(self.settings.crl_urls, folder, now=datetime.now(UTC)):
+        urls, proxy = self.settings.crl_urls, self.settings.proxy
+        for revocation_list in download_crls(urls, folder, now=datetime.now(UTC), proxy=proxy):
             if revocation_list.refusal is not None:
                 log.warning("could not download a CRL", extra={"url": revocation_list.url})
 

@@ -15,6 +15,7 @@ from axis.errors import AxisError
 from axis.formats import decoding
 from axis.formats.bounded import read_file
 from axis.formats.forms import read_form, read_form_bytes, resolve_saved_path
+from axis.proxy import parse_proxy_setting
 from axis.trust.certificates import Certificate, parse_leaf_certificate
 from axis.trust.keys import load_key
 from axis.trust.sign import Signer, create_signer
@@ -69,6 +70,7 @@ class AgentSettings(msgspec.Struct, frozen=True, kw_only=True, forbid_unknown_fi
     groups: tuple[str, ...] = ()  #: address groups that it belongs to
     token_file: str = "keys/token"  # noqa: S105  a path
     ca: str = ""  #: PEM file of the CA for the axis's TLS certificate; empty: system CAs
+    proxy: str = ""  #: outgoing proxy's URL, or ``none``; empty: as in ``HTTPS_PROXY``
     certificate: str = "keys/office.pem"  #: the office's certificate
     key: str = "keys/office.key"  #: its private key (PEM); not used with ``pkcs11``
     pkcs11: Pkcs11TokenSettings | None = None  #: the key is in a token instead
@@ -91,6 +93,9 @@ class AgentSettings(msgspec.Struct, frozen=True, kw_only=True, forbid_unknown_fi
     lang: Literal["vi", "en"] = "vi"  #: language of texts for staff
     vxp: AgentVxpSettings = AgentVxpSettings()
     web: AgentWebSettings = AgentWebSettings()
+
+    def __post_init__(self) -> None:
+        parse_proxy_setting(self.proxy)
 
 
 def load_agent_settings(folder: Path) -> AgentSettings:

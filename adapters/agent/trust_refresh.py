@@ -141,7 +141,9 @@ def refresh_trust(
         ca = home / settings.ca if settings.ca else None
         with (
             _WRITE_LOCK,
-            Client(settings.url, token=token, patience_s=_RETRY_TIMEOUT_S, ca=ca) as client,
+            Client(
+                settings.url, token=token, patience_s=_RETRY_TIMEOUT_S, ca=ca, proxy=settings.proxy
+            ) as client,
         ):
             statement = client.run(fetch_trust_statement(key, settings.office, **about))
             if statement is None:

@@ -18,7 +18,8 @@ import msgspec
 
 from adapters.client.errors import ProblemError, UnreachableError
 from adapters.client.problem import parse_problem
-from axis.errors import AxisError, describe_io_error
+from adapters.client.transport import ProxyFailedError, describe_connection_error
+from axis.errors import AxisError
 from axis.structs import describe_json_error, prepare_struct_type
 
 T = TypeVar("T")
@@ -197,6 +198,8 @@ def can_retry_request(request: ClientRequest, error: BaseException) -> bool:
     """Return whether a request can be retried after the given error."""
     if isinstance(error, ServerBusyError):  # the request had no effect
         return True
+    if isinstance(error, ProxyFailedError):  # repeating a wrong password can lock the account
+        return not error.status or error.status in RETRYABLE_STATUSES
     return request.again and isinstance(error, httpx.TransportError)
 
 
@@ -206,4 +209,4 @@ def build_final_error(url: str, error: Exception) -> Exception:
         refusal = ProblemError(parse_problem(error.answer.status, error.answer.content))
         refusal.retry_after_s = error.wait.total_seconds() if error.wait else 0.0
         return refusal
-    return UnreachableError(url=url, reason=describe_io_error(error))
+    return UnreachableError(url=url, **describe_connection_error(error))

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import ipaddress
 import logging
 import random
 import ssl
@@ -27,9 +26,11 @@ from adapters.client.errors import ReceiptPendingError
 from adapters.client.exchange import ClientRequest, ServerBusyError, can_retry_request
 from adapters.client.ledger import LogKey
 from adapters.client.state import ClientStateStore, FolderStateStore, InMemoryStateStore
+from adapters.client.transport import build_connection_options
 from adapters.client.trust import Trust
 from axis import __version__
 from axis.errors import AxisError
+from axis.proxy import choose_proxy, is_loopback_host
 from axis.trust.sign import Signer
 from axis.trust.tls import create_client_context
 
@@ -48,6 +49,7 @@ class ClientConfig:
     token: str | None = None
     certificate: tuple[Path, Path] | None = None  #: PEM files of a client certificate and its key
     ca: Path | None = None  #: PEM file of the authority of the axis's own certificate
+    proxy: str = field(default="", repr=False)  #: URL or ``none``; empty: as in ``HTTPS_PROXY``
     trust: Trust = field(default_factory=Trust)
     log_key: LogKey | None = None
     signer: Signer | None = None
@@ -55,15 +57,16 @@ class ClientConfig:
     patience_s: float = 60.0  #: how long a request is retried before it fails
     lang: Literal["en", "vi"] = "en"
 
-    def options(self) -> Mapping[str, Any]:
-        """Return the arguments for an httpx client.
+    def options(self, *, ca_text: str = "") -> Mapping[str, Any]:
+        """Return the arguments for one httpx client. ``ca_text`` is PEM that replaces ``ca``.
 
         Raises:
             AxisError: ``client.plain-http``: the token would be sent unencrypted.
             AxisError: ``settings.ca-file``: the CA's file cannot be used.
+            AxisError: ``client.proxy-invalid``: the proxy's URL cannot be used.
         """
         url = httpx.URL(self.url)
-        if url.scheme != "https" and not _is_loopback_host(url.host):
+        if url.scheme != "https" and not is_loopback_host(url.host):
             raise AxisError("client.plain-http", url=self.url)
         headers = {"User-Agent": f"axis-client/{__version__}", "Accept-Language": self.lang}
         if self.token is not None:
@@ -71,15 +74,18 @@ class ClientConfig:
         # Without TLS, load no CA certificates, because that takes longer than a request.
         verify = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
         if url.scheme == "https":
-            verify = create_client_context(self.ca)
+            verify = (
+                ssl.create_default_context(cadata=ca_text)
+                if ca_text
+                else create_client_context(self.ca)
+            )
             if self.certificate is not None:
                 verify.load_cert_chain(*map(str, self.certificate))
         return {
             "base_url": self.url.rstrip("/"),
             "headers": headers,
-            "verify": verify,
             "follow_redirects": False,
-            "trust_env": False,
+            **build_connection_options(choose_proxy(self.url, self.proxy), verify),
         }
 
     def timeout(self, wait_s: float) -> httpx.Timeout:
@@ -105,6 +111,7 @@ class ClientOptions(TypedDict, total=False):
     token: str  #: bearer token
     certificate: tuple[Path | str, Path | str]  #: PEM files of a client certificate and its key
     ca: Path | str | None  #: PEM file of the authority of the axis's own certificate
+    proxy: str | None  #: URL of an outgoing proxy, or ``none``; by default as in ``HTTPS_PROXY``
     trust: Trust  #: whom to trust as a signer, and our offices' codes
     log_key: str  #: the line that ``axis ledger key`` prints
     signer: Signer  #: our key, for statuses
@@ -129,6 +136,7 @@ def build_client_config(url: str, words: ClientOptions) -> ClientConfig:
         token=words.get("token"),
         certificate=(Path(certificate[0]), Path(certificate[1])) if certificate else None,
         ca=Path(ca) if ca is not None else None,
+        proxy=words.get("proxy") or "",
         trust=words.get("trust") or Trust(),
         log_key=LogKey(log_key) if log_key is not None else None,
         signer=words.get("signer"),
@@ -181,11 +189,11 @@ def _should_stop_retrying(patience_s: float, state: RetryCallState) -> bool:
 def _compute_retry_wait(state: RetryCallState) -> float:
     """Return the number of seconds to wait before the next attempt.
 
-    The Retry-After header is used if present, and exponential backoff otherwise. Both have jitter,
-    so that clients that were refused together do not return together.
+    It is the longer of the Retry-After header and the exponential backoff. Both have jitter, so
+    that clients that were refused together do not return together.
     """
-    requested = _get_requested_wait(state)
-    return _BACKOFF(state) if requested is None else requested * random.uniform(1, 1.5)  # noqa: S311
+    requested = (_get_requested_wait(state) or 0) * random.uniform(1, 1.5)  # noqa: S311
+    return max(_BACKOFF(state), requested)
 
 
 def _get_requested_wait(state: RetryCallState) -> float | None:
@@ -194,10 +202,3 @@ def _get_requested_wait(state: RetryCallState) -> float | None:
     if isinstance(error, ServerBusyError) and error.wait is not None:
         return error.wait.total_seconds()
     return None
-
-
-def _is_loopback_host(host: str) -> bool:
-    try:
-        return ipaddress.ip_address(host).is_loopback
-    except ValueError:
-        return host == "localhost"

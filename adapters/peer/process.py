@@ -226,6 +226,7 @@ class PeerLinkManager:
         """
         token = _read_credential(self._settings, peer)
         options: ClientOptions = {"token": token, "patience_s": self._settings.peer.patience_s}
+        options["proxy"] = self._settings.peer.proxy
         if peer.ca_file:
             options["ca"] = Path(peer.ca_file)
         return AsyncClient(peer.url, **options)
@@ -254,7 +255,9 @@ def create_vxp_client(settings: Settings, peer: PeerRecord) -> VxpClient:
         AxisError: ``peer.token-unreadable``: our secret cannot be read.
     """
     secret = _read_credential(settings, peer).strip().encode()
-    return VxpClient(peer.url, peer.vxp_system_id or "", secret, ca=peer.ca_file)
+    return VxpClient(
+        peer.url, peer.vxp_system_id or "", secret, ca=peer.ca_file, proxy=settings.peer.proxy
+    )
 
 
 def _read_credential(settings: Settings, peer: PeerRecord) -> str:

@@ -20,6 +20,11 @@ from typing import Any, Final, NamedTuple
 import httpx
 import msgspec
 
+from adapters.client.transport import (
+    ProxyFailedError,
+    build_connection_options,
+    describe_connection_error,
+)
 from adapters.portal.packages import UnwrappedCall
 from adapters.portal.requests import MAX_REQUEST_BYTES, replace_fields
 from adapters.portal.responses import (
@@ -31,6 +36,7 @@ from adapters.portal.responses import (
 from axis.delivery.dossiers import DossierStep
 from axis.errors import AxisError
 from axis.formats.decoding import read_text
+from axis.proxy import choose_proxy
 from axis.settings import Settings
 from axis.structs import prepare_struct_type
 from axis.trust.tls import create_client_context
@@ -86,7 +92,9 @@ class PortalEndpoint:
             context = create_client_context(ca, with_system=True)
         except AxisError as error:
             raise AxisError("portal.forwarding-settings", setting="forward_ca") from error
-        self._http = httpx.AsyncClient(verify=context, timeout=None, trust_env=False, limits=_POOL)  # noqa: S113
+        proxy = choose_proxy(portal.forward_url, portal.forward_proxy)
+        options = build_connection_options(proxy, context, limits=_POOL)
+        self._http = httpx.AsyncClient(timeout=None, **options)  # noqa: S113
         self._sessions: dict[str, tuple[str, float]] = {}  #: by dstcode, with the time of login
         self._logins: dict[str, asyncio.Lock] = defaultdict(asyncio.Lock)
 
@@ -171,7 +179,8 @@ class PortalEndpoint:
                 request = replace_fields(body, {"session": session})
                 received, fields = await self._post(path, dstcode, request, limit)
             except EndpointUnavailableError as error:
-                raise (AxisError("portal.outcome-unknown") if is_write else error) from None
+                may_have_effect = is_write and "proxy" not in error.facts
+                raise (AxisError("portal.outcome-unknown") if may_have_effect else error) from None
             is_success = (
                 _read_answer(fields).is_success if "error_code" in fields else "result" in fields
             )
@@ -212,6 +221,9 @@ class PortalEndpoint:
             fields = {
                 k: msgspec.json.decode(v) if k in _READ_FIELDS else None for k, v in raw.items()
             }
+        except ProxyFailedError as error:
+            facts = describe_connection_error(error)
+            raise EndpointUnavailableError(cause=str(error), url=url.host, **facts) from None
         except (
             httpx.HTTPError,
             TimeoutError,

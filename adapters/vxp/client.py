@@ -16,11 +16,17 @@ from typing import IO, Any, Final, Self
 import httpx
 import msgspec
 
+from adapters.client.transport import (
+    ProxyFailedError,
+    build_connection_options,
+    describe_connection_error,
+)
 from adapters.vxp.codes import ERROR_AUTHENTICATION
 from adapters.vxp.hashfile import format_short_hex
 from adapters.vxp.signature import HEADER_PREFIX, compute_header_hmac
 from axis import VIETNAM_TIMEZONE
 from axis.errors import AxisError, describe_io_error
+from axis.proxy import choose_proxy
 from axis.structs import prepare_struct_type
 from axis.trust.tls import create_client_context
 
@@ -69,16 +75,18 @@ class VxpClient:
     ``peer.no-answer`` if the outcome of the request is unknown.
     """
 
-    def __init__(self, url: str, system_id: str, secret: bytes, *, ca: str | None = None) -> None:
+    def __init__(
+        self, url: str, system_id: str, secret: bytes, *, ca: str | None = None, proxy: str = ""
+    ) -> None:
         self._url, self._system_id, self._secret = url, system_id, secret
-        self._ca = ca
+        self._ca, self._proxy = ca, choose_proxy(url, proxy)
 
     @cached_property
     def _http(self) -> httpx.AsyncClient:
         """The connections. Loading the CA certificates is too slow to do for an idle round."""
         is_tls = self._url.lower().startswith("https:")
         verify = create_client_context(self._ca) if is_tls else False
-        return httpx.AsyncClient(timeout=_TIMEOUT, verify=verify, trust_env=False)
+        return httpx.AsyncClient(timeout=_TIMEOUT, **build_connection_options(self._proxy, verify))
 
     async def __aenter__(self) -> Self:
         return self
@@ -231,8 +239,8 @@ class VxpClient:
                 if response.status_code != httpx.codes.OK:
                     raise await self._read_http_error(operation, response)
                 yield response.aiter_bytes()
-        except (httpx.ConnectError, httpx.ConnectTimeout) as error:
-            raise VxpUnreachableError(url=self._url, reason=describe_io_error(error)) from error
+        except (httpx.ConnectError, httpx.ConnectTimeout, ProxyFailedError) as error:
+            raise VxpUnreachableError(url=self._url, **describe_connection_error(error)) from error
         except (httpx.HTTPError, TimeoutError) as error:
             raise self._build_error(operation, describe_io_error(error)) from error
 

@@ -35,8 +35,18 @@ namespace Axis.Client
         /// <param name="token">From <c>axis system token new</c>.</param>
         /// <param name="memory">A folder that outlives this process, for <see cref="ResumeAsync"/>.</param>
         public AxisClient(string url, string token, string memory)
+            : this(url, token, memory, null)
         {
-            http = new Http(url, token);
+        }
+
+        /// <summary>Sets up a client with its own proxy setting; nothing is sent yet.</summary>
+        /// <param name="url">Such as <c>https://truc.example.vn</c>.</param>
+        /// <param name="token">From <c>axis system token new</c>.</param>
+        /// <param name="memory">A folder that outlives this process, for <see cref="ResumeAsync"/>.</param>
+        /// <param name="proxy">The URL of an outgoing proxy, or <c>none</c>. Null selects the platform's proxy.</param>
+        public AxisClient(string url, string token, string memory, string proxy)
+        {
+            http = new Http(url, token, proxy?.Trim() ?? "");
             this.memory = new Memory(memory);
             transfers = new Transfers(http, this.memory);
         }

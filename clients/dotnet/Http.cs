@@ -19,13 +19,15 @@ namespace Axis.Client
         private static readonly int[] Busy = { 429, 502, 503, 504 };
         private static readonly TimeSpan LongestPause = TimeSpan.FromSeconds(15);
         private static readonly TimeSpan Silence = TimeSpan.FromSeconds(90);
+        /// <summary>The user name and password of a proxy's URL, which some runtimes quote in their errors.</summary>
+        private static readonly Regex Credentials = new Regex(@"://[^/\s]*@");
         private const int SlowestBytesPerSecond = 4096;
 
         private readonly Random random = new Random();
         private readonly string url;
         private readonly HttpClient client;
 
-        internal Http(string url, string token)
+        internal Http(string url, string token, string proxy)
         {
             Uri.TryCreate(url, UriKind.Absolute, out var address);
             var isHere = Regex.IsMatch(address?.Host ?? "", @"^(localhost|127(\.[0-9]{1,3}){3}|\[::1\])\z");
@@ -37,7 +39,17 @@ namespace Axis.Client
                     "use an https address; http is taken for this very machine only");
             }
             this.url = url.TrimEnd('/');
-            client = new HttpClient(new HttpClientHandler { AllowAutoRedirect = false, UseCookies = false })
+            var handler = new HttpClientHandler { AllowAutoRedirect = false, UseCookies = false };
+            var isPlain = address.Scheme != "https"; // a proxy would see the token
+            if (isPlain || proxy.ToLowerInvariant() == "none" || (isHere && proxy == ""))
+            {
+                handler.UseProxy = false;
+            }
+            else if (proxy != "")
+            {
+                handler.Proxy = ParseProxy(proxy);
+            }
+            client = new HttpClient(handler)
             {
                 Timeout = Timeout.InfiniteTimeSpan, // each attempt has its own, see AttemptAsync
             };
@@ -86,7 +98,8 @@ namespace Axis.Client
                     }
                     trouble = answer.Cut == null ? AxisException.Of(answer.Status, answer.Body) : Unreachable(answer.Cut);
                     var isUntrusted = answer.Cut?.GetBaseException() is AuthenticationException;
-                    if (isUntrusted || (answer.Cut == null && !Busy.Contains(answer.Status)))
+                    var isDenied = IsDeniedByProxy(answer.Cut); // repeating a wrong password can lock the account
+                    if (isUntrusted || isDenied || (answer.Cut == null && !Busy.Contains(answer.Status)))
                     {
                         throw trouble;
                     }
@@ -103,9 +116,30 @@ namespace Axis.Client
 
         internal AxisException Unreachable(Exception reason) => new AxisException(
             "client.unreachable",
-            $"the axis at {url} does not answer: {reason.GetBaseException().Message}",
-            "check the network and the address; everything may be sent again",
-            reason);
+            $"the axis at {url} does not answer: {Credentials.Replace(reason.GetBaseException().Message, "://")}",
+            "check the network, the address, and any proxy with its user name and password; everything may be sent again",
+            Credentials.IsMatch(reason.ToString()) ? null : reason);
+
+        private static IWebProxy ParseProxy(string text)
+        {
+            Uri.TryCreate(text.Contains("://") ? text : "http://" + text, UriKind.Absolute, out var address);
+            if (address?.Scheme != "http" || address.PathAndQuery != "/" || address.Fragment != "")
+            {
+                throw new AxisException(
+                    "client.proxy-invalid",
+                    "the proxy option is not the address of an HTTP proxy",
+                    "write http://HOST:PORT or http://USER:PASSWORD@HOST:PORT with special characters percent-encoded, or none");
+            }
+            var parts = address.UserInfo.Split(new[] { ':' }, 2).Select(Uri.UnescapeDataString).ToArray();
+            return new WebProxy(new Uri($"http://{address.Host}:{address.Port}"))
+            {
+                Credentials = address.UserInfo == "" ? null : new NetworkCredential(parts[0], parts.ElementAtOrDefault(1)),
+            };
+        }
+
+        /// <summary>Whether a proxy refused the tunnel with 403 or 407. Every runtime has that only in a message.</summary>
+        private static bool IsDeniedByProxy(Exception error) =>
+            error != null && Regex.IsMatch(error.GetBaseException().Message, @"['(]40[37][')]");
 
         private HttpRequestMessage Request(string method, string path, Dictionary<string, string> headers, byte[] body)
         {
@@ -140,6 +174,11 @@ namespace Axis.Client
                 catch (Exception error) when (IsCut(error) && !token.IsCancellationRequested)
                 {
                     return new Answer(error);
+                }
+                if (response.StatusCode == HttpStatusCode.ProxyAuthenticationRequired)
+                {
+                    response.Dispose();
+                    return new Answer(new HttpRequestException("the proxy requires a valid user name and password (407)"));
                 }
                 using (response)
                 using (silence.Token.Register(response.Dispose)) // a read that waits may not heed the token itself

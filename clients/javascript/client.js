@@ -24,8 +24,8 @@ export class AxisClient {
   /** Whether a delivery could not be fetched, confirmed or refused since the cursor began. */
   #failed = false;
 
-  constructor(url, token, memory, { lang = "en", patience = 60 } = {}) {
-    this.#http = new Http(url, token, { lang, patience });
+  constructor(url, token, memory, { lang = "en", patience = 60, proxy } = {}) {
+    this.#http = new Http(url, token, { lang, patience, proxy });
     this.#memory = new Memory(memory);
   }
 

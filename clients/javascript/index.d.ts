@@ -176,9 +176,10 @@ export class AxisClient {
   /**
    * @param token from `axis system token new`
    * @param memory a folder that outlives this process, for `resume`
-   * @param options language of messages, and for how many seconds a call is repeated (60)
+   * @param options language of messages, for how many seconds a call is repeated (60), and the URL of an
+   *   outgoing proxy or "none" (by default as in HTTPS_PROXY)
    */
-  constructor(url: string, token: string, memory: string, options?: { lang?: "en" | "vi"; patience?: number });
+  constructor(url: string, token: string, memory: string, options?: { lang?: "en" | "vi"; patience?: number; proxy?: string });
 
   /** Returns the signed package for a form, if the axis wrote what was asked for. Large files are uploaded as well. */
   compose(form: Form, files: string[], signer: Signer): Promise<Buffer>;

@@ -59,7 +59,8 @@ def _show_page(
 
 def _start(pending: PendingEnrollment, request: MailboxRequest) -> Response:
     try:
-        pending.start(_get_file(request, "bundle"), _read_key_choice(request), lang=request.lang)
+        bundle, proxy = _get_file(request, "bundle"), _get_secret(request, "proxy").strip()
+        pending.start(bundle, _read_key_choice(request), lang=request.lang, proxy=proxy)
     except AxisError as error:
         return _show_page(pending, request, error)
     return redirect("/")

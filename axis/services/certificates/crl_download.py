@@ -7,6 +7,7 @@ path is validated.
 
 from __future__ import annotations
 
+import base64
 import hashlib
 import http.client
 import time
@@ -27,6 +28,7 @@ from cryptography.hazmat.primitives.serialization import Encoding
 from axis.durable import write_durably
 from axis.errors import AxisError, Refusal, describe_io_error
 from axis.formats.file_types import is_web_page
+from axis.proxy import choose_proxy
 from axis.services.installation.http import close_on_http_error
 from axis.trust.material import read_crl
 
@@ -76,7 +78,7 @@ class CrlDownloadResult:
 
 
 def download_crls(
-    urls: Iterable[str], folder: Path, *, now: datetime
+    urls: Iterable[str], folder: Path, *, now: datetime, proxy: str = ""
 ) -> Iterator[CrlDownloadResult]:
     """Download each CRL into a folder, keeping the current file if a download fails."""
     folder.mkdir(parents=True, exist_ok=True)
@@ -84,7 +86,7 @@ def download_crls(
     hosts = collect_hosts(configured)
     for url in configured:
         try:
-            crl = download_crl(url, hosts, now=now)
+            crl = download_crl(url, hosts, now=now, proxy=proxy)
             is_saved = _save_crl(url, crl, folder / get_crl_filename(url))
         except AxisError as error:
             yield CrlDownloadResult(url=url, outcome="failed", refusal=error.refusal)
@@ -99,7 +101,7 @@ def get_crl_filename(url: str) -> str:
 
 
 def download_crl(
-    url: str, hosts: Collection[str], *, now: datetime
+    url: str, hosts: Collection[str], *, now: datetime, proxy: str = ""
 ) -> x509.CertificateRevocationList:
     """Download and parse the CRL at a URL, without verifying its signature.
 
@@ -107,7 +109,7 @@ def download_crl(
         AxisError: ``certificate.list-not-fetched``: the download failed or is not a current CRL.
     """
     try:
-        data = download_url(url, hosts, max_bytes=MAX_CRL_BYTES, timeout_s=TIMEOUT_S)
+        data = download_url(url, hosts, max_bytes=MAX_CRL_BYTES, timeout_s=TIMEOUT_S, proxy=proxy)
         crl = read_crl(data, source=url)
     except DownloadFailedError as error:
         facts = describe_download_failure(error)
@@ -172,6 +174,7 @@ def download_url(
     max_bytes: int,
     timeout_s: float,
     post: tuple[str, bytes] | None = None,
+    proxy: str = "",
 ) -> bytes:
     """Download the content at a URL, following redirects only to the allowed hosts.
 
@@ -181,18 +184,23 @@ def download_url(
         max_bytes: the maximum size of the body.
         timeout_s: the maximum time for connecting and for each read.
         post: the media type and the body of a POST request, which is repeated after a redirect.
+        proxy: the URL of an outgoing proxy, ``none``, or empty to use the environment.
 
     Raises:
         WebPageError: the response is a web page.
         DownloadFailedError: there is no successful response within the limits.
     """
-    opener = urllib.request.build_opener(NoRedirectHandler)
+    # Without a setting or a variable, urllib uses the proxy of the Windows Internet options.
+    is_chosen = proxy or urllib.request.getproxies_environment()
+    system_proxy = urllib.request.ProxyHandler({} if is_chosen else None)
+    opener = urllib.request.build_opener(NoRedirectHandler, system_proxy)
     headers, body = ({"Content-Type": post[0]}, post[1]) if post else ({}, None)
     if not url.startswith(("http://", "https://")):
         raise DownloadFailedError("only http and https URLs are allowed")
     try:
         for _ in range(_MAX_REDIRECTS + 1):
             request = urllib.request.Request(url, body, headers)  # noqa: S310  the scheme was checked
+            _set_proxy(request, proxy)
             try:
                 with close_on_http_error(), opener.open(request, timeout=timeout_s) as response:
                     return _read_body(response, max_bytes, timeout_s * _TOTAL_TIMEOUT_FACTOR)
@@ -201,6 +209,22 @@ def download_url(
     except (OSError, ValueError, http.client.HTTPException) as error:
         raise HostUnreachableError(describe_io_error(error)) from error
     raise DownloadFailedError(f"the server redirected more than {_MAX_REDIRECTS} times")
+
+
+def _set_proxy(request: urllib.request.Request, setting: str) -> None:
+    try:
+        proxy = choose_proxy(request.full_url, setting)
+    except AxisError as error:
+        raise DownloadFailedError(error.refusal.text()) from error
+    if proxy is None:
+        return
+    scheme, _, address = proxy.url.partition("://")
+    if scheme == request.type == "https":  # urllib would send the password unencrypted
+        raise DownloadFailedError("an https URL cannot be downloaded through an https proxy")
+    if proxy.credentials:
+        encoded = base64.b64encode(":".join(proxy.credentials).encode()).decode()
+        request.add_header("Proxy-Authorization", f"Basic {encoded}")
+    request.set_proxy(address, scheme)
 
 
 def _follow_redirect(url: str, response: urllib.error.HTTPError, hosts: Collection[str]) -> str:

@@ -31,6 +31,7 @@ final class AxisClient
      * @param string $memory a folder that outlives this process, for resume()
      * @param string $lang language of the axis's messages: vi or en
      * @param float $patience for how many seconds a call is repeated, and a result waited for
+     * @param string $proxy URL of an outgoing proxy, or none; empty: as in HTTPS_PROXY
      */
     public function __construct(
         string $url,
@@ -38,8 +39,9 @@ final class AxisClient
         string $memory,
         string $lang = 'en',
         float $patience = 60,
+        #[\SensitiveParameter] string $proxy = '',
     ) {
-        $this->http = new Http($url, trim($token), $lang, $patience);
+        $this->http = new Http($url, trim($token), $lang, $patience, trim($proxy));
         $this->memory = new Memory($memory);
     }
 

@@ -12,12 +12,15 @@ final class Http
     private const LONGEST_PAUSE_S = 15;
 
     private \CurlHandle $curl;
+    /** @var array<int, string> curl's options for the proxy; without them, it reads the environment */
+    private array $proxy = [];
 
     public function __construct(
         private string $url,
         private readonly string $token,
         private readonly string $lang,
         public readonly float $patience,
+        #[\SensitiveParameter] string $proxy = '',
     ) {
         $host = (string) parse_url($url, PHP_URL_HOST);
         $here = preg_match('/^(localhost|127(\.\d{1,3}){3}|\[::1\])$/D', $host) === 1;
@@ -26,6 +29,18 @@ final class Http
                 'client.plain-http',
                 "$url is not https; the token would be seen on the way",
                 'use an https address; http is taken for this very machine only',
+            );
+        }
+        $isPlain = parse_url($url, PHP_URL_SCHEME) !== 'https'; // a proxy would see the token
+        if ($isPlain || strtolower($proxy) === 'none' || ($here && $proxy === '')) {
+            $this->proxy = [CURLOPT_PROXY => ''];
+        } elseif (preg_match('~^(https?://)?([^/?#@\s]*@)?([\w.-]+|\[[\da-f:]+\])(:\d{1,5})?/?$~Di', $proxy) === 1) {
+            $this->proxy = [CURLOPT_PROXY => $proxy, CURLOPT_NOPROXY => ''];
+        } elseif ($proxy !== '') {
+            throw new AxisException(
+                'client.proxy-invalid',
+                'the proxy option is not the address of an HTTP proxy',
+                'write http://HOST:PORT or http://USER:PASSWORD@HOST:PORT with special characters percent-encoded, or none',
             );
         }
         $this->url = rtrim($url, '/');
@@ -61,7 +76,12 @@ final class Http
                 return $answer;
             }
             if ($answer->status === 0) {
-                $trouble = $this->unreachable(curl_error($this->curl));
+                $tunnel = curl_getinfo($this->curl, CURLINFO_HTTP_CONNECTCODE);
+                $reason = preg_replace("~'.*@~s", "'", curl_error($this->curl)); // curl quotes an invalid proxy URL
+                $trouble = $this->unreachable($tunnel >= 300 ? "the proxy answered HTTP $tunnel" : $reason);
+                if ($tunnel >= 300 && !in_array($tunnel, self::BUSY, true)) {
+                    throw $trouble; // repeating a wrong password can lock the account
+                }
             } else {
                 $trouble = AxisException::of($answer->status, json_decode($answer->body, true));
                 if (!in_array($answer->status, self::BUSY, true)) {
@@ -81,7 +101,7 @@ final class Http
         return new AxisException(
             'client.unreachable',
             "the axis at $this->url does not answer: $reason",
-            'check the network and the address; everything may be sent again',
+            'check the network, the address, and any proxy with its user name and password; everything may be sent again',
         );
     }
 
@@ -93,7 +113,7 @@ final class Http
         $sunk = 0;
         $headers += ['authorization' => "Bearer $this->token", 'accept-language' => $this->lang, 'expect' => ''];
         curl_reset($this->curl);
-        curl_setopt_array($this->curl, [
+        curl_setopt_array($this->curl, $this->proxy + [
             CURLOPT_URL => $this->url . $path,
             CURLOPT_CUSTOMREQUEST => $method,
             CURLOPT_HTTPHEADER => array_map(
@@ -105,6 +125,7 @@ final class Http
             CURLOPT_LOW_SPEED_LIMIT => 1,
             CURLOPT_LOW_SPEED_TIME => 90,
             CURLOPT_HEADERFUNCTION => function ($curl, string $header) use (&$found): int {
+                $found = str_starts_with($header, 'HTTP/') ? [] : $found; // the earlier headers were the proxy's
                 [$name, $value] = explode(':', $header, 2) + [1 => ''];
                 $found[strtolower($name)] = trim($value);
                 return strlen($header);

@@ -30,6 +30,7 @@ from axis.trust.pki import KeyKind, issue_certificate
 from tests.adapters.agent.commands import UNSERVED, bundle_of, call, listed, rows, wait_until
 from tests.support.agent import FORM, Office, is_done, open_office
 from tests.support.documents import H41
+from tests.support.outgoing_proxy import run_proxy
 from tests.support.paths import CHECKOUT
 from tests.support.running_axis import Running
 
@@ -81,6 +82,27 @@ def test_an_office_enrols_and_documents_reach_it(
     found = {row["check"]: row["outcome"] for row in rows(well)}
     assert set(found.values()) == {"ok"}, well.output
     assert well.exit_code == 0
+
+
+def test_an_office_behind_a_proxy_enrols_and_sends_every_request_through_it(
+    world: Running, config: Path, tmp_path: Path
+) -> None:
+    bundle, home = bundle_of(world, config, tmp_path), tmp_path / "xa"
+    with run_proxy() as proxy:
+        proxy.needs_password = True
+        words = ("agent", "enroll", str(bundle), "--folder", str(home), "--proxy", proxy.login_url)
+        fingerprint = call(None, *words).exception.facts["fingerprint"]
+        approval = ("--fingerprint", fingerprint, "--authority", str(world.anchors))
+        call(config, "enrollment", "approve", listed(config)[0]["id"], *approval)
+        assert call(None, *words).exit_code == 0
+        assert proxy.requests == [f"POST {world.url}/enroll"] * 2
+        doctor = ("agent", "doctor", "--folder", str(home), "--json")
+        assert {row["outcome"] for row in rows(call(None, *doctor))} == {"ok"}
+        proxy.status = 407
+        result = call(None, *doctor)
+    failed = {row["check"] for row in rows(result) if row["outcome"] != "ok"}
+    assert failed == {"trust", "axis", "clock", "log"}
+    assert (proxy.url in result.output, "s3cr3t" in result.output) == (True, False)
 
 
 def paper_to(code: str) -> bytes:

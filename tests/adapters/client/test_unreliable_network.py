@@ -120,6 +120,7 @@ def test_an_axis_that_stays_busy_says_why(busy: str) -> None:
     with Client(busy, token="axt_x", patience_s=0.3) as client, pytest.raises(ProblemError) as no:
         client.me()
     assert no.value.code == "http.rate"
+    assert len(Busy.asked) <= 3  # "Retry-After: 0" does not cancel the pauses of 0.2 and 0.4 s
 
 
 def test_a_page_that_is_no_answer_of_an_axis_is_told_as_it_is(busy: str) -> None:

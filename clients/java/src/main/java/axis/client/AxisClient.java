@@ -50,7 +50,16 @@ public final class AxisClient {
      * @param memory a folder that outlives this process, for {@link #resume}
      */
     public AxisClient(String url, String token, Path memory) throws IOException {
-        this.http = new Http(url, token);
+        this(url, token, memory, "");
+    }
+
+    /**
+     * Sets up a client with its own proxy setting; nothing is sent yet.
+     *
+     * @param proxy the URL of an outgoing proxy, or {@code none}; empty: as in the JVM's properties or HTTPS_PROXY
+     */
+    public AxisClient(String url, String token, Path memory, String proxy) throws IOException {
+        this.http = new Http(url, token, proxy == null ? "" : proxy);
         this.memory = new Memory(memory);
     }
 

@@ -27,13 +27,14 @@ final class Http {
 
     private final String url;
     private final String token;
+    private final OutgoingProxy proxy;
     String lang = "en";
     long patienceMs = 60_000;
 
-    Http(String url, String token) throws AxisException {
+    Http(String url, String token, String proxy) throws AxisException {
         URI address = URI.create(url);
         String host = String.valueOf(address.getHost());
-        boolean here = host.matches("localhost|127(\\.[0-9]{1,3}){3}|\\[::1\\]");
+        boolean here = host.matches(OutgoingProxy.LOOPBACK);
         if (!"https".equals(address.getScheme()) && !here) {
             throw new AxisException("client.plain-http",
                 url + " is not https; the token would be seen on the way",
@@ -41,6 +42,7 @@ final class Http {
         }
         this.url = url.replaceFirst("/+$", "");
         this.token = token.trim();
+        this.proxy = new OutgoingProxy(OutgoingProxy.choose(address, proxy, System.getenv()));
     }
 
     /** A request; its methods return the request itself. */
@@ -129,6 +131,9 @@ final class Http {
                 throw unreachable(untrusted);
             } catch (IOException cut) {
                 trouble = unreachable(cut);
+                if (String.valueOf(cut.getMessage()).matches(".*Proxy returns \"HTTP/[0-9.]+ 40[37].*")) {
+                    throw trouble;  // repeating a wrong password can lock the account
+                }
             }
             if (System.nanoTime() + TimeUnit.MILLISECONDS.toNanos(wait) > end) {
                 throw trouble;
@@ -148,14 +153,15 @@ final class Http {
 
     AxisException unreachable(IOException reason) {
         AxisException error = new AxisException("client.unreachable",
-            "the axis at " + url + " does not answer: " + reason,
-            "check the network and the address; everything may be sent again");
+            "the axis at " + url + " does not answer" + (proxy.name.isEmpty() ? "" : " through the proxy " + proxy.name)
+                + ": " + reason,
+            "check the network, the address, and any proxy with its user name and password; everything may be sent again");
         error.initCause(reason);
         return error;
     }
 
     private Answer attempt(Request request) throws IOException {
-        HttpURLConnection connection = (HttpURLConnection) new URL(url + request.path).openConnection();
+        HttpURLConnection connection = proxy.open(new URL(url + request.path));
         connection.setConnectTimeout(CONNECT_MS);
         connection.setReadTimeout(SILENT_MS);
         connection.setInstanceFollowRedirects(false);
@@ -182,6 +188,9 @@ final class Http {
         int status = connection.getResponseCode();
         if (status < 0) {
             throw new IOException("no HTTP came back");
+        }
+        if (status == HttpURLConnection.HTTP_PROXY_AUTH) {
+            throw unreachable(new IOException("the proxy answered HTTP 407"));
         }
         InputStream stream = status < 400 ? connection.getInputStream() : connection.getErrorStream();
         if (request.streamed && status / 100 == 2) {

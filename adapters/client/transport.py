@@ -1,0 +1,122 @@
+"""Connect httpx clients through an outgoing proxy, and tell its failures from the server's."""
+
+from __future__ import annotations
+
+import ssl
+from collections.abc import Iterator, Mapping
+from contextlib import contextmanager
+from typing import Any
+
+import httpx
+
+from axis.errors import describe_io_error
+from axis.proxy import OutgoingProxy
+
+
+class ProxyFailedError(httpx.ProxyError):
+    """The proxy is unreachable or has refused, so the server has certainly not got the request."""
+
+    def __init__(self, proxy: OutgoingProxy, *, status: int = 0, reason: str = "") -> None:
+        self.proxy_url, self.status, self.reason = proxy.url, status, reason or f"HTTP {status}"
+        super().__init__(f"proxy {proxy.url}: {self.reason}")
+
+
+def describe_connection_error(error: BaseException) -> dict[str, Any]:
+    """Return the facts of a failed request. For a proxy, they select its message and next step."""
+    if not isinstance(error, ProxyFailedError):
+        return {"reason": describe_io_error(error)}
+    problems = {0: "proxy.unreachable", 407: "proxy.authentication"}
+    problem = problems.get(error.status, "proxy.refused")
+    return {"problem": problem, "proxy": error.proxy_url, "reason": error.reason}
+
+
+def build_connection_options(
+    proxy: OutgoingProxy | None, verify: ssl.SSLContext | bool, **pool: Any
+) -> dict[str, Any]:
+    """Return the arguments with which a synchronous or asynchronous httpx client connects.
+
+    httpx itself must ignore the environment, from which it would also take CAs and passwords.
+    """
+    options = {"verify": verify, "trust_env": False, **pool}
+    return options if proxy is None else options | {"transport": _ProxyTransport(proxy, options)}
+
+
+class _ProxyTransport(httpx.BaseTransport, httpx.AsyncBaseTransport):
+    """A transport that raises :class:`ProxyFailedError`. It serves one client of either kind."""
+
+    def __init__(self, proxy: OutgoingProxy, options: Mapping[str, Any]) -> None:
+        self._proxy = proxy
+        # The server's private CA and our client certificate do not apply to the proxy.
+        context = ssl.create_default_context() if proxy.url.startswith("https:") else None
+        through = httpx.Proxy(proxy.url, auth=proxy.credentials, ssl_context=context)
+        self._synchronous = httpx.HTTPTransport(proxy=through, **options)
+        self._asynchronous = httpx.AsyncHTTPTransport(proxy=through, **options)
+
+    def handle_request(self, request: httpx.Request) -> httpx.Response:
+        attempt = _Attempt(self._proxy)
+        request.extensions["trace"] = attempt.record
+        with attempt.attribute_errors():
+            response = self._synchronous.handle_request(request)
+        if _is_refusal_by_proxy(request, response):
+            response.close()
+            raise ProxyFailedError(self._proxy, status=response.status_code)
+        return response
+
+    async def handle_async_request(self, request: httpx.Request) -> httpx.Response:
+        attempt = _Attempt(self._proxy)
+        request.extensions["trace"] = attempt.record_async
+        with attempt.attribute_errors():
+            response = await self._asynchronous.handle_async_request(request)
+        if _is_refusal_by_proxy(request, response):
+            await response.aclose()
+            raise ProxyFailedError(self._proxy, status=response.status_code)
+        return response
+
+    def close(self) -> None:
+        self._synchronous.close()
+
+    async def aclose(self) -> None:
+        await self._asynchronous.aclose()
+
+
+class _Attempt:
+    """The progress of one request, which httpcore reports in trace events."""
+
+    def __init__(self, proxy: OutgoingProxy) -> None:
+        self._proxy = proxy
+        self._has_passed_proxy = False
+
+    def record(self, event: str, details: Mapping[str, Any]) -> None:
+        is_sending = event.endswith(".send_request_headers.started")
+        if event == "proxy.start_tls.started" or (
+            is_sending and details["request"].method != b"CONNECT"
+        ):
+            self._has_passed_proxy = True
+
+    async def record_async(self, event: str, details: Mapping[str, Any]) -> None:
+        self.record(event, details)
+
+    @contextmanager
+    def attribute_errors(self) -> Iterator[None]:
+        try:
+            yield
+        except httpx.ProxyError as error:  # its text is the status line of the response to CONNECT
+            raise ProxyFailedError(self._proxy, status=int(str(error)[:3])) from None
+        except httpx.TransportError as error:
+            if self._has_passed_proxy or isinstance(error, httpx.UnsupportedProtocol):
+                raise
+            raise ProxyFailedError(self._proxy, reason=describe_io_error(error)) from error
+
+
+def _is_refusal_by_proxy(request: httpx.Request, response: httpx.Response) -> bool:
+    """Return whether the proxy has answered an unencrypted request instead of forwarding it."""
+    if request.url.scheme != "http":
+        return False
+    if response.status_code == httpx.codes.FORBIDDEN:
+        # Servers refuse in JSON. A filter may refuse one upload, although the connection works.
+        is_upload = request.headers.get("content-type") == "application/octet-stream"
+        return not is_upload and "json" not in response.headers.get("content-type", "")
+    squid_error = response.headers.get("x-squid-error", "")
+    return response.status_code == httpx.codes.PROXY_AUTHENTICATION_REQUIRED or (
+        response.is_error and squid_error.startswith(("ERR_CONNECT_FAIL", "ERR_DNS_FAIL"))
+    )
