@@ -42,20 +42,9 @@ def compose_package(
         if content == b"":
             raise AxisError("attachment.empty", file=name)
         sha256 = digest or hashlib.sha256(content or b"").digest()
-        listed.append((name, _choose_content_type(name), sha256))
+        listed.append((name, mimetypes.guess_type(name)[0], sha256))
     envelope, ids = compose_envelope(form, listed, now=now, sender_name=sender_name)
     inline = {key: file.content for key, file in zip(ids, files, strict=True) if file.content}
     body = encode_package(envelope, inline, order=order)
     parse_package(body, limits, attachments_apart=len(inline) < len(files), lean=True)
     return body
-
-
-def _choose_content_type(name: str) -> str:
-    """Return a type with which the Government's Java library does not unpack the file.
-
-    It takes a file without a type, or with the type of ZIP files, for a wrapper unless the name
-    ends in lower-case ``.zip``, and keeps only the first entry.
-    """
-    guessed = mimetypes.guess_type(name)[0]
-    is_unpacked = guessed is None or (guessed == "application/zip" and not name.endswith(".zip"))
-    return "application/octet-stream" if is_unpacked else str(guessed)

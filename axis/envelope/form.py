@@ -268,13 +268,24 @@ def compose_envelope(
         ManifestReference(
             content_id=f"{index:03d}-{digest.hex()[:24]}",
             attachment_name=name,
-            content_type=content_type,
+            content_type=_choose_content_type(name, content_type),
             description=name,
         )
         for index, (name, content_type, digest) in enumerate(files, start=1)
     )
     content_ids = [reference.content_id for reference in manifest]
     return _build_document_envelope(form, sender, manifest, now), content_ids
+
+
+def _choose_content_type(name: str, declared: str | None) -> str:
+    """Return a type with which the Government's Java library does not unpack the file.
+
+    It takes a file without a type, or with the type of ZIP files, for a wrapper unless the name
+    ends in lower-case ``.zip``, and keeps only the first entry.
+    """
+    if declared is None or (declared == "application/zip" and not name.endswith(".zip")):
+        return "application/octet-stream"
+    return declared
 
 
 def _build_document_envelope(
