@@ -70,7 +70,9 @@ def _open_content(content: bytes | Path) -> io.BufferedReader | io.BytesIO:
 
 
 def _iter_inline_attachments(body: bytes) -> Iterator[tuple[str, bytes]]:
-    for attachment in parse_tree(body).iter(f"{{{EDXML_NAMESPACE}}}Attachment"):
+    # A signature may contain elements with the same name, which nobody has screened.
+    path = f"{{{EDXML_NAMESPACE}}}AttachmentEncoded/{{{EDXML_NAMESPACE}}}Attachment"
+    for attachment in parse_tree(body).iterfind(path):
         content_id = (_find_child_text(attachment, "ContentId") or "").strip().removeprefix("cid:")
         yield (
             content_id,

@@ -16,6 +16,7 @@ DOCUMENT_MESSAGE_TYPE: Final = "document"
 STATUS_MESSAGE_TYPE: Final = "status"
 TASK_MESSAGE_TYPE: Final = "task"
 EDXML_VERSION: Final = "1.0"
+EDXML_NAMESPACE: Final = "http://www.mic.gov.vn/TBT/QCVN_102_2016"
 #: The message type that carries a call to the National Public Service Portal.
 PORTAL_CALL_TYPE: Final = "portal-call"
 

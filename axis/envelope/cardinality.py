@@ -19,12 +19,12 @@ OccurrenceRange = tuple[int, int | None]  #: (minimum, maximum) occurrences; Non
 MESSAGE_HEADER_OCCURS: Final[Mapping[str, OccurrenceRange]] = {
     "From": (1, 1),
     "To": (1, None),
-    "Code": (1, 1),
-    "PromulgationInfo": (1, 1),
-    "DocumentType": (1, 1),
-    "Subject": (1, 1),
+    "Code": (0, 1),
+    "PromulgationInfo": (0, 1),
+    "DocumentType": (0, 1),
+    "Subject": (0, 1),
     "Content": (0, 1),
-    "SignerInfo": (1, 1),
+    "SignerInfo": (0, 1),
     "DueDate": (0, 1),
     "ToPlaces": (0, 1),
     "OtherInfo": (0, 1),
@@ -32,19 +32,40 @@ MESSAGE_HEADER_OCCURS: Final[Mapping[str, OccurrenceRange]] = {
     "SteeringType": (0, 1),
     "DocumentId": (1, 1),
     "ResponseForTask": (0, 1),
+    "ApplicationType": (0, 1),
 }
 TRACE_HEADER_LIST_OCCURS: Final[Mapping[str, OccurrenceRange]] = {
     "TraceHeader": (0, None),
     "Bussiness": (0, 1),
 }
+BUSINESS_OCCURS: Final[Mapping[str, OccurrenceRange]] = dict.fromkeys(
+    ("BussinessDocType", "BussinessDocReason", "DocumentId", "Paper"), (0, 1)
+)
+DOCUMENT_INFO_OCCURS: Final[Mapping[str, OccurrenceRange]] = dict.fromkeys(
+    ("DocumentInfo", "DocumentReceiver"), (0, 1)
+)
 RESPONSE_FOR_TASK_OCCURS: Final[Mapping[str, OccurrenceRange]] = {
     "TaskCode": (0, None),
     "ApplicationType": (0, 1),
+}
+#: The tables above, by the name of the parent element.
+OCCURS_BY_PARENT: Final = {
+    "MessageHeader": MESSAGE_HEADER_OCCURS,
+    "TraceHeaderList": TRACE_HEADER_LIST_OCCURS,
+    "Bussiness": BUSINESS_OCCURS,
+    "BussinessDocumentInfo": DOCUMENT_INFO_OCCURS,
+    "ResponseForTask": RESPONSE_FOR_TASK_OCCURS,
 }
 
 REQUIRED_HEADER_TAGS: Final = frozenset(
     f"{{{EDXML_NAMESPACE}}}{name}" for name, (least, _) in MESSAGE_HEADER_OCCURS.items() if least
 )
+
+
+def check_cardinality(parent: etree._Element) -> None:
+    """Raise an EnvelopeError if a child element occurs too few or too many times."""
+    for fault in iter_cardinality_errors(parent, OCCURS_BY_PARENT[get_local_name(parent)]):
+        raise fault
 
 
 def iter_cardinality_errors(

@@ -13,6 +13,7 @@ from dataclasses import dataclass, field
 from pyexpat import ExpatError, ParserCreate, errors
 from typing import Final, NoReturn
 
+from axis.envelope.basics import EDXML_NAMESPACE
 from axis.envelope.errors import EnvelopeError
 from axis.envelope.limits import PackageLimits
 from axis.envelope.quoting import quote_untrusted
@@ -171,6 +172,9 @@ class _XmlNodeCounter:
         _, self.siblings = self.counts.path.pop()
 
     def declare(self, prefix: str | None, uri: str) -> None:
+        # The Java SDK repeats this declaration for each attachment. It adds no name to any scope.
+        if uri == EDXML_NAMESPACE and prefix in {None, "edXML"}:
+            return
         self.counts.namespace_declarations += 1
         if self.limits is not None:
             declared = self.counts.namespace_declarations

@@ -27,7 +27,7 @@ class EdxmlDate(msgspec.Struct, frozen=True, gc=False):
     """A date in a package, with its original text and its parsed value."""
 
     raw: str  #: as in the package, without surrounding white space
-    date: date | None  #: None if the day does not exist
+    date: date | None  #: None if the text is empty or the day does not exist
 
     @property
     def is_standard(self) -> bool:
@@ -39,7 +39,7 @@ class EdxmlTimestamp(msgspec.Struct, frozen=True, gc=False):
     """A timestamp in a package, with its original text and its parsed value."""
 
     raw: str  #: as in the package, without surrounding white space
-    at: datetime | None  #: aware UTC; None if the day or time does not exist
+    at: datetime | None  #: aware UTC; None if the text is empty, or the day or time does not exist
 
     @property
     def is_standard(self) -> bool:

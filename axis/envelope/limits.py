@@ -53,8 +53,8 @@ class PackageLimits:
     )
     namespace_declarations: int = _define_limit(
         64,
-        en="number of namespace declarations per package",
-        vi="số khai báo không gian tên trong gói tin",
+        en="number of namespace declarations per package, excluding repetitions for edXML",
+        vi="số khai báo không gian tên trong gói tin, không tính khai báo lặp lại của edXML",
         code="envelope.namespace-declarations",
     )
     depth: int = _define_limit(

@@ -35,6 +35,11 @@ _QCVN102_CODE_PATTERN: Final = re.compile(r"\d{3}\.\d{2}\.\d{2}\.[A-Z]\d{2}", re
 _QD20_CODE_PATTERN: Final = re.compile(r"(?=.{1,35}$)[A-Z]\d{2}(\.[0-9A-Z]+)*", re.ASCII)
 _NULL_WORDS: Final = frozenset({"null", "nil", "none", "undefined", "n/a"})
 _DOCUMENT_ID_PATTERN: Final = re.compile(r"[^,]+,(\d{4}/\d{1,2}/\d{1,2}),.+", re.ASCII)
+#: Fields of a document that the standard requires, but that the Java SDK omits if they are blank.
+_REQUIRED_BY_STANDARD: Final = (
+    *("Code/CodeNumber", "Code/CodeNotation", "PromulgationInfo/PromulgationDate"),
+    *("DocumentType/Type", "Subject", "SignerInfo/FullName"),
+)
 _STATUSES_NEEDING_REASON: Final = frozenset(
     {StatusCode.REFUSED, StatusCode.RECALL_REQUESTED, StatusCode.CHANGE_REFUSED}
 )
@@ -137,7 +142,7 @@ def _lint_document(body: bytes, package: ParsedPackage) -> Iterator[LintWarning]
     at = header.find(EDXML_PREFIX + "DocumentId")
     if not _DOCUMENT_ID_PATTERN.fullmatch(envelope.document_id):
         yield build_lint_warning("lint.document-id-form", at, got=envelope.document_id)
-    else:
+    elif issued.raw and envelope.code.sign:
         stated = f"{envelope.sender.organ_id},{issued.raw},{envelope.code.sign}"
         if envelope.document_id != stated:
             got = envelope.document_id
@@ -151,6 +156,15 @@ def _lint_document(body: bytes, package: ParsedPackage) -> Iterator[LintWarning]
         yield build_lint_warning(
             "lint.steering-type", header.find(EDXML_PREFIX + "SteeringType"), got=3
         )
+
+
+def _lint_blank_fields(body: bytes, package: ParsedPackage) -> Iterator[LintWarning]:
+    header = next(package.tree.iter(EDXML_PREFIX + "MessageHeader"), None)
+    if header is None or isinstance(package.envelope, CustomMessage):
+        return
+    for path in ("Timestamp",) if package.envelope.is_status else _REQUIRED_BY_STANDARD:
+        if not get_text(header.find("/".join(EDXML_PREFIX + name for name in path.split("/")))):
+            yield build_lint_warning("lint.field-missing", header, got=path)
 
 
 def _lint_business(body: bytes, package: ParsedPackage) -> Iterator[LintWarning]:
@@ -226,6 +240,7 @@ LINT_CHECKS: Final[tuple[Callable[[bytes, ParsedPackage], Iterator[LintWarning]]
     _lint_texts,
     _lint_dates,
     _lint_document,
+    _lint_blank_fields,
     _lint_business,
     _lint_status,
     _lint_trace,

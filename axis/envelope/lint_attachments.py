@@ -38,6 +38,8 @@ def _lint_manifest(package: ParsedPackage, envelope: DocumentEnvelope) -> Iterat
             continue
         if "/" in name or "\\" in name:
             yield build_lint_warning("lint.name-slash", element, got=name)
+        if name.lower().endswith(".zip") and not name.endswith(".zip"):
+            yield build_lint_warning("lint.name-zip-case", element, got=name)
         if INVISIBLE_CHARACTERS.search(name):
             yield build_lint_warning("lint.name-invisible", element, got=name)
         if not unicodedata.is_normalized("NFC", name):

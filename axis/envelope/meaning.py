@@ -16,6 +16,8 @@ from typing import Final
 
 from lxml import etree
 
+from axis.envelope import base64
+from axis.envelope.conforming import conform_package
 from axis.envelope.dates import normalize_date_text
 from axis.envelope.elements import EDXML_PREFIX, find_child, get_text, require_child
 from axis.envelope.errors import EnvelopeError
@@ -66,7 +68,10 @@ def list_differences(first: bytes, second: bytes, limits: PackageLimits) -> list
 
 
 def _describe(body: bytes, limits: PackageLimits) -> _Description:
-    package = parse_package(body, limits, lean=True)
+    try:
+        package = parse_package(body, limits, lean=True)
+    except EnvelopeError:
+        package = parse_package(conform_package(body, limits), limits, lean=True)
     header = require_child(require_child(package.tree, "edXMLEnvelope"), "edXMLHeader")
     fields = _describe_children(require_child(header, "MessageHeader"))
     fields.get("To", []).sort(key=json.dumps)
@@ -110,8 +115,8 @@ def _describe_attachments(package: ParsedPackage, header: etree._Element) -> _De
     attachments = package.envelope.attachments
     names = {entry.content_id: entry.attachment_name for entry in package.envelope.manifest}
     contents = iter_inline_contents(attachments, package.tree, package.skeleton)
-    unwrapper = _WrappedContentHasher()
-    fields: _Description = {}
+    hasher = _WrappedContentHasher()
+    files: list[tuple[str | None, str | None, str]] = []
     for attachment, (_, read) in zip(attachments, contents, strict=True):
         listed_name = names.pop(attachment.content_id, None)
         name = attachment.attachment_name or listed_name or ""
@@ -121,21 +126,16 @@ def _describe_attachments(package: ParsedPackage, header: etree._Element) -> _De
             and attachment.content_type in {None, "application/zip"}
             and not name.lower().endswith(".zip")
         )
-        digest = (unwrapper.hash(read) if is_wrapped else None) or attachment.sha256
-        for field, value in (
-            ("AttachmentName", name),
-            ("Description", attachment.description),
-            ("ContentTransferEncoded", digest.hex()),
-        ):
-            fields.setdefault(f"Attachment/{field}", []).append(value)
-    # Only the signature has the digests of detached attachments.
+        digest = (hasher.hash(read) if is_wrapped else None) or attachment.sha256
+        files.append((name, attachment.description, base64.encode(digest).decode()))
+    # Only the signature has the digests of detached files. They are inlined without a description.
     signed = {
-        normalize_content_id(reference.get("URI", "")): reference.findtext("{*}DigestValue")
+        normalize_content_id(reference.get("URI", "")): reference.findtext("{*}DigestValue") or ""
         for reference in header.iter(f"{{{XMLDSIG_NAMESPACE}}}Reference")
     }
-    if names:
-        fields["Reference"] = [[name, signed.get(key)] for key, name in names.items()]
-    return fields
+    files += [(name, None, signed.get(key, "").strip()) for key, name in names.items()]
+    fields = ("AttachmentName", "Description", "ContentTransferEncoded")
+    return {f"Attachment/{field}": [file[at] for file in files] for at, field in enumerate(fields)}
 
 
 class _WrappedContentHasher:

@@ -9,14 +9,16 @@ from __future__ import annotations
 import hashlib
 from collections.abc import Callable, Iterator, Sequence
 from functools import partial
-from typing import Final
+from typing import Any, Final
 
 from lxml import etree
 
 from axis.envelope import cardinality, fields
 from axis.envelope.base64 import decode_base64_chunks
+from axis.envelope.dates import EdxmlTimestamp
 from axis.envelope.elements import (
     EDXML_PREFIX,
+    FieldMapping,
     build_field_mapping,
     build_invalid_value_error,
     find_child,
@@ -77,18 +79,16 @@ def _read_receiver_type(text: str, element: etree._Element) -> ReceiverType:
 
 
 _ORGANIZATION: Final = build_field_mapping(fields.ORGANIZATION_FIELDS, required="OrganId")
-_CODE: Final = build_field_mapping(fields.CODE_FIELDS, required="CodeNumber CodeNotation")
+_CODE: Final = build_field_mapping(fields.CODE_FIELDS)
 _PROMULGATION_INFO: Final = build_field_mapping(
     fields.PROMULGATION_INFO_FIELDS,
-    required="PromulgationDate",
     forms={"PromulgationDate": read_date_element},
 )
 _DOCUMENT_TYPE: Final = build_field_mapping(
     fields.DOCUMENT_TYPE_FIELDS,
-    required="Type",
     forms={"Type": read_integer, "TypeDetail": read_integer},
 )
-_SIGNER_INFO: Final = build_field_mapping(fields.SIGNER_INFO_FIELDS, required="FullName")
+_SIGNER_INFO: Final = build_field_mapping(fields.SIGNER_INFO_FIELDS)
 _OTHER_INFO: Final = build_field_mapping(
     fields.OTHER_INFO_FIELDS,
     forms={
@@ -107,7 +107,6 @@ _TRACE_HEADER: Final = build_field_mapping(
 )
 _BUSINESS: Final = build_field_mapping(
     fields.BUSINESS_FIELDS,
-    required="BussinessDocType",
     forms={"BussinessDocType": _read_business_type, "Paper": read_boolean},
 )
 _DOCUMENT_INFO: Final = build_field_mapping(
@@ -169,9 +168,7 @@ def iter_attachment_bytes(tree: etree._Element, content_id: str) -> Iterator[byt
         for element in find_children(listed, EDXML_PREFIX + "Attachment"):
             written = read_fields(element, _ATTACHMENT)
             if normalize_content_id(written["content_id"]) == content_id:
-                yield from decode_base64_chunks(
-                    require_child(element, "ContentTransferEncoded").text or ""
-                )
+                yield from decode_base64_chunks(_get_encoded_text(element))
                 return
     raise EnvelopeError("attachment.missing", expected=content_id, got="–")
 
@@ -186,7 +183,7 @@ def iter_inline_contents(
         return
     for listed in find_children(tree, EDXML_PREFIX + "AttachmentEncoded"):
         for element in find_children(listed, EDXML_PREFIX + "Attachment"):
-            text = require_child(element, "ContentTransferEncoded").text or ""
+            text = _get_encoded_text(element)
             number = skeleton.number(text) if skeleton is not None else None
             if skeleton is not None and number is not None:
                 yield skeleton.content(number).head, partial(skeleton.decoded, number)
@@ -228,10 +225,7 @@ def _read_document(
             repeated = repeated or tag in once
             once[tag] = child
     if repeated or not recipients or not once.keys() >= _REQUIRED_ONCE:
-        for fault in cardinality.iter_cardinality_errors(
-            message, cardinality.MESSAGE_HEADER_OCCURS
-        ):
-            raise fault
+        cardinality.check_cardinality(message)
     due = once.get(EDXML_PREFIX + "DueDate")
     due_text = get_text(due)
     steering = once.get(EDXML_PREFIX + "SteeringType")
@@ -239,17 +233,20 @@ def _read_document(
     other = once.get(EDXML_PREFIX + "OtherInfo")
     task = once.get(EDXML_PREFIX + "ResponseForTask")
     trace, business = _read_trace_headers(header)
+
+    def read_group(name: str, known: FieldMapping) -> dict[str, Any]:
+        group = once.get(EDXML_PREFIX + name)
+        return {} if group is None else read_fields(group, known)
+
     return DocumentEnvelope(
         sender=_read_organization(once[EDXML_PREFIX + "From"]),
         recipients=tuple(recipients),
         document_id=DocumentId(require_text(once[EDXML_PREFIX + "DocumentId"])),
-        code=DocumentNumber(**read_fields(once[EDXML_PREFIX + "Code"], _CODE)),
-        promulgation_info=_read_promulgation_info(once[EDXML_PREFIX + "PromulgationInfo"]),
-        document_type=DocumentType(
-            **read_fields(once[EDXML_PREFIX + "DocumentType"], _DOCUMENT_TYPE)
-        ),
-        subject=require_text(once[EDXML_PREFIX + "Subject"]),
-        signer_info=SignerInfo(**read_fields(once[EDXML_PREFIX + "SignerInfo"], _SIGNER_INFO)),
+        code=DocumentNumber(**read_group("Code", _CODE)),
+        promulgation_info=PromulgationInfo(**read_group("PromulgationInfo", _PROMULGATION_INFO)),
+        document_type=DocumentType(**read_group("DocumentType", _DOCUMENT_TYPE)),
+        subject=get_text(once.get(EDXML_PREFIX + "Subject")) or "",
+        signer_info=SignerInfo(**read_group("SignerInfo", _SIGNER_INFO)),
         content=get_text(once.get(EDXML_PREFIX + "Content")),
         due_date=read_date_element(due_text, due) if due is not None and due_text else None,
         other_info=OtherInfo() if other is None else _read_other_info(other),
@@ -272,7 +269,8 @@ def _read_document(
 def _read_status(header: etree._Element, message: etree._Element) -> StatusEnvelope:
     children = index_children(message)
     code = require_child(message, "StatusCode")
-    stamp = require_child(message, "Timestamp")
+    stamp = children.get(_TIMESTAMP_TAG)
+    stamp_text = get_text(stamp)
     staff = children.get(EDXML_PREFIX + "StaffInfo")
     written = require_text(code)
     try:
@@ -284,7 +282,11 @@ def _read_status(header: etree._Element, message: etree._Element) -> StatusEnvel
         response_for=_read_response_for(require_child(message, "ResponseFor")),
         status_code=status_code,
         description=get_text(children.get(EDXML_PREFIX + "Description")),
-        timestamp=read_time_element(require_text(stamp), stamp),
+        timestamp=(
+            read_time_element(stamp_text, stamp)
+            if stamp is not None and stamp_text
+            else EdxmlTimestamp("", None)
+        ),
         staff_info=None if staff is None else StaffInfo(**read_fields(staff, _STAFF_INFO)),
         trace=_read_trace_headers(header)[0],
         signature=read_signature_kind(header),
@@ -296,10 +298,6 @@ def _read_status(header: etree._Element, message: etree._Element) -> StatusEnvel
 
 def _read_organization(element: etree._Element) -> EnvelopeOrganization:
     return EnvelopeOrganization(**read_fields(element, _ORGANIZATION))
-
-
-def _read_promulgation_info(element: etree._Element) -> PromulgationInfo:
-    return PromulgationInfo(**{"place": None, **read_fields(element, _PROMULGATION_INFO)})
 
 
 def _read_other_info(element: etree._Element) -> OtherInfo:
@@ -314,8 +312,7 @@ def _read_response_for(element: etree._Element) -> ResponseFor:
 
 
 def _read_response_for_task(element: etree._Element) -> ResponseForTask:
-    for fault in cardinality.iter_cardinality_errors(element, cardinality.RESPONSE_FOR_TASK_OCCURS):
-        raise fault
+    cardinality.check_cardinality(element)
     return ResponseForTask(
         task_codes=list_child_texts(element, "TaskCode"),
         application_type=get_text(find_child(element, EDXML_PREFIX + "ApplicationType")),
@@ -334,36 +331,29 @@ def _read_trace_headers(header: etree._Element) -> tuple[tuple[TraceHeader, ...]
             hops.append(TraceHeader(**hop))
         elif child.tag == EDXML_PREFIX + "Bussiness":
             if business is not None:
-                for fault in cardinality.iter_cardinality_errors(
-                    listed, cardinality.TRACE_HEADER_LIST_OCCURS
-                ):
-                    raise fault
+                cardinality.check_cardinality(listed)
             business = _read_business(child)
     return tuple(hops), business or BusinessInfo()
 
 
 def _read_business(element: etree._Element) -> BusinessInfo:
-    children = index_children(element)
-    info = children.get(EDXML_PREFIX + "BussinessDocumentInfo")
-    replaced = children.get(EDXML_PREFIX + "ReplacementInfoList")
-    staff = children.get(EDXML_PREFIX + "StaffInfo")
-    changes = {} if info is None else read_fields(info, _DOCUMENT_INFO)
+    """Read a Bussiness element, in which the Java SDK may repeat the lists and StaffInfo."""
+    cardinality.check_cardinality(element)
+    changes: dict[str, bool] = {}
+    receivers: list[ReceiverChange] = []
+    for info in find_children(element, EDXML_PREFIX + "BussinessDocumentInfo"):
+        cardinality.check_cardinality(info)
+        for name, is_changed in read_fields(info, _DOCUMENT_INFO).items():
+            changes[name] = is_changed or changes.get(name, False)
+        for listed in find_children(info, EDXML_PREFIX + "ReceiverList"):
+            receivers.extend(ReceiverChange(**read_fields(each, _RECEIVER)) for each in listed)
+    replaced = find_children(element, EDXML_PREFIX + "ReplacementInfoList")
+    staff = find_child(element, EDXML_PREFIX + "StaffInfo")
     return BusinessInfo(
-        receivers=() if info is None else _read_receivers(info),
-        replacements=() if replaced is None else tuple(map(_read_replacement, replaced)),
+        receivers=tuple(receivers),
+        replacements=tuple(_read_replacement(each) for listed in replaced for each in listed),
         staff_info=None if staff is None else StaffInfo(**read_fields(staff, _STAFF_INFO)),
-        **read_fields(element, _BUSINESS),
-        **changes,
-    )
-
-
-def _read_receivers(info: etree._Element) -> tuple[ReceiverChange, ...]:
-    listed = find_child(info, EDXML_PREFIX + "ReceiverList")
-    if listed is None:
-        return ()
-    return tuple(
-        ReceiverChange(**read_fields(element, _RECEIVER))
-        for element in find_children(listed, EDXML_PREFIX + "Receiver")
+        **(read_fields(element, _BUSINESS) | changes),
     )
 
 
@@ -401,8 +391,7 @@ def read_attachments(
 def _read_attachment(element: etree._Element, skeleton: PackageSkeleton | None) -> Attachment:
     written = read_fields(element, _ATTACHMENT)
     written["content_id"] = normalize_content_id(written["content_id"])
-    encoded = require_child(element, "ContentTransferEncoded")
-    text = encoded.text or ""
+    text = _get_encoded_text(element)
     number = skeleton.number(text) if skeleton is not None else None
     if skeleton is not None and number is not None:
         content = skeleton.content(number)
@@ -420,10 +409,17 @@ def _read_attachment(element: etree._Element, skeleton: PackageSkeleton | None) 
             if len(head) < _HEAD_BYTES:
                 head += piece[:_HEAD_BYTES]
     except NotBase64Error as error:
+        encoded = require_child(element, "ContentTransferEncoded")
         raise NotBase64Error(place=get_element_position(encoded), **error.facts) from error
     return Attachment(
         sha256=digest.digest(), size_bytes=size, is_zip=head.startswith(_ZIP_SIGNATURE), **written
     )
+
+
+def _get_encoded_text(attachment: etree._Element) -> str:
+    """Return the Base64 text of an attachment. The Java SDK omits it for an empty file."""
+    encoded = find_child(attachment, EDXML_PREFIX + "ContentTransferEncoded")
+    return "" if encoded is None else encoded.text or ""
 
 
 def read_signature_kind(header: etree._Element) -> SignatureKind:

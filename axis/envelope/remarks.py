@@ -121,6 +121,10 @@ LINT_MESSAGES: Final[Mapping[str, BilingualText]] = {
         en="the due date ({got}) is earlier than the date of issue ({expected})",
         vi="hạn xử lý ({got}) sớm hơn ngày ban hành ({expected})",
     ),
+    "lint.field-missing": BilingualText(
+        en="{got} is missing or empty, although the standard requires it",
+        vi="phần tử {got} bị thiếu hoặc để trống, trong khi quy chuẩn yêu cầu phải có",
+    ),
     "lint.name-invisible": BilingualText(
         en="the file name {got} contains invisible characters", vi="tên tệp {got} chứa ký tự ẩn"
     ),
@@ -141,6 +145,12 @@ LINT_MESSAGES: Final[Mapping[str, BilingualText]] = {
         "will not cover the name",
         vi="manifest không ghi tên của tệp đính kèm {got} nên chữ ký số trên manifest sẽ "
         "không bảo vệ tên tệp",
+    ),
+    "lint.name-zip-case": BilingualText(
+        en="systems that use the Java SDK keep only the first file of the archive {got}; write "
+        "the extension as .zip",
+        vi="các hệ thống dùng Java SDK chỉ giữ lại tệp đầu tiên trong tệp nén {got}; hãy viết "
+        "phần mở rộng là .zip",
     ),
     "lint.organ-id-form": BilingualText(
         en="the office code {got} does not follow the format of QCVN 102:2016 or QĐ 20/2020",

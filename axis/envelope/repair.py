@@ -193,7 +193,7 @@ def _repair_text(
 ) -> str:
     """Return the repaired text of an element."""
     if element.tag in _DATE_TAGS or element.tag in _TIME_TAGS:
-        return _repair_date(text.strip(), day_first, with_time=element.tag in _TIME_TAGS) or text
+        return repair_date(text.strip(), day_first, with_time=element.tag in _TIME_TAGS) or text
     if element.tag == EDXML_PREFIX + "OrganId":
         parent = element.getparent()
         name = "" if parent is None else get_local_name(parent)
@@ -208,7 +208,7 @@ def _repair_text(
     )
 
 
-def _repair_date(text: str, day_first: bool | None, *, with_time: bool) -> str | None:
+def repair_date(text: str, day_first: bool | None, *, with_time: bool) -> str | None:
     """Convert a date or time to the edXML format.
 
     Return None if the text is already valid or is ambiguous.

@@ -7,11 +7,11 @@ from typing import Final, cast
 
 from lxml import etree
 
-from axis.envelope import counting
+from axis.envelope import basics, counting
 from axis.envelope.errors import EnvelopeError
 from axis.errors import ErrorLocation
 
-EDXML_NAMESPACE: Final = "http://www.mic.gov.vn/TBT/QCVN_102_2016"
+EDXML_NAMESPACE: Final = basics.EDXML_NAMESPACE
 XMLDSIG_NAMESPACE: Final = "http://www.w3.org/2000/09/xmldsig#"
 MESSAGE_NAMESPACE: Final = (
     "urn:axis:message:1"  #: namespace of the frame around payloads of other types

@@ -1,7 +1,8 @@
 """The value types of edXML packages, with the names of QCVN 102:2016 in snake_case.
 
 Values conform to the schema, but are not verified otherwise. Texts are stripped; an optional
-element that is absent or empty is None. The standard's misspellings (``Bussiness``) occur only
+element that is absent or empty is None. The number, notation, subject, signer's name, date of issue
+and time of a status are empty texts instead. The standard's misspellings (``Bussiness``) occur only
 where XML is read and written.
 """
 
@@ -104,20 +105,20 @@ class ReceiverType(IntEnum):
 class DocumentNumber(msgspec.Struct, frozen=True, kw_only=True, gc=False):
     """The number and notation that identify an official document."""
 
-    number: str
-    notation: str
+    number: str = ""
+    notation: str = ""
 
     @property
     def sign(self) -> str:
         """The full document number with its notation, such as ``7816/VPCP-TTĐT``."""
-        return f"{self.number}/{self.notation}" if self.notation else self.number
+        return "/".join(filter(None, (self.number, self.notation)))
 
 
 class PromulgationInfo(msgspec.Struct, frozen=True, kw_only=True, gc=False):
     """The place and date at which a document was issued."""
 
-    place: str | None
-    promulgation_date: EdxmlDate
+    place: str | None = None
+    promulgation_date: EdxmlDate = EdxmlDate("", None)
 
 
 class DocumentType(msgspec.Struct, frozen=True, kw_only=True, gc=False):
@@ -126,7 +127,7 @@ class DocumentType(msgspec.Struct, frozen=True, kw_only=True, gc=False):
     The numeric code is not checked against a list of known types.
     """
 
-    type: int
+    type: int = 2  #: the default is that of the Java SDK
     type_detail: int | None = None
     type_name: str | None = None
 
@@ -134,7 +135,7 @@ class DocumentType(msgspec.Struct, frozen=True, kw_only=True, gc=False):
 class SignerInfo(msgspec.Struct, frozen=True, kw_only=True, gc=False):
     """The official who signed the document on paper or in the PDF."""
 
-    full_name: str
+    full_name: str = ""
     competence: str | None = None  #: such as ``KT.`` or ``TL. BỘ TRƯỞNG``
     position: str | None = None
 

@@ -320,6 +320,10 @@ SCHEMA: Final[Mapping[str, tuple[str, Make]]] = {
             "<edXML:BussinessDocReason/></edXML:Bussiness>",
         ),
     ),
+    "two-business-types": (
+        "schema.repeated-element",
+        lambda: put(GOOD, "<edXML:BussinessDocType>", "<edXML:BussinessDocType/>"),
+    ),
     "two-application-types": (
         "schema.repeated-element",
         lambda: put(GOOD, "<edXML:ApplicationType>", "<edXML:ApplicationType/>"),
@@ -336,11 +340,6 @@ SCHEMA: Final[Mapping[str, tuple[str, Make]]] = {
             b"",
         ),
     ),
-    "no-code": ("schema.missing-element", lambda: cut(GOOD, "<edXML:Code>", "</edXML:Code>")),
-    "no-notation": (
-        "schema.missing-element",
-        lambda: cut(GOOD, "<edXML:CodeNotation>", "</edXML:CodeNotation>"),
-    ),
     "no-organ-id": (
         "schema.missing-element",
         lambda: cut(GOOD, "<edXML:OrganId>", "</edXML:OrganId>"),
@@ -348,14 +347,6 @@ SCHEMA: Final[Mapping[str, tuple[str, Make]]] = {
     "no-header": (
         "schema.missing-element",
         lambda: cut(GOOD, "<edXML:edXMLHeader>", "</edXML:edXMLHeader>"),
-    ),
-    "no-business-type": (
-        "schema.missing-element",
-        lambda: cut(GOOD, "<edXML:BussinessDocType>", "</edXML:BussinessDocType>"),
-    ),
-    "no-encoded-text": (
-        "schema.missing-element",
-        lambda: cut(GOOD, "<edXML:ContentTransferEncoded>", "</edXML:ContentTransferEncoded>"),
     ),
     "status-without-response-for": (
         "schema.missing-element",
@@ -385,10 +376,6 @@ SCHEMA: Final[Mapping[str, tuple[str, Make]]] = {
             GOOD, "<edXML:PromulgationDate>2015/09/30", "<edXML:PromulgationDate>30/09/2015"
         ),
     ),
-    "date-empty": (
-        "schema.empty-value",
-        lambda: swap(GOOD, "<edXML:PromulgationDate>2015/09/30", "<edXML:PromulgationDate>"),
-    ),
     "timestamp-that-is-none": (
         "schema.invalid-value",
         lambda: swap(STATUS, "<edXML:Timestamp>2015/10/01 08:02:03", "<edXML:Timestamp>vừa xong"),
@@ -396,10 +383,6 @@ SCHEMA: Final[Mapping[str, tuple[str, Make]]] = {
     "organ-id-empty": (
         "schema.empty-value",
         lambda: swap(GOOD, "<edXML:OrganId>000.00.00.H41", "<edXML:OrganId>  "),
-    ),
-    "subject-empty": (
-        "schema.empty-value",
-        lambda: cut(swap(GOOD, SUBJECT, "<edXML:Subject><"), "<V", "văn bản"),
     ),
     "priority-9": (
         "schema.invalid-value",

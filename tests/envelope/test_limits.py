@@ -164,20 +164,15 @@ def test_the_schemas_hold_the_lengths_of_keys(type_name: str):
         )
 
 
-@pytest.mark.parametrize("type_name", ["Line", "FilledLine"])
-def test_the_schemas_hold_the_lengths_of_lines(type_name: str):
+def test_the_schemas_hold_the_lengths_of_lines():
     for kind in PackageKind:
-        assert (
-            load_vocabulary(kind).types[type_name].most_characters == DEFAULT_LIMITS.line_characters
-        )
+        assert load_vocabulary(kind).types["Line"].most_characters == DEFAULT_LIMITS.line_characters
 
 
-@pytest.mark.parametrize("type_name", ["Prose", "FilledProse"])
-def test_the_schemas_hold_the_lengths_of_prose(type_name: str):
+def test_the_schemas_hold_the_lengths_of_prose():
     for kind in PackageKind:
         assert (
-            load_vocabulary(kind).types[type_name].most_characters
-            == DEFAULT_LIMITS.prose_characters
+            load_vocabulary(kind).types["Prose"].most_characters == DEFAULT_LIMITS.prose_characters
         )
 
 

@@ -65,6 +65,8 @@ MAKE: dict[str, Callable[[], bytes]] = {
     "lint.name-invisible": lambda: named("công\u200bvăn.pdf"),
     "lint.name-not-nfc": lambda: named(unicodedata.normalize("NFD", "công văn.pdf")),
     "lint.name-slash": lambda: named("7816/VPCP.pdf"),
+    "lint.name-zip-case": lambda: named("HoSo.ZIP"),
+    "lint.field-missing": lambda: cut(good(), "<edXML:Subject>", "</edXML:Subject>"),
     "lint.name-unlisted": lambda: cut(good(), "<edXML:AttachmentName>", "</edXML:AttachmentName>"),
     "lint.organ-id-form": lambda: swap(good(), "OrganId>000.00.00.H41", "OrganId>01.02.G22"),
     "lint.organ-id-null": lambda: swap(good(), "OrganId>000.00.00.H41", "OrganId>null"),

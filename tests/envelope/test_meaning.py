@@ -2,8 +2,8 @@
 
 from __future__ import annotations
 
-import io
-import zipfile
+import base64
+import hashlib
 
 import pytest
 from lxml import etree
@@ -16,6 +16,7 @@ from axis.envelope.writer import SdkProfile, describe_attachment, encode_package
 from axis.errors import AxisError
 from tests.support import edxml
 from tests.support.rebuilding import rebuild
+from tests.support.traffic import build_archive
 
 SAMPLES = {kind.name: edxml.document_bytes(kind) for kind in BusinessType}
 SAMPLES["STATUS"] = edxml.status_bytes()
@@ -23,14 +24,6 @@ SAMPLES["STATUS"] = edxml.status_bytes()
 
 def digest(body: bytes) -> bytes:
     return compute_meaning_digest(body, DEFAULT_LIMITS)
-
-
-def archive(**files: bytes) -> bytes:
-    file = io.BytesIO()
-    with zipfile.ZipFile(file, "w", zipfile.ZIP_DEFLATED) as written:
-        for name, content in files.items():
-            written.writestr(name, content)
-    return file.getvalue()
 
 
 def attach(name: str, content: bytes, content_type: str = "application/zip") -> bytes:
@@ -87,17 +80,17 @@ def test_a_day_that_does_not_exist_equals_the_day_that_the_library_writes():
 def test_files_are_compared_by_name_and_unwrapped_content():
     plain = attach("a.txt", b"one", "text/plain")
     for other, expected in (
-        (attach("a.txt", archive(x=b"one")), []),
-        (attach("b.txt", archive(x=b"one")), ["Attachment/AttachmentName"]),
-        (attach("a.txt", archive(x=b"two")), ["Attachment/ContentTransferEncoded"]),
-        (attach("a.txt", archive(x=b"one", y=b"")), ["Attachment/ContentTransferEncoded"]),
+        (attach("a.txt", build_archive(x=b"one")), []),
+        (attach("b.txt", build_archive(x=b"one")), ["Attachment/AttachmentName"]),
+        (attach("a.txt", build_archive(x=b"two")), ["Attachment/ContentTransferEncoded"]),
+        (attach("a.txt", build_archive(x=b"one", y=b"")), ["Attachment/ContentTransferEncoded"]),
     ):
         assert list_differences(plain, other, DEFAULT_LIMITS) == expected
 
 
 def test_an_archive_over_the_limits_is_compared_as_it_is():
     zeros = bytes(3 * 2**20)
-    one, other = (attach("a.txt", archive(**{name: zeros})) for name in "xy")
+    one, other = (attach("a.txt", build_archive(**{name: zeros})) for name in "xy")
     assert digest(one) != digest(other)
 
 
@@ -106,6 +99,11 @@ def test_detached_files_are_compared_by_their_signed_digests():
         encode_package(edxml.document()), "</edXML:edXMLHeader>", edxml.signature("cid:209")
     )
     assert digest(body) != digest(edxml.swap(body, "<DigestValue>AAAA", "<DigestValue>BBBB"))
+    signed = base64.b64encode(hashlib.sha256(edxml.PDF).digest()).decode()
+    inlined = edxml.swap(SAMPLES["NEW"], "<Description>bản chính</Description>", "")
+    assert digest(edxml.swap(body, "<DigestValue>AAAA", f"<DigestValue>{signed}")) == digest(
+        inlined
+    )
 
 
 def test_a_package_that_cannot_be_read_has_no_digest():

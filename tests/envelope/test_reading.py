@@ -300,7 +300,7 @@ def test_the_reader_is_safe_without_the_gate():
         swap(document_bytes(BusinessType.UPDATE), "ReceiverType>0", "ReceiverType>9"),
         swap(document_bytes(), "<edXML:DueDate>2015", "<edXML:DueDate>x"),
         swap(document_bytes(), "<edXML:Timestamp>2015", "<edXML:Timestamp>x"),
-        swap(document_bytes(), "<edXML:CodeNumber>7816", "<edXML:CodeNumber>"),
+        swap(document_bytes(), "<edXML:OrganId>000.00.00.G22", "<edXML:OrganId>"),
         swap(
             document_bytes(),
             "<edXML:CodeNumber>",

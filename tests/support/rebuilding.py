@@ -43,6 +43,10 @@ def rebuild(body: bytes) -> bytes:
         root = etree.fromstring(body, etree.XMLParser(huge_tree=True, resolve_entities=False))
     except etree.XMLSyntaxError as error:
         raise ValueError("the package is not well-formed") from error
+    for element in root.iterdescendants("*"):
+        default, inherited = (each.nsmap.get(None) for each in (element, element.getparent()))
+        if element.prefix and default not in {inherited, etree.QName(element).namespace}:
+            raise ValueError("an element with a prefix declares another default namespace")
     header = _first(root.find(f"{{{NAMESPACE}}}edXMLEnvelope"), "edXMLHeader")
     if header is None:
         raise ValueError("the package has no header")
@@ -147,7 +151,9 @@ def _format(node: _Node, indent: str) -> str:
     if not node.content:
         return f"{start} />\n"
     if isinstance(node.content, str):
-        text = escape(node.content, {"\r": "&#xD;"})
+        text = escape(node.content)
+        text = re.sub("[\r\U00010000-\U0010ffff]", lambda found: f"&#x{ord(found[0]):x};", text)
+        text = text.replace("&#xd;", "&#xD;")
         return f"{start}>{text}</{node.name}>\n"
     inner = "".join(_format(child, indent + "  ") for child in node.content)
     return f"{start}>\n{inner}{indent}</{node.name}>\n"

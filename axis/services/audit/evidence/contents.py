@@ -131,7 +131,7 @@ class PackageContents:
         self._undecoded = text[whole:]
 
     def _end(self, _name: str) -> None:
-        if self._path[1:] == _CONTENT_PATH:
+        if self._path[1:] == _CONTENT_PATH[:-1]:  # an empty file may have no content element
             self.inline.append(self._scratch.finish())
         self._builder.end(self._path.pop())
 
