@@ -1,50 +1,23 @@
-"""Plan the changes that bring the national axis's list of offices into the directory.
-
-The list adds offices, renames them and assigns them to the link. It never changes a local office,
-and never closes one, because it does not name successors.
-"""
+"""Read the national axis's list of offices, so that each office has one row in a fixed order."""
 
 from __future__ import annotations
 
-import re
 from collections import Counter
-from collections.abc import Callable, Collection, Iterator, Sequence
-from dataclasses import dataclass
+from collections.abc import Container, Iterable, Sequence
 from datetime import datetime
 from typing import Final, NamedTuple
 
-from msgspec import structs
-
-from axis.directory.borders import find_province
-from axis.directory.change import DirectoryChange
-from axis.directory.codes import guess_code_scheme, list_code_spellings, normalize_new_code
-from axis.directory.office_rows import derive_office_id
-from axis.directory.records import OfficeRecord, SnapshotFact, find_valid_fact, get_code_at
+from axis.directory.codes import get_equivalent_code, guess_code_scheme, normalize_new_code
+from axis.directory.records import SCHEME_PREFERENCE, OfficeRecord, get_code_at
 from axis.directory.snapshot import Directory
-from axis.directory.values import (
-    MAX_TIMESTAMP,
-    MIN_TIMESTAMP,
-    ActingFact,
-    CodeFact,
-    NameFact,
-    OfficeFact,
-    OfficeKind,
-    OfficeLevel,
-    OfficeState,
-    ParentFact,
-    StandingFact,
-    to_micros,
-)
+from axis.directory.values import CodeScheme, to_micros
 from axis.errors import AxisError
-from axis.formats.spelling import clean_up_text, is_same_name
+from axis.formats.spelling import clean_up_text
 
 #: Codes of the national axis itself, which cannot be addressed.
 RESERVED_CODE_MARKER: Final = "W00"
 _MAX_NAME_LENGTH: Final = 500
 _MAX_DEPTH: Final = 16
-_PROVINCE_CODE: Final = re.compile(r"(?:^|\.)H\d\d(?:\.|$)")
-_COMMUNE_NAME: Final = re.compile(r"(?i)(?:ubnd|(?:ủy|uỷ) ban nhân dân) (?:xã|phường|đặc khu) ")
-_ALWAYS: Final = (MIN_TIMESTAMP, MAX_TIMESTAMP)
 
 
 class ListedOffice(NamedTuple):
@@ -61,43 +34,48 @@ class ListedOffice(NamedTuple):
         return (self.code, self.old_code) if self.old_code else (self.code,)
 
 
-@dataclass(frozen=True, slots=True)
-class OfficeListPlan:
-    """The planned effect of a part of the list."""
-
-    change: DirectoryChange
-    added: int
-    changed: int
-
-    def summary(self) -> dict[str, int]:
-        """Return the counts that are stored with the directory change."""
-        return {"added": self.added, "changed": self.changed}
-
-
 def clean_office_list(rows: Sequence[ListedOffice]) -> list[ListedOffice]:
-    """Return the usable rows, each office once and after its parent."""
-    offices: dict[str, ListedOffice] = {}
+    """Return the usable rows, each office once and after its parent, whatever their order.
+
+    Rows for the short and the long code of an office are merged, and the short code's row wins.
+    """
+    groups: dict[str, list[ListedOffice]] = {}
     for row in rows:
         code, name = _clean_code(row.code), clean_up_text(row.name[:_MAX_NAME_LENGTH])
-        if code and name and code not in offices:
-            parent, old = _clean_code(row.parent_code), _clean_code(row.old_code)
-            offices[code] = ListedOffice(code, name, parent, old)
+        if code and name:
+            cleaned = ListedOffice(
+                code, name, _clean_code(row.parent_code), _clean_code(row.old_code)
+            )
+            groups.setdefault(get_code_key(code), []).append(cleaned)
+    offices = _resolve_old_codes({key: _merge_rows(group) for key, group in groups.items()})
+    listed = index_by_code(offices.values())
+    parents = {row.code: listed.get(get_code_key(row.parent_code)) for row in offices.values()}
 
-    def measure_depth(row: ListedOffice) -> int:
-        depth = 0
-        while row.parent_code in offices and depth < _MAX_DEPTH:
-            row, depth = offices[row.parent_code], depth + 1
-        return depth
+    def place(row: ListedOffice) -> tuple[int, ListedOffice]:
+        depth, above = 0, parents[row.code]
+        parent_code = above.code if above else row.parent_code
+        while above and depth < _MAX_DEPTH:
+            above, depth = parents[above.code], depth + 1
+        parent_code = parent_code if depth < _MAX_DEPTH else ""
+        return depth, ListedOffice(row.code, row.name, parent_code, row.old_code)
 
-    uses = Counter([*offices, *(row.old_code for row in offices.values())])
-    ordered = sorted((measure_depth(row), place, row) for place, row in enumerate(offices.values()))
-    return [
-        row._replace(
-            parent_code=row.parent_code if depth < _MAX_DEPTH else "",
-            old_code="" if uses[row.old_code] > 1 else row.old_code,
-        )
-        for depth, _, row in ordered
-    ]
+    return [row for _, row in sorted(map(place, offices.values()))]
+
+
+def get_code_key(code: str) -> str:
+    """Return the form that all spellings of a code share, such as ``H41`` for ``000.00.00.h41``."""
+    upper = code.upper()
+    return (upper.startswith("000.00.00.") and get_equivalent_code(upper)) or upper
+
+
+def index_by_code(rows: Iterable[ListedOffice]) -> dict[str, ListedOffice]:
+    """Return the rows of a cleaned list by the key of each of their codes."""
+    return {get_code_key(code): row for row in rows for code in row.codes}
+
+
+def rank_row(row: ListedOffice) -> tuple[int, int, ListedOffice]:
+    """Return a sort key by which the row with the preferred code of an office comes first."""
+    return SCHEME_PREFERENCE[guess_code_scheme(row.code)], len(row.code), row
 
 
 def list_local_offices(directory: Directory, now: datetime) -> list[OfficeRecord]:
@@ -111,47 +89,53 @@ def list_local_offices(directory: Directory, now: datetime) -> list[OfficeRecord
 
 
 def list_unknown_codes(
-    local: Sequence[OfficeRecord], rows: Sequence[ListedOffice], now: datetime
+    records: Iterable[OfficeRecord], listed: Container[str], now: datetime
 ) -> list[str]:
-    """Return the codes of the open local offices that the list does not have."""
-    t, listed = to_micros(now), {code for row in rows for code in row.codes}
+    """Return the codes of the open offices among ``records`` that have no key in ``listed``."""
+    t = to_micros(now)
     return sorted(
         get_code_at(record, t)
-        for record in local
+        for record in records
         if (codes := [fact.code for fact in record.codes if fact.start <= t < fact.end])
-        and all(listed.isdisjoint(list_code_spellings(code)) for code in codes)
+        and not any(get_code_key(code) in listed for code in codes)
     )
 
 
-def plan_listed_offices(
-    directory: Directory,
-    rows: Sequence[ListedOffice],
-    *,
-    system_id: str,
-    own_provinces: Collection[str],
-    is_group: Callable[[str], bool],
-    now: datetime,
-) -> OfficeListPlan:
-    """Return the change for some rows of a cleaned list.
+def _merge_rows(rows: Sequence[ListedOffice]) -> ListedOffice:
+    """Return the preferred row of one code. The others supply a missing parent or old code."""
+    if len(rows) == 1:
+        return rows[0]
+    rows = sorted(rows, key=rank_row)
+    key = get_code_key(rows[0].code)
 
-    A known office without a system counts as local if it lies in one of ``own_provinces``.
+    def pick(codes: Iterable[str]) -> str:
+        return next((code for code in codes if get_code_key(code) not in ("", key)), "")
+
+    parent, old = pick(row.parent_code for row in rows), pick(row.old_code for row in rows)
+    return rows[0]._replace(parent_code=parent, old_code=old)
+
+
+def _resolve_old_codes(offices: dict[str, ListedOffice]) -> dict[str, ListedOffice]:
+    """Merge the row of an office's QCVN 102 code into that of its QĐ 20 code.
+
+    Any other old code that several rows have is dropped, because it may have been reused.
     """
-    draft, t, added, changed = directory.create_draft(), to_micros(now), 0, 0
-    for row in rows:
-        holders = {fact.office_id for code in row.codes for fact in draft.get_code_holders(code)}
-        office = draft.find(row.code, now) or (row.old_code and draft.find(row.old_code, now))
-        if any(map(is_group, row.codes)) or (holders and not office):
-            continue  # only an operator may reuse a code
-        if not office:
-            draft.apply(DirectoryChange(added=tuple(_iter_new_facts(draft, row, system_id, now))))
-            added += 1
-        elif (record := draft.get_record(office.office_id)) and _is_outside(
-            draft, record, system_id, own_provinces, t
-        ):
-            change = _plan_update(draft, record, row, system_id, t)
-            draft.apply(change)
-            changed += bool(change)
-    return OfficeListPlan(draft.get_net_change(), added, changed)
+    claims = {key: get_code_key(row.old_code) for key, row in offices.items() if row.old_code}
+    uses = Counter(old for key, old in claims.items() if old != key)
+    result, merged = dict(offices), list[str]()
+    for key, old in claims.items():
+        row, other = offices[key], offices.get(old)
+        if old == key or (uses[old] == 1 and other is None):
+            continue
+        schemes = guess_code_scheme(key), guess_code_scheme(old)
+        if other and uses[old] == 1 and schemes == (CodeScheme.QD20, CodeScheme.QCVN102):
+            result[key] = row._replace(parent_code=row.parent_code or other.parent_code)
+            merged.append(old)
+        else:
+            result[key] = row._replace(old_code="")
+    for old in merged:
+        del result[old]
+    return result
 
 
 def _clean_code(text: str) -> str:
@@ -159,46 +143,3 @@ def _clean_code(text: str) -> str:
         return "" if RESERVED_CODE_MARKER in text else normalize_new_code(text.strip())
     except AxisError:
         return ""
-
-
-def _is_outside(
-    directory: Directory, record: OfficeRecord, system_id: str, own: Collection[str], t: int
-) -> bool:
-    if record.actings:
-        return {fact.system_id for fact in record.actings if fact.end > t} == {system_id}
-    return find_province(directory, record.office_id, t, as_of=t) not in own
-
-
-def _iter_new_facts(
-    directory: Directory, row: ListedOffice, system_id: str, now: datetime
-) -> Iterator[SnapshotFact]:
-    office_id, level = derive_office_id(row.code, MIN_TIMESTAMP), OfficeLevel.CENTRAL
-    if _PROVINCE_CODE.search(row.code):
-        level = OfficeLevel.COMMUNE if _COMMUNE_NAME.match(row.name) else OfficeLevel.PROVINCIAL
-    yield OfficeFact(office_id, OfficeKind.OTHER)
-    yield StandingFact(office_id, level, OfficeState.ACTIVE, *_ALWAYS)
-    yield NameFact(office_id, row.name, False, *_ALWAYS)
-    for code in dict.fromkeys(row.codes):
-        yield CodeFact(office_id, code, guess_code_scheme(code), *_ALWAYS)
-    if row.parent_code and (parent := directory.find(row.parent_code, now)):
-        yield ParentFact(office_id, parent.office_id, *_ALWAYS)
-    yield ActingFact(office_id, system_id, *_ALWAYS)
-
-
-def _plan_update(
-    directory: Directory, record: OfficeRecord, row: ListedOffice, system_id: str, t: int
-) -> DirectoryChange:
-    office_id, added, retired = record.office_id, list[SnapshotFact](), list[SnapshotFact]()
-    if not record.actings:
-        added.append(ActingFact(office_id, system_id, *_ALWAYS))
-    for code in dict.fromkeys(row.codes):
-        if not directory.get_code_holders(code):
-            added.append(CodeFact(office_id, code, guess_code_scheme(code), *_ALWAYS))
-    name = find_valid_fact([fact for fact in record.names if not fact.variant], t)
-    is_named = directory.get_code_holders(row.code)[:1] and get_code_at(record, t) in (
-        list_code_spellings(row.code)
-    )
-    if name and is_named and name.start < t and not is_same_name(name.name, row.name):
-        retired.append(name)
-        added += [structs.replace(name, end=t), structs.replace(name, name=row.name, start=t)]
-    return DirectoryChange(added=tuple(added), retired=tuple(retired))

@@ -1,4 +1,4 @@
-"""The national office list never changes a local office."""
+"""The national office list updates outside offices in one run, and never changes a local one."""
 
 import random
 from datetime import UTC, datetime
@@ -7,8 +7,8 @@ from functools import partial
 import pytest
 
 from axis.directory.importing import plan_office_import
-from axis.directory.national_list import ListedOffice
-from axis.directory.systems import NewSystem, plan_new_system
+from axis.directory.national_list import ListedOffice, clean_office_list
+from axis.directory.systems import NewSystem, plan_new_system, plan_office_assignment
 from axis.directory.values import ReceiveMethod
 from axis.errors import AxisError
 from axis.services.peers import office_list
@@ -100,3 +100,121 @@ def test_offices_are_added_and_renamed_unless_the_list_is_short(engine):
         synchronise(engine, [ListedOffice("G18", "Bộ Mới")])
     assert raised.value.code == "peer.office-list-short"
     assert load(engine).version == directory.version
+
+
+def describe(engine, code):
+    directory, now = load(engine), datetime.now(UTC)
+    office = directory.find(code, now)
+    parent = office.parent_id and directory.get_office(office.parent_id, now).code
+    return office.name, parent, office.level
+
+
+def list_unapplied(state):
+    return {group.reason: group.codes for group in state.unapplied}
+
+
+def test_a_commune_moves_below_the_province_when_its_district_is_abolished(engine):
+    province = ListedOffice("H81", "UBND tỉnh Mẫu")
+    district = ListedOffice("H81.21", "UBND huyện Mẫu", "H81")
+    synchronise(engine, [province, district, ListedOffice("H81.21.5", "UBND thị trấn A", "H81.21")])
+    before = datetime.now(UTC)
+    commune = ListedOffice("H81.5", "UBND xã Năm", "H81", "H81.21.5")
+    state = synchronise(engine, [commune, province], accept_short=True)
+    assert (state.added, state.changed) == (0, 1)
+    assert list_unapplied(state) == {"not-listed": ("H81.21",)}
+    assert describe(engine, "H81.5") == describe(engine, "H81.21.5")
+    assert describe(engine, "H81.5") == ("UBND xã Năm", "H81", "commune")
+    directory = load(engine)
+    assert (
+        directory.find("H81.21.5", before).parent_id == directory.find("H81.21", before).office_id
+    )
+
+
+def test_differences_that_need_an_operator_are_reported(engine):
+    offices = """\
+code,name,level,parent_code,other_codes
+H14,Tỉnh,provincial,,
+H14.1,Xã Một,commune,H14,qd20:H14.9
+H14.2,Xã Hai,commune,H14,
+H14.3,Xã Ba,commune,H14,
+H14.3.1,Trạm,commune,H14.3,
+G22.1,Cục,central,G22,
+"""
+    now = datetime.now(UTC)
+    for plan in (
+        partial(plan_office_import, data=offices.encode(), now=now, source="test"),
+        partial(plan_office_assignment, system_id="own", codes=["G22.1"], start=None, now=now),
+    ):
+        update_directory(engine, plan, kind="import", by="test", at=now)
+    rows = [
+        ListedOffice("H14.1", "Đảng ủy xã Một", "H14"),
+        ListedOffice("H14.9", "Tên khác", "H14"),
+        ListedOffice("H14.2", "Xã Hai", "", "H41.3"),
+        ListedOffice("H14.3", "Xã Ba", "H14.3.1"),
+        ListedOffice("G22", "Văn phòng Chính phủ", "H14"),
+    ]
+    assert list_unapplied(synchronise(engine, rows)) == {
+        "above-local": ("G22",),
+        "code-in-use": ("H41.3",),
+        "duplicate": ("H14.9",),
+        "no-parent": ("H14.2",),
+        "parent-cycle": ("H14.3",),
+    }
+    assert describe(engine, "H14.9") == ("Đảng ủy xã Một", "H14", "commune")
+    assert describe(engine, "G22")[1] is None
+
+
+@pytest.mark.parametrize("seed", range(6))
+def test_one_run_gives_every_office_the_values_of_its_short_code(engine, seed, monkeypatch):
+    monkeypatch.setattr(office_list, "OFFICES_PER_CHANGE", 3)
+    chance = random.Random(seed)
+    long_codes = {f"H81.{n}": f"000.00.0{n}.H81" for n in range(1, 7)} | {"H81": "000.00.00.H81"}
+    for _ in range(4):
+        codes, rows, expected = chance.sample(sorted(long_codes), 7), [], {}
+        for place, code in enumerate(codes):
+            parent = chance.choice(codes[:place] or ["G22"])
+            kind, level = chance.choice([("Sở", "provincial"), ("UBND phường", "commune")])
+            name, long_code = f"{kind} {chance.randrange(3)}", long_codes[code]
+            expected[code] = expected[long_code] = name, parent, level
+            written = chance.choice([parent, long_codes.get(parent, parent)])
+            rows.append(ListedOffice(code, name, written, "" if code == "H81" else long_code))
+            if chance.random() < 0.5:
+                rows.append(ListedOffice(long_code, "A (mã cũ)", chance.choice(["", code, "G22"])))
+        chance.shuffle(rows)
+        assert synchronise(engine, rows).unapplied == ()
+        assert {code: describe(engine, code) for code in expected} == expected
+
+
+@pytest.mark.parametrize("seed", range(12))
+def test_a_second_run_changes_nothing_in_any_order(engine, seed, monkeypatch):
+    monkeypatch.setattr(office_list, "OFFICES_PER_CHANGE", 4)
+    chance = random.Random(seed)
+    codes = [
+        *CODES,
+        "000.00.00.G22",
+        "000.00.01.H14",
+        "000.00.02.H14",
+        "H14.2",
+        "1",
+        "01",
+        "x",
+        "X",
+    ]
+    pick, names = partial(chance.choice, codes), ["Sở A", "sở a", "UBND xã B", "Cục C"]
+    for _ in range(5):
+        rows = [
+            ListedOffice(pick(), chance.choice(names), pick(), chance.choice(["", pick()]))
+            for _ in range(chance.randint(6, 20))
+        ]
+        shuffled = chance.sample(rows, len(rows))
+        assert clean_office_list(shuffled) == clean_office_list(rows)
+        first = synchronise(engine, rows, accept_short=True)
+        directory, now = load(engine), datetime.now(UTC)
+        second = synchronise(engine, shuffled)
+        assert (second.added, second.changed, load(engine).version) == (0, 0, directory.version)
+        assert second.unapplied == first.unapplied
+        for record in directory.iter_records():
+            lineage = [record.office_id]
+            while parent := directory.get_office(lineage[-1], now).parent_id:
+                assert parent not in lineage
+                lineage.append(parent)

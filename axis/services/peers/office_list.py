@@ -10,14 +10,13 @@ from typing import Final
 import msgspec
 import sqlalchemy as sa
 
-from axis.directory.borders import find_province
-from axis.directory.national_list import (
-    ListedOffice,
-    clean_office_list,
-    list_local_offices,
-    list_unknown_codes,
+from axis.directory.national_changes import (
+    DifferenceReason,
+    OfficeDifference,
+    OfficeListContext,
     plan_listed_offices,
 )
+from axis.directory.national_list import ListedOffice, clean_office_list, list_unknown_codes
 from axis.directory.values import to_micros
 from axis.errors import AxisError
 from axis.store.directory import load_latest_directory
@@ -32,6 +31,16 @@ from axis.structs import prepare_struct_type
 MIN_LIST_SHARE: Final = 0.9
 #: Each change has at most this many offices, because relays read it before their next batch.
 OFFICES_PER_CHANGE: Final = 2000
+#: The stored result names at most this many offices for each reason.
+MAX_REPORTED_CODES: Final = 100
+
+
+class UnappliedDifferences(msgspec.Struct, frozen=True, kw_only=True):
+    """The outside offices that still differ from the list for one reason."""
+
+    reason: str  #: a :class:`DifferenceReason`
+    count: int
+    codes: tuple[str, ...]  #: the first of them
 
 
 class OfficeListState(msgspec.Struct, frozen=True, kw_only=True):
@@ -44,6 +53,7 @@ class OfficeListState(msgspec.Struct, frozen=True, kw_only=True):
     added: int = 0
     changed: int = 0
     unknown: tuple[str, ...] = ()  #: the local offices that the list lacks
+    unapplied: tuple[UnappliedDifferences, ...] = ()
 
 
 def get_office_list_state(peer: PeerRecord) -> OfficeListState:
@@ -89,28 +99,60 @@ def apply_office_list(
         )
     with transaction(engine) as connection:
         directory, groups = load_latest_directory(connection), load_office_groups(connection)
-    local, t = list_local_offices(directory, now), to_micros(now)
-    own = {find_province(directory, record.office_id, t, as_of=t) for record in local} - {""}
-    added = changed = 0
-    for start in range(0, len(rows), OFFICES_PER_CHANGE):
-        plan = partial(
-            plan_listed_offices,
-            rows=rows[start : start + OFFICES_PER_CHANGE],
-            system_id=system_id,
-            own_provinces=own,
-            is_group=groups.has_group,
-            now=now,
-        )
-        done, _ = update_directory(engine, plan, kind="import", by=by, at=clock())
-        added, changed = added + done.added, changed + done.changed
+    context = OfficeListContext.build(
+        directory, rows, system_id=system_id, is_group=groups.has_group, now=now
+    )
+    added, changed, differences = _apply_rows(engine, rows, context, by=by, clock=clock)
+    t = to_micros(now)
+    linked = (r for r in directory.iter_records() if r.actings and context.is_outside(r, t))
+    differences += [
+        OfficeDifference(code, DifferenceReason.NOT_LISTED)
+        for code in list_unknown_codes(linked, context.listed, now)
+    ]
+    examples: dict[str, list[str]] = {}
+    for code, reason in sorted(set(differences)):
+        examples.setdefault(reason.value, []).append(code)
     state = OfficeListState(
         tried_at=now,
         synced_at=now,
         offices=len(rows),
         added=added,
         changed=changed,
-        unknown=tuple(list_unknown_codes(local, rows, now)),
+        unknown=tuple(list_unknown_codes(context.local, context.listed, now)),
+        unapplied=tuple(
+            UnappliedDifferences(
+                reason=reason, count=len(codes), codes=tuple(codes[:MAX_REPORTED_CODES])
+            )
+            for reason, codes in sorted(examples.items())
+        ),
     )
     with transaction(engine) as connection:
         save_office_list_state(connection, system_id, state)
     return state
+
+
+def _apply_rows(
+    engine: sa.Engine,
+    rows: Sequence[ListedOffice],
+    context: OfficeListContext,
+    *,
+    by: str,
+    clock: Callable[[], datetime],
+) -> tuple[int, int, list[OfficeDifference]]:
+    """Return the numbers of added and changed offices, and the differences that remain."""
+    added, changed = 0, set[str]()
+    remaining: dict[ListedOffice, Sequence[OfficeDifference]] = {}
+    while rows:
+        has_changed = False
+        for start in range(0, len(rows), OFFICES_PER_CHANGE):
+            plan = partial(
+                plan_listed_offices, rows=rows[start : start + OFFICES_PER_CHANGE], context=context
+            )
+            done, _ = update_directory(engine, plan, kind="import", by=by, at=clock())
+            added, has_changed = added + done.added, has_changed or bool(done.change)
+            changed |= done.changed_codes
+            remaining |= done.differences
+        # A later row may have removed an obstacle, for example by moving an office out of the way.
+        rows = list(remaining) if has_changed else []
+        remaining = {} if rows else remaining
+    return added, len(changed), [each for found in remaining.values() for each in found]
