@@ -90,6 +90,7 @@ def record_arrival(
                 at=now,
                 summary=summarize_envelope(received.envelope),
                 note=note,
+                weak=received.signature.weak or "",
                 is_removal=received.delivery.address in list_removed_offices(received.envelope),
             )
             register.add(replace(entry, stands_alone=_brings_document(spool, entry)))

@@ -281,11 +281,9 @@ class InboxReceiver:
         envelope, lang = received.envelope, self._settings.lang
         register = DocumentRegister(self._spool)
         is_listed = isinstance(envelope, StatusEnvelope) and register.add_received_status(
-            delivery.id, envelope, datetime.now(UTC)
+            delivery.id, envelope, datetime.now(UTC), weak=received.signature.weak or ""
         )
-        if isinstance(envelope, StatusEnvelope) and self._save_status(
-            delivery, envelope, received.body
-        ):
+        if isinstance(envelope, StatusEnvelope) and self._save_status(delivery, envelope, received):
             delivery = replace(delivery, state="shown", tries=0)
             self._spool.put(delivery)
             return delivery
@@ -346,7 +344,7 @@ class InboxReceiver:
         return find_office_names(self._client, self._spool, codes)
 
     def _save_status(
-        self, delivery: SpooledDelivery, envelope: StatusEnvelope, body: bytes
+        self, delivery: SpooledDelivery, envelope: StatusEnvelope, received: Received
     ) -> bool:
         """Save a received status report in the folder of the document that it refers to.
 
@@ -364,11 +362,14 @@ class InboxReceiver:
                     str(envelope.sender.organ_id), otherwise="noi-nhan", most=30
                 )
                 name = f"trang-thai-{envelope.status_code}-{sender}-{delivery.id[:8]}"
-                write_file_atomically(folder / f"{name}.edxml", body)
+                write_file_atomically(folder / f"{name}.edxml", received.body)
                 write_file_atomically(
                     folder / f"{name}.txt",
                     staff_notes.render_status_note(
-                        envelope, self._settings.lang, self._find_names(envelope)
+                        envelope,
+                        self._settings.lang,
+                        self._find_names(envelope),
+                        weak=received.signature.weak,
                     ),
                 )
                 return True

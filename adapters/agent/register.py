@@ -65,6 +65,7 @@ class RegisterEntry(msgspec.Struct, frozen=True, kw_only=True, omit_defaults=Tru
     at: datetime  #: when the document arrived or was queued
     summary: DocumentSummary
     note: str = ""  #: why the office received a document that names another recipient
+    weak: str = ""  #: the weakness of an incoming package's signature
     is_read: bool = False
     number: int | None = None  #: the incoming number, which starts again each year
     registered_at: datetime | None = None
@@ -113,6 +114,7 @@ class ReportedStatus(msgspec.Struct, frozen=True, kw_only=True):
     office: str = ""
     office_name: str = ""
     comment: str = ""
+    weak: str = ""  #: the weakness of a received status's signature
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -366,7 +368,9 @@ class DocumentRegister:
             default=None,
         )
 
-    def add_received_status(self, status_id: str, envelope: StatusEnvelope, at: datetime) -> bool:
+    def add_received_status(
+        self, status_id: str, envelope: StatusEnvelope, at: datetime, *, weak: str = ""
+    ) -> bool:
         """Record a recipient's status, and return whether its document is in the register."""
         entry = self.find_subject(envelope)
         if entry is None or envelope.status_code is StatusCode.RECALL_REQUESTED:
@@ -378,6 +382,7 @@ class DocumentRegister:
             office=envelope.sender.organ_id,
             office_name=envelope.sender.organ_name or "",
             comment=envelope.description or "",
+            weak=weak,
         )
         self.add_status(entry.id, status)
         self.request_tracking(entry.id)

@@ -7,15 +7,23 @@ from datetime import UTC, datetime
 from pathlib import Path
 from typing import Final
 
+from msgspec.structs import replace
+
+from adapters.agent.attachment_notes import INFO_FILE_NAME
 from adapters.agent.compose import read_saved_envelope
 from adapters.agent.folders import AgentFolders
 from adapters.agent.outbox import SENT_PACKAGE_NAME
 from adapters.agent.register import DocumentRegister, RegisterEntry, ReportedStatus
 from adapters.agent.spool import AgentSpool, SendJob, SpooledDelivery
+from adapters.agent.staff_notes import read_noted_weakness
 from adapters.agent.summary import DocumentSummary, NamedOffice, summarize_envelope
 from axis.envelope.values import StatusCode, StatusEnvelope
+from axis.errors import AxisError
+from axis.formats.bounded import read_file
+from axis.trust.weaknesses import WEAKNESS_LABELS
 
 _DONE_KEY: Final = "registers are complete"
+_MARKED_KEY: Final = "weak packages are marked"
 _SHOWN_STATES: Final = frozenset({"shown", "offered", "agreed", "confirmed", "stored", "done"})
 
 
@@ -45,6 +53,25 @@ def backfill_registers(spool: AgentSpool, places: AgentFolders, stop: threading.
             with spool.transaction():
                 _add_job(register, job, places)
     spool.set_value(_DONE_KEY, "yes")
+
+
+def backfill_weaknesses(spool: AgentSpool, places: AgentFolders, stop: threading.Event) -> None:
+    """Mark the weak packages once for which an earlier release recorded this only in the folder."""
+    if spool.get_value(_MARKED_KEY):
+        return
+    register = DocumentRegister(spool)
+    for delivery in spool.iter_all(SpooledDelivery):
+        if stop.is_set():
+            return
+        try:
+            note = read_file(places.inbox / (delivery.target or "") / INFO_FILE_NAME)
+        except (OSError, AxisError):  # staff have moved the folder
+            continue
+        if (weak := read_noted_weakness(note)) in WEAKNESS_LABELS:
+            with spool.transaction():
+                if entry := register.find(delivery.entry_id):
+                    register.save_and_link(replace(entry, weak=weak))
+    spool.set_value(_MARKED_KEY, "yes")
 
 
 def _add_delivery(register: DocumentRegister, delivery: SpooledDelivery, folder: Path) -> None:

@@ -16,7 +16,7 @@ from adapters.agent.context import AgentContext
 from adapters.agent.folders import AgentFolders
 from adapters.agent.offices import CACHE_FILE_NAME, OfficeDirectoryCache
 from adapters.agent.receiving import InboxReceiver
-from adapters.agent.register_backfill import backfill_registers
+from adapters.agent.register_backfill import backfill_registers, backfill_weaknesses
 from adapters.agent.renewal import renew_credentials
 from adapters.agent.retry import compute_retry_time
 from adapters.agent.sending import OutboxSender
@@ -209,6 +209,7 @@ class OfficeAgent(AgentContext):
             self.refresh_directory()
             with _log_errors("filling the registers"), self.open_spool() as spool:
                 backfill_registers(spool, self.places, stop)
+                backfill_weaknesses(spool, self.places, stop)
                 include_earlier_entries(spool)
                 while refresh_work_lists(spool) and not stop.wait(0.05):
                     pass  # the pause lets other threads write

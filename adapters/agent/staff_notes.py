@@ -24,6 +24,7 @@ from axis.errors import Lang, format_vietnam_time
 from axis.formats.sanitizing import to_single_line
 from axis.ledger.events import RECEIVER_ADDED, RECEIVER_HOLDER
 from axis.trust.values import VerifiedSignature
+from axis.trust.weaknesses import explain_weakness, mark_sender
 
 _LABELS: Final[Mapping[Lang, Mapping[str, str]]] = {
     "vi": {
@@ -242,7 +243,10 @@ def render_received_note(
     directory's, because a package can state any name.
     """
     names = names or {}
-    lines: list[tuple[str, str | None]] = [("from", _format_sender(envelope, names))]
+    lines: list[tuple[str, str | None]] = [
+        ("from", mark_sender(_format_sender(envelope, names), signature.weak, lang)),
+        ("note", explain_weakness(signature.weak, lang)),
+    ]
     end = None
     if isinstance(envelope, DocumentEnvelope):
         date, due = envelope.promulgation_info.promulgation_date, envelope.due_date
@@ -288,6 +292,13 @@ def render_received_note(
     if instead is not None:
         lines.insert(0, ("note", describe_redirection(instead, lang)))
     return _render_note(None, lines, lang, end=end)
+
+
+def read_noted_weakness(note: bytes) -> str:
+    """Return the weakness that a text of :func:`render_received_note` states, or an empty text."""
+    labels = {words["weak"] for words in _LABELS.values()}
+    lines = (line.partition(": ") for line in note.decode(errors="replace").splitlines())
+    return next((value for label, _, value in lines if label in labels), "")
 
 
 def _describe_change_request(business: BusinessInfo, lang: Lang) -> str:
@@ -364,12 +375,16 @@ def render_reported_note(code: str, number: int | None, lang: Lang) -> bytes:
 
 
 def render_status_note(
-    envelope: StatusEnvelope, lang: Lang, names: Mapping[str, str] | None = None
+    envelope: StatusEnvelope,
+    lang: Lang,
+    names: Mapping[str, str] | None = None,
+    *,
+    weak: str | None = None,
 ) -> bytes:
     """Render the text that describes a recipient's status report to staff."""
     lines = [
         ("status", format_status_code(envelope.status_code, lang)),
-        ("from", _format_sender(envelope, names or {})),
+        ("from", mark_sender(_format_sender(envelope, names or {}), weak, lang)),
         ("at", envelope.timestamp.raw),
         ("said", envelope.description),
     ]

@@ -17,6 +17,7 @@ from adapters.vxp.kinds import get_type_or_default
 from axis.delivery.states import DeliveryState
 from axis.errors import FaultCategory, Refusal
 from axis.structs import prepare_struct_type
+from axis.trust.weaknesses import describe_package_weakness
 
 #: Maps the local state of a delivery that was offered to the eOffice to its public state.
 _PUBLIC_STATES: Final = {
@@ -58,7 +59,7 @@ def to_pending_delivery(delivery: SpooledDelivery, note: str | None = None) -> V
         state=get_visible_state(delivery),
         routed_at=facts.routed_at,
         fetched_at=given_at,
-        note=note,
+        note="; ".join(filter(None, (describe_package_weakness(facts.weak, "vi"), note))) or None,
     )
 
 

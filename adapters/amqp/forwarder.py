@@ -169,6 +169,7 @@ def _build_delivery_message(
         document_id=listed.document_id,
         sign=listed.sign,
         status_code=listed.status_code,
+        weak=listed.weak,
         parts=tuple(
             Part(
                 content_id=part.content_id,

@@ -176,6 +176,10 @@ class Delivery(_OutboundMessage, frozen=True, tag="delivery", tag_field="type"):
     sign: str | None = None
     status_code: str | None = None
     parts: tuple[Part, ...] = ()
+    weak: Annotated[
+        str | None,
+        Meta(description="The weakness of the package's signature, such as `legacy-unsigned`"),
+    ] = None
 
 
 class Accepted(_OutboundMessage, frozen=True, tag="accepted", tag_field="type"):

@@ -77,6 +77,7 @@ class Document(msgspec.Struct, frozen=True, kw_only=True):
     removed: list[str]
     status_code: str | None
     attachments: list[DocumentFile]
+    weak: str | None = None  #: the weakness of its signature, such as ``legacy-unsigned``
 
 
 def compose_document(

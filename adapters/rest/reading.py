@@ -104,6 +104,7 @@ class Header(ApiSchema, frozen=True):
     added: Sequence[str] = ()
     removed: Sequence[str] = ()
     status_code: str | None = None
+    weak: str | None = None  #: the weakness of its signature, such as ``legacy-unsigned``
 
 
 class _ReadablePackage(NamedTuple):
@@ -113,6 +114,7 @@ class _ReadablePackage(NamedTuple):
     digest: bytes
     path: str
     since: datetime
+    weak: str | None
     delivery_id: UUID | None = None
 
 
@@ -124,14 +126,16 @@ async def _find_delivery(call: RestRequest) -> _ReadablePackage:
     found = await call.installation.find_body(call.caller.system_id, key)
     delivery = found.delivery
     path = f"/v1/deliveries/{key}"
-    return _ReadablePackage(delivery.package_id, found.digest, path, delivery.routed_at, key)
+    return _ReadablePackage(
+        delivery.package_id, found.digest, path, delivery.routed_at, found.weak, key
+    )
 
 
 async def _find_sent_package(call: RestRequest) -> _ReadablePackage:
     package = (await load_own_package(call)).package
     await call.installation.in_thread(check_body_retained, call.installation.engine, package.id)
     path = f"/v1/packages/{package.id}"
-    return _ReadablePackage(package.id, package.digest, path, package.received_at)
+    return _ReadablePackage(package.id, package.digest, path, package.received_at, package.weak)
 
 
 async def _record_fetch(call: RestRequest, found: _ReadablePackage) -> None:
@@ -217,6 +221,7 @@ def _build_header(
         subject=envelope.title,
         due_on=envelope.due_on,
         attachments=files,
+        weak=found.weak,
         **_list_fields_of_kind(envelope),
     )
 

@@ -103,7 +103,9 @@ async def list_mailbox(call: RestRequest) -> ApiResponse:
 async def get_delivery_status(call: RestRequest) -> ApiResponse:
     """Return the state of a delivery."""
     found = await load_own_delivery(call)
-    return make_json_response(to_api_delivery(found.delivery, found.digest, found.size_bytes))
+    return make_json_response(
+        to_api_delivery(found.delivery, found.digest, found.size_bytes, found.weak)
+    )
 
 
 async def download_delivery_body(call: RestRequest) -> ApiResponse:

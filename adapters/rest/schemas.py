@@ -210,6 +210,7 @@ class Delivery(ApiSchema, frozen=True):
     fetched_at: datetime | None
     confirmed_at: datetime | None
     ended_at: datetime | None
+    weak: str | None = None  #: the weakness of its package's signature, such as ``legacy-unsigned``
 
 
 class Stepped(ApiSchema, frozen=True, omit_defaults=True):
@@ -323,7 +324,9 @@ def to_mailbox_item(waiting: values.ListedDelivery, office: str) -> Item:
     )
 
 
-def to_api_delivery(delivery: values.Delivery, digest: bytes, size_bytes: int) -> Delivery:
+def to_api_delivery(
+    delivery: values.Delivery, digest: bytes, size_bytes: int, weak: str | None = None
+) -> Delivery:
     """Convert a delivery to the REST API object that the receiver sees."""
     return Delivery(
         delivery_id=delivery.id,
@@ -337,6 +340,7 @@ def to_api_delivery(delivery: values.Delivery, digest: bytes, size_bytes: int) -
         fetched_at=delivery.fetched_at,
         confirmed_at=delivery.confirmed_at,
         ended_at=delivery.ended_at,
+        weak=weak,
     )
 
 

@@ -17,7 +17,7 @@ from axis.services.certificates.trust_statement import (
     find_current_crl,
 )
 from axis.services.deliveries.mailbox_batch import DeliveryBodyRequest
-from axis.trust.statement import SignedStatement
+from axis.trust.statement import AcceptedPackage, SignedStatement
 
 _CRL_MEDIA_TYPE: Final = "application/pkix-crl"
 _NONCE_PATTERN: Final = "[0-9a-f]{32}"
@@ -37,12 +37,11 @@ async def get_trust_statement(call: RestRequest) -> ApiResponse:
         request = DeliveryBodyRequest(
             delivery_id=parse_uuid_parameter("delivery", delivery), system_id=call.caller.system_id
         )
-        package_id = (await installation.own_deliveries.submit(request)).delivery.package_id
+        found = await installation.own_deliveries.submit(request)
+        package = AcceptedPackage(sha256=found.digest.hex(), weak=found.weak)
         sign = partial(build_package_statement, office=office, nonce=nonce, now=call.now)
         return make_json_response(
-            await installation.in_thread(
-                sign, installation.engine, installation.settings, package_id
-            )
+            await installation.in_thread(sign, installation.engine, installation.settings, package)
         )
 
     def build() -> SignedStatement:

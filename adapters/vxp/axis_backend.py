@@ -54,6 +54,7 @@ from axis.services.packages.results import (
 )
 from axis.services.search.trace.history import find_failure_reasons
 from axis.trust.attachments import AttachmentReport, summarize_report
+from axis.trust.weaknesses import describe_package_weakness
 
 if TYPE_CHECKING:
     from axis.store.detached_attachments import PackageAttachmentRecord
@@ -423,7 +424,8 @@ def _to_pending_delivery(
     waiting: ListedDelivery, note: str | None, reports: Sequence[AttachmentReport]
 ) -> VxpPendingDelivery:
     delivery = waiting.delivery
-    notes = (note, *(summarize_report(report, "vi") for report in reports))
+    mark = describe_package_weakness(waiting.weak, "vi")
+    notes = (mark, note, *(summarize_report(report, "vi") for report in reports))
     return VxpPendingDelivery(
         delivery_id=delivery.id,
         kind=waiting.kind,

@@ -23,6 +23,7 @@ from axis.bilingual import VietnameseFirstText
 from axis.errors import Lang
 from axis.formats.days import parse_typed_date
 from axis.formats.sanitizing import redact_url_to_host, strip_control_chars
+from axis.trust.weaknesses import describe_weakness, explain_weakness
 
 #: The length in seconds and the labels of each time unit, the largest first.
 DURATION_UNITS: Final = (
@@ -148,6 +149,8 @@ def create_template_environment(loader: BaseLoader) -> Environment:
         "rough_span": format_rough_duration,
         "span": format_duration,
         "host": redact_url_to_host,
+        "weakness": describe_weakness,
+        "weakness_note": explain_weakness,
     }
     environment.filters |= filters
     return environment

@@ -21,6 +21,8 @@ from axis.commands.support.session import CommandSession
 from axis.formats.bounded import read_file
 
 if TYPE_CHECKING:
+    from axis.errors import Lang
+    from axis.ledger.receipt import VerifiedReceipt
     from axis.services.audit.evidence.summary import PackageSummary
     from axis.services.audit.evidence.verify import EvidenceVerification
 
@@ -116,7 +118,12 @@ def verify(
     import msgspec
 
     from axis.commands.support.ledger_files import load_verifier_keys
-    from axis.services.audit.evidence.summary import summarize_documents, summarize_evidence
+    from axis.services.audit.evidence.summary import (
+        list_possible_copies,
+        list_weak_acceptances,
+        summarize_documents,
+        summarize_evidence,
+    )
     from axis.services.audit.evidence.verify import verify_evidence
     from axis.trust.certificates import parse_certificates
 
@@ -151,6 +158,13 @@ def verify(
             for package in (statement.packages if statement else ())
             for item in package.attachments
         ],
+        "weak_packages": [
+            _describe_receipt(receipt, "from") | {"weak": receipt.leaf.weak}
+            for receipt in list_weak_acceptances(evidence)
+        ],
+        "possible_copies": [
+            _describe_receipt(receipt, "to") for receipt in list_possible_copies(evidence)
+        ],
     }
     if as_json:
         print_json_object(row)
@@ -162,7 +176,16 @@ def verify(
         for line in summarize_documents(statement, session.lang):
             print_line(line)
     for package in summarize_evidence(evidence, session.lang):
-        _print_package(package)
+        _print_package(package, session.lang)
+
+
+def _describe_receipt(receipt: VerifiedReceipt, office_field: str) -> dict[str, object]:
+    return {
+        "package": receipt.values.get("package"),
+        office_field: receipt.values.get(office_field),
+        "reason": receipt.leaf.reason or None,
+        "time": receipt.leaf.time,
+    }
 
 
 def _print_verdict(
@@ -209,13 +232,24 @@ def _print_verdict(
         )
 
 
-def _print_package(package: PackageSummary) -> None:
+def _print_package(package: PackageSummary, lang: Lang) -> None:
+    from axis.trust.weaknesses import explain_weakness, mark_sender
+
     click.echo()
     print_line(package.title)
-    if package.is_accepted:
-        print_result("sent by {sender} and accepted at {at}", sender=package.sender, at=package.at)
+    sender = mark_sender(package.sender, package.weak, lang)
+    if package.is_sender_reported:
+        print_result(
+            "accepted at {at} from the national axis, which reports {sender} as the sender",
+            sender=sender,
+            at=package.at,
+        )
+    elif package.is_accepted:
+        print_result("sent by {sender} and accepted at {at}", sender=sender, at=package.at)
     else:
         print_result("refused by the axis at {at}", at=package.at)
+    if explanation := explain_weakness(package.weak, lang):
+        print_line(explanation)
     if package.reason:
         print_result("reason given by the sender: {reason}", reason=package.reason)
     for item in package.attachments:
@@ -232,6 +266,8 @@ def _print_package(package: PackageSummary) -> None:
     for recipient in package.recipients[:MAX_LISTED_RECIPIENTS]:
         outcome = f"{recipient.outcome}, {format_vietnam_time(recipient.at)}"
         print_line(f"  → {recipient.office}: {'; '.join((outcome, *recipient.statuses))}")
+    for line in package.copies:
+        print_line(f"  ! {line}")
     if len(package.recipients) > MAX_LISTED_RECIPIENTS:
         counts = Counter(recipient.outcome for recipient in package.recipients)
         print_result(

@@ -13,6 +13,7 @@ import click
 from axis.commands.support.language import translate
 from axis.commands.support.output import (
     add_output_format_options,
+    format_sender_cell,
     json_option,
     print_json_object,
     print_message,
@@ -63,7 +64,7 @@ def inbox(
         {
             "delivery_id": row.delivery.id,
             "to": row.delivery.address,
-            "from": row.sender,
+            "from": format_sender_cell(row.sender, row.weak, session.lang, as_json=as_json),
             "what": f"{row.kind} {row.status_code}" if row.status_code else row.kind,
             "sign": row.sign,
             "subject": row.subject,
@@ -76,6 +77,7 @@ def inbox(
             "earlier_package_id": row.earlier_package_id,
             "routed_at": row.delivery.routed_at,
             "waits": now - row.delivery.routed_at,
+            "weak": row.weak,
         }
         for row in deliveries
     ]

@@ -11,6 +11,7 @@ import click
 from axis.commands.support.dates import DATE_PARAM_TYPE
 from axis.commands.support.output import (
     add_output_format_options,
+    format_sender_cell,
     format_utc_timestamp,
     format_vietnam_time,
     print_message,
@@ -116,7 +117,7 @@ def search(
         time.sleep(_POLL_INTERVAL_S)  # a document that was just sent is indexed shortly
     lang: Lang = "vi" if session.lang == "vi" else "en"
     rows = [
-        _build_result_row(document) | {"progress": _describe_progress(document, lang)}
+        _build_result_row(document, lang, as_json=as_json)
         for document in (*matches.named, *matches.fitting)
     ]
     if rows or as_json:
@@ -147,17 +148,21 @@ def _describe_progress(document: DocumentSearchResult, lang: Lang) -> str:
     )
 
 
-def _build_result_row(document: DocumentSearchResult) -> dict[str, object]:
+def _build_result_row(
+    document: DocumentSearchResult, lang: Lang, *, as_json: bool
+) -> dict[str, object]:
     package = document.package
     return {
         "package_id": package.id,
         "document_id": package.document_id,
         "sign": package.sign,
         "subject": package.subject,
-        "sender": package.sender,
+        "sender": format_sender_cell(package.sender, package.weak, lang, as_json=as_json),
         "decided_at": package.decided_at,
         "accepted": package.accepted,
         "sum": document.sum.value,
         "outcome": document.outcome.value,
         "deliveries": sum(document.states.values()),
+        "progress": _describe_progress(document, lang),
+        "weak": package.weak,
     }

@@ -135,12 +135,16 @@ def _print_timeline(
 ) -> None:
     from axis.services.search.trace.summary import has_many_receivers, summarize_deliveries
     from axis.trust.attachments import describe_report
+    from axis.trust.weaknesses import explain_weakness, mark_sender
 
     package = chapter.package
     sender = name_of(package.sender) if package.sender else package.system_id
+    sender = mark_sender(sender, package.weak, lang)
     print_line(f"{package.sign or package.id}  {chapter.title}  ({sender})", out=out)
     if package.subject:
         print_line(f"  {package.subject}", out=out)
+    if not package.status_code and (explanation := explain_weakness(package.weak, lang)):
+        print_line(f"  {explanation}", out=out)
     for kind, key in chapter.stories:
         print_line(f"  {translate('case: {type} {key}').format(type=kind, key=key)}", out=out)
     for part in chapter.parts:
@@ -228,6 +232,7 @@ def _serialize_timeline(
         "document_id": package.document_id,
         "subject": package.subject,
         "sender": package.sender,
+        "weak": package.weak,
         "system_id": package.system_id,
         "sha256": package.digest,
         "size_bytes": package.size_bytes,

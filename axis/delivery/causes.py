@@ -53,6 +53,7 @@ class DeliveryCause:
 REPORTED_CAUSE: Final = "reported"
 DUPLICATE_CAUSE: Final = "possible-duplicate"
 UNWANTED_COPY_CAUSE: Final = "possible-copy"
+NATIONAL_SENDER_CAUSE: Final = "national-sender"
 
 DELIVERY_CAUSES: Final[Mapping[str, DeliveryCause]] = {
     REPORTED_CAUSE: DeliveryCause(

@@ -70,6 +70,7 @@ class TaskPackage(NamedTuple):
     document_id: str | None
     sign: str | None
     subject: str | None
+    weak: str | None = None  #: the weakness of its signature
 
 
 class OfficeTask(NamedTuple):
@@ -108,7 +109,7 @@ def derive_tasks(
         yield OfficeTask(
             package=TaskPackage(
                 *(first.id, state.document.id, first.sender_office or ""),
-                *(first.document_id, first.sign, first.subject),
+                *(first.document_id, first.sign, first.subject, first.weak),
             ),
             office_id=recipient.office_id,
             assigned_at=_find_assignment(documents, recipient).routed_at,

@@ -99,3 +99,4 @@ class DeliveryWithBody:
     digest: bytes
     size_bytes: int
     purged: bool  #: the body was deleted at the end of its retention period
+    weak: str | None = None  #: the weakness of the package's signature

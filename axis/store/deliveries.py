@@ -50,6 +50,7 @@ SELECT_WITH_BODIES = (
         PACKAGE.c.digest,
         PACKAGE.c.size_bytes,
         BODY_PURGE.c.package_id.label("gone"),
+        PACKAGE.c.weak,
     )
     .join(PACKAGE, PACKAGE.c.id == DELIVERY.c.package_id)
     .outerjoin(BODY_PURGE, BODY_PURGE.c.package_id == DELIVERY.c.package_id)
@@ -57,9 +58,9 @@ SELECT_WITH_BODIES = (
 )
 #: Packages are looked up one by one: a join, prepared while the table is small, would read it all.
 _SELECT_WITH_BODIES_SQL: Final = f"""
-select {", ".join(f"d.{name}" for name in _FIELDS)}, p.digest, p.size_bytes, gone.package_id
+select {", ".join(f"d.{name}" for name in _FIELDS)}, p.digest, p.size_bytes, gone.package_id, p.weak
 from delivery d
-cross join lateral (select digest, size_bytes from package where id = d.package_id limit 1) p
+cross join lateral (select digest, size_bytes, weak from package where id = d.package_id limit 1) p
 left join body_purge gone on gone.package_id = d.package_id
 where d.id = any(%b::uuid[])
 """  # noqa: S608  constants only
@@ -185,10 +186,14 @@ def lock_deliveries_with_bodies(
 def _rows_to_deliveries_by_id(rows: Iterable[Sequence[Any]]) -> dict[UUID, DeliveryWithBody]:
     found = {}
     for row in rows:
-        *values, digest, size_bytes, gone = row
+        *values, digest, size_bytes, gone, weak = row
         delivery = _values_to_delivery(values)
         found[delivery.id] = DeliveryWithBody(
-            delivery=delivery, digest=digest, size_bytes=size_bytes, purged=gone is not None
+            delivery=delivery,
+            digest=digest,
+            size_bytes=size_bytes,
+            purged=gone is not None,
+            weak=weak,
         )
     return found
 
@@ -200,6 +205,7 @@ def row_to_delivery_with_body(row: sa.Row[Any]) -> DeliveryWithBody:
         digest=row.digest,
         size_bytes=row.size_bytes,
         purged=row.gone is not None,
+        weak=row.weak,
     )
 
 

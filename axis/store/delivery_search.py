@@ -95,6 +95,7 @@ class DeliveryMatch:
     kind: str | None = None
     status_code: str | None = None  #: the status code, if the package is a status
     subject: str | None = None
+    weak: str | None = None  #: the weakness of the package's signature
 
 
 def select_deliveries(
@@ -107,6 +108,7 @@ def select_deliveries(
     query = (
         sa.select(DELIVERY, PACKAGE.c.sign, PACKAGE.c.sender, PACKAGE.c.document_id)
         .add_columns(PACKAGE.c.kind, PACKAGE.c.status_code.label("says"), PACKAGE.c.subject)
+        .add_columns(PACKAGE.c.weak)
         .join(PACKAGE, PACKAGE.c.id == DELIVERY.c.package_id)
         .limit(limit)
     )
@@ -127,6 +129,7 @@ def select_deliveries(
             kind=row.kind,
             status_code=row.says,
             subject=row.subject,
+            weak=row.weak,
         )
         for part in queries
         for row in connection.execute(part)

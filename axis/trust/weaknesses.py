@@ -21,7 +21,7 @@ WEAKNESS_LABELS: Final[Mapping[str, BilingualText]] = {
 }
 #: With these weaknesses, nothing in a package proves who sent it.
 UNPROVEN_SENDER: Final = frozenset({"legacy-unsigned", "legacy-unregistered"})
-_UNPROVEN_SENDER_TEXT: Final = BilingualText(
+UNPROVEN_SENDER_TEXT: Final = BilingualText(
     en="No signature on the package proves who sent it or that it is unchanged. A valid signature "
     "inside an attached PDF still proves who signed that file.",
     vi="Gói tin không có chữ ký số chứng minh nơi gửi và tính toàn vẹn. Chữ ký số hợp lệ trong tệp "
@@ -42,4 +42,10 @@ def mark_sender(sender: str, weak: str | None, lang: Lang) -> str:
 
 def explain_weakness(weak: str | None, lang: Lang) -> str:
     """Return what is and is not proven, or an empty text if the signature proves the sender."""
-    return _UNPROVEN_SENDER_TEXT.in_language(lang) if weak in UNPROVEN_SENDER else ""
+    return UNPROVEN_SENDER_TEXT.in_language(lang) if weak in UNPROVEN_SENDER else ""
+
+
+def describe_package_weakness(weak: str | None, lang: Lang) -> str:
+    """Return the mark for a place where it could be taken to describe an attachment."""
+    noun = "Gói tin" if lang == "vi" else "Package"
+    return f"{noun}: {describe_weakness(weak, lang)}" if weak else ""

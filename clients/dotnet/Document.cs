@@ -22,6 +22,8 @@ namespace Axis.Client
         [DataMember(Name = "recipients")] public NamedOffice[] Recipients { get; private set; }
         [DataMember(Name = "kind")] public string Kind { get; private set; }
         [DataMember(Name = "business_type")] public string BusinessType { get; private set; }
+        /// <summary>The weakness of the package's signature, such as <c>legacy-unsigned</c>; else null. Show it beside the sender.</summary>
+        [DataMember(Name = "weak")] public string Weak { get; private set; }
         [DataMember(Name = "document_id")] public string DocumentId { get; private set; }
         [DataMember(Name = "sign")] public string Sign { get; private set; }
         [DataMember(Name = "issued_on")] public string IssuedOn { get; private set; }

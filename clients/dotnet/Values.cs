@@ -80,6 +80,9 @@ namespace Axis.Client
         /// <summary>What a document does: <c>new</c>, <c>recall</c>, <c>update</c> or <c>replace</c>; else null.</summary>
         [DataMember(Name = "business_type")] public string BusinessType { get; private set; }
 
+        /// <summary>The weakness of the package's signature, such as <c>legacy-unsigned</c>; else null. Show it beside the sender.</summary>
+        [DataMember(Name = "weak")] public string Weak { get; private set; }
+
         /// <summary>Number and notation of the document.</summary>
         [DataMember(Name = "sign")] public string Sign { get; private set; }
 

@@ -77,6 +77,8 @@ export interface Delivery {
   kind: string;
   /** What a document does; null for another kind. */
   businessType: "new" | "recall" | "update" | "replace" | null;
+  /** The weakness of the package's signature, such as `legacy-unsigned`; else null. Show it beside the sender. */
+  weak?: string | null;
   sign: string | null;
   subject: string | null;
   documentId: string | null;
@@ -123,6 +125,8 @@ export interface Attachment {
 export interface Document {
   kind: string;
   businessType: "new" | "recall" | "update" | "replace" | null;
+  /** The weakness of the package's signature, such as `legacy-unsigned`; else null. Show it beside the sender. */
+  weak?: string | null;
   sender: { code: string; name: string | null };
   recipients: { code: string; name: string | null }[];
   documentId: string | null;

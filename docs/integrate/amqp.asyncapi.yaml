@@ -613,6 +613,12 @@ components:
           items:
             $ref: '#/components/schemas/Part'
           default: []
+        weak:
+          description: The weakness of the package's signature, such as `legacy-unsigned`
+          anyOf:
+          - type: string
+          - type: 'null'
+          default: null
       required:
       - type
       - delivery_id

@@ -22,6 +22,7 @@ from adapters.agent.web.progress import get_incoming_state, load_outgoing_progre
 from adapters.agent.web.request import MailboxRequest, create_route, render_page
 from axis import VIETNAM_TIMEZONE
 from axis.errors import AxisError
+from axis.trust.weaknesses import mark_sender
 
 
 def build_book_routes() -> list[Route]:
@@ -92,7 +93,7 @@ def _iter_incoming_rows(
         yield export.IncomingRegisterRow(
             arrived_on=_get_day(entry.at),
             number=entry.number or 0,
-            author=name((summary.sender,)),
+            author=mark_sender(name((summary.sender,)), entry.weak, request.lang),
             sign=summary.sign,
             issued_on=summary.issued_on,
             type_name=summary.type_name,

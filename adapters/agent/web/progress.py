@@ -56,6 +56,7 @@ class RecipientProgress:
     name: str = ""  #: as the recipient stated it
     comment: str = ""
     cause: str = ""  #: the code of the reason for which the axis holds the delivery
+    weak: str = ""  #: the weakness of the signature on the recipient's status
     at: datetime | None = None
 
 
@@ -182,6 +183,7 @@ def _describe_status(status: ReportedStatus) -> RecipientProgress:
         state=status.code.value,
         name=status.office_name,
         comment=status.comment,
+        weak=status.weak,
         at=status.at,
     )
 

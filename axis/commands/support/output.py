@@ -129,6 +129,17 @@ def print_rows(
         _report_no_rows(context)
 
 
+def format_sender_cell(
+    sender: str | None, weak: str | None, lang: Lang, *, as_json: bool
+) -> str | None:
+    """Return a sender with the mark of a weak package in a table, and unchanged in JSON and CSV."""
+    from axis.trust.weaknesses import mark_sender
+
+    return (
+        mark_sender(sender, weak, lang) if sender and is_table_output() and not as_json else sender
+    )
+
+
 def is_table_output() -> bool:
     """Return whether the current command prints a table rather than JSON or CSV."""
     context = click.get_current_context(silent=True)

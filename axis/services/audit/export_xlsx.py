@@ -11,6 +11,7 @@ from axis.errors import Lang
 from axis.formats.writing import create_workbook, write_sheet
 from axis.services.audit.labels import describe_value
 from axis.services.audit.rows import ExportFilter, ExportRow
+from axis.trust.weaknesses import mark_sender
 
 #: The columns that are printed, with their English and Vietnamese headings and their widths.
 _PRINTED_COLUMNS: Final[Mapping[str, tuple[str, str, int]]] = {
@@ -54,19 +55,21 @@ def write_readable_xlsx(
             book,
             "Sổ cái" if lang == "vi" else "Ledger",
             [vi if lang == "vi" else en for en, vi, _ in XLSX_COLUMNS.values()],
-            _iter_cells(rows),
+            _iter_cells(rows, lang),
             above=[title, *notes],
             widths=[width for _, _, width in XLSX_COLUMNS.values()],
             printed=len(_PRINTED_COLUMNS),
         )
 
 
-def _iter_cells(rows: Iterable[ExportRow]) -> Iterator[list[object]]:
+def _iter_cells(rows: Iterable[ExportRow], lang: Lang) -> Iterator[list[object]]:
     for row in rows:
         named = row | {  # an office that is not in the directory is shown by its code
             "sender_name": row["sender_name"] or row["sender"],
             "served_name": row["served_name"] or row["recipient_name"] or row["recipient"],
         }
+        if row["weak"]:
+            named["sender_name"] = mark_sender(str(named["sender_name"]), str(row["weak"]), lang)
         cells: list[object] = [named[name] for name in XLSX_COLUMNS]
         if row["local_time"]:
             cells[_TIME_COLUMN] = datetime.fromisoformat(str(row["local_time"]))

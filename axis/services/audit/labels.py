@@ -19,7 +19,7 @@ from axis.ledger.events import LedgerEvent
 from axis.services.audit.rows import ExportRow, get_event_name
 from axis.services.search.trace.summary import DELIVERY_STATE_LABELS
 from axis.services.search.trace.timeline import BUSINESS_STATUS_LABELS
-from axis.trust.values import SignatureWeakness
+from axis.trust.weaknesses import WEAKNESS_LABELS
 
 #: Each label is given in English and in Vietnamese, in that order.
 EVENT_LABELS: Final[Mapping[LedgerEvent, BilingualText]] = {
@@ -97,16 +97,6 @@ EVENT_LABELS: Final[Mapping[LedgerEvent, BilingualText]] = {
     ),
     LedgerEvent.READINGS_PURGE: BilingualText(en="access log deleted", vi="xóa nhật ký truy cập"),
 }
-_WEAKNESS_LABELS: Final[Mapping[str, BilingualText]] = {
-    SignatureWeakness.SHA1: BilingualText(en="signed with SHA-1", vi="chữ ký số dùng SHA-1"),
-    SignatureWeakness.UNSIGNED: BilingualText(en="not signed", vi="không ký số"),
-    SignatureWeakness.UNREGISTERED: BilingualText(
-        en="unregistered certificate", vi="chứng thư số chưa đăng ký"
-    ),
-    SignatureWeakness.AUTHORITY: BilingualText(
-        en="first-generation (G1) certificate", vi="chứng thư số thế hệ thứ nhất (G1)"
-    ),
-}
 #: The reasons that are neither delivery causes nor error codes.
 _REASON_LABELS: Final[Mapping[str, BilingualText]] = {
     "due-soon": BilingualText(en="a reply is due soon", vi="sắp đến hạn trả lời"),
@@ -141,7 +131,7 @@ _LABELS_BY_COLUMN: Final[Mapping[str, Mapping[str, BilingualText]]] = {
     "state": {state.value: pair for state, pair in DELIVERY_STATE_LABELS.items()},
     "status": BUSINESS_STATUS_LABELS,
     "reason": _REASON_LABELS,
-    "weak": _WEAKNESS_LABELS,
+    "weak": WEAKNESS_LABELS,
 }
 
 

@@ -4,7 +4,6 @@ from __future__ import annotations
 
 from contextlib import suppress
 from datetime import datetime
-from uuid import UUID
 
 import sqlalchemy as sa
 from cryptography import x509
@@ -18,7 +17,6 @@ from axis.services.certificates.trust_source import TrustSource
 from axis.services.ledger.signing import load_current_signer
 from axis.settings import Settings
 from axis.store.engine import open_read_connection
-from axis.store.packages import find_packages
 from axis.store.trust import find_certificate_der
 from axis.trust.links import parse_path_certificate
 from axis.trust.path import PathValidator, get_path_validator
@@ -75,7 +73,7 @@ def build_trust_statement(
 def build_package_statement(
     engine: sa.Engine,
     settings: Settings,
-    package_id: UUID,
+    package: AcceptedPackage,
     *,
     office: str,
     nonce: str,
@@ -88,8 +86,6 @@ def build_package_statement(
 
     It raises the same errors as :func:`build_trust_statement`.
     """
-    with open_read_connection(engine) as connection:
-        package = find_packages(connection, [package_id])[package_id]
     statement = TrustStatement(
         office=office,
         codes=[],
@@ -97,7 +93,7 @@ def build_package_statement(
         intermediates=[],
         crls=[],
         responses={},
-        package=AcceptedPackage(sha256=package.digest.hex(), weak=package.weak),
+        package=package,
     )
     return _sign(statement, engine, settings, nonce, now)
 

@@ -13,6 +13,7 @@ from axis.delivery.admission.admit import (
     describe_addressees,
     get_document_type,
 )
+from axis.delivery.causes import NATIONAL_SENDER_CAUSE
 from axis.delivery.document import (
     MAX_NAME_LENGTH,
     Document,
@@ -61,7 +62,7 @@ def build_accepted_records(
             system=notice.system_id,
             document=document_id,
             weak=admission.weak,
-            reason="national-sender" if admission.is_national and admission.weak else None,
+            reason=NATIONAL_SENDER_CAUSE if admission.is_national and admission.weak else None,
             facts=_build_acceptance_facts(judged, admission),
             parts=(
                 *(attachment.sha256 for attachment in envelope.attachments),

@@ -19,6 +19,7 @@ from axis.errors import Lang
 from axis.formats.writing import create_workbook, write_csv, write_sheet
 from axis.services.reports.locations import OfficeSnapshot, get_office_snapshot
 from axis.services.reports.tasks import TASK_LABELS, count_tasks_by_office
+from axis.trust.weaknesses import describe_weakness
 
 _Headings = Mapping[str, BilingualText]
 
@@ -46,6 +47,7 @@ _TASK_COLUMNS: Final[_Headings] = {
     "document_id": BilingualText(vi="Mã văn bản", en="Document ID"),
     "package_id": BilingualText(vi="Mã gói tin", en="Package ID"),
     "reply_package_id": BilingualText(vi="Mã gói tin trả lời", en="Package ID of the reply"),
+    "weak": BilingualText(vi="Chữ ký số yếu", en="Weak signature"),
 }
 
 
@@ -97,6 +99,7 @@ def build_task_table(tasks: Iterable[OfficeTask], directory: Directory, now: dat
             "document_id": task.package.document_id,
             "package_id": str(task.package.id),
             "reply_package_id": task.reply_id and str(task.reply_id),
+            "weak": task.package.weak,
         }
         for task in tasks
     ]
@@ -132,4 +135,6 @@ def render_task_table(table: TaskTable, form: str, *, lang: Lang, now: datetime)
 def _to_sheet_cell(key: str, value: object, lang: Lang) -> object:
     if isinstance(value, datetime):
         return value.astimezone(VIETNAM_TIMEZONE).replace(tzinfo=None)
+    if key == "weak" and value:
+        return describe_weakness(str(value), lang)
     return TASK_LABELS[str(value)].in_language(lang) if key in ("state", "progress") else value

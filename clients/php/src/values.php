@@ -53,6 +53,7 @@ final readonly class Delivery
     public string $from; // the sender's code
     public string $kind; // document, status or another type
     public ?string $businessType; // what a document does: new, recall, update or replace
+    public ?string $weak; // the weakness of the package's signature, such as legacy-unsigned
     public ?string $sign;
     public ?string $subject;
     public ?string $documentId;
@@ -69,6 +70,7 @@ final readonly class Delivery
         $this->from = $json['from'];
         $this->kind = $json['kind'];
         $this->businessType = $json['business_type'] ?? null;
+        $this->weak = $json['weak'] ?? null;
         $this->sign = $json['sign'];
         $this->subject = $json['subject'];
         $this->documentId = $json['document_id'];
@@ -95,6 +97,7 @@ final readonly class Document
     public array $recipients;
     public ?string $kind;
     public ?string $businessType;
+    public ?string $weak; // the weakness of the package's signature, such as legacy-unsigned
     public ?string $documentId;
     public ?string $sign;
     public ?string $issuedOn;
@@ -122,6 +125,7 @@ final readonly class Document
         $this->recipients = array_map(fn (array $to) => new NamedOffice($to['code'], $to['name']), $json['recipients']);
         $this->kind = $json['kind'];
         $this->businessType = $json['business_type'];
+        $this->weak = $json['weak'] ?? null;
         $this->documentId = $json['document_id'];
         $this->sign = $json['sign'];
         $this->issuedOn = $json['issued_on'];

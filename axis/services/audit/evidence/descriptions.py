@@ -43,6 +43,7 @@ from axis.store.engine import transaction
 from axis.trust.attachments import translate_status
 from axis.trust.certificates import Certificate
 from axis.trust.pdf.values import SignatureStatus
+from axis.trust.weaknesses import UNPROVEN_SENDER, UNPROVEN_SENDER_TEXT, describe_weakness
 
 #: The words of :func:`translate_status` that describe a PDF signature.
 _SIGNATURE_WORDS: Final = ("unchecked", "seal", "timestamp", "signer", "weak", "unknown")
@@ -167,7 +168,9 @@ def load_party_names(engine: sa.Engine, history: DocumentHistory) -> dict[str, s
 
 def build_labels(entries: Iterable[StoredLedgerEntry]) -> dict[str, dict[str, BilingualText]]:
     """Return the texts for the codes in ledger entries. They are the same as in ``axis trace``."""
-    reasons = sorted({reason for entry in entries if (reason := parse_leaf(entry.leaf).reason)})
+    leaves = [parse_leaf(entry.leaf) for entry in entries]
+    reasons = sorted({leaf.reason for leaf in leaves if leaf.reason})
+    weaknesses = sorted({leaf.weak for leaf in leaves if leaf.weak})
     labels: dict[str, Mapping[str, BilingualText]] = {
         "events": {event.value: texts for event, texts in EVENT_TEXTS.items()},
         "events_by_reason": TEXTS_BY_REASON,
@@ -175,6 +178,10 @@ def build_labels(entries: Iterable[StoredLedgerEntry]) -> dict[str, dict[str, Bi
         "statuses": BUSINESS_STATUS_LABELS,
         "requests": REQUEST_KIND_LABELS,
         "reasons": {r: translated(partial(describe_reason, r)) for r in reasons},
+        "weaknesses": {weak: translated(partial(describe_weakness, weak)) for weak in weaknesses},
+        "unproven": dict.fromkeys(
+            sorted(UNPROVEN_SENDER.intersection(weaknesses)), UNPROVEN_SENDER_TEXT
+        ),
         "signatures": {
             word: translated(partial(translate_status, word))
             for word in (*SignatureStatus, *_SIGNATURE_WORDS)

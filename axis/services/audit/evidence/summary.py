@@ -9,6 +9,7 @@ from datetime import datetime
 from typing import Final
 
 from axis.bilingual import untranslated
+from axis.delivery.causes import DUPLICATE_CAUSE, NATIONAL_SENDER_CAUSE, UNWANTED_COPY_CAUSE
 from axis.errors import Lang
 from axis.ledger.events import LedgerEvent
 from axis.ledger.receipt import VerifiedReceipt
@@ -20,8 +21,9 @@ from axis.services.audit.evidence.statement import (
 )
 from axis.services.audit.evidence.verify import EvidenceVerification
 from axis.services.search.trace.summary import MAX_DETAILED_RECEIVERS
-from axis.services.search.trace.timeline import BUSINESS_STATUS_LABELS
+from axis.services.search.trace.timeline import BUSINESS_STATUS_LABELS, TEXTS_BY_REASON
 from axis.trust.attachments import describe_signature, translate_status
+from axis.trust.weaknesses import mark_sender
 
 _VERDICTS: Final = (LedgerEvent.SUBMISSION_ACCEPTANCE, LedgerEvent.SUBMISSION_REJECTION)
 
@@ -48,6 +50,9 @@ class PackageSummary:
     signatures: Sequence[str]  #: one line for each signature, or for each file without any
     reason: str | None = None  #: the sender's reason for a change
     attachments: Sequence[AttachmentDescription] = ()
+    weak: str | None = None  #: the weakness of its signature
+    copies: Sequence[str] = ()  #: one line for each possible duplicate or unwanted copy
+    is_sender_reported: bool = False  #: only the national axis vouches for its sender
 
 
 def summarize_evidence(evidence: EvidenceVerification, lang: Lang) -> list[PackageSummary]:
@@ -68,6 +73,9 @@ def summarize_evidence(evidence: EvidenceVerification, lang: Lang) -> list[Packa
     statuses = {r.values.get("body") for r in evidence.receipts.values() if r.leaf.status}
     offices = statement.offices if statement else {}
     described = {package.id: package for package in statement.packages} if statement else {}
+    copies = defaultdict(list)
+    for receipt in list_possible_copies(evidence):
+        copies[receipt.values.get("package", "")].append(receipt)
     summaries = []
     for package_id, receipts in by_package.items():
         verdict = next((r for r in reversed(receipts) if r.leaf.event in _VERDICTS), None)
@@ -85,9 +93,24 @@ def summarize_evidence(evidence: EvidenceVerification, lang: Lang) -> list[Packa
                 signatures=_list_signatures(evidence, receipts, package, lang),
                 reason=package.reason if package else None,
                 attachments=package.attachments if package else (),
+                copies=[_describe_copy(receipt, offices, lang) for receipt in copies[package_id]],
+                weak=verdict.leaf.weak or None,
+                is_sender_reported=verdict.leaf.reason == NATIONAL_SENDER_CAUSE,
             )
         )
     return summaries
+
+
+def list_weak_acceptances(evidence: EvidenceVerification) -> list[VerifiedReceipt]:
+    """Return the receipts for the acceptance of weak packages, including statuses."""
+    return [r for r in evidence.receipts.values() if r.leaf.weak and r.leaf.event in _VERDICTS]
+
+
+def list_possible_copies(evidence: EvidenceVerification) -> list[VerifiedReceipt]:
+    """Return the receipts which say that an outside office may have an extra copy, oldest first."""
+    reasons = (DUPLICATE_CAUSE, UNWANTED_COPY_CAUSE)
+    found = (receipt for receipt in evidence.receipts.values() if receipt.leaf.reason in reasons)
+    return sorted(found, key=lambda receipt: (receipt.leaf.time, receipt.index))
 
 
 def summarize_documents(statement: EvidenceStatement, lang: Lang) -> Iterator[str]:
@@ -98,6 +121,12 @@ def summarize_documents(statement: EvidenceStatement, lang: Lang) -> Iterator[st
             names = [_format_office(code, statement.offices) for code in group.addresses]
             for name in names if len(names) <= MAX_DETAILED_RECEIVERS else [str(len(names))]:
                 yield f"  {name}: {group.text.in_language(lang)}"
+
+
+def _describe_copy(receipt: VerifiedReceipt, offices: Mapping[str, str], lang: Lang) -> str:
+    office = _format_office(receipt.values.get("to", "–"), offices)
+    text = TEXTS_BY_REASON[str(receipt.leaf.reason)].in_language(lang).format(to=office)
+    return f"{text} ({receipt.leaf.reason})"
 
 
 def _summarize_recipients(
@@ -123,9 +152,8 @@ def _summarize_recipients(
             )
         elif known and leaf.status:
             labels = BUSINESS_STATUS_LABELS.get(leaf.status, untranslated(leaf.status))
-            recipients[delivery] = replace(
-                known, statuses=(*known.statuses, labels.in_language(lang))
-            )
+            status = mark_sender(labels.in_language(lang), leaf.weak or None, lang)
+            recipients[delivery] = replace(known, statuses=(*known.statuses, status))
     return list(recipients.values())
 
 

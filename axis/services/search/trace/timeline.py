@@ -42,6 +42,7 @@ from axis.services.search.trace.history import DocumentHistory
 from axis.store.detached_attachments import PackageAttachmentRecord
 from axis.store.messages import MessageRecord
 from axis.trust.attachments import AttachmentReport
+from axis.trust.weaknesses import mark_sender
 
 #: Texts of the events; ``{to}`` is the addressee, ``{by}`` the acting system.
 EVENT_TEXTS: Final[Mapping[LedgerEvent, BilingualText]] = {
@@ -355,7 +356,9 @@ def _build_timeline_event(
     sentence = EVENT_TEXTS.get(event, untranslated(event.name.lower()))
     template = TEXTS_BY_REASON.get(reason, sentence).in_language(lang)
     text = template.format(
-        by=name_of(sender) if sender else values.get("system", "–"),
+        by=mark_sender(name_of(sender), leaf.weak or None, lang)
+        if sender
+        else values.get("system", "–"),
         to=name_of(to) if to else "–",
         status=BUSINESS_STATUS_LABELS.get(status, untranslated(status)).in_language(lang),
         served=name_of(values["served"]) if "served" in values else "–",

@@ -43,6 +43,7 @@ class WebhookDeliverySummary(msgspec.Struct, frozen=True, kw_only=True):
     sha256: str
     size_bytes: int
     routed_at: datetime
+    weak: str | None = None  #: the weakness of its package's signature, such as ``legacy-unsigned``
 
 
 class WebhookNotification(msgspec.Struct, frozen=True, kw_only=True):
@@ -89,6 +90,7 @@ def build_delivery_summary(waiting: ListedDelivery) -> WebhookDeliverySummary:
         sha256=waiting.digest.hex(),
         size_bytes=waiting.size_bytes,
         routed_at=delivery.routed_at,
+        weak=waiting.weak,
     )
 
 

@@ -67,6 +67,7 @@ async def test_a_commune_sees_the_signatures_of_real_decisions(shared, own, toke
 
     intact, broken = (await client.ask("getReceivedEdocList", messagetype="edoc"))["data"]
     assert "decision-4440.pdf: hợp lệ" in intact["status_desc"]
+    assert "Gói tin: chưa ký số" in intact["status_desc"]
     assert "4/4" in intact["status_desc"]
     assert intact["status_desc"].endswith("Nguyễn Trường Sơn, Bộ Y tế ×3")
     assert "decision-130-rewritten.pdf: không hợp lệ" in broken["status_desc"]

@@ -71,6 +71,8 @@ const TEXTS = {
   sent: ["{sender} sent this to {recipients}. The axis accepted it at {time}.",
     "{sender} gửi đến {recipients}. Trục tiếp nhận lúc {time}."],
   accepted: ["{sender} sent this. The axis accepted it at {time}.", "{sender} gửi. Trục tiếp nhận lúc {time}."],
+  reported: ["The national axis reports that {sender} sent this. This axis accepted it at {time}.",
+    "Theo thông báo của Trục quốc gia, nơi gửi là {sender}. Trục tiếp nhận lúc {time}."],
   refused: ["The axis refused this package at {time}: {why}.", "Trục từ chối tiếp nhận gói tin lúc {time}: {why}."],
   manyRecipients: ["{count} recipients", "{count} nơi nhận"],
   sender: ["Sender", "Nơi gửi"],

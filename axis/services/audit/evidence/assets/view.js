@@ -3,6 +3,7 @@
 const MAX_ROWS = 100; // recipients that are listed until the reader asks for all
 const MAX_HISTORIES = 40; // recipients whose events are listed together
 const MAX_NAMED = 3; // recipients that are named in the first sentence
+const EXTRA_COPY_REASONS = ["possible-duplicate", "possible-copy"];
 let language = "vi";
 
 function element(tag, attributes, ...children) {
@@ -92,6 +93,7 @@ class PackageView {
       element("h2", {}, isolate(capitalize(pick(item.title))), " ", item.number && isolate(item.number)),
       item.subject && element("p", { class: "subject" }, isolate(item.subject)),
       element("p", { class: "lead" }, this.renderSentence()),
+      this.renderWarnings(),
       item.reason && element("p", {}, say("reason", { reason: isolate(item.reason) })),
       this.renderFields(selected),
       item.attachments.length > 0 && element("h3", {}, say("attachments")),
@@ -109,7 +111,25 @@ class PackageView {
     const named = codes.length > MAX_NAMED
       ? element("strong", {}, say("manyRecipients", { count: formatNumber(codes.length) }))
       : joinNodes(codes.map(strong), ", ");
-    return say(codes.length ? "sent" : "accepted", { sender: strong(sender), recipients: named, time });
+    const wording = verdict.reason === "national-sender" ? "reported" : codes.length ? "sent" : "accepted";
+    return say(wording, { sender: [strong(sender), this.mark(verdict)], recipients: named, time });
+  }
+
+  /** Returns the weakness of the signature that a receipt states, to put beside its sender. */
+  mark({ weak }) {
+    return weak && ` [${this.label("weaknesses", weak)}]`;
+  }
+
+  /** Says what the package does not prove, and which recipients may have an extra copy. */
+  renderWarnings() {
+    const { verdict, receipts } = this.item;
+    const unproven = this.statement.labels.unproven[verdict.weak];
+    const copies = receipts.filter(({ reason }) => EXTRA_COPY_REASONS.includes(reason));
+    return [
+      unproven && element("p", { class: "warning" }, pick(unproven)),
+      copies.length > 0 && element("div", { class: "warning" },
+        copies.map((receipt) => element("p", {}, this.renderEvent(receipt)))),
+    ];
   }
 
   renderFields(selected) {
@@ -122,7 +142,7 @@ class PackageView {
       issuedOn: item.issued_on && formatDay(item.issued_on),
       documentId: item.verdict.values.doc && isolate(item.verdict.values.doc),
       signer: item.signer && isolate(item.signer),
-      weak: item.verdict.weak,
+      weak: item.verdict.weak && this.label("weaknesses", item.verdict.weak),
       digest: [element("code", {}, item.sha256), note(say(check))],
     };
     return element("dl", {}, Object.entries(fields).map(([name, value]) =>
@@ -211,7 +231,7 @@ class PackageView {
   }
 
   renderRecipient({ office, address, outcome, statuses }) {
-    const renderStatus = (receipt) => element("div", {}, this.label("statuses", receipt.status),
+    const renderStatus = (receipt) => element("div", {}, this.label("statuses", receipt.status), this.mark(receipt),
       note(formatTime(receipt.time)), this.statusNote(receipt) && note(this.statusNote(receipt)));
     return [
       [this.office(office), office !== address && note(say("insteadOf", { office: isolate(this.name(address)) }))],
@@ -238,7 +258,7 @@ class PackageView {
     const template = pick(byReason[receipt.reason] ?? events[receipt.event] ?? [receipt.kind, receipt.kind]);
     return [
       fillTemplate(capitalize(template), {
-        by: from ? name(from) : isolate(system ?? "–"),
+        by: from ? [name(from), this.mark(receipt)] : isolate(system ?? "–"),
         to: name(to),
         served: name(served),
         status: this.label("statuses", receipt.status),

@@ -16,6 +16,8 @@ public final class Delivery {
     public final String kind;
     /** What a document does: {@code new}, {@code recall}, {@code update} or {@code replace}; else null. */
     public final String businessType;
+    /** The weakness of the package's signature, such as {@code legacy-unsigned}; else null. Show it beside the sender. */
+    public final String weak;
     /** Number and notation of the document. */
     public final String sign;
     public final String subject;
@@ -33,6 +35,7 @@ public final class Delivery {
         from = Json.string(json.get("from"));
         kind = Json.string(json.get("kind"));
         businessType = Json.string(json.get("business_type"));
+        weak = Json.string(json.get("weak"));
         sign = Json.string(json.get("sign"));
         subject = Json.string(json.get("subject"));
         documentId = Json.string(json.get("document_id"));

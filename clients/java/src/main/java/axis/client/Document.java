@@ -13,6 +13,8 @@ public final class Document {
     public final List<NamedOffice> recipients = new ArrayList<>();
     public final String kind;
     public final String businessType;
+    /** The weakness of the package's signature, such as {@code legacy-unsigned}; else null. Show it beside the sender. */
+    public final String weak;
     public final String documentId;
     public final String sign;
     public final String issuedOn;
@@ -38,6 +40,7 @@ public final class Document {
         Json.objects(json.get("recipients")).forEach(office -> recipients.add(new NamedOffice(office)));
         kind = Json.string(json.get("kind"));
         businessType = Json.string(json.get("business_type"));
+        weak = Json.string(json.get("weak"));
         documentId = Json.string(json.get("document_id"));
         sign = Json.string(json.get("sign"));
         issuedOn = Json.string(json.get("issued_on"));
