@@ -155,6 +155,18 @@ def status_bytes(code: StatusCode = StatusCode.ARRIVED) -> bytes:
     return encode_package(status(code))
 
 
+def bare_document_bytes(sender: str, recipient: str) -> bytes:
+    """Return a document with only the required elements, and one empty file."""
+    file = "<ContentId>1</ContentId><AttachmentName>a.pdf</AttachmentName>"
+    return (
+        f'<edXML xmlns="{EDXML}"><Boundary>x</Boundary><edXMLEnvelope><edXMLHeader><MessageHeader>'
+        f"<From><OrganId>{sender}</OrganId></From><To><OrganId>{recipient}</OrganId></To>"
+        "<DocumentId>bare</DocumentId></MessageHeader></edXMLHeader><edXMLBody><edXMLManifest>"
+        f"<Reference>{file}</Reference></edXMLManifest></edXMLBody></edXMLEnvelope>"
+        f"<AttachmentEncoded><Attachment>{file}</Attachment></AttachmentEncoded></edXML>"
+    ).encode()
+
+
 def signature(*references: str) -> bytes:
     """Return a ds:Signature with the right structure that is not valid."""
     ds = "http://www.w3.org/2000/09/xmldsig#"

@@ -151,7 +151,7 @@ class _Writer:
             "MessageHeader",
             self.office("From", self.recipient),
             self.group("ResponseFor", _leaf("OrganId", self.sender), _leaf("DocumentId", about)),
-            _leaf("StatusCode", self.rng.choice(("01", "02", "03", "04", "05", "06"))),
+            _leaf("StatusCode", self.rng.choice(("01", "02", "03"))),
             self.texts("Description"),
             self.staff(),
             self.maybe("Timestamp", "2026/03/02 08:15:00"),

@@ -17,6 +17,7 @@ from adapters.gateway import unpacking
 from axis.envelope.filenames import make_safe_filenames
 from axis.errors import AxisError
 from tests.support.documents import G22, H14, H41
+from tests.support.edxml import bare_document_bytes
 from tests.support.gateway import EDXML
 from tests.support.paths import CHECKOUT
 
@@ -76,6 +77,17 @@ async def test_what_is_composed_is_read_and_unpacked_once(gateway, monkeypatch):
         assert (part.status_code, part.content) == (206, files["scan.tif"][-10:])
         assert (await client.get(f"{path}/files/4")).json()["code"] == "attachment.no-such-number"
     assert parsed == [1]
+
+
+async def test_a_document_with_only_the_required_elements_is_read(gateway):
+    signed, client = gateway.axis.sign(G22, bare_document_bytes(G22, H14)), gateway.of("khac")
+    sent = (await gateway.of("vpcp").post("/v1/packages", content=signed, headers=EDXML)).json()
+    path = f"/v1/deliveries/{sent['recipients'][0]['delivery_id']}"
+    header = (await client.get(f"{path}/header")).json()
+    assert header["document_id"] == "bare"
+    assert not any(header.get(key) for key in ("sign", "subject", "signer", "issued_on"))
+    file = await client.get(f"{path}/files/1")
+    assert (file.status_code, file.content) == (200, b"")
 
 
 @pytest.mark.parametrize("route", ["header", "files/1"])

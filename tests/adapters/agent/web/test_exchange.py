@@ -14,6 +14,7 @@ from openpyxl import load_workbook
 from tests.adapters.agent.commands import UNSERVED, call
 from tests.support.agent import FORM, is_done, jobs, open_office
 from tests.support.documents import G22, H41
+from tests.support.edxml import bare_document_bytes
 from tests.support.installation import build
 from tests.support.mailbox import (
     PDF,
@@ -85,6 +86,18 @@ def test_the_folders_and_the_pages_show_the_same_state(clerks):
         row[1] for row in download_register(receiver, "incoming") if row[1:2] in [(41,), (42,)]
     ] == [41, 42]
     assert sum(row[0] == "15/BC-UBND" for row in download_register(sender, "outgoing")) == 1
+
+
+def test_a_document_with_only_the_required_elements_is_registered_and_answered(clerks):
+    sender, receiver = clerks
+    (sender.home / "outbox/bare.edxml").write_bytes(bare_document_bytes(G22, H41))
+    (incoming,) = receiver.wait_for_documents(1)
+    assert receiver.page("/incoming").xpath("normalize-space(//tbody/tr/th/a)")
+    assert [file.read_bytes() for file in receiver.home.glob("inbox/*/a.pdf")] == [b""]
+    receiver.post(f"{incoming}/status", code="03", number="41")
+    (outgoing,) = sender.wait_for_documents(1, "/outgoing")
+    sender.wait_for_state(outgoing, "03")
+    assert (41,) in [row[1:2] for row in download_register(receiver, "incoming")]
 
 
 def test_a_returned_document_comes_first_until_it_is_handled(clerks):
