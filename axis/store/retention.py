@@ -15,6 +15,8 @@ from axis.store.tables.delivery import DELIVERY, PACKAGE
 from axis.store.tables.delivery_tracking import BODY_PURGE, LEGAL_HOLD
 from axis.store.tables.detached_attachments import PART
 from axis.store.tables.documents import DOCUMENT_LINK
+from axis.store.tables.peers import PEER_HELD_ITEM
+from axis.store.vxp_links import HeldState
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -48,7 +50,8 @@ def list_purgeable_bodies(
 ) -> list[PurgeableBody]:
     """Return the package bodies that can be purged.
 
-    A body can be purged if its package is old enough, finished and not under legal hold.
+    A body can be purged if its package is old enough, finished, not under legal hold, and not held
+    by a VXP link.
 
     Args:
         connection: the transaction.
@@ -99,6 +102,10 @@ def _build_purgeable_conditions(
         ~recently_ended,
         sa.func.coalesce(PACKAGE.c.about_package_id, PACKAGE.c.id).not_in(_SELECT_HELD),
         PACKAGE.c.id.not_in(_HOLDS),
+        ~sa.exists().where(
+            PEER_HELD_ITEM.c.package_id == PACKAGE.c.id,
+            PEER_HELD_ITEM.c.state != HeldState.REFUSED.value,
+        ),
     )
 
 

@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Collection, Sequence
 from dataclasses import asdict, dataclass
 from datetime import datetime
+from enum import StrEnum
 from typing import Any
 from uuid import UUID
 
@@ -30,11 +31,26 @@ class SendRecord:
     started_at: datetime
     is_uncertain: bool  #: the attempt has no answer, so the other axis may have a copy
     duplicates: int  #: how often it was sent although the other axis may have had it
+    meaning: bytes | None = None  #: the digest by which a rebuilt copy is recognised
+    is_refused: bool = False  #: the attempt has certainly left no copy
+
+    @property
+    def may_have_copy(self) -> bool:
+        """Whether this attempt or an earlier one may have left a copy at the other axis."""
+        return bool(self.is_uncertain or self.doc_id or self.duplicates)
+
+
+class HeldState(StrEnum):
+    """What happens next to an incoming package that has not reached its offices."""
+
+    HELD = "held"  #: it is unconfirmed at the other axis, and the link tries it again
+    UNDELIVERED = "undelivered"  #: it was confirmed, and a delivery has failed since
+    REFUSED = "refused"  #: an operator has given it up
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class HeldItem:
-    """An incoming package that stays unconfirmed at the other axis."""
+    """An incoming package that has not reached its offices."""
 
     system_id: str
     doc_id: str
@@ -43,12 +59,15 @@ class HeldItem:
     refusal: Refusal
     tries: int
     since: datetime
-    again_at: datetime
+    again_at: datetime  #: the next attempt, or the time of the operator's refusal
+    state: HeldState = HeldState.HELD
+    digest: bytes | None = None  #: of its bytes in the body store, if they could be downloaded
+    package_id: UUID | None = None
 
 
 def save_send_record(connection: sa.Connection, record: SendRecord) -> None:
     """Insert or replace the record of a package."""
-    _upsert(connection, PEER_SEND, asdict(record))
+    upsert_rows(connection, PEER_SEND, [asdict(record)])
 
 
 def select_send_records(
@@ -59,9 +78,13 @@ def select_send_records(
     digests: Collection[bytes] = (),
     since: datetime | None = None,
 ) -> list[SendRecord]:
-    """Return a link's records of certain packages or files, or those from a time on."""
+    """Return a link's records of certain packages, or those from a time on.
+
+    ``digests`` are those of files or of their meanings.
+    """
     c = PEER_SEND.c
-    wanted = c.package_id.in_(package_ids) if package_ids else c.digest.in_(digests)
+    is_same = c.digest.in_(digests) | c.meaning.in_(digests)
+    wanted = c.package_id.in_(package_ids) if package_ids else is_same
     query = sa.select(PEER_SEND).where(
         c.system_id == system_id, c.started_at >= since if since else wanted
     )
@@ -97,17 +120,24 @@ def count_possible_duplicates(connection: sa.Connection, system_id: str, since: 
 def save_held_item(connection: sa.Connection, item: HeldItem) -> None:
     """Insert or replace a held package."""
     row = {name: getattr(item, name) for name in HeldItem.__slots__}
-    _upsert(connection, PEER_HELD_ITEM, row | {"refusal": msgspec.to_builtins(item.refusal)})
+    row |= {"refusal": msgspec.to_builtins(item.refusal), "state": item.state.value}
+    upsert_rows(connection, PEER_HELD_ITEM, [row])
 
 
-def select_held_items(connection: sa.Connection, system_id: str | None = None) -> list[HeldItem]:
+def select_held_items(
+    connection: sa.Connection, system_id: str | None = None, *, with_refused: bool = False
+) -> list[HeldItem]:
     """Return the held packages of one link or of all, oldest first."""
     query = sa.select(PEER_HELD_ITEM).order_by(PEER_HELD_ITEM.c.since)
     query = query.where(PEER_HELD_ITEM.c.system_id == system_id) if system_id else query
+    query = (
+        query if with_refused else query.where(PEER_HELD_ITEM.c.state != HeldState.REFUSED.value)
+    )
     return [
         HeldItem(
             **row._asdict()
             | {"refusal": msgspec.convert(row.refusal, prepare_struct_type(Refusal))}
+            | {"state": HeldState(row.state)}
         )
         for row in connection.execute(query)
     ]
@@ -128,8 +158,12 @@ def save_office_list_state(connection: sa.Connection, system_id: str, state: obj
     connection.execute(sa.update(PEER).where(PEER.c.system_id == system_id).values(values))
 
 
-def _upsert(connection: sa.Connection, table: sa.Table, row: dict[str, Any]) -> None:
+def upsert_rows(connection: sa.Connection, table: sa.Table, rows: Sequence[dict[str, Any]]) -> None:
+    """Insert rows, or replace those with the same keys."""
     new = build_upsert(connection, table)
     keys = [column.name for column in table.primary_key]
-    changes = {name: new.excluded[name] for name in row if name not in keys}
-    connection.execute(new.on_conflict_do_update(index_elements=keys, set_=changes), row)
+    changes = {
+        name: new.excluded[name] for name in (c.name for c in table.columns) if name not in keys
+    }
+    if rows:
+        connection.execute(new.on_conflict_do_update(index_elements=keys, set_=changes), rows)

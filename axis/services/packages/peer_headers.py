@@ -1,4 +1,4 @@
-"""Encode and parse the HTTP headers in which a peer says why it forwards a package."""
+"""Encode and parse what a peer says about a package that it forwards."""
 
 from __future__ import annotations
 
@@ -9,6 +9,8 @@ from urllib.parse import quote, unquote
 
 #: Reverse proxies commonly refuse header lines of more than 8 KiB.
 MAX_HEADER_LENGTH: Final = 7500
+#: Precedes a DocId of a VXP peer in the ledger's fact ``relayed``.
+DOC_ID_PREFIX: Final = "vxp "
 
 
 class PeerHeaders(NamedTuple):
@@ -42,6 +44,17 @@ def parse_peer_headers(get_header: Callable[[str], str | None]) -> PeerHeaders:
         routed_at=_parse_time(get_header("axis-routed-at")),
         reports_for=unquote(reports_for) if reports_for else None,
     )
+
+
+def format_download_name(doc_id: str, source: bytes | None) -> str:
+    """Name a VXP link's download, with the digest of the bytes from which it was converted."""
+    return DOC_ID_PREFIX + doc_id + (f" {source.hex()}" if source else "")
+
+
+def parse_download_name(name: str) -> tuple[str, str]:
+    """Return the DocId and the hexadecimal digest, if any, of :func:`format_download_name`."""
+    doc_id, _, source = name.removeprefix(DOC_ID_PREFIX).partition(" ")
+    return doc_id, source
 
 
 def _parse_time(text: str | None) -> datetime | None:

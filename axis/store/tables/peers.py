@@ -62,11 +62,14 @@ PEER_SEND = sa.Table(
     sa.Column("started_at", UtcTimestamp, nullable=False),
     sa.Column("is_uncertain", sa.Boolean, nullable=False),
     sa.Column("duplicates", sa.Integer, nullable=False),
+    sa.Column("meaning", DigestType),  # null in the rows of release 1.0.0
+    sa.Column("is_refused", sa.Boolean, nullable=False, server_default=sa.false()),
     sa.Index("ix_peer_send_digest", "digest"),
+    sa.Index("ix_peer_send_meaning", "meaning"),
     sa.Index("ix_peer_send_started_at", "system_id", "started_at"),
 )
 
-#: One row for each package that a VXP link leaves unconfirmed at the other axis.
+#: One row for each package that a VXP link has been offered, and that has not reached its offices.
 PEER_HELD_ITEM = sa.Table(
     "peer_held_item",
     METADATA,
@@ -78,4 +81,31 @@ PEER_HELD_ITEM = sa.Table(
     sa.Column("tries", sa.Integer, nullable=False),
     sa.Column("since", UtcTimestamp, nullable=False),
     sa.Column("again_at", UtcTimestamp, nullable=False),
+    sa.Column("digest", DigestType),  # of its bytes in the body store; null if it has none yet
+    sa.Column("package_id", sa.Uuid),
+    sa.Column("state", sa.String(16), nullable=False, server_default="held"),
 )
+
+#: One row for each id that a VXP link has downloaded and submitted.
+PEER_RECEIVED_ITEM = sa.Table(
+    "peer_received_item",
+    METADATA,
+    sa.Column("system_id", sa.String(64), primary_key=True),
+    sa.Column("doc_id", sa.String(128), primary_key=True),
+    sa.Column("sender", sa.Text, nullable=False),
+    sa.Column("recipients", JsonType, nullable=False),
+    sa.Column("created_at", UtcTimestamp),
+    sa.Column("meaning", DigestType, nullable=False),
+    sa.Column("digest", DigestType, nullable=False),
+    sa.Column("package_id", sa.Uuid, nullable=False),
+    sa.Column("seen_at", UtcTimestamp, nullable=False),
+    sa.Column("is_new_copy", sa.Boolean, nullable=False),
+    sa.Column("submitted_at", UtcTimestamp, nullable=False),
+    sa.Column("decided_at", UtcTimestamp),
+    sa.Column("refusal", JsonType),
+    sa.Column("is_settled", sa.Boolean, nullable=False),
+    sa.Column("reported_at", UtcTimestamp),
+    sa.Column("is_watched", sa.Boolean, nullable=False),
+    sa.Index("ix_peer_received_meaning", "meaning"),
+)
+add_index(PEER_RECEIVED_ITEM, "ix_peer_received_watched", "system_id", where="is_watched")

@@ -1,0 +1,39 @@
+"""Read the packages on a VXP link, whose bytes may change on the way."""
+
+from __future__ import annotations
+
+import logging
+import threading
+from typing import IO, Final
+
+from axis.envelope.conforming import conform_package
+from axis.envelope.limits import PackageLimits
+from axis.envelope.meaning import compute_meaning_digest
+from axis.errors import AxisError
+
+log = logging.getLogger(__name__)
+
+#: One package at a time is held in memory.
+_READING: Final = threading.Lock()
+
+
+def read_meaning(file: IO[bytes], package_bytes: int) -> bytes | None:
+    """Return the digest of a package's meaning, or None if only its bytes identify it."""
+    with _READING:
+        file.seek(0)
+        try:
+            return compute_meaning_digest(file.read(), PackageLimits(package_bytes=package_bytes))
+        except AxisError:
+            return None
+        except Exception:  # one strange package must not stop the link
+            log.exception("could not read the meaning of a package")
+            return None
+
+
+def convert_file(file: IO[bytes], target: IO[bytes], package_bytes: int) -> bool:
+    """Write an invalid package as the Government's library reads it, and return whether it was."""
+    with _READING:
+        file.seek(0)
+        body = file.read()
+        converted = conform_package(body, PackageLimits(package_bytes=package_bytes))
+        return converted != body and target.write(converted) > 0
