@@ -190,6 +190,7 @@ COMMANDS: Final[Mapping[str, CommandTableEntry]] = {
         "status": "adapters.peer.command:status",
         "sync": "adapters.peer.command:sync",
         "held": "adapters.peer.command:held",
+        "retry": "adapters.peer.command:retry",
         "refuse": "adapters.peer.command:refuse",
         "run": "adapters.peer.command:run",
     },

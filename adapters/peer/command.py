@@ -163,7 +163,7 @@ def status(context: click.Context, as_json: bool) -> None:
         for peer, backlog in links
     ]
     columns = ("system_id", "link", "since", "waiting", "refused", "oldest", "under_way", "failure")
-    print_rows(rows, as_json=as_json, columns=(*columns, "held", "duplicates"))
+    print_rows(rows, as_json=as_json, columns=(*columns, "held", "given_up", "duplicates"))
     if any(peer.failed_at for peer, _ in links):
         context.exit(1)
 
@@ -222,39 +222,85 @@ def sync(session: CommandSession, system_id: str, accept_short: bool, as_json: b
 
 
 @click.command
+@click.option(
+    "--all", "with_refused", is_flag=True, help="Also list the packages that were refused."
+)
 @add_output_format_options
 @click.pass_obj
-def held(session: CommandSession, as_json: bool) -> None:
-    """List the incoming packages that VXP links cannot accept yet.
+def held(session: CommandSession, as_json: bool, with_refused: bool = False) -> None:
+    """List the incoming packages of VXP links that have not reached their offices.
 
-    They stay unconfirmed at the peer, and are tried again automatically.
+    A held package stays unconfirmed at the peer, and is tried again automatically. An undelivered
+    one was confirmed before its delivery failed, and waits for `axis peer retry` or `axis peer
+    refuse`.
 
     \b
     Examples:
       axis peer held
-      axis peer held --json
+      axis peer held --all --json
     """
-    from axis.services.peers.vxp_receiving import list_held_items
+    from axis.services.peers.vxp_held import list_held_items
 
-    columns = ("system_id", "doc_id", "sender", "recipients", "since")
+    columns = ("system_id", "doc_id", "state", "sender", "recipients", "since")
     rows = [
-        {name: getattr(item, name) for name in columns}
+        {name: getattr(item, name) for name in (*columns, "package_id")}
         | {"code": item.refusal.code, "why": item.refusal.text(session.lang)}
-        | {"next": item.refusal.hint(session.lang)}
-        for item in list_held_items(session.engine)
+        | {"next": item.refusal.hint(session.lang), "is_kept": item.digest is not None}
+        for item in list_held_items(session.engine, with_refused=with_refused)
     ]
     print_rows(rows, as_json=as_json, columns=(*columns, "why", "next"))
 
 
 @click.command
 @click.argument("system_id")
+@click.argument("doc_id", required=False)
+@click.pass_obj
+def retry(session: CommandSession, system_id: str, doc_id: str | None) -> None:
+    """Try held packages again after an upgrade or a correction.
+
+    Without DOC_ID, the link tries all packages that `axis peer held` lists. A refused package is
+    tried only if it is named.
+
+    \b
+    Examples:
+      axis peer retry vdxp
+      axis peer retry vdxp 5f0c4e3a9d1b2c0001a0b0c0
+    """
+    from axis.services.peers.links import require_vxp_link
+    from axis.services.peers.vxp_held import list_held_items, require_held_item, schedule_retry
+
+    engine = session.engine
+    require_vxp_link(engine, system_id)
+    items = (
+        [require_held_item(engine, system_id, doc_id)]
+        if doc_id
+        else list_held_items(engine, system_id)
+    )
+    schedule_retry(engine, items, datetime.now(UTC))
+    print_message(
+        "packages that the link tries in its next round: {count}; see the result with `axis peer "
+        "held`",
+        count=len(items),
+    )
+
+
+@click.command
+@click.argument("system_id")
 @click.argument("doc_id")
 @click.option("--yes", is_flag=True, help="Refuse the package. Without it, nothing is changed.")
+@click.option(
+    "--no-report",
+    is_flag=True,
+    help="Do not tell the peer, for example because the office has the document by other means.",
+)
 @click.pass_obj
-def refuse(session: CommandSession, system_id: str, doc_id: str, yes: bool) -> None:
+def refuse(
+    session: CommandSession, system_id: str, doc_id: str, yes: bool, no_report: bool = False
+) -> None:
     """Tell a VXP peer that a held package cannot be delivered.
 
-    The peer stops listing the package, and its sender sees a failure. This cannot be undone.
+    The peer stops listing the package, and its sender sees a failure. The package is kept here, and
+    `axis peer retry` can still deliver it.
 
     \b
     Examples:
@@ -264,14 +310,13 @@ def refuse(session: CommandSession, system_id: str, doc_id: str, yes: bool) -> N
     import asyncio
 
     from adapters.peer.process import create_vxp_client
+    from adapters.vxp.client import VxpRefusedError
     from axis.services.peers.links import require_vxp_link
-    from axis.services.peers.vxp_receiving import forget_held_items, list_held_items
+    from axis.services.peers.vxp_held import record_refusal, require_held_item
 
     peer = require_vxp_link(session.engine, system_id)
-    found = [item for item in list_held_items(session.engine, system_id) if item.doc_id == doc_id]
-    if not found:
-        raise AxisError("peer.not-held", system_id=system_id, doc_id=doc_id)
-    parties = {"sender": found[0].sender, "recipients": found[0].recipients}
+    item = require_held_item(session.engine, system_id, doc_id)
+    parties = {"sender": item.sender, "recipients": item.recipients}
     if not yes:
         print_message("add --yes to refuse the package from {sender} to {recipients}", **parties)
         return
@@ -280,8 +325,12 @@ def refuse(session: CommandSession, system_id: str, doc_id: str, yes: bool) -> N
         async with create_vxp_client(session.settings, peer) as client:
             await client.report(doc_id, "fail")
 
-    asyncio.run(report())
-    forget_held_items(session.engine, system_id, [doc_id])
+    try:
+        if not no_report:
+            asyncio.run(report())
+    except VxpRefusedError as error:
+        raise AxisError("peer.report-refused", reason=str(error)) from error
+    record_refusal(session.engine, item, datetime.now(UTC))
     print_message("refused the package from {sender} to {recipients}", **parties)
 
 

@@ -1,6 +1,7 @@
 """Receive packages and the office list over a VXP link.
 
-The other axis lists a package until it is confirmed, so a crash at any step only repeats work.
+The other axis lists a package until it is confirmed, so a crash at any step only repeats work. The
+link never answers ``fail``. It keeps what it cannot accept, and only an operator gives that up.
 """
 
 from __future__ import annotations
@@ -9,32 +10,32 @@ import asyncio
 import hashlib
 import logging
 import re
-from collections.abc import AsyncIterator, Callable, Mapping, Sequence
+from collections.abc import AsyncIterator, Callable, Collection, Mapping, Sequence
 from contextlib import ExitStack, suppress
-from dataclasses import dataclass, field, fields, replace
+from dataclasses import dataclass, field, replace
 from datetime import datetime, timedelta
 from functools import partial
-from itertools import takewhile
 from tempfile import SpooledTemporaryFile
 from typing import IO, TYPE_CHECKING, Final
 
-from adapters.peer.refusals import is_permanent_refusal_code
 from adapters.peer.tasks import run_limited
 from adapters.peer.vxp_sending import SPOOLED_BYTES
 from adapters.vxp.client import VxpClient, parse_vxp_time
 from adapters.vxp.kinds import VXP_MESSAGE_TYPES
 from axis.directory.national_list import ListedOffice
-from axis.envelope.limits import PackageLimits
 from axis.errors import AxisError, Refusal
-from axis.services.peers import office_list, vxp_receiving
+from axis.services.installation.resources import open_body_store
+from axis.services.peers import office_list, vxp_held, vxp_receiving
 from axis.services.peers.office_list import OfficeListState
+from axis.services.peers.vxp_held import HeldItem, HeldState
+from axis.services.peers.vxp_identity import convert_file, read_meaning
 from axis.services.peers.vxp_receiving import DownloadedItem, ListedItem
 from axis.settings import Settings
 
 if TYPE_CHECKING:
     import sqlalchemy as sa
 
-    from axis.store.vxp_links import HeldItem
+    from axis.store.bodies import BodyStore
 
 log = logging.getLogger(__name__)
 
@@ -44,24 +45,35 @@ WINDOW_SIZE: Final = 50
 MIN_SYNC_INTERVAL: Final = timedelta(minutes=5)
 _DOC_ID: Final = re.compile(r"[!-~]{1,128}")
 _CODE: Final = re.compile(r"[0-9A-Za-z][0-9A-Za-z._-]{0,63}")
+_CONFIRMED_WORDS: Final = frozenset({"done", "fail"})
+_UNUSABLE_ID_PREFIX: Final = "unusable-"
 _NOT_SERVED_CODE: Final = "peer.not-served"
-_LIMIT_CODES: Final = frozenset(limit.metadata["code"] for limit in fields(PackageLimits))
+#: Unreadable bytes may be the fault of a transfer, so they are downloaded in this many attempts.
+_MAX_DOWNLOADS: Final = 2
 #: Refusals after which a newer office list may help.
 _DIRECTORY_CODES: Final = frozenset({"sender.unknown-office", "sender.not-of-system"})
 
 
-@dataclass(frozen=True, slots=True)
+@dataclass(slots=True, kw_only=True)
 class _Round:
-    """The packages that one request has listed, oldest first."""
+    """The packages that one request has listed, and the held ones that it has not."""
 
-    items: Sequence[ListedItem]
+    bodies: BodyStore
+    is_lenient: bool  #: the link may submit unsigned packages, and thus also converted ones
     held: Mapping[str, HeldItem]  #: as recorded before this round
+    listed: Collection[str]
+    settled: Collection[str]  #: they have had their effect, and only need to be confirmed
     waiting: dict[str, Refusal]  #: the packages that are unconfirmed now, with the reasons
+    places: Mapping[str, tuple[str, int]]  #: the sender of each package, and its place by age
+    kept: dict[str, bytes] = field(default_factory=dict)  #: the digests of stored downloads
 
     def list_earlier_problems(self, item: ListedItem) -> set[str]:
-        earlier = takewhile(lambda other: other is not item, self.items if self.waiting else ())
-        own = (other.doc_id for other in earlier if other.sender == item.sender)
-        return {self.waiting[key].code for key in own if key in self.waiting} - {_NOT_SERVED_CODE}
+        sender, place = self.places[item.doc_id]
+        return {
+            why.code
+            for key, why in self.waiting.items()
+            if self.places[key][0] == sender and self.places[key][1] < place
+        } - {_NOT_SERVED_CODE}
 
 
 @dataclass(slots=True, kw_only=True)
@@ -80,71 +92,78 @@ class VxpReceiver:
         Raises:
             AxisError: the link, our database or our intake is down; nothing is lost.
         """
+        engine, system_id = self.engine, self.system_id
+        await asyncio.to_thread(vxp_held.hold_undelivered_items, engine, system_id, self.clock())
         rows = [row for kind in VXP_MESSAGE_TYPES for row in await client.list_received(kind)]
-        items = _merge_rows(rows)
-        found = await asyncio.to_thread(vxp_receiving.list_held_items, self.engine, self.system_id)
-        held, now = {item.doc_id: item for item in found}, self.clock()
-        gone = list(held.keys() - {item.doc_id for item in items})
-        await asyncio.to_thread(vxp_receiving.forget_held_items, self.engine, self.system_id, gone)
-        waiting = {key: each.refusal for key, each in held.items() if key not in gone}
-        due = [
-            item for item in items if item.doc_id not in held or held[item.doc_id].again_at <= now
-        ]
-        state, settled = _Round(items, held, waiting), 0
+        due, state = await asyncio.to_thread(self._plan_round, _merge_rows(rows))
+        settled = 0
         for start in range(0, len(due), WINDOW_SIZE):
             settled += await self._receive(client, due[start : start + WINDOW_SIZE], state)
         return settled
 
+    def _plan_round(self, listed: Sequence[ListedItem]) -> tuple[list[ListedItem], _Round]:
+        """Return the packages that are due. A held one stays so if it is no longer listed."""
+        engine, system_id, now = self.engine, self.system_id, self.clock()
+        found = vxp_held.list_held_items(engine, system_id, with_refused=True)
+        held, ids = {each.doc_id: each for each in found}, {item.doc_id for item in listed}
+        waiting = {each.doc_id: each.refusal for each in found if each.state is HeldState.HELD}
+        items = [_to_listed_item(held[key]) for key in waiting if key not in ids] + list(listed)
+        settled = vxp_receiving.find_settled_items(engine, system_id, listed)
+
+        def is_due(key: str) -> bool:
+            if key in held:
+                return key in waiting and held[key].again_at <= now
+            # A list may keep confirmed rows, so a confirmation is repeated less and less often.
+            at = settled[key].reported_at if key in settled else None
+            return at is None or now - at >= at - settled[key].seen_at
+
+        return [item for item in items if is_due(item.doc_id)], _Round(
+            bodies=open_body_store(self.settings),
+            is_lenient=vxp_receiving.accepts_weak_signatures(engine, system_id, now),
+            held=held,
+            listed=ids,
+            settled=settled.keys(),
+            waiting=waiting,
+            places={item.doc_id: (item.sender, place) for place, item in enumerate(items)},
+        )
+
     async def _receive(self, client: VxpClient, items: Sequence[ListedItem], state: _Round) -> int:
         engine, system_id, held = self.engine, self.system_id, state.held
-        is_lenient = await asyncio.to_thread(
-            vxp_receiving.accepts_weak_signatures, engine, system_id, self.clock()
-        )
-        # A streamed package may be an error page, so it is read from JSON before it is failed.
-        exact = {
-            item.doc_id
-            for item in items
-            if item.doc_id in held and _is_invalid(held[item.doc_id].refusal, is_lenient=is_lenient)
-        }
-        problems = await self._download_and_submit(client, items, state, exact)
+        new = [item for item in items if item.doc_id not in state.settled]
+        problems = await self._download_and_submit(client, new, state)
         settled: list[str] = []
 
         async def answer_in_order(own: Sequence[ListedItem]) -> None:
             """After a crash, a document is thus never listed again without its later recall."""
+            is_blocked = False
             for item in own:
-                why, has_failed = problems[item.doc_id], False
-                if why is None or (
-                    item.doc_id in exact and _is_invalid(why, is_lenient=is_lenient)
-                ):
-                    try:
-                        await client.report(item.doc_id, "fail" if why else "done")
-                        settled.append(item.doc_id)
-                        state.waiting.pop(item.doc_id, None)
-                        continue
-                    except AxisError as error:
-                        await client.check_link()
-                        why, has_failed = error.refusal, True
-                extra = {"doc": item.doc_id, "code": why.code}
-                log.warning("an incoming package is held", extra=extra)
-                before, now, state.waiting[item.doc_id] = held.get(item.doc_id), self.clock(), why
-                await asyncio.to_thread(
-                    vxp_receiving.hold_item, engine, system_id, item, why, before, now=now
-                )
-                if has_failed:
-                    return
+                key, why = item.doc_id, problems.get(item.doc_id)
+                if why is None and not is_blocked:
+                    why = await _confirm(client, key, is_listed=key in state.listed)
+                    is_blocked = why is not None
+                    if why is None:
+                        settled.append(key)
+                        state.waiting.pop(key, None)
+                if why is not None:
+                    log.warning("an incoming package is held", extra={"doc": key, "code": why.code})
+                    state.waiting[key] = why
+                    hold = partial(vxp_held.hold_item, now=self.clock(), digest=state.kept.get(key))
+                    await asyncio.to_thread(hold, engine, system_id, item, why, held.get(key))
 
         senders = dict.fromkeys(item.sender for item in items)
         await run_limited(answer_in_order, [[i for i in items if i.sender == s] for s in senders])
-        cleared = [doc_id for doc_id in settled if doc_id in held]
-        await asyncio.to_thread(vxp_receiving.forget_held_items, engine, system_id, cleared)
+        confirm, cleared = vxp_receiving.record_confirmations, [k for k in settled if k in held]
+        await asyncio.to_thread(confirm, engine, system_id, settled, self.clock())
+        await asyncio.to_thread(vxp_held.forget_held_items, engine, system_id, cleared)
         return len(settled)
 
     async def _download_and_submit(
-        self, client: VxpClient, items: Sequence[ListedItem], state: _Round, exact: set[str]
+        self, client: VxpClient, items: Sequence[ListedItem], state: _Round
     ) -> dict[str, Refusal | None]:
         """Return for each package the reason why it must not be confirmed."""
         engine, settings = self.engine, self.settings
         problems: dict[str, Refusal | None] = {}
+        meanings: dict[str, bytes | None] = {}
         ordered: list[DownloadedItem] = []
         with ExitStack() as stack:
             files = {
@@ -152,11 +171,10 @@ class VxpReceiver:
             }
 
             async def download(item: ListedItem) -> None:
-                file = files[item.doc_id]
                 try:
-                    if item.doc_id in exact or not await self._stream(client, item, file):
-                        exact.add(item.doc_id)
-                        await self._fetch(client, item, file)
+                    meanings[item.doc_id] = await self._load(
+                        client, item, files[item.doc_id], state
+                    )
                     state.waiting.pop(item.doc_id, None)
                 except AxisError as error:
                     await client.check_link()  # if this works, only this package is affected
@@ -164,7 +182,13 @@ class VxpReceiver:
 
             await run_limited(download, items)
             for item in (item for item in items if item.doc_id not in problems):
-                file, earlier = files[item.doc_id], state.list_earlier_problems(item)
+                file, meaning, original = files[item.doc_id], meanings[item.doc_id], None
+                converted = stack.enter_context(SpooledTemporaryFile(SPOOLED_BYTES))
+                convert = partial(convert_file, file, converted, settings.limits.package_bytes)
+                if meaning and state.is_lenient and await asyncio.to_thread(convert):
+                    source, _ = await asyncio.to_thread(_hash_file, file)
+                    file, original = converted, (source, _read_chunks(file))
+                earlier = state.list_earlier_problems(item)
                 file.seek(0)
                 if len(earlier) > 0 and await asyncio.to_thread(
                     vxp_receiving.must_wait_for_earlier, engine, settings, file.read, earlier
@@ -175,17 +199,45 @@ class VxpReceiver:
                 digests = await asyncio.to_thread(_hash_file, file)
                 before = state.held.get(item.doc_id)
                 is_repeated = before is not None and before.refusal.code == _NOT_SERVED_CODE
-                ordered.append(DownloadedItem(item, digests, _read_chunks(file), is_repeated))
+                chunks = _read_chunks(file)
+                ordered.append(
+                    DownloadedItem(item, digests, chunks, is_repeated, meaning, original)
+                )
             accept = partial(vxp_receiving.accept_downloads, clock=self.clock)
             refusals = await asyncio.to_thread(accept, engine, settings, self.system_id, ordered)
-        return problems | {d.item.doc_id: why for d, why in zip(ordered, refusals, strict=True)}
+            problems |= {d.item.doc_id: why for d, why in zip(ordered, refusals, strict=True)}
+            for key in (key for key in meanings if problems[key] is not None):
+                state.kept[key] = await asyncio.to_thread(_store_file, state.bodies, files[key])
+        return problems
+
+    async def _load(
+        self, client: VxpClient, item: ListedItem, file: IO[bytes], state: _Round
+    ) -> bytes | None:
+        """Fill a file with a package, from the store if it was kept, and return its meaning."""
+        before = state.held.get(item.doc_id)
+        read = partial(read_meaning, file, self.settings.limits.package_bytes)
+        is_kept = before is not None and await asyncio.to_thread(
+            _load_file, state.bodies, before, file
+        )
+        is_package = is_kept or await self._stream(client, item, file)
+        meaning = await asyncio.to_thread(read) if is_package else None
+        if meaning or (before is not None and is_kept and before.tries >= _MAX_DOWNLOADS):
+            return meaning
+        try:  # a stream may be an error page or be cut short, which JSON cannot
+            await self._fetch(client, item, file)
+        except AxisError:
+            if not is_package:
+                raise
+        return await asyncio.to_thread(read)
 
     async def _stream(self, client: VxpClient, item: ListedItem, file: IO[bytes]) -> bool:
         """Download a package with flat memory, and return whether it looks like one."""
+        if item.doc_id.startswith(_UNUSABLE_ID_PREFIX):
+            raise AxisError("peer.unusable-id")
         try:
             await client.download(item.doc_id, file, limit=self.settings.limits.package_bytes)
         except AxisError as error:
-            if error.code not in {"peer.no-answer", "peer.refused"}:  # older servers lack it
+            if error.code not in vxp_receiving.TRANSFER_CODES:  # older servers lack this operation
                 raise
             return False
         file.seek(0)
@@ -203,7 +255,7 @@ class VxpReceiver:
         engine, system_id, now = self.engine, self.system_id, self.clock()
         last = await asyncio.to_thread(office_list.load_office_list_state, engine, system_id)
         if last.tried_at is not None:
-            held = await asyncio.to_thread(vxp_receiving.list_held_items, engine, system_id)
+            held = await asyncio.to_thread(vxp_held.list_held_items, engine, system_id)
             waiting = [item.since for item in held if item.refusal.code in _DIRECTORY_CODES]
             interval = timedelta(hours=self.settings.peer.offices_every_h)
             if last.failure or waiting:  # the longer a package waits, the less a new list will help
@@ -245,9 +297,12 @@ def _merge_rows(rows: Sequence[Mapping[str, str]]) -> list[ListedItem]:
     items: dict[str, ListedItem] = {}
     for row in rows:
         doc_id, recipients = row.get("docId") or row.get("id", ""), _CODE.findall(row.get("to", ""))
-        if not _DOC_ID.fullmatch(doc_id):
-            log.warning("the other axis lists a package without a usable id")
+        if row.get("status", "").lower() in _CONFIRMED_WORDS:
             continue
+        if not _DOC_ID.fullmatch(doc_id):
+            names = ("docId", "id", "from", "to", "created_time")
+            text = "\n".join(row.get(name, "") for name in names).encode(errors="replace")
+            doc_id = _UNUSABLE_ID_PREFIX + hashlib.sha256(text).hexdigest()[:16]
         item = items.get(doc_id) or ListedItem(
             doc_id=doc_id,
             sender=row.get("from", "")[:64],
@@ -273,11 +328,41 @@ def _to_listed_offices(rows: Sequence[Mapping[str, str]]) -> list[ListedOffice]:
     ]
 
 
-def _is_invalid(refusal: Refusal, *, is_lenient: bool) -> bool:
-    """Return whether the bytes are at fault, and not a limit or the link's signature policy."""
-    is_policy = refusal.code.startswith("signature.") and not is_lenient
-    is_correctable = is_policy or refusal.code in {*_LIMIT_CODES, "signature.missing"}
-    return is_permanent_refusal_code(refusal.code) and not is_correctable
+def _to_listed_item(held: HeldItem) -> ListedItem:
+    recipients = tuple(_CODE.findall(held.recipients))
+    return ListedItem(
+        doc_id=held.doc_id, sender=held.sender, recipients=recipients, created_at=None
+    )
+
+
+async def _confirm(client: VxpClient, doc_id: str, *, is_listed: bool) -> Refusal | None:
+    """Report ``done``, and return why that must be repeated. An unlisted id may be unknown."""
+    try:
+        await client.report(doc_id, "done")
+    except AxisError as error:
+        await client.check_link()
+        return error.refusal if is_listed else None
+    return None
+
+
+def _store_file(bodies: BodyStore, file: IO[bytes]) -> bytes:
+    file.seek(0)
+    with bodies.create_writer() as writer:
+        while chunk := file.read(SPOOLED_BYTES):
+            writer.write(chunk)
+        return writer.commit().digest
+
+
+def _load_file(bodies: BodyStore, held: HeldItem, file: IO[bytes]) -> bool:
+    """Copy the kept bytes of a package into a file, and return whether they were intact."""
+    with suppress(AxisError):
+        if held.digest is not None:
+            for chunk in bodies.stream(held.digest):
+                file.write(chunk)
+            return True
+    file.seek(0)
+    file.truncate()
+    return False
 
 
 def _hash_file(file: IO[bytes]) -> tuple[bytes, bytes]:

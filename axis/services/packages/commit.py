@@ -18,7 +18,7 @@ import sqlalchemy as sa
 from sqlalchemy.exc import IntegrityError
 
 from axis.broker.notices import DeliveryNotice, VerdictResult
-from axis.delivery.admission.admit import EDXML_TYPES
+from axis.delivery.admission.admit import EDXML_TYPES, VXP_LINK_DOOR
 from axis.delivery.change_targets import list_referenced_documents
 from axis.delivery.document_set import DocumentSet
 from axis.delivery.ids import derive_delivery_id
@@ -35,6 +35,7 @@ from axis.services.documents.events import load_documents, save_event
 from axis.services.packages.changes import prepare_change
 from axis.services.packages.dossier_calls import list_dossier_locks, refuse_conflicting_calls
 from axis.services.packages.originals import prepare_originals
+from axis.services.packages.peer_headers import parse_download_name
 from axis.services.packages.records import build_accepted_records, build_refused_records
 from axis.services.packages.revision_order import OrderedBatch, check_revision_order
 from axis.services.packages.statuses import prepare_statuses
@@ -49,6 +50,7 @@ from axis.store.packages import (
     lock_refused_packages,
 )
 from axis.store.recording import PackageRecords, save_package_batch
+from axis.store.vxp_received import mark_items_decided
 
 log = logging.getLogger(__name__)
 
@@ -338,6 +340,7 @@ def _commit_once(
     _raise_alarms(connection, new, now=now)
     if resent:  # a resent recall applies to the documents that were resent before it
         progress.save_resubmissions(connection, resent, sealer, at, with_withdrawals=True)
+    _mark_downloads(connection, validated.values(), progress.refused_again, now)
 
     # A crash may have come after the commit of a redelivered package and before the queues were
     # notified, so they are notified again.
@@ -349,6 +352,27 @@ def _commit_once(
         results=progress.get_results(),
         deliveries=progress.list_notices(connection, interrupted),
     )
+
+
+def _mark_downloads(
+    connection: sa.Connection,
+    batch: Iterable[ValidatedPackage],
+    refused_again: Mapping[UUID, VerdictResult],
+    now: datetime,
+) -> None:
+    """Tell a VXP link that its submissions have had their effect, so that it may confirm them."""
+    submissions = [
+        (
+            notice.system_id,
+            parse_download_name(notice.relayed)[0],
+            notice.received_at,
+            package.refusal if notice.package_id in refused_again else None,
+        )
+        for package in batch
+        if (notice := package.notice).door == VXP_LINK_DOOR and notice.relayed
+    ]
+    if submissions:
+        mark_items_decided(connection, submissions, now)
 
 
 def _raise_alarms(

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import asyncio
-from collections.abc import AsyncIterable, Callable, Sequence
+from collections.abc import AsyncIterable, Callable, Iterable, Sequence
 from datetime import datetime
 from itertools import repeat
 
@@ -34,6 +34,7 @@ def send_packages(
     clock: Callable[[], datetime],
     door: str = "command",
     headers: Sequence[PeerHeaders] = (),
+    relayed: Sequence[str | None] = (),
 ) -> list[tuple[SubmissionTicket, Package | None]]:
     """Submit packages and wait up to ``timeout_s`` for their verdicts.
 
@@ -47,6 +48,7 @@ def send_packages(
         clock: returns the current time.
         door: the API through which the packages came.
         headers: for each package of a peer, why the peer forwards it.
+        relayed: for each package of a peer, the peer's name for it.
 
     Raises:
         IntakeBusyError, BodyStoreFullError, PublishUnconfirmedError: a package was not accepted;
@@ -56,7 +58,8 @@ def send_packages(
     since = clock()
     # 1. Store the bodies and publish the notices. For the effects of a crash, see
     #    :mod:`axis.services.packages.intake`.
-    tickets = asyncio.run(_submit_packages(engine, settings, packages, clock, door, headers))
+    origins = zip(headers or repeat(NO_PEER_HEADERS), relayed or repeat(None), strict=False)
+    tickets = asyncio.run(_submit_packages(engine, settings, packages, clock, door, origins))
     # 2. Wait.
     ids = [ticket.package_id for ticket in tickets]
     verdicts = wait_for_verdicts(engine, ids, timeout_s=timeout_s, since=since)
@@ -94,7 +97,7 @@ async def _submit_packages(
     packages: Sequence[tuple[str, AsyncIterable[bytes]]],
     clock: Callable[[], datetime],
     door: str,
-    headers: Sequence[PeerHeaders],
+    origins: Iterable[tuple[PeerHeaders, str | None]],
 ) -> list[SubmissionTicket]:
     bodies = open_configured_body_store(settings)
     async with open_connection(settings.amqp.url, name="axis send") as connection:
@@ -110,13 +113,12 @@ async def _submit_packages(
                 system_id=system_id,
                 door=door,
                 peer=peer,
+                relayed=relayed,
                 now=clock(),
                 bodies=bodies,
                 publisher=publisher,
                 max_bytes=settings.limits.package_bytes,
                 backpressure=backpressure,
             )
-            for (system_id, chunks), peer in zip(
-                packages, headers or repeat(NO_PEER_HEADERS), strict=False
-            )
+            for (system_id, chunks), (peer, relayed) in zip(packages, origins, strict=False)
         ]

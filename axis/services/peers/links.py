@@ -31,7 +31,7 @@ from axis.store.peers import (
     select_peers,
 )
 from axis.store.systems import save_last_requests
-from axis.store.vxp_links import count_possible_duplicates, select_held_items
+from axis.store.vxp_links import HeldState, count_possible_duplicates, select_held_items
 
 __all__ = [
     "DatabaseUnavailableError",
@@ -92,10 +92,13 @@ def require_vxp_link(engine: sa.Engine, system_id: str) -> PeerRecord:
 
 
 def count_link_troubles(engine: sa.Engine, system_id: str, now: datetime) -> dict[str, int]:
-    """Count a link's held incoming packages, and its possible duplicates of the last 30 days."""
+    """Count a link's held and given-up incoming packages, and its recent possible duplicates."""
     with transaction(engine) as connection:
+        items = select_held_items(connection, system_id, with_refused=True)
+        given_up = sum(item.state is HeldState.REFUSED for item in items)
         return {
-            "held": len(select_held_items(connection, system_id)),
+            "held": len(items) - given_up,
+            "given_up": given_up,
             "duplicates": count_possible_duplicates(connection, system_id, now - timedelta(30)),
         }
 

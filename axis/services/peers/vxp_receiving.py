@@ -1,56 +1,57 @@
 """Submit the packages that a VXP link has downloaded, and decide what to tell the other axis.
 
-A package is confirmed only if every office for which it was listed has a delivery here. All
-functions raise DatabaseUnavailableError if the database cannot be reached.
+A package is confirmed only if the relay has committed the effect of this very download, and every
+office for which it was listed has a delivery here. A copy with the meaning of an earlier package is
+a resubmission of that package, whatever its bytes are. All functions raise
+DatabaseUnavailableError if the database cannot be reached.
 """
 
 from __future__ import annotations
 
-import random
-from collections.abc import AsyncIterable, Callable, Collection, Sequence
-from dataclasses import dataclass
-from datetime import UTC, datetime, timedelta
-from functools import partial
+import time
+from collections import defaultdict
+from collections.abc import AsyncIterable, AsyncIterator, Callable, Collection, Iterable, Sequence
+from dataclasses import dataclass, replace
+from datetime import UTC, datetime
 from typing import Final
-from uuid import UUID
 
 import sqlalchemy as sa
 
 from axis.delivery.admission.admit import VXP_LINK_DOOR
-from axis.delivery.backoff import RetryPolicy, compute_backoff
 from axis.delivery.document import is_change
+from axis.delivery.ids import derive_package_id
 from axis.delivery.status_rules import SENDER_STATUSES
 from axis.delivery.values import Package
+from axis.directory.codes import list_code_spellings
 from axis.directory.snapshot import Directory
 from axis.directory.values import HeldAddress
 from axis.envelope.limits import PackageLimits
+from axis.envelope.meaning import list_differences
 from axis.envelope.package import parse_package
 from axis.envelope.values import DocumentEnvelope, Envelope, StatusEnvelope
 from axis.errors import AxisError, Refusal
-from axis.services.packages.peer_headers import PeerHeaders
+from axis.services.packages.peer_headers import PeerHeaders, format_download_name
 from axis.services.packages.sending import send_packages
-from axis.services.packages.waiting import is_stale_refusal
 from axis.settings import Settings
-from axis.store.bodies import open_configured_body_store
+from axis.store.bodies import BodyStore, open_configured_body_store
 from axis.store.deliveries import list_package_deliveries
 from axis.store.directory import load_latest_directory
 from axis.store.engine import transaction
 from axis.store.packages import find_packages, find_packages_by_reference
 from axis.store.trust import select_signature_policies
-from axis.store.vxp_links import (
-    HeldItem,
-    delete_held_items,
-    find_sent_package_id,
-    save_held_item,
-    select_held_items,
-    select_send_records,
+from axis.store.vxp_links import find_sent_package_id, select_send_records
+from axis.store.vxp_received import (
+    ReceivedItem,
+    find_received_items,
+    save_received_items,
+    select_items_by_meaning,
+    update_received_items,
 )
 from axis.trust.registry import SignaturePolicy
 
-#: The retry intervals for a package that cannot be accepted at the moment.
-HOLD_RETRY_POLICY: Final = RetryPolicy(first=timedelta(seconds=5), most=timedelta(minutes=15))
-_TRANSFER_CODES: Final = frozenset({"peer.no-answer", "peer.refused"})
+TRANSFER_CODES: Final = frozenset({"peer.no-answer", "peer.refused"})
 _VERDICT_TIMEOUT_S: Final = 60.0
+_POLL_INTERVAL_S: Final = 0.05
 _LONG_AGO: Final = datetime(2000, 1, 1, tzinfo=UTC)
 
 
@@ -69,10 +70,41 @@ class DownloadedItem:
     """A listed package with its bytes."""
 
     item: ListedItem
-    digests: Collection[bytes]  #: of the bytes, with and without a line break that was appended
+    digests: Sequence[bytes]  #: of the bytes, and of them without a line break that was appended
     chunks: AsyncIterable[bytes]
     #: it was accepted in an earlier round, so it must not reopen a delivery that has ended since
     is_repeated: bool = False
+    meaning: bytes | None = None
+    #: the digest and the bytes that were downloaded, if the package has been converted
+    original: tuple[bytes, AsyncIterable[bytes]] | None = None
+
+    @property
+    def identity(self) -> bytes:
+        """The digest that all copies of the package have in common."""
+        return self.meaning or self.digests[-1]
+
+
+def find_settled_items(
+    engine: sa.Engine, system_id: str, items: Sequence[ListedItem]
+) -> dict[str, ReceivedItem]:
+    """Return the records of the listed packages that have already had their effect."""
+    with transaction(engine) as connection:
+        known = find_received_items(connection, system_id, (item.doc_id for item in items))
+    return {
+        item.doc_id: record
+        for item in items
+        if (record := known.get(item.doc_id)) and record.is_settled
+        if (record.sender, record.created_at) == (item.sender, item.created_at)
+        if set(item.recipients) <= set(record.recipients)
+    }
+
+
+def record_confirmations(
+    engine: sa.Engine, system_id: str, doc_ids: Collection[str], now: datetime
+) -> None:
+    """Record that the other axis has been told ``done``."""
+    with transaction(engine) as connection:
+        update_received_items(connection, system_id, doc_ids, reported_at=now)
 
 
 def accept_downloads(
@@ -88,63 +120,188 @@ def accept_downloads(
     Raises:
         AxisError: the intake is busy or unavailable; submit all of them again.
     """
-    seen = set[tuple[bytes, str]]()
-    for place, each in enumerate(downloads):
-        copies = {(key, code) for key in each.digests for code in each.item.recipients or ("",)}
-        if not seen.isdisjoint(copies):  # it may have been sent again after a recall
-            accept = partial(accept_downloads, engine, settings, system_id, clock=clock)
-            return accept(downloads[:place]) + accept(downloads[place:])
-        seen |= copies
+    if not downloads:
+        return []
+    bodies = open_configured_body_store(settings)
+    # 1. Record each id before it is submitted, so that a crash leaves it with the same package.
     with transaction(engine) as connection:
-        records = select_send_records(connection, system_id, digests=[key for key, _ in seen])
-    sent = {record.digest: record.package_id for record in records}
-    own = [next((sent[key] for key in each.digests if key in sent), None) for each in downloads]
-    new = [each for each, package_id in zip(downloads, own, strict=True) if package_id is None]
-    since = clock()
-    headers = [
-        PeerHeaders(each.item.recipients or None, _LONG_AGO if each.is_repeated else None)
-        for each in new
-    ]
-    packages = [(system_id, each.chunks) for each in new]
-    verdicts = iter(
+        records = _plan_submissions(connection, bodies, system_id, downloads, clock())
+        save_received_items(connection, records)
+        groups: dict[bytes, list[ReceivedItem]] = defaultdict(list)
+        for record in (record for record in records if record.decided_at is None):
+            groups[record.meaning].append(record)
+        headers = [_build_headers(connection, group) for group in groups.values()]
+    # 2. Submit each package once for all its copies. The relay marks the first of them.
+    firsts = [group[0] for group in groups.values()]
+    by_digest = {each.digests[0]: each for each in downloads}
+    submissions: list[tuple[AsyncIterable[bytes], PeerHeaders, str | None]] = []
+    for record, header in zip(firsts, headers, strict=True):
+        each = by_digest.get(record.digest)
+        source, original = each.original if each and each.original else (None, None)
+        if original is not None:  # it is recorded as a refused package, and is thus kept
+            submissions.append((original, header, None))
+        chunks = each.chunks if each else _read_body(bodies, record.digest)
+        submissions.append((chunks, header, format_download_name(record.doc_id, source)))
+    until = time.monotonic() + _VERDICT_TIMEOUT_S
+    if firsts:
         send_packages(
             engine,
             settings,
-            packages,
+            [(system_id, chunks) for chunks, _, _ in submissions],
             timeout_s=_VERDICT_TIMEOUT_S,
             clock=clock,
             door=VXP_LINK_DOOR,
-            headers=headers,
+            headers=[header for _, header, _ in submissions],
+            relayed=[name for _, _, name in submissions],
         )
-        if new
-        else ()
-    )
+    verdicts = {r.meaning: r for r in _wait_for_decisions(engine, system_id, firsts, until)}
+    # 3. Record the effects. Only then may the packages be confirmed.
     with transaction(engine) as connection:
+        directory, results = load_latest_directory(connection), []
+        for record in records:
+            verdict = verdicts.get(record.meaning, record)
+            decided = replace(record, decided_at=verdict.decided_at, refusal=verdict.refusal)
+            results.append(_settle(connection, bodies, settings, directory, decided, clock()))
+        # A verdict that comes late must not be overwritten.
+        save_received_items(connection, [record for record in results if record.decided_at])
+    rest = accept_downloads(engine, settings, system_id, downloads[len(records) :], clock=clock)
+    return [record.refusal for record in results] + rest
+
+
+def _plan_submissions(
+    connection: sa.Connection,
+    bodies: BodyStore,
+    system_id: str,
+    downloads: Sequence[DownloadedItem],
+    now: datetime,
+) -> list[ReceivedItem]:
+    """Return the records of the first downloads, as far as these can be validated together."""
+    keys = {key for each in downloads for key in (*each.digests, each.identity)}
+    sent = select_send_records(connection, system_id, digests=keys)
+    own = {key: record for record in sent for key in (record.digest, record.meaning)}
+    history: dict[bytes, list[ReceivedItem]] = defaultdict(list)
+    for record in select_items_by_meaning(connection, system_id, keys):
+        history[record.meaning].append(record)
+    packages = find_packages(connection, {r.package_id for rs in history.values() for r in rs})
+    records: list[ReceivedItem] = []
+    for each in downloads:
+        item, copies = each.item, history[each.identity]
+        before = next((r for r in copies if r.doc_id == item.doc_id), None)
+        usable = dict.fromkeys(
+            r.digest
+            for r in sorted(copies, key=lambda r: r.decided_at is None)
+            if r.decided_at is None
+            or (r.package_id in packages and packages[r.package_id].accepted)
+        )
+        together = [r for r in records if r.meaning == each.identity]
+        digest = (
+            together[0].digest if together else next(filter(bodies.has, usable), each.digests[0])
+        )
+        is_new_copy = bool(copies) and not any(_shares_recipient(r, item) for r in copies)
+        record = ReceivedItem(
+            system_id=system_id,
+            doc_id=item.doc_id,
+            sender=item.sender,
+            recipients=tuple(
+                dict.fromkeys((*(before.recipients if before else ()), *item.recipients))
+            ),
+            created_at=item.created_at,
+            meaning=each.identity,
+            digest=digest,
+            package_id=derive_package_id(system_id, digest),
+            seen_at=before.seen_at if before else now,
+            is_new_copy=before.is_new_copy if before else is_new_copy or each.is_repeated,
+            submitted_at=now,
+        )
+        # A second copy for an office may have been sent after a recall, so it keeps its place.
+        if any(_shares_recipient(r, item) or r.is_new_copy != record.is_new_copy for r in together):
+            break
+        if ours := next(filter(None, map(own.get, (*each.digests, each.identity))), None):
+            record = replace(record, package_id=ours.package_id, decided_at=now)
+        records.append(record)
+    return records
+
+
+def _shares_recipient(record: ReceivedItem, item: ListedItem) -> bool:
+    codes = {spelling for code in item.recipients for spelling in list_code_spellings(code)}
+    return not (codes and record.recipients) or not codes.isdisjoint(record.recipients)
+
+
+def _build_headers(connection: sa.Connection, copies: Sequence[ReceivedItem]) -> PeerHeaders:
+    """Say for whom a package is submitted, and whether that may start a delivery again."""
+    first = copies[0]
+    routed_at = _LONG_AGO if first.is_new_copy else max(copy.seen_at for copy in copies)
+    codes = [code for copy in copies for code in copy.recipients]
+    # The list may name an office by another code than the package does.
+    deliveries = list_package_deliveries(connection, [first.package_id]) if codes else []
+    if deliveries:
         directory = load_latest_directory(connection)
-
-        def judge(item: ListedItem, own_id: UUID | None) -> Refusal | None:
-            package = None if own_id else next(verdicts)[1]
-            if package is not None and package.refusal and not is_stale_refusal(package, since):
-                # Our own package, with changed bytes, is refused for its signature or its sender.
-                own_id = find_sent_package_id(connection, system_id, package)
-                if own_id is None or not _has_same_content(connection, settings, own_id, package):
-                    return package.refusal
-            if own_id is not None:
-                package = find_packages(connection, [own_id])[own_id]
-            if package is None or not package.accepted:
-                return AxisError("peer.not-validated").refusal
-            return _find_missed_recipient(connection, directory, package, item, clock())
-
-        return [judge(each.item, own_id) for each, own_id in zip(downloads, own, strict=True)]
+        offices = {code: directory.find(code, first.submitted_at) for code in codes}
+        addresses = {delivery.office_id: delivery.address for delivery in deliveries}
+        known = {delivery.address for delivery in deliveries}
+        codes = [
+            addresses.get(office.office_id, code) if office and code not in known else code
+            for code, office in offices.items()
+        ]
+    return PeerHeaders(tuple(codes) or None, routed_at)
 
 
-def _has_same_content(
-    connection: sa.Connection, settings: Settings, own_id: UUID, other: Package
-) -> bool:
-    """Return whether two packages have the same header and attachments."""
-    bodies, own = open_configured_body_store(settings), find_packages(connection, [own_id])[own_id]
-    first, second = (_read_envelope(partial(bodies.read, p.digest), settings) for p in (own, other))
-    return first is not None and first == second
+async def _read_body(bodies: BodyStore, digest: bytes) -> AsyncIterator[bytes]:
+    for chunk in bodies.stream(digest):
+        yield chunk
+
+
+def _wait_for_decisions(
+    engine: sa.Engine, system_id: str, records: Sequence[ReceivedItem], until: float
+) -> Iterable[ReceivedItem]:
+    """Wait for the relay. The verdict on a package may be that of an earlier submission."""
+    while True:
+        with transaction(engine) as connection:
+            found = find_received_items(connection, system_id, (r.doc_id for r in records)).values()
+        if all(record.decided_at for record in found) or time.monotonic() >= until:
+            return found
+        time.sleep(_POLL_INTERVAL_S)
+
+
+def _settle(
+    connection: sa.Connection,
+    bodies: BodyStore,
+    settings: Settings,
+    directory: Directory,
+    record: ReceivedItem,
+    now: datetime,
+) -> ReceivedItem:
+    """Return a record as settled, or with the reason why it must not be confirmed."""
+    if record.decided_at is None:
+        return replace(record, refusal=AxisError("peer.not-validated").refusal)
+    package = find_packages(connection, [record.package_id])[record.package_id]
+    if not package.accepted:
+        own = _find_own_package(connection, bodies, settings, package)
+        if own is None:
+            return replace(record, refusal=package.refusal)
+        package, record = own, replace(record, package_id=own.id, refusal=None)
+    why = record.refusal or _find_missed_recipient(connection, directory, package, record, now)
+    is_national = package.system_id == record.system_id
+    return replace(record, refusal=why, is_settled=why is None, is_watched=is_national)
+
+
+def _find_own_package(
+    connection: sa.Connection, bodies: BodyStore, settings: Settings, refused: Package
+) -> Package | None:
+    """Return the package of ours that a refused one is a copy of, although its meaning is new.
+
+    Release 1.0.0 has recorded no meanings, and the other axis drops dates that it cannot read.
+    """
+    own_id = find_sent_package_id(connection, refused.system_id, refused)
+    if own_id is None:
+        return None
+    own = find_packages(connection, [own_id])[own_id]
+    limits = PackageLimits(package_bytes=settings.limits.package_bytes)
+    try:
+        fields = list_differences(bodies.read(own.digest), bodies.read(refused.digest), limits)
+    except AxisError:
+        return None
+    return own if all(name.endswith(("Date", "Timestamp")) for name in fields) else None
 
 
 def _read_envelope(read: Callable[[], bytes], settings: Settings) -> Envelope | None:
@@ -178,14 +335,14 @@ def must_wait_for_earlier(
             if p.accepted
         ]
     # A package that could not be downloaded or confirmed may be a copy of a known document.
-    return not known or not _TRANSFER_CODES.isdisjoint(earlier)
+    return not known or not TRANSFER_CODES.isdisjoint(earlier)
 
 
 def _find_missed_recipient(
     connection: sa.Connection,
     directory: Directory,
     package: Package,
-    item: ListedItem,
+    item: ReceivedItem,
     now: datetime,
 ) -> Refusal | None:
     deliveries = list_package_deliveries(connection, [package.id])
@@ -215,42 +372,3 @@ def accepts_weak_signatures(engine: sa.Engine, system_id: str, now: datetime) ->
             for found in select_signature_policies(connection)
             if found.policy is SignaturePolicy.LEGACY_UNSIGNED
         )
-
-
-def list_held_items(engine: sa.Engine, system_id: str | None = None) -> list[HeldItem]:
-    """Return the incoming packages that are left unconfirmed, oldest first."""
-    with transaction(engine) as connection:
-        return select_held_items(connection, system_id)
-
-
-def hold_item(
-    engine: sa.Engine,
-    system_id: str,
-    item: ListedItem,
-    refusal: Refusal,
-    before: HeldItem | None,
-    *,
-    now: datetime,
-) -> None:
-    """Record why a package is left unconfirmed, and when to try it again."""
-    tries = before.tries + 1 if before else 1
-    wait = compute_backoff(tries, HOLD_RETRY_POLICY, chance=random.random())  # noqa: S311  spreads retries
-    held = HeldItem(
-        system_id=system_id,
-        doc_id=item.doc_id,
-        sender=item.sender,
-        recipients=", ".join(item.recipients)[:500],
-        refusal=refusal,
-        tries=tries,
-        since=before.since if before else now,
-        again_at=now + wait,
-    )
-    with transaction(engine) as connection:
-        save_held_item(connection, held)
-
-
-def forget_held_items(engine: sa.Engine, system_id: str, doc_ids: Sequence[str]) -> None:
-    """Forget packages that the other axis no longer lists."""
-    if doc_ids:
-        with transaction(engine) as connection:
-            delete_held_items(connection, system_id, doc_ids)

@@ -85,11 +85,17 @@ async def test_every_document_arrives_and_no_local_office_gets_one_twice(provinc
     def count_digests(bodies):
         return Counter(sha256(body).digest() for body in bodies)
 
-    local = {code: Counter(key for key, _ in province.list_deliveries(code)) for code in (H41, H14)}
+    originals = {sha256(copy.body).digest(): copy.original for copy in nation.select()}
+    local = {
+        code: count_digests(
+            originals.get(key) or axis.bodies.read(key) for key, _ in province.list_deliveries(code)
+        )
+        for code in (H41, H14)
+    }
     assert local[H41] == count_digests(incoming)
     assert local[H14] == count_digests(b for b in (*incoming, *outgoing) if H14.encode() in b)
     assert not nation.select(status="fail")
-    copies = count_digests(copy.body for copy in nation.select(to=G22))
+    copies = count_digests(copy.original for copy in nation.select(to=G22))
     recorded = dict(province.query("select digest, duplicates from peer_send"))
     assert copies.keys() == count_digests(outgoing).keys()
     assert all(number <= 1 + recorded[key] for key, number in copies.items())

@@ -1,0 +1,259 @@
+"""An incoming package has its effect once, and none is lost without an operator's decision."""
+
+from __future__ import annotations
+
+import asyncio
+import re
+from datetime import UTC, datetime, timedelta
+from hashlib import sha256
+
+import pytest
+
+from axis.envelope.values import StatusCode
+from axis.services.deliveries.due import DeliveryScheduler
+from axis.services.deliveries.mailbox import (
+    confirm_delivery,
+    fetch_delivery,
+    list_pending_deliveries,
+    refuse_delivery,
+)
+from axis.services.peers import vxp_receiving
+from axis.store.engine import transaction
+from axis.store.retention import list_purgeable_bodies
+from tests.adapters.peer.national import LINK, province, with_other_settings
+from tests.support.documents import G22, H14, H41, document, package, status
+from tests.support.installation import SYSTEM_OF
+
+__all__ = ["province"]
+
+
+def list_waiting(province, office=H41):
+    found = list_pending_deliveries(province.axis.engine, SYSTEM_OF[office])
+    return [each.delivery.id for each in found if each.delivery.address == office]
+
+
+def take(province, office=H41, *, refuses=False):
+    """Let an office's system fetch its mailbox, and return the number of packages."""
+    axis, waiting = province.axis, list_waiting(province, office)
+    for key in waiting:
+        given = {"delivery_id": key, "system_id": SYSTEM_OF[office], "now": datetime.now(UTC)}
+        fetch_delivery(axis.engine, axis.bodies, axis.sealer, **given)
+        if refuses:
+            refuse_delivery(axis.engine, axis.sealer, why="disk full", **given)
+        else:
+            confirm_delivery(axis.engine, axis.sealer, **given)
+    return len(waiting)
+
+
+def count_downloads(nation):
+    return sum(path in {"/downloadEdoc", "/getEdoc"} for _, path, *_ in nation.requests)
+
+
+@with_other_settings
+async def test_copies_with_different_bytes_reach_each_office_once(province):
+    nation, letter = province.nation, document(1, to=(H41, H14))
+    for _ in range(2):
+        nation.post(package(letter))
+    await province.run_link()
+    nation.post(package(letter))
+    nation.post(package(letter, b"%PDF-1.4 corrected"))
+    await province.run_link(3)
+    assert [take(province, office) for office in (H41, H14)] == [2, 2]
+    assert {copy.status for copy in nation.select()} == {"done"}
+    assert count_downloads(nation) == len(nation.select())
+
+
+async def test_a_late_first_copy_does_not_reopen_what_an_office_has_refused(province):
+    nation = province.nation
+    nation.client_offices.remove(H14)
+    nation.post(package(document(1, to=(H41, H14))))
+    await province.run_link()
+    assert take(province, H14, refuses=True) == 1
+    nation.client_offices.add(H14)
+    await province.run_link(2)
+    assert (take(province, H14), province.list_held()) == (0, ["peer.not-delivered-here"])
+
+
+@with_other_settings
+async def test_an_unacceptable_package_is_kept_until_an_operator_decides(province):
+    axis, nation = province.axis, province.nation
+    nation.post(b"no XML", like=package(document(1)))
+    nation.post(package(document(2, sender="G99.1")))
+    broken, unknown = nation.select()
+    await province.run_link(4)
+    assert [copy.status for copy in nation.select()] == ["initial", "initial"]
+    assert "doctor.peer-held" in province.diagnose()
+    assert count_downloads(nation) == 4
+    assert axis.count("package") == 2
+    with transaction(axis.engine) as connection:
+        later = datetime.now(UTC) + timedelta(days=1)
+        assert not list_purgeable_bodies(
+            connection, kind=None, accepted=False, before=later, limit=9
+        )
+
+    for copy in (broken, unknown):
+        await province.call("peer", "refuse", LINK, copy.id, "--yes")
+    await province.run_link()
+    assert [copy.status for copy in nation.select()] == ["fail", "fail"]
+    assert "doctor.peer-held" not in province.diagnose()
+    (link,) = await province.read_rows("peer", "status")
+    assert (link["held"], link["given_up"]) == (0, 2)
+    assert [row["is_kept"] for row in await province.read_rows("peer", "held", "--all")] == [
+        True
+    ] * 2
+
+    nation.offices.append({"code": "G99.1", "name": "Cục Mới"})
+    await province.call("peer", "sync", LINK)
+    await province.call("peer", "retry", LINK, unknown.id)
+    await province.run_link()
+    assert (take(province), unknown.status, broken.status) == (1, "done", "fail")
+
+
+async def test_a_held_package_arrives_although_the_national_axis_has_dropped_it(province):
+    nation = province.nation
+    province.allow_weak(days=-1)
+    nation.post(package(document(1)))
+    await province.run_link()
+    nation.copies.clear()
+    await province.run_link()
+    assert province.list_held() == ["signature.missing"]
+    province.allow_weak()
+    await province.run_link()
+    assert (take(province), province.list_held()) == (1, [])
+
+
+async def test_a_row_without_a_usable_id_is_shown(province):
+    province.nation.post(package(document(1)))
+    province.nation.select()[0].id = "mã lạ"
+    await province.run_link(2)
+    (held,) = await province.read_rows("peer", "held")
+    assert (held["code"], held["sender"], held["is_kept"]) == ("peer.unusable-id", G22, False)
+    refusal = await province.call("peer", "refuse", LINK, held["doc_id"], "--yes")
+    assert refusal.exception.code == "peer.report-refused"
+    await province.call("peer", "refuse", LINK, held["doc_id"], "--yes", "--no-report")
+    await province.run_link()
+    assert province.list_held() == []
+
+
+@with_other_settings
+@pytest.mark.parametrize("remedy", ["retry", "refuse", "resend"])
+async def test_a_local_failure_is_the_operators_duty_until_it_is_settled(province, remedy):
+    nation, letter = province.nation, package(document(1, to=(H41, H14)))
+    nation.post(letter)
+    await province.run_link()
+    assert (take(province, refuses=True), take(province, H14)) == (1, 1)
+    await province.run_link(2)
+    copy = nation.select(to=H41)[0]
+    (held,) = await province.read_rows("peer", "held")
+    assert (held["doc_id"], held["state"], held["recipients"]) == (copy.id, "undelivered", H41)
+    assert "doctor.peer-undelivered" in province.diagnose(timedelta(days=20))
+    assert [row["owner"] for row in await province.read_rows("stuck")] == ["operator"]
+
+    if remedy == "resend":
+        nation.post(letter)
+    else:
+        await province.call("peer", remedy, LINK, copy.id, *["--yes"] * (remedy == "refuse"))
+    await province.run_link(2)
+    assert (take(province), take(province, H14)) == (remedy != "refuse", 0)
+    assert copy.status == ("fail" if remedy == "refuse" else "done")
+    assert province.list_held() == []
+    assert {row["owner"] for row in await province.read_rows("stuck")} <= {"sender"}
+    await province.run_link()
+    assert province.axis.count("peer_received_item", "is_watched") == 0
+
+
+async def test_an_expired_national_letter_is_the_operators_duty(province):
+    axis, later = province.axis, datetime.now(UTC) + timedelta(days=100)
+    province.nation.post(package(document(1)))
+    await province.run_link()
+    DeliveryScheduler(
+        engine=axis.engine, settings=axis.settings.clock, sealer=axis.sealer, clock=lambda: later
+    ).expire_deliveries()
+    await province.run_link()
+    assert province.list_held() == ["peer.not-delivered-here"]
+
+
+@with_other_settings
+async def test_a_repeated_listing_does_not_bring_a_returned_letter_back(province):
+    nation, letter = province.nation, document(1, to=(H41,))
+    nation.fault = lambda operation: "drop" if operation == "updateStatus" else None
+    nation.post(package(letter))
+    await province.run_link()
+    assert take(province) == 1
+    await province.send(status(StatusCode.REFUSED, letter, reporter=H41, target=G22))
+    nation.fault = lambda _: None
+    await province.run_link(2)
+    assert (nation.select(to=H41)[0].status, take(province), province.list_held()) == (
+        "done",
+        0,
+        [],
+    )
+
+
+async def test_a_resubmission_is_confirmed_only_after_the_relay_has_applied_it(
+    province, monkeypatch
+):
+    nation, letter = province.nation, package(document(1, to=(H41,)))
+    nation.post(letter)
+    await province.run_link()
+    take(province, refuses=True)
+    nation.post(letter)
+    with monkeypatch.context() as patch:  # as if RabbitMQ had confirmed the notice and lost it
+        patch.setattr(
+            "axis.broker.publisher.NoticePublisher.publish", lambda *_, **__: asyncio.sleep(0)
+        )
+        patch.setattr(vxp_receiving, "_VERDICT_TIMEOUT_S", 0)
+        await province.run_link()
+    assert [copy.status for copy in nation.select()] == ["done", "initial"]
+    await province.run_link()
+    assert ([copy.status for copy in nation.select()], take(province)) == (["done", "done"], 1)
+
+
+async def test_a_resend_reaches_an_office_that_the_list_names_by_its_other_code(province):
+    nation, letter = province.nation, package(document(1, to=(H41,)))
+    for refuses in (True, False):
+        nation.post(letter)
+        nation.select()[-1].to = "H41"
+        await province.run_link()
+        assert take(province, refuses=refuses) == 1
+
+
+async def test_a_package_that_release_1_0_has_sent_is_recognised_when_it_returns(province):
+    nation = province.nation
+    nation.client_offices.remove(H14)
+    await province.send(package(document(1, sender=H41, to=(G22, H14))))
+    nation.unlisted.add(H14)
+    await province.run_link()
+    province.query("update peer_send set meaning = null")
+    nation.client_offices.add(H14)
+    await province.run_link()
+    assert (nation.select(to=H14)[0].status, take(province, H14)) == ("done", 1)
+
+
+async def test_our_own_package_is_recognised_without_the_date_that_was_dropped(province):
+    letter = package(document(1, sender=H41, to=(G22, H14)))
+    await province.send(re.sub(rb"(PromulgationDate>\d+)/(\d+)/", rb"\1-\2-", letter))
+    await province.run_link(2)
+    assert (province.nation.select(to=H14)[0].status, take(province, H14)) == ("done", 1)
+
+
+@pytest.mark.parametrize(
+    ("markup", "is_converted"),
+    [
+        (b"<Boundary>TWF1</Boundary><ContentId>a</ContentId><ContentType>b</ContentType>", False),
+        (b"<!-- template --><Vendor>Mau</Vendor>", True),
+    ],
+)
+async def test_what_only_the_governments_library_reads_arrives_and_is_kept(
+    province, markup, is_converted
+):
+    nation, letter = province.nation, package(document(1, to=(H41, H14)))
+    body = re.sub(rb"(?=<edXML:edXMLEnvelope)", markup, letter)
+    nation.post(body, like=letter)
+    await province.run_link()
+    assert ({copy.status for copy in nation.select()}, take(province)) == ({"done"}, 1)
+    assert province.axis.bodies.read(sha256(body).digest()) == body != letter
+    leaves = b"".join(leaf for (leaf,) in province.query("select leaf from ledger_inbox"))
+    assert (f'"converted":"{sha256(body).hexdigest()}"'.encode() in leaves) == is_converted
+    ((package_id,),) = province.query("select id from package where accepted")
+    assert ("converted" in (await province.call("trace", str(package_id))).stdout) == is_converted
