@@ -15,6 +15,7 @@ from collections.abc import Callable, Mapping, Sequence
 from contextlib import suppress
 from dataclasses import dataclass
 from datetime import datetime
+from functools import partial
 from tempfile import SpooledTemporaryFile
 from typing import IO, TYPE_CHECKING, Final
 
@@ -30,11 +31,14 @@ from adapters.vxp.client import (
 )
 from adapters.vxp.inlining import check_inlined_size, iter_inlined_file
 from adapters.vxp.kinds import VXP_MESSAGE_TYPES, to_vxp_message_type
-from axis.delivery.states import DeliveryState
+from axis.delivery.causes import FAILED_LINK_CAUSES, LinkCause
+from axis.delivery.link_outcomes import begin_upload
 from axis.errors import AxisError
 from axis.ledger.entry import EntrySealer
-from axis.services.peers import forwarding, vxp_sending
+from axis.services.peers import forwarding, vxp_progress, vxp_sending
 from axis.services.peers.links import DatabaseUnavailableError
+from axis.services.peers.vxp_identity import read_meaning
+from axis.services.peers.vxp_progress import LinkReport
 from axis.services.peers.vxp_sending import PackageToSend, SentRow
 
 if TYPE_CHECKING:
@@ -48,6 +52,8 @@ log = logging.getLogger(__name__)
 #: An urgent package waits for at most one round.
 MAX_PACKAGES_PER_ROUND: Final = 100
 SPOOLED_BYTES: Final = 256 * 1024
+#: The header ``to`` is sent twice, and servers commonly refuse more than 8 KiB of headers.
+_MAX_TO_LENGTH: Final = 1500
 _RECEIVED_WORDS: Final = frozenset({"done", "success", "received"})
 _FAILED_WORDS: Final = frozenset({"fail", "failed", "error"})
 _PERMANENT_NUMBERS: Final = frozenset({codes.ERROR_INVALID_FILE, codes.ERROR_INVALID_FORMAT})
@@ -120,29 +126,32 @@ class VxpSender:
         """Return False if the package has been postponed."""
         try:
             await self._send(client, bundle, item, rows)
-        except (DatabaseUnavailableError, VxpUnreachableError):
+        except DatabaseUnavailableError:
             raise
         except AxisError as error:
             engine, system_id, now = self.engine, self.system_id, self.clock()
-            if _is_permanent(error):
-                why = f"{error.code}: {error}"
-                refuse = forwarding.record_peer_refusal
-                await asyncio.to_thread(
-                    refuse, engine, self.sealer, system_id, bundle, why, now=now
-                )
-                return True
-            await client.check_link()  # if this works, the trouble concerns only this package
-            is_first = item.last is None or not (
-                item.last.is_uncertain or item.last.doc_id or item.last.duplicates
+            cause, package_id = _name_outcome(error), item.package.id
+            is_absent = cause is not LinkCause.UNKNOWN and not (
+                item.last and item.last.may_have_copy
             )
+            record = partial(vxp_sending.record_outcome, is_absent=is_absent, now=now)
+            await asyncio.to_thread(
+                record, engine, self.sealer, system_id, bundle, cause, _describe_error(error)
+            )
+            if cause in FAILED_LINK_CAUSES:
+                return True
+            if isinstance(error, VxpUnreachableError):
+                raise
+            if cause is LinkCause.UNKNOWN:
+                await client.check_link()  # if this works, the trouble concerns only this package
             refusal = forwarding.PeerRefusal(
                 code=error.code,
-                title=error.refusal.text(),
+                title=_describe_error(error),
                 hint=error.refusal.hint(),
-                absent=is_first and _is_certain(error),
+                absent=is_absent,
             )
             await asyncio.to_thread(
-                forwarding.postpone_forwarding, engine, system_id, item.package.id, refusal, now=now
+                forwarding.postpone_forwarding, engine, system_id, package_id, refusal, now=now
             )
             return False
         return True
@@ -156,11 +165,12 @@ class VxpSender:
     ) -> None:
         engine, sealer, package, record = self.engine, self.sealer, item.package, item.last
         if package.kind not in VXP_MESSAGE_TYPES.values():
-            raise AxisError("peer.edxml-only", type=package.kind or "")
+            address = bundle.deliveries[0].address
+            raise AxisError("peer.edxml-only", type=package.kind or "", address=address)
         check_inlined_size(package.size_bytes, item.parts, limit=self.package_bytes)
-        outgoing = await asyncio.to_thread(
-            forwarding.begin_forwarding, engine, sealer, self.system_id, bundle, now=self.clock()
-        )
+        fetch = partial(begin_upload, is_uncertain=record is not None and record.is_uncertain)
+        begin = partial(forwarding.begin_forwarding, now=self.clock(), fetch=fetch)
+        outgoing = await asyncio.to_thread(begin, engine, sealer, self.system_id, bundle)
         if outgoing is None:
             return
         doc_id = None
@@ -169,7 +179,7 @@ class VxpSender:
             doc_id = await asyncio.to_thread(find, engine, package, record, rows)
         if record is None or doc_id is None:
             with SpooledTemporaryFile(SPOOLED_BYTES) as file:
-                digest = await asyncio.to_thread(self._write_file, item, file)
+                digest, meaning = await asyncio.to_thread(self._write_file, item, file)
                 # A crash from here on leaves the attempt uncertain, like a lost response.
                 attempt, is_partial = await asyncio.to_thread(
                     vxp_sending.begin_attempt,
@@ -179,8 +189,10 @@ class VxpSender:
                     record,
                     digest,
                     now=self.clock(),
+                    meaning=meaning,
                 )
                 to = [d.address for d in outgoing.bundle.deliveries] if is_partial else []
+                to = to if sum(map(len, to)) <= _MAX_TO_LENGTH else []
                 kind = to_vxp_message_type(package.kind)
                 try:
                     doc_id = await client.send(file, sender=package.sender or "", kind=kind, to=to)
@@ -193,15 +205,16 @@ class VxpSender:
             vxp_sending.record_doc_id, engine, sealer, outgoing, record, doc_id, now=self.clock()
         )
 
-    def _write_file(self, item: PackageToSend, file: IO[bytes]) -> bytes:
+    def _write_file(self, item: PackageToSend, file: IO[bytes]) -> tuple[bytes, bytes | None]:
+        """Write a package with its attachments, and return the digests of its bytes and meaning."""
         digest, package = hashlib.sha256(), item.package
         for chunk in iter_inlined_file(self.bodies, package.digest, package.size_bytes, item.parts):
             digest.update(chunk)
             file.write(chunk)
-        return digest.digest()
+        return digest.digest(), read_meaning(file, self.package_bytes)
 
     async def poll_progress(self, client: VxpClient) -> int:
-        """Ask about the deliveries that are due, and return how many have ended.
+        """Ask about the deliveries that are due, and return how many have changed.
 
         Raises:
             AxisError: the link or our database is down.
@@ -210,9 +223,9 @@ class VxpSender:
 
         async def poll(forwarded: Sequence[ForwardedDelivery]) -> None:
             nonlocal ended
-            describe, record = vxp_sending.describe_forwarded, vxp_sending.record_reported_states
+            describe, record = vxp_progress.describe_forwarded, vxp_progress.record_reported_states
             doc_id, kind = await asyncio.to_thread(describe, engine, forwarded[0])
-            states = _find_final_states(await _list_sent(client, kind, doc_id), doc_id)
+            states = _interpret_rows(await _list_sent(client, kind, doc_id), doc_id)
             count = await asyncio.to_thread(
                 record, engine, self.sealer, forwarded, states, now=self.clock()
             )
@@ -251,20 +264,23 @@ async def _read_sent_list(client: VxpClient, kind: str | None) -> list[SentRow]:
     ]
 
 
-def _find_final_states(
-    rows: Sequence[Mapping[str, str]], doc_id: str
-) -> dict[str, tuple[DeliveryState, str]]:
-    """Interpret the rows of one package. A word that is not known leaves its delivery open."""
-    states = {}
+def _interpret_rows(rows: Sequence[Mapping[str, str]], doc_id: str) -> dict[str, LinkReport]:
+    """Interpret the rows of one upload. A word that is not known leaves its delivery open."""
+    reports: dict[str, LinkReport] = {}
     for row in (row for row in rows if row.get("senderDocId") == doc_id):
         code, word = row.get("toCode", ""), row.get("receiveStatus", "").lower()
-        if row.get("sendStatus", "").lower() in _FAILED_WORDS:
-            states[code] = DeliveryState.REFUSED, row.get("sendStatusDesc", "")[:300]
+        if code and word in _RECEIVED_WORDS:
+            reports[code] = LinkCause.REPORTED, ""
+        elif code in reports and reports[code][0] is LinkCause.REPORTED:
+            continue  # a recipient may answer `fail` to its second copy
         elif code and word in _FAILED_WORDS:
-            states[code] = DeliveryState.REFUSED, row.get("receiveStatusDesc", "")[:300]
-        elif code and word in _RECEIVED_WORDS:
-            states[code] = DeliveryState.CONFIRMED, ""
-    return states
+            reports[code] = LinkCause.FAILURE_REPORTED, row.get("receiveStatusDesc", "")[:300]
+        elif row.get("sendStatus", "").lower() in _FAILED_WORDS:
+            cause = LinkCause.MISSED if code else LinkCause.INVALID
+            reports[code] = cause, row.get("sendStatusDesc", "")[:300]
+        else:
+            reports[code] = LinkCause.HANDED_OVER, ""
+    return reports
 
 
 def _is_certain(error: AxisError) -> bool:
@@ -275,9 +291,25 @@ def _is_certain(error: AxisError) -> bool:
     return is_refusal or isinstance(error, VxpUnreachableError)
 
 
-def _is_permanent(error: AxisError) -> bool:
+def _name_outcome(error: AxisError) -> LinkCause:
+    """Return the outcome of a package that could not be handed over."""
+    if error.code in {"peer.edxml-only", "vxp.parts-too-large"}:
+        return LinkCause.UNSENDABLE
     if not isinstance(error, VxpRefusedError):
-        return error.code in {"peer.edxml-only", "vxp.parts-too-large"}
-    if found := _OWN_CODE.search(str(error.facts["reason"])):
-        return is_permanent_refusal_code(found[1])
-    return error.facts["number"] in _PERMANENT_NUMBERS
+        is_unknown = error.code in {"peer.no-answer", "peer.response-too-large"}
+        return LinkCause.UNKNOWN if is_unknown else LinkCause.WAITING
+    found = _OWN_CODE.search(str(error.facts["reason"]))
+    if (
+        is_permanent_refusal_code(found[1])
+        if found
+        else error.facts["number"] in _PERMANENT_NUMBERS
+    ):
+        return LinkCause.INVALID
+    return LinkCause.REFUSED if _is_certain(error) else LinkCause.UNKNOWN
+
+
+def _describe_error(error: AxisError) -> str:
+    """Return the reason that the ledger and the sender get. It has no address of the link."""
+    if isinstance(error, VxpRefusedError):
+        return f"{error.facts['number']}: {error.facts['reason']}"
+    return f"{error.code}: {error.facts['reason'] if 'url' in error.facts else error}"

@@ -49,20 +49,139 @@ class DeliveryCause:
         return self.vi if lang == "vi" else self.en
 
 
-#: The reasons in the ledger entries of a VXP link, which has no proof from the other axis.
-REPORTED_CAUSE: Final = "reported"
+class LinkCause(StrEnum):
+    """What is known about a delivery over a VXP link, which has no proof from the other axis."""
+
+    WAITING = "national-waiting"
+    SENDING = "national-sending"
+    REFUSED = "national-refused"  #: the link tries again
+    UNKNOWN = "national-unknown"
+    HANDED_OVER = "national-axis"
+    REPORTED = "reported"
+    REPORTED_BY_RECIPIENT = "reported-by-recipient"
+    INVALID = "national-invalid"
+    UNSENDABLE = "national-unsendable"
+    FAILURE_REPORTED = "national-failure"
+    MISSED = "national-missed"
+    UNCONFIRMED = "national-unconfirmed"
+
+
+REPORTED_CAUSE: Final = LinkCause.REPORTED.value
+#: The reasons of the ledger entries about copies that the link may have caused.
 DUPLICATE_CAUSE: Final = "possible-duplicate"
 UNWANTED_COPY_CAUSE: Final = "possible-copy"
 NATIONAL_SENDER_CAUSE: Final = "national-sender"
 
-DELIVERY_CAUSES: Final[Mapping[str, DeliveryCause]] = {
-    REPORTED_CAUSE: DeliveryCause(
+#: The outcomes in which the package has certainly not reached the office.
+UNREACHED_LINK_CAUSES: Final = frozenset(
+    {LinkCause.WAITING, LinkCause.REFUSED, LinkCause.INVALID}
+    | {LinkCause.UNSENDABLE, LinkCause.MISSED}
+)
+#: The outcomes that end a delivery as refused.
+FAILED_LINK_CAUSES: Final = frozenset(
+    {LinkCause.INVALID, LinkCause.UNSENDABLE, LinkCause.FAILURE_REPORTED, LinkCause.MISSED}
+)
+
+#: The text of such a cause is also the name of the delivery's state.
+LINK_CAUSES: Final[Mapping[str, DeliveryCause]] = {
+    LinkCause.WAITING.value: DeliveryCause(
+        owner=ResponsibleParty.OPERATOR,
+        en="waiting for the link to the national axis",
+        vi="đang chờ gửi lên Trục quốc gia",
+        next_en="the link sends it automatically; if it does not, the operator should check "
+        "`axis peer status`",
+        next_vi="Trục sẽ tự động gửi; nếu chờ lâu, đơn vị vận hành Trục cần xem `axis peer status`",
+    ),
+    LinkCause.SENDING.value: DeliveryCause(
+        owner=ResponsibleParty.AXIS,
+        en="being sent to the national axis",
+        vi="đang gửi lên Trục quốc gia",
+        next_en="no action is needed; contact the axis operator if this takes more than a few "
+        "minutes",
+        next_vi="không cần xử lý; nếu sau vài phút vẫn chưa xong, liên hệ đơn vị vận hành Trục",
+    ),
+    LinkCause.REFUSED.value: DeliveryCause(
+        owner=ResponsibleParty.OPERATOR,
+        en="refused by the national axis",
+        vi="bị Trục quốc gia từ chối",
+        next_en="have the reason corrected at the national axis, and the link sends it again; or "
+        "cancel the delivery and give the sender a reason",
+        next_vi="đề nghị Trục quốc gia khắc phục nguyên nhân, sau đó Trục sẽ tự động gửi lại; hoặc "
+        "hủy lượt chuyển phát và nêu rõ lý do cho nơi gửi",
+    ),
+    LinkCause.UNKNOWN.value: DeliveryCause(
+        owner=ResponsibleParty.OPERATOR,
+        en="outcome unknown at the national axis",
+        vi="chưa rõ Trục quốc gia đã tiếp nhận hay chưa",
+        next_en="the link looks for the package there, and otherwise sends it again; if this "
+        "lasts, ask the operator of the national axis",
+        next_vi="Trục sẽ tự động tra cứu và gửi lại nếu cần; nếu kéo dài, liên hệ đơn vị vận hành "
+        "Trục quốc gia",
+    ),
+    LinkCause.HANDED_OVER.value: DeliveryCause(
+        owner=ResponsibleParty.RECEIVER,
+        en="handed over to the national axis",
+        vi="đã chuyển lên Trục quốc gia",
+        next_en="the national axis has not reported receipt yet; if that takes long, ask the "
+        "recipient whether the document has arrived",
+        next_vi="Trục quốc gia chưa thông báo nơi nhận đã nhận; nếu chờ lâu, liên hệ với nơi nhận "
+        "để xác minh",
+    ),
+    LinkCause.REPORTED.value: DeliveryCause(
         owner=ResponsibleParty.NOBODY,
-        en="as reported by the national axis",
-        vi="theo thông báo của Trục quốc gia",
+        en="reported as received by the national axis",
+        vi="đã nhận, theo thông báo của Trục quốc gia",
         next_en="no action is needed",
         next_vi="không cần xử lý",
     ),
+    LinkCause.REPORTED_BY_RECIPIENT.value: DeliveryCause(
+        owner=ResponsibleParty.NOBODY,
+        en="reported as received in the recipient's status",
+        vi="đã nhận, theo trạng thái do nơi nhận phản hồi",
+        next_en="no action is needed",
+        next_vi="không cần xử lý",
+    ),
+    LinkCause.INVALID.value: DeliveryCause(
+        owner=ResponsibleParty.SENDER,
+        en="refused by the national axis for good",
+        vi="bị Trục quốc gia từ chối, không tự gửi lại",
+        next_en="the sender should correct the package and send it again",
+        next_vi="nơi gửi cần sửa gói tin rồi gửi lại",
+    ),
+    LinkCause.UNSENDABLE.value: DeliveryCause(
+        owner=ResponsibleParty.SENDER,
+        en="cannot be sent through the national axis",
+        vi="không thể gửi qua Trục quốc gia",
+        next_en="the sender should follow the given reason, or deliver the content by other means",
+        next_vi="nơi gửi cần xử lý theo lý do đã nêu hoặc gửi bằng hình thức khác",
+    ),
+    LinkCause.FAILURE_REPORTED.value: DeliveryCause(
+        owner=ResponsibleParty.SENDER,
+        en="failed according to the national axis, but the recipient may have a copy",
+        vi="Trục quốc gia báo nơi nhận gặp lỗi, nhưng nơi nhận có thể đã có văn bản",
+        next_en="the sender should check with the recipient, and resend the document only if it "
+        "did not arrive",
+        next_vi="nơi gửi cần liên hệ với nơi nhận và chỉ gửi lại nếu nơi nhận chưa có văn bản",
+    ),
+    LinkCause.MISSED.value: DeliveryCause(
+        owner=ResponsibleParty.SENDER,
+        en="not passed on by the national axis",
+        vi="Trục quốc gia không chuyển đến nơi nhận này",
+        next_en="the sender should check the office's code, and send it a package that names it "
+        "as a recipient",
+        next_vi="nơi gửi cần kiểm tra mã định danh và gửi văn bản có ghi cơ quan này ở nơi nhận",
+    ),
+    LinkCause.UNCONFIRMED.value: DeliveryCause(
+        owner=ResponsibleParty.SENDER,
+        en="sent to the national axis, but never reported as received",
+        vi="đã gửi lên Trục quốc gia nhưng không có thông báo nơi nhận đã nhận",
+        next_en="the sender should check with the recipient, and resend the document only if it "
+        "did not arrive",
+        next_vi="nơi gửi cần liên hệ với nơi nhận và chỉ gửi lại nếu nơi nhận chưa có văn bản",
+    ),
+}
+
+DELIVERY_CAUSES: Final[Mapping[str, DeliveryCause]] = {
     "no-system": DeliveryCause(
         owner=ResponsibleParty.RECEIVER,
         en="the recipient's system is not connected yet",
@@ -215,6 +334,7 @@ DELIVERY_CAUSES: Final[Mapping[str, DeliveryCause]] = {
         next_en="no action is needed; track the new delivery instead",
         next_vi="không cần xử lý; theo dõi tiếp ở lượt chuyển phát mới",
     ),
+    **LINK_CAUSES,
 }
 
 QUARANTINED_CAUSE: Final = "quarantined"
@@ -222,10 +342,13 @@ EARLIER_VERSION_CAUSE: Final = "earlier-version"
 SUPERSEDED_CAUSE: Final = "superseded"
 EXPIRED_PARKED_CAUSE: Final = "expired-parked"
 
+#: The cause of a failure about which the sender, who is beyond a VXP link, has not been told.
+SENDER_UNTOLD_CAUSE: Final = "national-sender-untold"
+
 #: Causes of deliveries that have ended without reaching their office, although they should have.
 FAILURE_CAUSES: Final = frozenset(
     {"expired", "unconfirmed", "given-up", "refused-by-system", "resubmission-refused"}
-) | {EXPIRED_PARKED_CAUSE}
+) | {EXPIRED_PARKED_CAUSE, SENDER_UNTOLD_CAUSE, LinkCause.UNCONFIRMED, *FAILED_LINK_CAUSES}
 
 #: The cause of deliveries whose system's queue rejects notices.
 QUEUE_REJECTS_CAUSE: Final = "queue-takes-nothing"
@@ -254,6 +377,16 @@ WAITING_CAUSES: Final[Mapping[str, DeliveryCause]] = {
         next_en="check RabbitMQ and the account of the recipient's system; the axis retries "
         "automatically",
         next_vi="kiểm tra RabbitMQ và tài khoản của hệ thống nhận; Trục sẽ tự động thử lại",
+    ),
+    SENDER_UNTOLD_CAUSE: DeliveryCause(
+        owner=ResponsibleParty.OPERATOR,
+        en="a package from the national axis has not reached its office, and its sender does not "
+        "know",
+        vi="gói tin từ Trục quốc gia không đến được nơi nhận và nơi gửi chưa được thông báo",
+        next_en="find it with `axis peer held`; correct the cause and run `axis peer retry`, or "
+        "tell the sender with `axis peer refuse`",
+        next_vi="tìm gói tin bằng `axis peer held`; khắc phục nguyên nhân rồi chạy `axis peer "
+        "retry`, hoặc báo cho nơi gửi bằng `axis peer refuse`",
     ),
     "waits-held": DeliveryCause(
         owner=ResponsibleParty.OPERATOR,

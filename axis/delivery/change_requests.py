@@ -129,4 +129,6 @@ def _get_initial_outcome(change: RequestedChange) -> ChangeOutcome:
     # A carried delivery is a target only while its carrier is unfetched or has just been stopped.
     state = DeliveryState.ROUTED if delivery.carried_by else delivery.state
     fetched = delivery.fetched_at is not None
-    return get_initial_outcome(change.kind, state, delivery.status_code, fetched=fetched)
+    return get_initial_outcome(
+        change.kind, state, delivery.status_code, fetched=fetched, cause=delivery.held_reason
+    )

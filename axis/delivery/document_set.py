@@ -10,6 +10,7 @@ from uuid import UUID
 
 from msgspec import structs
 
+from axis.delivery.causes import LINK_CAUSES, LinkCause
 from axis.delivery.change_set import DeliveryChanges, DocumentLink
 from axis.delivery.document import (
     Document,
@@ -181,6 +182,19 @@ class DocumentSet:
         is_later = delivery.routed_at > self.packages[delivery.package_id].decided_at
         return is_later and self.get_address(delivery).added_by is not None
 
+    def may_have_only_update(self, delivery: Delivery) -> bool:
+        """Return whether an office's status may be about the update that added it, and no more.
+
+        The national axis may pass the original on only to the offices that it names.
+        """
+        is_listed = delivery.confirmed_at or delivery.held_reason == LinkCause.FAILURE_REPORTED
+        is_doubtful = delivery.held_reason in LINK_CAUSES and not is_listed
+        return (
+            is_doubtful
+            and self.is_added_copy(delivery)
+            and self.get_address(delivery).added_by != delivery.package_id
+        )
+
     def put_address(self, document: Document, office_id: str, address: RecipientAddress) -> None:
         """Add an address to a recipient, or replace the one with the same code."""
         recipient = document.recipients.get(office_id)
@@ -252,7 +266,9 @@ class DocumentSet:
         fetched = carrier.fetched_at is not None
         return carrier.state not in FINAL_STATES or (
             carrier.state is not DeliveryState.RECALLED
-            and may_have_document(carrier.state, carrier.status_code, fetched=fetched)
+            and may_have_document(
+                carrier.state, carrier.status_code, fetched=fetched, cause=carrier.held_reason
+            )
         )
 
     def is_missing(self, delivery: Delivery) -> bool:

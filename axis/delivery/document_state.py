@@ -15,7 +15,11 @@ from operator import itemgetter
 from typing import Final
 from uuid import UUID
 
-from axis.delivery.causes import EXPIRED_PARKED_CAUSE, SUPERSEDED_CAUSE
+from axis.delivery.causes import (
+    EXPIRED_PARKED_CAUSE,
+    SUPERSEDED_CAUSE,
+    UNREACHED_LINK_CAUSES,
+)
 from axis.delivery.document import Document, get_due_date, is_recall, is_update
 from axis.delivery.document_set import DocumentSet
 from axis.delivery.progress import DocumentProgress, summarize_progress
@@ -194,8 +198,11 @@ def find_due_date(packages: Iterable[Package]) -> date | None:
 def has_arrived(delivery: Delivery) -> bool:
     """Return whether an office has had a delivery, or could have fetched it from its mailbox.
 
-    An office is not answerable for a delivery that is held or parked, or that ended as such.
+    An office is not answerable for a delivery that is held or parked, that ended as such, or that
+    has not passed the national axis.
     """
+    if delivery.held_reason in UNREACHED_LINK_CAUSES:
+        return delivery.status_code is not None
     if delivery.fetched_at is not None or delivery.status_code is not None:
         return True
     if delivery.state is DeliveryState.EXPIRED:
@@ -362,6 +369,7 @@ class _RecipientDeriver:
         kept = [d for d in reversed(versions) if not documents.is_given_back(d)]
         for delivery in kept:
             is_reported = delivery.status_code not in {None, REFUSED_STATUS}
+            is_reported &= not documents.may_have_only_update(delivery)
             if delivery.state is DeliveryState.CONFIRMED or is_reported:
                 return ReceptionState.RECEIVED, delivery
         for delivery in kept:

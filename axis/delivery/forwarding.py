@@ -10,7 +10,7 @@ from datetime import datetime
 from typing import Any, Final
 from uuid import UUID
 
-from axis.delivery.causes import DELIVERY_CAUSES, REPORTED_CAUSE
+from axis.delivery.causes import DELIVERY_CAUSES, LinkCause
 from axis.delivery.document import is_change, is_update
 from axis.delivery.document_set import DocumentSet
 from axis.delivery.errors import DeliveryEndedError, TransitionRefusedError
@@ -85,7 +85,8 @@ def list_blocked_deliveries(documents: DocumentSet, unaccepted: Collection[UUID]
         )
         if awaits_update or delivery.package_id in changes:
             blocked.add(delivery.id)
-        if not awaits_update and delivery.state in OPEN_STATES:
+        is_waiting = delivery.state in OPEN_STATES or delivery.held_reason == LinkCause.REFUSED
+        if is_waiting and not awaits_update:
             queued[delivery.package_id].append(delivery.id)
     for document in documents.documents.values():
         waiting = [p for p in documents.list_packages(document) if p.id in queued]
@@ -105,7 +106,7 @@ def fetch_for_peer(documents: DocumentSet, delivery: Delivery, now: datetime) ->
         DeliveryEndedError, TransitionRefusedError: it is no longer open.
     """
     digest = documents.packages[delivery.package_id].digest
-    return _apply(documents, delivery, DeliveryEvent.FETCH, now, body=digest)
+    return apply_peer_event(documents, delivery, DeliveryEvent.FETCH, now, body=digest)
 
 
 def recall_forwarded_delivery(documents: DocumentSet, delivery: Delivery, now: datetime) -> None:
@@ -115,7 +116,7 @@ def recall_forwarded_delivery(documents: DocumentSet, delivery: Delivery, now: d
         DeliveryEndedError, TransitionRefusedError: it has already ended in another way.
     """
     taken_back = _take_back(documents, delivery, "recalled", now)
-    _apply(documents, taken_back, DeliveryEvent.RECALL, now, reason="recalled")
+    apply_peer_event(documents, taken_back, DeliveryEvent.RECALL, now, reason="recalled")
     for request in documents.list_withdrawals(delivery):
         # The request is moot already if the peer reported first that it has withheld the change.
         is_withheld = (
@@ -167,24 +168,24 @@ def apply_peer_outcome(
     if reason and report.cause in DELIVERY_CAUSES:
         reason = report.cause
     body = None if reason else documents.packages[delivery.package_id].digest
-    reason = reason or (REPORTED_CAUSE if report.cause == REPORTED_CAUSE else None)
     # If it has ended here meanwhile (given up or expired), both final states stay recorded.
     with suppress(DeliveryEndedError, TransitionRefusedError):
         if event is DeliveryEvent.RECALL:
             recall_forwarded_delivery(documents, delivery, now)
         else:
-            _apply(documents, delivery, event, now, body=body, reason=reason, why=why)
+            apply_peer_event(documents, delivery, event, now, body=body, reason=reason, why=why)
 
 
 def _take_back(documents: DocumentSet, delivery: Delivery, reason: str, now: datetime) -> Delivery:
     """Undo the link's fetch. The state table leaves the fetched state through the parked state."""
-    parked = _apply(documents, delivery, DeliveryEvent.PARK, now, reason=reason)
+    parked = apply_peer_event(documents, delivery, DeliveryEvent.PARK, now, reason=reason)
     return replace(parked, fetched_at=None)
 
 
-def _apply(
+def apply_peer_event(
     documents: DocumentSet, delivery: Delivery, event: DeliveryEvent, now: datetime, **details: Any
 ) -> Delivery:
+    """Apply an event in the name of a delivery's peer, and return the changed delivery."""
     transition = apply_event(
         delivery, event, sealer=documents.sealer, now=now, system=delivery.system_id, **details
     )

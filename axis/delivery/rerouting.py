@@ -7,7 +7,13 @@ from datetime import datetime
 from typing import Final
 
 from axis.delivery.admission.admit import NO_SYSTEM
-from axis.delivery.causes import EARLIER_VERSION_CAUSE, EXPIRED_PARKED_CAUSE, QUARANTINED_CAUSE
+from axis.delivery.causes import (
+    EARLIER_VERSION_CAUSE,
+    EXPIRED_PARKED_CAUSE,
+    LINK_CAUSES,
+    QUARANTINED_CAUSE,
+    LinkCause,
+)
 from axis.delivery.document import is_recall
 from axis.delivery.document_set import DocumentSet
 from axis.delivery.reconciliation import build_route_to_holder, reopen_delivery
@@ -28,7 +34,9 @@ from axis.ledger.entry import EntrySealer
 #: The ledger's reason for a delivery that starts again because the wrong office had received it.
 MISDELIVERED_REASON: Final = "misdelivered"
 #: Causes of parked deliveries for which the recipient is not responsible.
-_WITHHOLDING_CAUSES: Final = frozenset({QUARANTINED_CAUSE, EARLIER_VERSION_CAUSE, "by-operator"})
+_WITHHOLDING_CAUSES: Final = frozenset(
+    {QUARANTINED_CAUSE, EARLIER_VERSION_CAUSE, "by-operator", LinkCause.WAITING, LinkCause.REFUSED}
+)
 
 
 def end_overdue_delivery(
@@ -43,7 +51,8 @@ def end_overdue_delivery(
         return apply_event(
             delivery, DeliveryEvent.CONFIRM, sealer=sealer, now=now, reason="registered"
         )
-    return apply_event(delivery, DeliveryEvent.EXPIRE, sealer=sealer, now=now, reason="unconfirmed")
+    reason = LinkCause.UNCONFIRMED.value if delivery.held_reason in LINK_CAUSES else "unconfirmed"
+    return apply_event(delivery, DeliveryEvent.EXPIRE, sealer=sealer, now=now, reason=reason)
 
 
 def find_current_route(

@@ -15,6 +15,7 @@ from enum import StrEnum
 from typing import Final
 from uuid import UUID
 
+from axis.delivery.causes import LinkCause
 from axis.delivery.states import UNDELIVERED_STATES, DeliveryState
 from axis.errors import AxisError
 
@@ -185,6 +186,7 @@ def evaluate_status(
     document_id: str,
     reporter: str,
     fetched: bool = False,
+    is_national: bool = False,
 ) -> StatusEffect:
     """Determine how a receiver's status report (codes 01 to 06) affects a delivery.
 
@@ -195,10 +197,14 @@ def evaluate_status(
         document_id: for the error message.
         reporter: OrganId, for the error message.
         fetched: whether the receiver's system ever fetched the bytes, whatever the state is now.
+        is_national: the status came through the national axis, which enforces no order. Such a
+            status is a fact, and the furthest one counts.
 
     Raises:
         AxisError: the status contradicts an earlier one; the error code identifies the conflict.
     """
+    if is_national:
+        return _ADVANCE if comes > (status_code or "") else _REPEAT
     if status_code is None and state in NOT_HANDED_OVER_STATES and not fetched:
         raise AxisError(
             "status.never-given",
@@ -248,23 +254,32 @@ def evaluate_change_answer(
 
 
 def may_have_document(
-    state: DeliveryState, status_code: str | None, *, fetched: bool = False
+    state: DeliveryState,
+    status_code: str | None,
+    *,
+    fetched: bool = False,
+    cause: str | None = None,
 ) -> bool:
     """Return whether the receiver may already have obtained the document.
 
     After a refusal the result is False, because the system has declared that it did not keep the
-    document.
+    document. A failure that the national axis reports is no such declaration.
     """
     if state in {DeliveryState.FETCHED, DeliveryState.CONFIRMED} or status_code is not None:
         return True
-    return fetched and state is not DeliveryState.REFUSED
+    return fetched and (state is not DeliveryState.REFUSED or cause == LinkCause.FAILURE_REPORTED)
 
 
 def get_initial_outcome(
-    kind: ChangeKind, state: DeliveryState, status_code: str | None, *, fetched: bool = False
+    kind: ChangeKind,
+    state: DeliveryState,
+    status_code: str | None,
+    *,
+    fetched: bool = False,
+    cause: str | None = None,
 ) -> ChangeOutcome:
     """Return the initial outcome of a change request, given the delivery's state."""
-    if may_have_document(state, status_code, fetched=fetched):
+    if may_have_document(state, status_code, fetched=fetched, cause=cause):
         return ChangeOutcome.PENDING
     if state in UNDELIVERED_STATES:
         return ChangeOutcome.STOPPED if kind in STOPPING_CHANGE_KINDS else ChangeOutcome.PENDING

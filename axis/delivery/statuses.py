@@ -20,6 +20,7 @@ from axis.delivery.answers import apply_answer, match_answer
 from axis.delivery.change_requests import RequestedChange, request_change, route_requests
 from axis.delivery.document import is_change, is_real_document_number, is_recall
 from axis.delivery.document_set import DocumentSet
+from axis.delivery.link_outcomes import confirm_by_status
 from axis.delivery.references import (
     DocumentMatch,
     DocumentReference,
@@ -43,6 +44,7 @@ from axis.delivery.status_rules import (
     ChangeRequestRecord,
     StatusEffect,
     evaluate_status,
+    list_receiver_statuses,
 )
 from axis.delivery.submission import PackageSubmission
 from axis.delivery.values import Delivery, Package
@@ -104,7 +106,7 @@ def match_status(
         if is_old or (error.code in _NO_RECORD_ERRORS and _is_judged_by_peer(submission, matches)):
             return None
         if submission.admission.is_national and error.code != "status.not-sender":
-            return None  # the national axis has accepted it, and enforces no order of statuses
+            return None  # the national axis has accepted it, and its sender cannot be told
         raise
 
 
@@ -146,6 +148,9 @@ def apply_status(
         entry = documents.sealer.seal(build_status_entry(package, other, now))
         advanced = replace(other, last_entry=entry.entry_id, status_code=package.status_code)
         documents.changes.update(advanced, entry)
+    if _is_over_link(submission, delivery) and package.status_code in list_receiver_statuses():
+        for reported in (delivery, *match.further):
+            confirm_by_status(documents, documents.get_delivery(reported.id), now)
     if match.request is not None and advances:
         apply_answer(documents, match.request, package, submission.senders, now)
     take_backs = _list_take_backs(documents, match)
@@ -157,6 +162,11 @@ def apply_status(
         request_change(
             documents, target.id, kind=kind, by_package=package.id, now=now, office_id=office_id
         )
+
+
+def _is_over_link(submission: PackageSubmission, delivery: Delivery) -> bool:
+    """Return whether a status has come over the VXP link that carries a delivery."""
+    return submission.admission.is_national and delivery.system_id == submission.system_id
 
 
 def build_status_entry(status: Package, about: Delivery, now: datetime) -> LedgerEntry:
@@ -300,6 +310,7 @@ class _StatusMatcher:
                 fetched=delivery.fetched_at is not None,
                 document_id=self.status.response_for.name,
                 reporter=self.status.sender.organ_id,
+                is_national=_is_over_link(self.submission, delivery),
             )
         except AxisError as error:
             return error

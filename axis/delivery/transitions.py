@@ -7,7 +7,7 @@ from dataclasses import dataclass, replace
 from datetime import datetime, timedelta
 from typing import Any, Final
 
-from axis.delivery.causes import QUARANTINED_CAUSE, REPORTED_CAUSE
+from axis.delivery.causes import LINK_CAUSES, QUARANTINED_CAUSE
 from axis.delivery.states import (
     ENDED_STATES,
     OPEN_STATES,
@@ -127,9 +127,10 @@ def apply_event(
             why=why,
         )
     )
+    has_cause = reason in LINK_CAUSES or new_state not in {*OPEN_STATES, DeliveryState.CONFIRMED}
     changes: dict[str, Any] = {
         "state": new_state,
-        "held_reason": None if new_state in {*OPEN_STATES, DeliveryState.CONFIRMED} else reason,
+        "held_reason": reason if has_cause else None,
         "last_entry": entry.entry_id,
         "carried_by": None,
     }
@@ -143,7 +144,6 @@ def apply_event(
         changes |= {"fetched_at": now, "offered_at": delivery.offered_at or now}
     elif event is DeliveryEvent.CONFIRM:
         changes |= {"confirmed_at": now, "ended_at": None}
-        changes |= {"held_reason": reason} if reason == REPORTED_CAUSE else {}
     elif event is DeliveryEvent.SEND_AGAIN:
         changes |= {"routed_at": now, "tries": 0, "status_code": None}
         changes |= dict.fromkeys(("offered_at", "confirmed_at", "ended_at"))

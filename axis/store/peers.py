@@ -14,9 +14,10 @@ from uuid import UUID
 
 import sqlalchemy as sa
 
+from axis.delivery.causes import LinkCause
 from axis.delivery.states import OPEN_STATES, DeliveryState
 from axis.delivery.values import Delivery, Package
-from axis.store.deliveries import OPEN_STATE_VALUES, row_to_delivery
+from axis.store.deliveries import row_to_delivery
 from axis.store.packages import row_to_package
 from axis.store.scheduler import build_due_filter
 from axis.store.tables.delivery import DELIVERY, PACKAGE
@@ -127,6 +128,12 @@ def select_peers(connection: sa.Connection) -> Sequence[PeerRecord]:
     return [PeerRecord(**row._asdict()) for row in rows]
 
 
+def select_vxp_link_ids(connection: sa.Connection) -> frozenset[str]:
+    """Return the system ids of the links that speak VXP."""
+    query = sa.select(PEER.c.system_id).where(PEER.c.vxp_system_id.is_not(None))
+    return frozenset(connection.scalars(query))
+
+
 def save_peer_response(connection: sa.Connection, system_id: str, *, at: datetime) -> None:
     """Record that a peer responded."""
     values = {"answered_at": at, "failed_at": None, "failure": None}
@@ -149,10 +156,15 @@ def list_pending_forwards(
     """Return a page of the deliveries that wait for a peer, ordered by urgency and then by age.
 
     A delivery whose retry is not due is included only if the peer lacks its package and a change
-    concerns it.
+    concerns it. The result also has the other deliveries of the page's packages, so that each
+    package is sent once.
     """
     refusal, request = PEER_REFUSAL.c, CHANGE_REQUEST.c
-    is_due = sa.or_(refusal.again_at.is_(None), build_due_filter(refusal.again_at, now))
+    is_due = sa.or_(
+        refusal.again_at.is_(None),
+        build_due_filter(refusal.again_at, now),
+        DELIVERY.c.routed_at > refusal.refused_at,  # it has been released or sent again since
+    )
     is_changed = sa.exists().where(
         request.target_package_id == DELIVERY.c.package_id, request.delivery_id == DELIVERY.c.id
     )
@@ -161,12 +173,13 @@ def list_pending_forwards(
         .select_from(_join_peer_records(system_id, DELIVERY))
         .where(*_build_pending_conditions(system_id), is_due | (refusal.absent & is_changed))
         .order_by(DELIVERY.c.lane, DELIVERY.c.routed_at, DELIVERY.c.id)
-        .offset(skip)
-        .limit(limit)
     )
+    rows = connection.execute(query.offset(skip).limit(limit)).all()
+    if len(rows) == limit or (rows and skip):
+        packages = {row.package_id for row in rows}
+        rows = connection.execute(query.where(DELIVERY.c.package_id.in_(packages))).all()
     return [
-        PendingForward(row_to_delivery(row), bool(row.is_due), bool(row.absent))
-        for row in connection.execute(query)
+        PendingForward(row_to_delivery(row), bool(row.is_due), bool(row.absent)) for row in rows
     ]
 
 
@@ -258,7 +271,7 @@ def find_peer_refusals(
     connection: sa.Connection, deliveries: Collection[Delivery]
 ) -> Mapping[UUID, PeerRefusalRecord]:
     """Return the peer's refusal, if any, for each of the given pending deliveries."""
-    ids = [delivery.id for delivery in deliveries if delivery.state in OPEN_STATES]
+    ids = [d.id for d in deliveries if d.state in OPEN_STATES or d.held_reason == LinkCause.REFUSED]
     query = (
         sa.select(DELIVERY.c.id, PEER_REFUSAL)
         .join(
@@ -281,15 +294,20 @@ def find_peer_refusals(
 def list_deliveries_to_poll(
     connection: sa.Connection, system_id: str, *, now: datetime, limit: int
 ) -> list[ForwardedDelivery]:
-    """Return the forwarded deliveries that are due for a status poll, most overdue first."""
+    """Return the forwarded deliveries that are due for a status poll, most overdue first.
+
+    One poll covers a whole package, so ``limit`` does not divide the deliveries of a package.
+    """
     c = PEER_RELAY.c
     query = (
         sa.select(PEER_RELAY)
         .where(c.system_id == system_id, build_due_filter(c.ask_at, now))
         .order_by(c.ask_at)
-        .limit(limit)
     )
-    return [ForwardedDelivery(**row._asdict()) for row in connection.execute(query)]
+    rows = connection.execute(query.limit(limit)).all()
+    if len(rows) == limit:
+        rows = connection.execute(query.where(c.package_id.in_({r.package_id for r in rows}))).all()
+    return [ForwardedDelivery(**row._asdict()) for row in rows]
 
 
 def mark_delivery_polled(
@@ -299,11 +317,16 @@ def mark_delivery_polled(
 
     ``again`` is the time of the next poll, or None if the delivery has ended at the peer.
     """
-    connection.execute(
-        sa.update(PEER_RELAY)
-        .where(PEER_RELAY.c.delivery_id == delivery_id)
-        .values(asked_at=at, ask_at=again)
-    )
+    mark_deliveries_polled(connection, [delivery_id], at=at, again=again)
+
+
+def mark_deliveries_polled(
+    connection: sa.Connection, delivery_ids: Sequence[UUID], *, at: datetime, again: datetime | None
+) -> None:
+    """Record one poll of several deliveries, as :func:`mark_delivery_polled` does."""
+    if delivery_ids:
+        query = sa.update(PEER_RELAY).where(PEER_RELAY.c.delivery_id.in_(delivery_ids))
+        connection.execute(query.values(asked_at=at, ask_at=again))
 
 
 def count_peer_backlog(connection: sa.Connection, system_id: str) -> PeerBacklog:
@@ -319,8 +342,11 @@ def count_peer_backlog(connection: sa.Connection, system_id: str) -> PeerBacklog
     )
     row = connection.execute(waiting).one()
     under_way = connection.scalar(
-        sa.select(sa.func.count()).where(
-            PEER_RELAY.c.system_id == system_id, PEER_RELAY.c.ask_at.is_not(None)
+        sa.select(sa.func.count())
+        .join_from(PEER_RELAY, DELIVERY)
+        .where(PEER_RELAY.c.system_id == system_id, PEER_RELAY.c.ask_at.is_not(None))
+        .where(
+            DELIVERY.c.state.not_in([DeliveryState.CONFIRMED.value, DeliveryState.REFUSED.value])
         )
     )
     return PeerBacklog(
@@ -341,8 +367,13 @@ def _join_peer_records(system_id: str, deliveries: sa.FromClause) -> sa.FromClau
 
 def _build_pending_conditions(system_id: str) -> tuple[sa.ColumnElement[bool], ...]:
     """Build SQL conditions that match deliveries waiting to be forwarded to a peer."""
+    c = DELIVERY.c
+    # The literal conditions are those of two partial indexes.
+    is_refused = sa.and_(
+        sa.text("delivery.state in ('held', 'parked')"), c.held_reason == LinkCause.REFUSED.value
+    )
     return (
-        DELIVERY.c.system_id == system_id,
-        DELIVERY.c.state.in_(OPEN_STATE_VALUES),
-        sa.or_(PEER_RELAY.c.delivery_id.is_(None), DELIVERY.c.state == DeliveryState.ROUTED.value),
+        c.system_id == system_id,
+        sa.or_(sa.text("delivery.state in ('routed', 'fetched')"), is_refused),
+        sa.or_(PEER_RELAY.c.delivery_id.is_(None), c.state != DeliveryState.FETCHED.value),
     )

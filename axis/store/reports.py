@@ -10,7 +10,7 @@ from typing import Any, Final
 
 import sqlalchemy as sa
 
-from axis.delivery.causes import EXPIRED_PARKED_CAUSE
+from axis.delivery.causes import EXPIRED_PARKED_CAUSE, UNREACHED_LINK_CAUSES
 from axis.delivery.lanes import PriorityLane
 from axis.delivery.states import OPEN_STATES, DeliveryState
 from axis.store.bulk import build_upsert
@@ -311,16 +311,17 @@ def build_arrival_filter() -> sa.ColumnElement[bool]:
     """Build the SQL form of :func:`axis.delivery.document_state.has_arrived`."""
     c = DELIVERY.c
     in_mailbox = (*OPEN_STATES, DeliveryState.CONFIRMED, DeliveryState.REFUSED)
-    return sa.or_(
+    is_offered = sa.or_(
         c.state.in_(sorted(state.value for state in in_mailbox)),
         c.fetched_at.is_not(None),
-        c.status_code.is_not(None),
         sa.and_(
             c.state == DeliveryState.EXPIRED.value,
             c.system_id.is_not(None),
             c.held_reason.is_distinct_from(EXPIRED_PARKED_CAUSE),
         ),
     )
+    is_unreached = sa.func.coalesce(c.held_reason, "").in_(sorted(map(str, UNREACHED_LINK_CAUSES)))
+    return c.status_code.is_not(None) | (is_offered & ~is_unreached)
 
 
 def _build_document_filter(connection: sa.Connection) -> sa.ColumnElement[bool]:

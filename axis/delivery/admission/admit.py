@@ -6,7 +6,7 @@ everything is checked as of the time of acceptance. R5: only signed data determi
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Mapping, Sequence
+from collections.abc import Collection, Iterable, Mapping, Sequence
 from dataclasses import dataclass, replace
 from datetime import datetime, timedelta
 from functools import partial
@@ -32,7 +32,7 @@ from axis.directory.values import HeldAddress
 from axis.envelope.errors import EnvelopeError
 from axis.envelope.findings import ScreenedAttachment
 from axis.envelope.types.registry import TypeRegistry
-from axis.envelope.values import DocumentEnvelope, Envelope, OrganId, StatusEnvelope
+from axis.envelope.values import BusinessType, DocumentEnvelope, Envelope, OrganId, StatusEnvelope
 from axis.errors import AxisError
 from axis.trust.errors import CertificateNotBoundError
 from axis.trust.values import SignaturePolicy, SignatureWeakness, VerifiedSignature
@@ -69,6 +69,7 @@ class DeliveryRoute:
     group: str | None = None  #: the group through which it was addressed
     is_holder: bool = False  #: not addressed, but it has the document that the package is about
     to_peer: bool = False  #: whether its system is another axis
+    to_national: bool = False  #: whether that axis is reached over a VXP link
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -132,6 +133,7 @@ def admit_package(
     parts: UploadIndex = NO_UPLOADS,
     forwarded_to: Sequence[str] = (),
     door: str = "",
+    vxp_links: Collection[str] = (),
 ) -> AdmissionResult:
     """Decide whether to accept an inspected package, and return its delivery routes.
 
@@ -193,6 +195,7 @@ def admit_package(
         document_type=get_document_type(envelope),
         subunits=describe_addressees(envelope),
         sender_office=sender_office,
+        vxp_links=vxp_links,
     )
     from_peer = directory.is_peer(system_id)
     unnamed: tuple[DeliveryRoute, ...] = ()
@@ -204,6 +207,8 @@ def admit_package(
         routes = _build_routes(envelope.addresses, way=router, groups=groups)
         added = _build_routes(envelope.added, way=router, groups=groups) if envelope.added else ()
     all_routes = (*routes, *added, *unnamed)
+    if outside := next((route for route in all_routes if route.to_national), None):
+        _check_national_transport(envelope, outside, directory, groups)
     # 5. The message type: this office may send it, and each addressee accepts it.
     enforce_type_rules(
         types,
@@ -301,6 +306,26 @@ def _is_local_code(code: str, link_id: str, directory: Directory, now: datetime)
     return system is not None and system.system_id != link_id
 
 
+def _check_national_transport(
+    envelope: Envelope, outside: DeliveryRoute, directory: Directory, groups: OfficeGroups
+) -> None:
+    """Refuse a package for an outside office that the national axis can never take.
+
+    A recall passes, because it must still stop the local copies of its document.
+    """
+    if not isinstance(envelope, DocumentEnvelope | StatusEnvelope):
+        raise AxisError("peer.edxml-only", type=envelope.type, address=outside.address)
+    if isinstance(envelope, DocumentEnvelope) and envelope.business.doc_type is BusinessType.RECALL:
+        return
+    for address in envelope.addresses:
+        if _is_group(address, directory, groups):
+            raise AxisError("recipient.local-group", group=address, address=outside.address)
+
+
+def _is_group(address: str, directory: Directory, groups: OfficeGroups) -> bool:
+    return not directory.get_code_holders(address) and groups.has_group(address)
+
+
 def _find_reporting_successor(
     envelope: Envelope, directory: Directory, now: datetime
 ) -> str | None:
@@ -394,6 +419,7 @@ class _AddressRouter:
     document_type: str | None
     subunits: Mapping[str, str]
     sender_office: str
+    vxp_links: Collection[str]
 
     def find_route(self, address: OrganId) -> DeliveryRoute:
         """Return the delivery route for a recipient address.
@@ -424,6 +450,7 @@ class _AddressRouter:
             system_id=system.system_id if system else None,
             held_reason=None if system else NO_SYSTEM,
             to_peer=system is not None and directory.is_peer(system.system_id),
+            to_national=system is not None and system.system_id in self.vxp_links,
         )
 
 
@@ -436,11 +463,7 @@ def _build_routes(
     The sender gets none through a group.
     """
     all_addresses = tuple(addresses)
-    in_groups = {
-        address
-        for address in all_addresses
-        if not way.directory.get_code_holders(address) and groups.has_group(address)
-    }
+    in_groups = {address for address in all_addresses if _is_group(address, way.directory, groups)}
     direct = {
         address: way.find_route(address) for address in all_addresses if address not in in_groups
     }

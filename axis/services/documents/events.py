@@ -14,6 +14,7 @@ from uuid import UUID
 import sqlalchemy as sa
 
 from axis.delivery.document_set import DocumentSet
+from axis.delivery.link_outcomes import mark_waiting_deliveries
 from axis.delivery.quarantine import can_quarantine, quarantine_delivery
 from axis.delivery.reconciliation import reconcile
 from axis.delivery.states import DeliveryState
@@ -24,6 +25,7 @@ from axis.services.documents.migration import adopt_packages
 from axis.store.attachments import filter_quarantined_packages
 from axis.store.delivery_changes import save_changes
 from axis.store.documents import LoadDepth, LoadScope, load_document_set
+from axis.store.peers import select_vxp_link_ids
 
 WHOLE_DOCUMENTS: Final = LoadScope()
 _WAITING_STATES: Final = frozenset({DeliveryState.ROUTED, DeliveryState.OFFERED})
@@ -97,6 +99,8 @@ def save_event(
     # A delivery that was only moved within its mailbox has been screened before.
     moved = [key for key in reopened if documents.get_stored_state(key) in _WAITING_STATES]
     quarantined |= _quarantine(connection, documents, now, (), {*opened, *moved})
+    if documents.changes.list_opened():
+        mark_waiting_deliveries(documents, select_vxp_link_ids(connection))
     save_changes(connection, documents.changes)
     return quarantined
 

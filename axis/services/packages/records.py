@@ -13,7 +13,7 @@ from axis.delivery.admission.admit import (
     describe_addressees,
     get_document_type,
 )
-from axis.delivery.causes import NATIONAL_SENDER_CAUSE
+from axis.delivery.causes import NATIONAL_SENDER_CAUSE, LinkCause
 from axis.delivery.document import (
     MAX_NAME_LENGTH,
     Document,
@@ -30,6 +30,7 @@ from axis.envelope.values import CustomMessage, DocumentEnvelope, Envelope, Stat
 from axis.errors import Refusal
 from axis.ledger.entry import EntrySealer, LedgerEntry, SealedLedgerEntry
 from axis.ledger.events import RECEIVER_FACT, RECEIVER_HOLDER, LedgerEvent
+from axis.services.packages.peer_headers import DOC_ID_PREFIX, parse_download_name
 from axis.services.packages.validation import ValidatedPackage
 from axis.store.detached_attachments import PackageAttachmentRecord
 from axis.store.messages import MessageRecord
@@ -141,6 +142,9 @@ def _build_acceptance_facts(
         facts["lists"] = ",".join(admission.lists)
     if admission.from_peer and validated.notice.relayed:
         facts["relayed"] = validated.notice.relayed
+        doc_id, source = parse_download_name(validated.notice.relayed)
+        if admission.is_national and source:
+            facts |= {"relayed": DOC_ID_PREFIX + doc_id, "converted": source}
     if admission.signature_problem:
         facts["signature"] = admission.signature_problem
     return facts or None
@@ -233,7 +237,7 @@ def _build_delivery(
         system_id=route.system_id,
         lane=lane,
         state=DeliveryState.ROUTED if route.held_reason is None else DeliveryState.HELD,
-        held_reason=route.held_reason,
+        held_reason=LinkCause.WAITING.value if route.to_national else route.held_reason,
         routed_at=now,
         last_entry=entry_id,
     )

@@ -19,6 +19,7 @@ from axis.store.attachments import find_upgrade_time, list_file_blocks
 from axis.store.directory import load_directory, refresh_directory, select_directory_version
 from axis.store.directory_groups import load_office_groups
 from axis.store.engine import open_read_connection, transaction
+from axis.store.peers import select_vxp_link_ids
 from axis.store.reference_versions import select_all_versions
 from axis.store.trust import load_certificate_registry, select_registry_version
 from axis.store.types import load_type_registry, select_types_version
@@ -87,6 +88,7 @@ class ReferenceDataCache:
                 groups=load_office_groups(connection),
                 types=self._load_types(connection, versions[2]),
                 blocked=frozenset(block.sha256 for block in list_file_blocks(connection)),
+                vxp_links=select_vxp_link_ids(connection),
                 is_upgraded=find_upgrade_time(connection) is not None,
             )
             self._versions = versions

@@ -41,6 +41,7 @@ class ReferenceData:
     grace: timedelta = timedelta(0)  #: how long a closed office may still sign
     moved_on: date | None = None  #: local offices may report on unknown documents up to this date
     blocked: frozenset[bytes] = frozenset()  #: SHA-256 of the files that an operator has blocked
+    vxp_links: frozenset[str] = frozenset()  #: the systems that are links to the national axis
     is_upgraded: bool = False  #: the installation was in use before it inspected attachments
 
 
@@ -124,6 +125,7 @@ def validate_package(
             parts=parts,
             forwarded_to=notice.forwarded_to or (),
             door=notice.door,
+            vxp_links=reference.vxp_links,
         )
     except AxisError as error:
         return ValidatedPackage(

@@ -21,6 +21,7 @@ import sqlalchemy as sa
 
 from axis.delivery.backoff import RetryPolicy, compute_backoff
 from axis.delivery.change_set import DeliveryChanges
+from axis.delivery.document_set import DocumentSet
 from axis.delivery.errors import DeliveryEndedError, DeliveryUnknownError, TransitionRefusedError
 from axis.delivery.forwarding import (
     PeerDeliveryReport,
@@ -41,7 +42,11 @@ from axis.services.documents.events import load_documents, load_documents_for_of
 from axis.services.packages.peer_headers import PeerHeaders
 from axis.store.bodies import BodyStore
 from axis.store.bodies.threads import enter_in_thread
-from axis.store.deliveries import find_deliveries_with_bodies, lock_delivery_with_digest
+from axis.store.deliveries import (
+    find_deliveries_with_bodies,
+    lock_deliveries,
+    lock_delivery_with_digest,
+)
 from axis.store.delivery_changes import save_changes
 from axis.store.detached_attachments import select_detached_attachments
 from axis.store.directory import load_latest_directory
@@ -160,6 +165,7 @@ def begin_forwarding(
     bundle: ForwardingBundle,
     *,
     now: datetime,
+    fetch: Callable[[DocumentSet, Delivery, datetime], Delivery] = fetch_for_peer,
 ) -> OutgoingPeerPackage | None:
     """Mark a package as being forwarded to a peer.
 
@@ -177,7 +183,7 @@ def begin_forwarding(
                 if delivery.id in bundle.withdrawn:
                     recall_forwarded_delivery(documents, delivery, now)
                 else:
-                    fetched.append(fetch_for_peer(documents, delivery, now))
+                    fetched.append(fetch(documents, delivery, now))
         save_event(connection, documents, now)
         if not fetched:
             return None
@@ -220,52 +226,59 @@ def record_peer_acceptance(
     entry: str,
     *,
     now: datetime,
-    reason: str | None = None,
-    also: Callable[[sa.Connection], None] | None = None,
 ) -> None:
-    """Record that a peer accepted a package.
-
-    The package id and the ledger entry that the peer assigned are stored. ``also`` runs in the same
-    transaction.
-    """
-    accepted, changes = [], DeliveryChanges()
+    """Record that a peer accepted a package, with the package id and entry that it assigned."""
     with transaction(engine) as connection:
-        for forwarded in sent.bundle.deliveries:
-            try:
-                delivery, _ = lock_system_delivery(connection, forwarded.id, sent.system_id)
-            except DeliveryUnknownError:
-                continue  # redirected meanwhile
-            sealed = sealer.seal(
-                LedgerEntry(
-                    event=LedgerEvent.RELAY_ACCEPTANCE,
-                    at=max(now, delivery.fetched_at or now),
-                    package_id=delivery.package_id,
-                    delivery_id=delivery.id,
-                    occurrence=now.isoformat(),  # the peer may lose the package and accept it again
-                    prev=delivery.last_entry,
-                    body_sha256=sent.bundle.digest,
-                    recipient=delivery.address,
-                    system=sent.system_id,
-                    reason=reason,
-                    facts={"relayed": entry},
-                )
+        locked = lock_deliveries(connection, [delivery.id for delivery in sent.bundle.deliveries])
+        deliveries = [d for d in locked.values() if d.system_id == sent.system_id]
+        save_peer_acceptance(
+            connection, sealer, DeliveryChanges(), deliveries, sent, (package_id, entry), now=now
+        )
+
+
+def save_peer_acceptance(
+    connection: sa.Connection,
+    sealer: EntrySealer,
+    changes: DeliveryChanges,
+    deliveries: Sequence[Delivery],
+    sent: OutgoingPeerPackage,
+    remote: tuple[UUID, str],
+    *,
+    now: datetime,
+    reason: str | None = None,
+) -> None:
+    """Save the acceptance of locked deliveries, together with earlier changes to them."""
+    accepted, (package_id, entry) = [], remote
+    for delivery in deliveries:
+        sealed = sealer.seal(
+            LedgerEntry(
+                event=LedgerEvent.RELAY_ACCEPTANCE,
+                at=max(now, delivery.fetched_at or now),
+                package_id=delivery.package_id,
+                delivery_id=delivery.id,
+                occurrence=now.isoformat(),  # the peer may lose the package and accept it again
+                prev=delivery.last_entry,
+                body_sha256=sent.bundle.digest,
+                recipient=delivery.address,
+                system=sent.system_id,
+                reason=reason,
+                facts={"relayed": entry},
             )
-            changes.update(replace(delivery, last_entry=sealed.entry_id), sealed)
-            accepted.append(
-                ForwardedDelivery(
-                    delivery_id=delivery.id,
-                    system_id=sent.system_id,
-                    package_id=package_id,
-                    entry=entry,
-                    accepted_at=now,
-                    asked_at=now,
-                    ask_at=now + FIRST_POLL_DELAY,
-                )
+        )
+        changes.update(replace(delivery, last_entry=sealed.entry_id), sealed)
+        accepted.append(
+            ForwardedDelivery(
+                delivery_id=delivery.id,
+                system_id=sent.system_id,
+                package_id=package_id,
+                entry=entry,
+                accepted_at=now,
+                asked_at=now,
+                ask_at=now + FIRST_POLL_DELAY,
             )
-        save_changes(connection, changes)
-        save_forwarded_deliveries(connection, accepted)
-        if also is not None:
-            also(connection)
+        )
+    save_changes(connection, changes)
+    save_forwarded_deliveries(connection, accepted)
 
 
 def record_peer_refusal(

@@ -6,7 +6,7 @@ functions raise DatabaseUnavailableError if the database cannot be reached.
 
 from __future__ import annotations
 
-from collections.abc import Collection, Mapping, Sequence
+from collections.abc import Collection, Sequence
 from dataclasses import dataclass, replace
 from datetime import datetime, timedelta
 from typing import Final, NamedTuple
@@ -14,32 +14,36 @@ from uuid import UUID, uuid5
 
 import sqlalchemy as sa
 
-from axis.delivery.causes import DUPLICATE_CAUSE, REPORTED_CAUSE, UNWANTED_COPY_CAUSE
-from axis.delivery.change_set import DeliveryChanges
+from axis.delivery.causes import DUPLICATE_CAUSE, UNWANTED_COPY_CAUSE, LinkCause
 from axis.delivery.document import is_update
-from axis.delivery.forwarding import PeerDeliveryReport
-from axis.delivery.states import ENDED_STATES, DeliveryState
+from axis.delivery.document_set import DocumentSet
+from axis.delivery.link_outcomes import (
+    record_failed_upload,
+    record_handover,
+    record_link_failure,
+    record_link_note,
+    record_lost_answer,
+)
 from axis.delivery.values import Package
 from axis.directory.codes import list_code_spellings
 from axis.envelope.values import STATUS_MESSAGE_TYPE
-from axis.ledger.entry import EntrySealer, LedgerEntry
-from axis.ledger.events import LedgerEvent
-from axis.services.deliveries.mailbox import lock_system_delivery
+from axis.ledger.entry import EntrySealer
+from axis.services.documents.events import load_documents_for_offices, save_event
+from axis.services.packages.peer_headers import DOC_ID_PREFIX
 from axis.services.peers.forwarding import (
     OutgoingPeerPackage,
-    record_peer_acceptance,
-    record_peer_progress,
+    save_peer_acceptance,
 )
-from axis.store.deliveries import find_deliveries_with_bodies, list_package_deliveries
+from axis.store.deliveries import (
+    list_package_deliveries,
+    lock_deliveries,
+)
 from axis.store.delivery_changes import save_changes
 from axis.store.detached_attachments import PackageAttachmentRecord, select_detached_attachments
-from axis.store.directory import load_latest_directory
 from axis.store.engine import transaction
 from axis.store.packages import find_packages
 from axis.store.peers import (
-    ForwardedDelivery,
     ForwardingBundle,
-    mark_delivery_polled,
     select_postponed_statuses,
 )
 from axis.store.vxp_links import (
@@ -51,8 +55,6 @@ from axis.store.vxp_links import (
 
 #: The tolerated difference between our clock and that of the other axis.
 MAX_CLOCK_SKEW: Final = timedelta(minutes=10)
-_MAX_POLL_INTERVAL: Final = timedelta(hours=1)
-_ENTRY_PREFIX: Final = "vxp "
 
 
 @dataclass(frozen=True, slots=True)
@@ -155,6 +157,7 @@ def begin_attempt(
     digest: bytes,
     *,
     now: datetime,
+    meaning: bytes | None = None,
 ) -> tuple[SendRecord, bool]:
     """Record an attempt before its request, with every copy that it may cause besides those wanted.
 
@@ -162,40 +165,33 @@ def begin_attempt(
     """
     package_id, system_id = outgoing.bundle.package_id, outgoing.system_id
     wanted = {delivery.id for delivery in outgoing.bundle.deliveries}
-    is_repeated = last is not None and bool(last.is_uncertain or last.doc_id or last.duplicates)
+    is_repeated = last is not None and last.may_have_copy
+    # The copies that were recorded for a refused attempt have not been made yet.
+    noted_at = last.started_at if last is not None and last.is_refused else None
     record = SendRecord(
         package_id=package_id,
         system_id=system_id,
         digest=digest,
+        meaning=meaning,
         doc_id=last.doc_id if last else None,
         started_at=now,
         is_uncertain=True,
-        duplicates=(last.duplicates if last else 0) + is_repeated,
+        duplicates=(last.duplicates if last else 0) + (is_repeated and noted_at is None),
     )
     with transaction(engine) as connection:
         deliveries = list_package_deliveries(connection, [package_id])
         outside = [delivery for delivery in deliveries if delivery.system_id == system_id]
-        changes = DeliveryChanges()
-        for found in sorted(outside, key=lambda delivery: delivery.id):
-            may_have_it = is_repeated and found.fetched_at is not None
-            if not (may_have_it or found.id not in wanted) or found.carried_by:
-                continue
-            delivery, _ = lock_system_delivery(connection, found.id, system_id)
-            entry = LedgerEntry(
-                event=LedgerEvent.RELAY_FAILURE,
-                at=max(now, delivery.fetched_at or now),
-                package_id=package_id,
-                delivery_id=delivery.id,
-                occurrence=now.isoformat(),
-                prev=delivery.last_entry,
-                reason=DUPLICATE_CAUSE if may_have_it else UNWANTED_COPY_CAUSE,
-                recipient=delivery.address,
-                system=system_id,
-            )
-            sealed = sealer.seal(entry)
-            changes.update(replace(delivery, last_entry=sealed.entry_id), sealed)
-        if changes.entries:
-            save_changes(connection, changes)
+        reasons = {
+            d.id: DUPLICATE_CAUSE if is_repeated and d.fetched_at else UNWANTED_COPY_CAUSE
+            for d in outside
+            if (is_repeated or d.id not in wanted) and not d.carried_by
+            if noted_at is None or (d.ended_at or d.routed_at) > noted_at
+        }
+        documents = DocumentSet(sealer)
+        for delivery in lock_deliveries(connection, reasons).values() if reasons else ():
+            record_link_note(documents, delivery, reasons[delivery.id], now)
+        if reasons:
+            save_changes(connection, documents.changes)
         save_send_record(connection, record)
         is_changed = is_update(find_packages(connection, [package_id])[package_id])
     is_redirected = any(delivery.redirect_of for delivery in outside)
@@ -206,7 +202,34 @@ def begin_attempt(
 def record_failed_attempt(engine: sa.Engine, record: SendRecord) -> None:
     """Record that an attempt has certainly left no copy at the other axis."""
     with transaction(engine) as connection:
-        save_send_record(connection, replace(record, is_uncertain=False))
+        save_send_record(connection, replace(record, is_uncertain=False, is_refused=True))
+
+
+def record_outcome(
+    engine: sa.Engine,
+    sealer: EntrySealer,
+    system_id: str,
+    bundle: ForwardingBundle,
+    cause: LinkCause,
+    why: str,
+    *,
+    is_absent: bool,
+    now: datetime,
+) -> None:
+    """Record why a package was not handed over. ``is_absent`` says that no copy can exist."""
+    with transaction(engine) as connection:
+        documents = load_documents_for_offices(connection, sealer, bundle.deliveries)
+        for delivery in filter(None, (documents.find_delivery(d.id) for d in bundle.deliveries)):
+            if delivery.system_id != system_id:
+                continue
+            if cause is LinkCause.UNKNOWN:
+                record_lost_answer(documents, delivery, now, why)
+            elif cause in {LinkCause.REFUSED, LinkCause.WAITING}:
+                refusal = why if cause is LinkCause.REFUSED else None
+                record_failed_upload(documents, delivery, now, refusal=refusal, is_absent=is_absent)
+            else:
+                record_link_failure(documents, delivery, cause, now, why)
+        save_event(connection, documents, now)
 
 
 def record_doc_id(
@@ -219,65 +242,16 @@ def record_doc_id(
     now: datetime,
 ) -> None:
     """Record that the other axis has reported a package as accepted under an id."""
-    doc_id = doc_id[:128]
-
-    def save_record(connection: sa.Connection) -> None:
+    doc_id, documents = doc_id[:128], DocumentSet(sealer)
+    with transaction(engine) as connection:
+        documents.load_package(find_packages(connection, [record.package_id])[record.package_id])
+        locked = lock_deliveries(connection, [d.id for d in outgoing.bundle.deliveries]).values()
+        own = [
+            record_handover(documents, d, now) for d in locked if d.system_id == record.system_id
+        ]
+        remote = uuid5(record.package_id, doc_id), DOC_ID_PREFIX + doc_id
+        reason = LinkCause.HANDED_OVER.value
+        save_peer_acceptance(
+            connection, sealer, documents.changes, own, outgoing, remote, now=now, reason=reason
+        )
         save_send_record(connection, replace(record, doc_id=doc_id, is_uncertain=False))
-
-    remote_id, entry = uuid5(record.package_id, doc_id), _ENTRY_PREFIX + doc_id
-    record_peer_acceptance(
-        engine,
-        sealer,
-        outgoing,
-        remote_id,
-        entry,
-        now=now,
-        reason="national-axis",
-        also=save_record,
-    )
-
-
-def describe_forwarded(engine: sa.Engine, forwarded: ForwardedDelivery) -> tuple[str, str | None]:
-    """Return the DocId and the message type of a forwarded delivery's package."""
-    with transaction(engine) as connection:
-        (found,) = find_deliveries_with_bodies(connection, [forwarded.delivery_id]).values()
-        (package,) = find_packages(connection, [found.delivery.package_id]).values()
-    return forwarded.entry.removeprefix(_ENTRY_PREFIX), package.kind
-
-
-def record_reported_states(
-    engine: sa.Engine,
-    sealer: EntrySealer,
-    forwarded: Sequence[ForwardedDelivery],
-    states: Mapping[str, tuple[DeliveryState, str]],
-    *,
-    now: datetime,
-) -> int:
-    """Apply the final states that the sent list gives by code, and count the deliveries that end.
-
-    The code "" stands for all recipients. A status from a recipient counts as a report of receipt.
-    A recipient without a row stays open, because sending again would only duplicate the package.
-    """
-    reports, ended = {}, []
-    with transaction(engine) as connection:
-        directory = load_latest_directory(connection)
-        by_office = {
-            office.office_id: state
-            for code, state in states.items()
-            if (office := directory.find(code, now))
-        }
-        found = find_deliveries_with_bodies(connection, [item.delivery_id for item in forwarded])
-        for item in forwarded:
-            delivery = found[item.delivery_id].delivery
-            state = states.get(delivery.address) or by_office.get(delivery.office_id)
-            state = (DeliveryState.CONFIRMED, "") if delivery.status_code else state
-            if state := state or states.get(""):
-                ended.append(item)
-                cause = REPORTED_CAUSE if state[0] is DeliveryState.CONFIRMED else state[1]
-                report = PeerDeliveryReport(state=state[0], cause=cause, holder=delivery.address)
-                reports[delivery.address] = report
-            else:
-                is_over = delivery.state in ENDED_STATES or delivery.system_id != item.system_id
-                again = None if is_over else now + min(now - item.accepted_at, _MAX_POLL_INTERVAL)
-                mark_delivery_polled(connection, item.delivery_id, at=now, again=again)
-    return record_peer_progress(engine, sealer, ended, reports, now=now) if ended else 0

@@ -1,0 +1,92 @@
+"""Record what the sent list of a VXP link reports about the packages that were handed over."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping, Sequence
+from datetime import datetime, timedelta
+from typing import Final
+from uuid import UUID
+
+import sqlalchemy as sa
+
+from axis.delivery.causes import FAILED_LINK_CAUSES, LinkCause
+from axis.delivery.link_outcomes import apply_link_report
+from axis.delivery.states import OPEN_STATES
+from axis.delivery.values import Delivery
+from axis.directory.codes import list_code_spellings
+from axis.ledger.entry import EntrySealer
+from axis.services.documents.events import load_documents, save_event
+from axis.services.packages.peer_headers import DOC_ID_PREFIX
+from axis.store.deliveries import find_deliveries_with_bodies
+from axis.store.directory import load_latest_directory
+from axis.store.documents import LoadDepth, LoadScope
+from axis.store.engine import transaction
+from axis.store.packages import find_packages
+from axis.store.peers import ForwardedDelivery, mark_deliveries_polled
+
+#: The other axis may need this long to list all recipients of a package.
+LISTING_DELAY: Final = timedelta(seconds=30)
+_MAX_POLL_INTERVAL: Final = timedelta(hours=1)
+#: A reported failure is polled for this long, because a later report may correct it.
+_CORRECTION_PERIOD: Final = timedelta(days=2)
+
+#: An outcome in the sent list, with the other axis's description.
+LinkReport = tuple[LinkCause, str]
+
+
+def describe_forwarded(engine: sa.Engine, forwarded: ForwardedDelivery) -> tuple[str, str | None]:
+    """Return the DocId and the message type of a forwarded delivery's package."""
+    with transaction(engine) as connection:
+        (found,) = find_deliveries_with_bodies(connection, [forwarded.delivery_id]).values()
+        (package,) = find_packages(connection, [found.delivery.package_id]).values()
+    return forwarded.entry.removeprefix(DOC_ID_PREFIX), package.kind
+
+
+def record_reported_states(
+    engine: sa.Engine,
+    sealer: EntrySealer,
+    forwarded: Sequence[ForwardedDelivery],
+    states: Mapping[str, LinkReport],
+    *,
+    now: datetime,
+) -> int:
+    """Apply the rows of one upload, given by code, and count the deliveries that change.
+
+    The code "" stands for all recipients. A recipient without a row was missed, unless a row has a
+    code that may be its own. It is not sent again, because that would only duplicate the package.
+
+    Raises:
+        DatabaseUnavailableError: the database cannot be reached.
+    """
+    first, age = forwarded[0], now - forwarded[0].accepted_at
+    with transaction(engine) as connection:
+        (found,) = find_deliveries_with_bodies(connection, [first.delivery_id]).values()
+        package_id, directory = found.delivery.package_id, load_latest_directory(connection)
+        scope = LoadScope(depth=LoadDepth.RECIPIENTS)
+        documents = load_documents(connection, sealer, [package_id], scope)
+        offices = {code: o.office_id for code in states if (o := directory.find(code, now))}
+        by_key = {offices[code]: states[code] for code in offices} | dict(states)
+        siblings = documents.list_deliveries([documents.packages[package_id]])
+        keys = {key for delivery in siblings for key in _list_keys(delivery)}
+        is_complete = bool(states) and all(c in keys or offices.get(c) in keys for c in states)
+        is_missed = is_complete and age >= LISTING_DELAY
+        absent = states.get("") or (LinkCause.MISSED if is_missed else None, "")
+        changed, polled, ended = 0, list[UUID](), list[UUID]()
+        for item in forwarded:
+            before = documents.get_delivery(item.delivery_id)
+            cause, why = next(filter(None, map(by_key.get, _list_keys(before))), absent)
+            if is_ours := before.system_id == item.system_id:
+                apply_link_report(documents, before, cause, now, why)
+            after = documents.get_delivery(item.delivery_id)
+            may_be_corrected = after.held_reason in FAILED_LINK_CAUSES and age < _CORRECTION_PERIOD
+            is_open = is_ours and (after.state in OPEN_STATES or may_be_corrected)
+            (polled if is_open else ended).append(after.id)
+            changed += after != before
+        save_event(connection, documents, now)
+        mark_deliveries_polled(connection, polled, at=now, again=now + min(age, _MAX_POLL_INTERVAL))
+        mark_deliveries_polled(connection, ended, at=now, again=None)
+    return changed
+
+
+def _list_keys(delivery: Delivery) -> tuple[str, ...]:
+    return delivery.address, *list_code_spellings(delivery.address), delivery.office_id
