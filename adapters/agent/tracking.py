@@ -113,6 +113,15 @@ def list_recipient_states(sent: Submission) -> tuple[dict[str, Any], ...]:
     )
 
 
+def _has_new_cause(job: SendJob, sent: Submission) -> bool:
+    """Return whether an outcome has changed. Several outcomes of a link have the same state."""
+    known = {each["delivery_id"]: each.get("reason") for each in job.recipients}
+    return any(
+        known.get(str(each.delivery_id), each.held_reason) != each.held_reason
+        for each in sent.recipients
+    )
+
+
 def list_undelivered_jobs(places: AgentFolders, spool: AgentSpool) -> list[SendJob]:
     """Return the completed send jobs that have a blocked or failed delivery.
 
@@ -161,6 +170,7 @@ class DeliveryTracker:
             if job.is_stale
             or (sent := pending.get(str(job.package_id))) is None
             or sent.recipient_states != job.shown_states
+            or _has_new_cause(job, sent)
         ]
         for job in changed[-_MAX_PACKAGES_PER_CHECK:]:  # the newest first, if there is a backlog
             try:
@@ -207,7 +217,7 @@ class DeliveryTracker:
             return
         states = sent.recipient_states
         state = tuple(sent.document["recipients"]) if sent.document else ()
-        if (states, state) != (job.shown_states, job.document_state):
+        if (states, state) != (job.shown_states, job.document_state) or _has_new_cause(job, sent):
             job = self._write_notes(job, sent)
         due = 0.0
         if FINAL_STATES.issuperset(states):

@@ -30,7 +30,7 @@ from axis.services.ledger.receipts import get_entry_receipt, get_visible_receipt
 from axis.services.packages.repair import list_possible_repairs
 from axis.services.search.trace.history import filter_history_for_office, load_document_history
 from axis.services.search.trace.outcome import describe_outcome, group_recipients
-from axis.services.search.trace.summary import MAX_DETAILED_RECEIVERS
+from axis.services.search.trace.summary import MAX_DETAILED_RECEIVERS, count_state_names
 from axis.services.search.trace.timeline import (
     BUSINESS_STATUS_LABELS,
     PackageTimeline,
@@ -94,7 +94,7 @@ class PackageSection:
 
     chapter: PackageTimeline
     sender: OfficeLabel | None
-    counts: Sequence[tuple[DeliveryState, int]]
+    counts: Sequence[tuple[DeliveryState, str, int]]
     addressees: Sequence[AddresseeRow]
     hidden: int  #: number of addressees that are not shown
     lines: Sequence[TimelineEvent]
@@ -160,7 +160,7 @@ def show_document(visit: ConsoleRequest) -> ConsoleResponse:
             PackageSection(
                 chapter=chapter,
                 sender=name(chapter.package.sender) if chapter.package.sender else None,
-                counts=[(state, counts[state]) for state in _STATE_SORT_ORDER if counts[state]],
+                counts=count_state_names(chapter.deliveries, _STATE_SORT_ORDER, visit.lang),
                 addressees=addressees,
                 hidden=len(chosen) - len(shown),
                 lines=lines,

@@ -20,6 +20,7 @@ from axis.errors import AxisError, Refusal
 from axis.services.accounts.console_accounts import ConsoleAccountKind
 from axis.services.accounts.errors import SessionExpiredError
 from axis.services.accounts.sessions import derive_csrf_token
+from axis.services.search.trace.summary import name_delivery_state
 
 #: The menu entries in order, each with its path and its Vietnamese and English title. An entry is
 #: shown only if the routing table lets the user open the page.
@@ -72,6 +73,7 @@ def render_page(
             lang=lang,
             say=say,
             word=lambda key: get_label(key, lang),
+            outcome=lambda each: name_delivery_state(each.state, each.held_reason, lang),
             level=lambda key: get_level_label(key, lang),
             link=visit.link,
             file=lambda name: visit.root + get_static_url(name),

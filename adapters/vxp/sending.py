@@ -23,6 +23,7 @@ from adapters.vxp.responses import (
     make_list_response,
     make_success_response,
 )
+from axis.delivery.causes import LINK_CAUSES, LinkCause
 from axis.delivery.states import DeliveryState
 from axis.errors import AxisError
 
@@ -51,6 +52,7 @@ RECEIVE_STATUS_BY_STATE: Final[Mapping[DeliveryState, tuple[str, str]]] = {
     DeliveryState.REDIRECTED: ("fail", "Đã chuyển hướng tới cơ quan khác"),
     DeliveryState.PARKED: ("initial", "Tạm dừng, chờ đơn vị vận hành Trục xử lý"),
 }
+_NOT_HANDED_OVER_CAUSES: Final = {LinkCause.WAITING, LinkCause.SENDING, LinkCause.UNKNOWN}
 _STATUS_CODE_TEXTS: Final[Mapping[str, str]] = {
     "01": "Đã đến",
     "02": "Từ chối tiếp nhận",
@@ -196,6 +198,9 @@ def _build_recipient_fields(request: VxpRequest, recipient: RecipientState) -> d
     word, text = RECEIVE_STATUS_BY_STATE[recipient.state]
     if recipient.reason == "unconfirmed":
         text = UNCONFIRMED_EXPIRY_TEXT
+    if outcome := LINK_CAUSES.get(recipient.reason or ""):
+        text = outcome.vi[0].upper() + outcome.vi[1:]
+        word = "initial" if recipient.reason in _NOT_HANDED_OVER_CAUSES else word
     if recipient.why:
         text += f": {recipient.why}"
     if recipient.status_code:

@@ -11,7 +11,7 @@ from uuid import UUID
 
 import sqlalchemy as sa
 
-from axis.delivery.causes import QUEUE_REJECTS_CAUSE
+from axis.delivery.causes import QUEUE_REJECTS_CAUSE, SENDER_UNTOLD_CAUSE, LinkCause
 from axis.delivery.deadlines import LateThresholds
 from axis.delivery.document_set import DocumentSet
 from axis.delivery.lanes import PriorityLane
@@ -29,7 +29,9 @@ from axis.store.tables.delivery import DELIVERY, PACKAGE
 from axis.store.tables.delivery_tracking import CHANGE_REQUEST, OPERATOR_ACT, SYSTEM_HEALTH
 from axis.store.tables.directory import OFFICE_CODE, SYSTEM_OFFICE
 from axis.store.tables.documents import DOCUMENT_LINK
+from axis.store.tables.peers import PEER, PEER_HELD_ITEM, PEER_REFUSAL
 from axis.store.visibility import build_membership_filter
+from axis.store.vxp_links import HeldState
 
 #: Distinguishes a cause from a system id, which cannot contain a colon.
 _CAUSE_KEY_PREFIX = "cause:"
@@ -67,7 +69,7 @@ class DeliveryFilter:
     package_id: UUID | None = None
     document: str | None = None  #: DocumentId or number/notation
     before: datetime | None = None  #: routed before this time
-    #: held, parked, for a queue that rejects notices, or overdue and not registered
+    #: held, parked, for a failing queue or link, or overdue and not registered
     in_need: LateThresholds | None = None
     overdue: LateThresholds | None = None
     is_urgent: bool = False  #: only the express lane
@@ -264,12 +266,37 @@ def build_delivery_conditions(chosen: DeliveryFilter) -> list[sa.ColumnElement[b
             sa.or_(
                 DELIVERY.c.state.in_(_HELD_OR_PARKED),
                 DELIVERY.c.system_id.in_(sa.select(SYSTEM_HEALTH.c.system_id)),
+                build_link_trouble_filter(),
                 sa.and_(~build_registered_filter(), build_overdue_filter(chosen.in_need)),
             )
         )
     if chosen.overdue is not None:
         conditions.append(build_overdue_filter(chosen.overdue))
     return conditions
+
+
+def build_link_trouble_filter() -> sa.ColumnElement[bool]:
+    """Build an SQL condition for open deliveries that a VXP link has failed to hand over."""
+    c = DELIVERY.c
+    is_down = c.system_id.in_(sa.select(PEER.c.system_id).where(PEER.c.failed_at.is_not(None)))
+    has_failed = sa.exists().where(
+        PEER_REFUSAL.c.package_id == c.package_id, PEER_REFUSAL.c.system_id == c.system_id
+    )
+    is_waiting = c.held_reason.in_((LinkCause.WAITING.value, LinkCause.SENDING.value))
+    return (c.held_reason == LinkCause.UNKNOWN.value) | (is_waiting & (is_down | has_failed))
+
+
+def select_untold_failures(connection: sa.Connection, ids: Collection[UUID]) -> set[UUID]:
+    """Return those failed deliveries whose national senders believe that they have arrived."""
+    query = sa.select(DELIVERY.c.id).where(DELIVERY.c.id.in_(ids), _build_untold_filter())
+    return set(connection.scalars(query)) if ids else set()
+
+
+def _build_untold_filter() -> sa.ColumnElement[bool]:
+    held = PEER_HELD_ITEM.c
+    untold = sa.select(held.package_id).where(held.state == HeldState.UNDELIVERED.value)
+    failed = (*_FAILED_STATE_VALUES, DeliveryState.UNDELIVERABLE.value)
+    return DELIVERY.c.state.in_(failed) & DELIVERY.c.package_id.in_(untold)
 
 
 def count_unfetched_deliveries(connection: sa.Connection, late: LateThresholds) -> dict[str, int]:
@@ -382,6 +409,7 @@ def _build_cause_expression() -> sa.ColumnElement[str]:
     Its value is a key of ``DELIVERY_CAUSES`` or ``WAITING_CAUSES``.
     """
     return sa.case(
+        (_build_untold_filter(), SENDER_UNTOLD_CAUSE),
         (DELIVERY.c.held_reason.is_not(None), DELIVERY.c.held_reason),
         (DELIVERY.c.system_id.in_(sa.select(SYSTEM_HEALTH.c.system_id)), QUEUE_REJECTS_CAUSE),
         else_=sa.literal("waits-") + DELIVERY.c.state,

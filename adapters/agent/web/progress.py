@@ -16,6 +16,7 @@ from adapters.agent.arrivals import (
 )
 from adapters.agent.register import DocumentRegister, RegisterEntry, ReportedStatus
 from adapters.agent.spool import AgentSpool, SendJob
+from axis.delivery.causes import LINK_CAUSES
 from axis.delivery.document_state import ReceptionState
 from axis.delivery.states import DeliveryState
 from axis.delivery.status_rules import REGISTERED_STATUSES, ChangeKind, ChangeOutcome
@@ -55,7 +56,7 @@ class RecipientProgress:
     state: str
     name: str = ""  #: as the recipient stated it
     comment: str = ""
-    cause: str = ""  #: the code of the reason for which the axis holds the delivery
+    cause: str = ""  #: why the axis holds the delivery, or its outcome at the national axis
     weak: str = ""  #: the weakness of the signature on the recipient's status
     at: datetime | None = None
 
@@ -114,7 +115,7 @@ def load_outgoing_progress(spool: AgentSpool, entry: RegisterEntry) -> OutgoingP
         if status.code is not StatusCode.ARRIVED:
             recipients[status.office] = _describe_status(status)
         elif known is not None and known.state == "moving":
-            recipients[status.office] = replace(known, state="delivered", at=status.at)
+            recipients[status.office] = replace(known, state="delivered", cause="", at=status.at)
     for change, answers in related if entry.is_document else ():
         state = _STATE_AFTER_CHANGE.get(change.summary.action, "")
         for status in answers if state and change.at > entry.at else ():
@@ -168,11 +169,12 @@ def _list_deliveries(job: SendJob) -> dict[str, RecipientProgress]:
 def _describe_delivery(delivery: Mapping[str, Any]) -> RecipientProgress:
     confirmed_at = delivery.get("confirmed_at")
     state = _STATE_BY_DELIVERY.get(delivery["state"], "moving")
+    cause = delivery.get("reason") or ""
     return RecipientProgress(
         code=delivery["address"],
         state=state,
         comment=delivery.get("why") or "",
-        cause=(delivery.get("reason") or "") if state in _PROBLEM_STATES else "",
+        cause=cause if state in _PROBLEM_STATES or cause in LINK_CAUSES else "",
         at=datetime.fromisoformat(confirmed_at) if confirmed_at else None,
     )
 

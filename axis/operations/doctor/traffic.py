@@ -12,6 +12,7 @@ from typing import Any, Final
 from axis import VIETNAM_TIMEZONE
 from axis.broker.errors import BusUnavailableError
 from axis.broker.topology import get_amqp_account_name
+from axis.delivery.causes import LinkCause
 from axis.delivery.lanes import PriorityLane
 from axis.delivery.workdays import WorkdayCalendar
 from axis.directory.values import ReceiveMethod
@@ -76,7 +77,8 @@ def check_deliveries(context: CheckContext, findings: CheckFindings) -> None:
         systems = sorted(list_queued_systems(connection))
         unnotified = find_oldest_unnotified(connection, systems) if systems else {}
     findings.note(**asdict(summarize_all_deliveries(context.engine, context.settings, now=now)))
-    for group in parked_groups:
+    # The check of the links reports what the national axis has refused.
+    for group in (group for group in parked_groups if group.reason != LinkCause.REFUSED):
         hours = int((now - group.oldest).total_seconds() // 3600)
         findings.add(
             AxisError(

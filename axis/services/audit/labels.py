@@ -115,9 +115,6 @@ _REASON_LABELS: Final[Mapping[str, BilingualText]] = {
     "national-sender": BilingualText(
         en="sender reported by the national axis", vi="nơi gửi theo Trục quốc gia"
     ),
-    "national-axis": BilingualText(
-        en="reported by the national axis", vi="theo thông báo của Trục quốc gia"
-    ),
     "possible-duplicate": BilingualText(en="may have arrived twice", vi="có thể đến hai lần"),
     "possible-copy": BilingualText(
         en="may arrive with the copy for others", vi="có thể đến cùng bản gửi nơi khác"

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import asyncio
+import json
 from dataclasses import dataclass
 from datetime import UTC, datetime, timedelta
 from functools import partial
@@ -15,19 +16,39 @@ from adapters.peer.process import PeerLinkManager
 from axis.broker.errors import PublishUnconfirmedError
 from axis.directory.systems import plan_office_assignment
 from axis.errors import AxisError
+from axis.operations.doctor.peers import check_peers
+from axis.operations.doctor.values import CheckContext, CheckFindings
 from axis.services.packages.errors import IntakeBusyError
 from axis.services.peers.links import PeerRecord, add_peer, list_peers
-from axis.services.peers.vxp_receiving import list_held_items
+from axis.services.peers.vxp_held import list_held_items
 from axis.settings import PeerSettings
 from axis.store.directory_changes import update_directory
 from axis.store.engine import transaction
 from axis.store.trust import save_signature_policy
 from axis.trust.registry import SignaturePolicy
+from tests.support.commands import call
 from tests.support.documents import G22, H14, H41
 from tests.support.installation import SYSTEM_OF, Installation
-from tests.support.national_axis import SECRET, SYSTEM, Behaviour, NationalAxis
+from tests.support.national_axis import SECRET, SETTINGS, SYSTEM, Behaviour, NationalAxis
 
 G17, A80, LINK = "000.00.00.G17", "000.00.00.A80", "vdxp"
+
+
+#: Runs a test with every setting of the stand-in.
+with_every_setting = pytest.mark.parametrize(
+    "province", SETTINGS.values(), ids=SETTINGS, indirect=True
+)
+#: Runs a test with the default setting, and with all others among the slow tests.
+with_other_settings = pytest.mark.parametrize(
+    "province",
+    [
+        pytest.param(
+            each, id=name, marks=() if name == "default" else (pytest.mark.system, pytest.mark.slow)
+        )
+        for name, each in SETTINGS.items()
+    ],
+    indirect=True,
+)
 
 
 @dataclass
@@ -73,6 +94,28 @@ class Province:
         ticket = await self.axis.submit(self.axis.sign(sender, package), system=SYSTEM_OF[sender])
         return await self.axis.verdict(ticket.package_id)
 
+    async def call(self, *words: str):
+        return await asyncio.to_thread(call, self.axis, *words)
+
+    async def read_rows(self, *words: str) -> list[dict]:
+        return [
+            json.loads(line) for line in (await self.call(*words, "--json")).stdout.splitlines()
+        ]
+
+    def diagnose(self, after: timedelta = timedelta()) -> set[str]:
+        axis, findings = self.axis, CheckFindings()
+        context = CheckContext(axis.settings, axis.engine, lambda: datetime.now(UTC) + after)
+        check_peers(context, findings)
+        return {problem.code for problem in findings.troubles}
+
+    def list_outcomes(self, address: str) -> list[tuple[str, str | None]]:
+        rows = f"delivery where address = '{address}' order by routed_at"
+        return self.query(f"select state, held_reason from {rows}")
+
+    def let_time_pass(self) -> None:
+        """Make the uploads a minute older, so that the sent list must show all their recipients."""
+        self.query("update peer_relay set accepted_at = accepted_at - interval '1 minute'")
+
     def list_held(self) -> list[str]:
         return [item.refusal.code for item in list_held_items(self.axis.engine)]
 
@@ -101,14 +144,15 @@ class Province:
 
 
 @pytest.fixture
-async def province(axis_on_postgresql: Installation):
+async def province(axis_on_postgresql: Installation, request):
+    behaviour = getattr(request, "param", Behaviour())
     axis, offices = axis_on_postgresql, [{"code": code, "name": code} for code in (H41, H14)]
     peer_settings = PeerSettings(poll_s=0.2, retry_most_s=0.2)
     axis.settings = structs.replace(axis.settings, peer=peer_settings)
     secret = axis.settings.path("secret")
     secret.write_text(f"{SECRET}\n")
     secret.chmod(0o600)
-    with NationalAxis({H41, H14, "28.22.H17"}, offices, Behaviour(rebuilds=False)) as nation:
+    with NationalAxis({H41, H14, "28.22.H17"}, offices, behaviour) as nation:
         peer = PeerRecord(
             system_id=LINK,
             url=nation.url,

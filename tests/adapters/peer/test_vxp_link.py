@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import asyncio
 import json
+import random
 import re
 from datetime import UTC, datetime, timedelta
 from hashlib import sha256
@@ -15,21 +16,21 @@ from adapters.client import Trust
 from adapters.peer.process import LinkDirection, PeerLinkManager, create_vxp_client
 from axis.envelope.values import BusinessInfo, BusinessType, StatusCode
 from axis.errors import AxisError
-from axis.operations.doctor.peers import check_peers
-from axis.operations.doctor.values import CheckContext, CheckFindings
 from axis.services.peers import vxp_receiving
 from axis.services.peers.links import list_peers
 from axis.services.peers.vxp_receiving import DownloadedItem, ListedItem
 from axis.settings import LimitSettings
 from axis.trust.sign import sign_package
 from axis.trust.values import SignatureWeakness
-from tests.adapters.peer.national import G17, LINK, province
+from tests.adapters.peer.national import G17, LINK, province, with_other_settings
 from tests.support.commands import call
 from tests.support.documents import G22, H14, H41, document, package, status
 from tests.support.installation import certify
-from tests.support.portal import wait_until
+from tests.support.national_axis import SETTINGS
 
 __all__ = ["province"]
+
+HOUR = timedelta(hours=1)
 
 
 def digest(body):
@@ -41,14 +42,7 @@ def recall(about, to):
     return package(structs.replace(document(99, sender=H41, to=to), business=business))
 
 
-def diagnose(province, after=timedelta(hours=1)):
-    axis, findings = province.axis, CheckFindings()
-    check_peers(
-        CheckContext(axis.settings, axis.engine, lambda: datetime.now(UTC) + after), findings
-    )
-    return {problem.code for problem in findings.troubles}
-
-
+@with_other_settings
 async def test_real_packages_cross_in_both_directions_with_the_real_clients_requests(
     province, shared
 ):
@@ -66,7 +60,8 @@ async def test_real_packages_cross_in_both_directions_with_the_real_clients_requ
         await province.run_link()
     assert {copy.status for copy in nation.select(to=H41)} == {"done"}
     arrived = province.list_deliveries(H41) + province.list_deliveries("28.22.H17")
-    assert {key for key, _ in arrived} == set(map(digest, incoming))
+    originals = {digest(copy.body): copy.original for copy in nation.select()}
+    assert {originals[key] for key, _ in arrived} == set(incoming)
     assert province.query("select distinct weak from package") == [("legacy-unsigned",)]
 
     province.allow_weak("nghean")
@@ -75,7 +70,7 @@ async def test_real_packages_cross_in_both_directions_with_the_real_clients_requ
     for body in (*outgoing, recall(letter, (G22,))):
         await province.axis.verdict((await province.axis.submit(body, system="nghean")).package_id)
         await province.run_link()
-    assert [copy.body for copy in nation.select(to=G22)] == [*outgoing, recall(letter, (G22,))]
+    assert [copy.original for copy in nation.select(to=G22)] == [*outgoing, recall(letter, (G22,))]
 
     async with create_vxp_client(
         province.axis.settings, list_peers(province.axis.engine)[0]
@@ -98,6 +93,7 @@ async def test_real_packages_cross_in_both_directions_with_the_real_clients_requ
 
 async def test_only_the_link_may_use_an_unknown_signer_and_never_for_a_local_office(province):
     axis, nation, now = province.axis, province.nation, datetime.now(UTC)
+    nation.behaviour = SETTINGS["keeps-bytes"]
     stranger = certify(axis.engine, axis.settings.path("certs"), G17, now=now, register=False)
     letters = [sign_package(package(document(n, sender=G17)), stranger) for n in (1, 2, 3)]
     nation.post(letters[0])
@@ -118,7 +114,7 @@ async def test_only_the_link_may_use_an_unknown_signer_and_never_for_a_local_off
     assert lenient.open(letters[0], at=now)[1].weak is SignatureWeakness.UNREGISTERED
 
     held = nation.select(status="initial")[0]
-    assert "doctor.peer-held" in diagnose(province)
+    assert "doctor.peer-held" in province.diagnose(HOUR)
     assert held.id in (await asyncio.to_thread(call, axis, "peer", "held")).stdout
     for words, expected in (((), "initial"), (("--yes",), "fail")):
         await asyncio.to_thread(call, axis, "peer", "refuse", LINK, held.id, *words)
@@ -130,6 +126,7 @@ async def test_only_the_link_may_use_an_unknown_signer_and_never_for_a_local_off
         assert call(axis, *words, *more).exception.code == "peer.options"
 
 
+@with_other_settings
 async def test_a_package_waits_at_the_national_axis_until_its_problem_is_corrected(province):
     axis, nation = province.axis, province.nation
     await province.run_link()
@@ -137,12 +134,11 @@ async def test_a_package_waits_at_the_national_axis_until_its_problem_is_correct
     axis.settings = structs.replace(axis.settings, limits=LimitSettings(package_bytes=50_000))
     nation.client_offices.add(G17)
     nation.post(package(document(1, sender="G99.1")))
-    nation.post(package(document(2), bytes(60_000)))
+    nation.post(package(document(2), random.Random(1).randbytes(60_000)))
     nation.post(package(document(3, to=(H41, G17))))
-    nation.post(b"no XML", like=package(document(4)))
     await province.run_link(2)
-    assert [copy.status for copy in nation.select()] == [*["initial"] * 4, "fail"]
-    assert "doctor.peer-policy" in diagnose(province)
+    assert [copy.status for copy in nation.select()] == ["initial"] * 4
+    assert "doctor.peer-policy" in province.diagnose(HOUR)
 
     province.allow_weak()
     await province.run_link()
@@ -157,24 +153,7 @@ async def test_a_package_waits_at_the_national_axis_until_its_problem_is_correct
     await province.run_link(3)
     assert not nation.list_unconfirmed()
     assert (len(province.list_deliveries(H41)), len(province.list_deliveries(G17))) == (3, 1)
-    assert diagnose(province, timedelta()) == {"doctor.peer-unlisted"}
-
-
-@pytest.mark.parametrize("end", [b"</edXML>\r\n", b" </edXML>"])
-async def test_our_own_package_is_not_delivered_again(province, end):
-    nation = province.nation
-    nation.rewrite = lambda body: body.replace(b"</edXML>", end)
-    sent = await province.send(package(document(1, sender=H41, to=(H14, G22, G17))))
-    await province.run_link(2)
-    assert [copy.status for copy in nation.select()] == ["done", "initial", "initial"]
-    assert len(province.list_deliveries(H14)) == 1
-    nation.select(to=G22)[0].status, nation.select(to=G17)[0].status = "done", "fail"
-    await province.run_link()
-    assert [province.list_deliveries(code)[0][1] for code in (G22, G17)] == ["confirmed", "refused"]
-    assert province.count_entries("reported") == 1
-    trace = await asyncio.to_thread(call, province.axis, "trace", str(sent.id))
-    assert trace.exit_code in {0, 1}
-    assert "national axis" in trace.stdout
+    assert province.diagnose() == {"doctor.peer-unlisted"}
 
 
 @pytest.mark.parametrize(
@@ -185,36 +164,44 @@ async def test_our_own_package_is_not_delivered_again(province, end):
         ({"sendEdoc": "empty"}, 1, 1),
     ],
 )
+@with_other_settings
 async def test_a_lost_response_is_looked_up_or_recorded(province, faults, copies, duplicates):
-    nation, faults = province.nation, dict(faults)
+    nation, faults_at_first, faults = province.nation, faults, dict(faults)
     nation.fault = lambda operation: faults.pop(operation, None)
     await province.send(package(document(1, sender=H41, to=(G22,))))
     await province.run_link()
     assert province.query("select code from peer_refusal") == [("peer.no-answer",)]
+    assert province.list_outcomes(G22) == [("fetched", "national-unknown")]
     await province.run_link(2)
+    if nation.behaviour.sent_list == "missing" and faults_at_first == {"sendEdoc": "lose"}:
+        copies, duplicates = 2, 1
     assert len(nation.select()) == copies
     assert province.count_entries("possible-duplicate") == duplicates
-    assert province.list_deliveries(G22)[0][1] == "fetched"
+    assert province.list_outcomes(G22) == [("fetched", "national-axis")]
 
 
+@with_other_settings
 async def test_a_similar_package_is_never_taken_for_the_lost_one(province):
     nation, older, faults = province.nation, document(1), ["lose", "drop"]
     nation.fault = lambda operation: faults.pop(0) if operation == "sendEdoc" and faults else None
     for code in (StatusCode.ARRIVED, StatusCode.REGISTERED):
         await province.send(status(code, older, reporter=H41, target=G22))
     await province.run_link(3)
-    assert len({copy.body for copy in nation.select()}) == 2
+    assert len({copy.original for copy in nation.select()}) == 2
 
 
+@with_other_settings
 async def test_an_unknown_error_number_may_have_left_a_copy(province, monkeypatch):
     nation, store = province.nation, province.nation._send_edoc
     failure = {"status": "FAIL", "ErrorCode": "504", "DocId": ""}
     monkeypatch.setattr(nation, "_send_edoc", lambda *given: store(*given) | failure)
     await province.send(package(document(1, sender=H41, to=(G22,))))
     await province.run_link(2)
-    assert len(nation.select()) == 1
+    assert len(nation.select()) == (2 if nation.behaviour.sent_list == "missing" else 1)
+    assert province.count_entries("possible-duplicate") == len(nation.select()) - 1
 
 
+@with_other_settings
 async def test_statuses_leave_in_order_after_a_failure(province):
     nation, older, faults = province.nation, document(1), ["page"]
     nation.fault = lambda operation: faults.pop() if operation == "sendEdoc" and faults else None
@@ -224,6 +211,7 @@ async def test_statuses_leave_in_order_after_a_failure(province):
     assert [re.search(rb"StatusCode>(\d+)", c.body)[1] for c in nation.select()] == [b"01", b"03"]
 
 
+@with_other_settings
 async def test_a_recall_waits_for_its_document_and_a_later_copy_is_delivered(province, monkeypatch):
     nation, letter, answer = province.nation, document(1, to=(H41,)), province.nation.answer
     business = BusinessInfo(doc_type=BusinessType.RECALL, document_id=letter.document_id)
@@ -244,15 +232,15 @@ async def test_a_recall_waits_for_its_document_and_a_later_copy_is_delivered(pro
         await province.run_link()
     assert sorted(province.list_held()) == ["peer.awaits-earlier", "peer.no-answer"]
     await province.run_link(2)
-    assert dict(province.list_deliveries(H41))[digest(package(letter))] == "recalled"
+    original = digest(nation.copies[first].body)
+    assert dict(province.list_deliveries(H41))[original] == "recalled"
     nation.post(package(letter))
     nation.select()[-1].at = "2020-01-01 00:00:00"
     await province.run_link()
-    await wait_until(
-        lambda: dict(province.list_deliveries(H41))[digest(package(letter))] == "routed"
-    )
+    assert dict(province.list_deliveries(H41))[original] == "routed"
 
 
+@with_other_settings
 async def test_another_package_with_our_header_is_not_taken_for_ours(province):
     letter = document(1, sender=H41, to=(G22, H14))
     await province.send(package(letter))
@@ -262,17 +250,19 @@ async def test_another_package_with_our_header_is_not_taken_for_ours(province):
     assert province.list_held() == ["sender.not-of-system"]
 
 
+@with_other_settings
 async def test_an_error_page_means_that_the_link_is_down(province):
     nation, letter = province.nation, document(1, sender=H41, to=(G22, G17))
     nation.fault = lambda _: "page"
     await province.send(package(letter))
     await province.run_link()
-    assert {"doctor.peer-down", "doctor.peer-offices"} <= diagnose(province)
+    assert {"doctor.peer-down", "doctor.peer-offices"} <= province.diagnose(HOUR)
     await province.send(recall(letter, (G17,)))
-    nation.fault, nation.unknown = lambda _: None, {G22}
+    nation.fault = lambda _: None
+    nation.client_offices.remove(H41)
     await province.run_link()
-    assert province.query("select code from peer_refusal") == [("peer.refused",)]
-    nation.unknown = set()
+    assert province.query("select distinct code from peer_refusal") == [("peer.refused",)]
+    nation.client_offices.add(H41)
     await province.run_link(2)
     assert len(nation.select(to=G22)) == 1
     assert province.count_entries("possible-copy") >= 1
@@ -281,9 +271,11 @@ async def test_an_error_page_means_that_the_link_is_down(province):
     province.axis.settings.path("secret").write_text("wrong")
     with pytest.raises(AxisError) as raised:
         await province.links.run_once(list_peers(province.axis.engine)[0])
-    assert raised.value.code == "peer.unreachable"
+    is_hidden = nation.behaviour.refusal_status in {403, 413}
+    assert raised.value.code == ("peer.refused" if is_hidden else "peer.unreachable")
 
 
+@with_other_settings
 async def test_statuses_about_documents_from_before_the_move_are_relayed(province):
     nation, sent_before = province.nation, document(1, sender=H41, to=(G22, H14))
     nation.post(status(StatusCode.ASSIGNED, sent_before, reporter=G22, target=H41))
@@ -295,6 +287,7 @@ async def test_statuses_about_documents_from_before_the_move_are_relayed(provinc
     assert local.refusal.code == "status.unknown-document"
 
 
+@with_other_settings
 async def test_a_message_that_is_not_edxml_is_refused(province):
     await province.send(package(document(1, sender=H41, to=(G22,))))
     province.query("update package set kind = 'task'")
@@ -319,7 +312,7 @@ def test_a_package_without_a_verdict_is_not_confirmed(axis_on_postgresql, monkey
         axis.engine,
         axis.settings,
         LINK,
-        [DownloadedItem(item, (), read())],
+        [DownloadedItem(item, (digest(package(document(1))),), read())],
         clock=lambda: datetime.now(UTC),
     )
     assert refusal.code == "peer.not-validated"

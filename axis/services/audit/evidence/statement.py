@@ -14,6 +14,7 @@ from typing import Final
 import msgspec
 
 from axis.bilingual import BilingualText
+from axis.delivery.causes import LINK_CAUSES
 from axis.ledger.events import LedgerEvent
 
 _PENDING: Final = BilingualText(en="waiting to be fetched", vi="đang chờ nơi nhận tải về")
@@ -21,12 +22,7 @@ _PENDING: Final = BilingualText(en="waiting to be fetched", vi="đang chờ nơi
 #: The state in which an event leaves a delivery, by its reason or else by the event itself. Other
 #: events do not change the state.
 OUTCOME_TEXTS: Final[Mapping[str, BilingualText]] = {
-    "reported": BilingualText(
-        en="received, according to the national axis", vi="đã nhận, theo Trục quốc gia"
-    ),
-    "national-axis": BilingualText(
-        en="passed on to the national axis", vi="đã chuyển lên Trục quốc gia"
-    ),
+    **{code: BilingualText(en=cause.en, vi=cause.vi) for code, cause in LINK_CAUSES.items()},
     LedgerEvent.CONTENT_HANDOVER: BilingualText(en="received", vi="đã nhận"),
     LedgerEvent.CONTENT_FETCH: BilingualText(
         en="fetched but not confirmed", vi="đã tải về, chưa xác nhận"

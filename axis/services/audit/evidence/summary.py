@@ -137,16 +137,14 @@ def _summarize_recipients(
         leaf, values = receipt.leaf, receipt.values
         delivery = values.get("delivery", "")
         known = recipients.get(delivery)
-        if leaf.event in OUTCOME_TEXTS:
+        if text := OUTCOME_TEXTS.get(leaf.reason or "") or OUTCOME_TEXTS.get(leaf.event):
             office = known.office if known else _format_office(values.get("to", "–"), offices)
             if "served" in values and leaf.event != LedgerEvent.CONSIGNMENT_REDIRECTED:
                 office = _format_office(values["served"], offices)
             is_sent_again = leaf.event == LedgerEvent.CONTENT_CONSIGNMENT
             recipients[delivery] = RecipientSummary(
                 office=office,
-                outcome=OUTCOME_TEXTS.get(leaf.reason or "", OUTCOME_TEXTS[leaf.event]).in_language(
-                    lang
-                ),
+                outcome=text.in_language(lang),
                 at=datetime.fromisoformat(leaf.time),
                 statuses=known.statuses if known and not is_sent_again else (),
             )

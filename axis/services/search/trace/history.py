@@ -10,6 +10,7 @@ from uuid import UUID
 
 import sqlalchemy as sa
 
+from axis.delivery.causes import LinkCause
 from axis.delivery.document import Document
 from axis.delivery.document_set import DocumentSet
 from axis.delivery.document_state import DocumentState, RecipientState, derive_related_states
@@ -246,7 +247,8 @@ def load_package_history(
 def find_failure_reasons(engine: sa.Engine, deliveries: Sequence[Delivery]) -> dict[UUID, str]:
     """Return the reasons given by systems or operators for refusing or ending deliveries.
 
-    The ledger is read only if one of the deliveries has ended in such a way.
+    The ledger is read only if one of the deliveries has ended in such a way, or was refused by the
+    national axis.
 
     Raises:
         DatabaseUnavailableError: the database cannot be reached.
@@ -254,6 +256,8 @@ def find_failure_reasons(engine: sa.Engine, deliveries: Sequence[Delivery]) -> d
     events = {
         each.id: _FAILURE_EVENTS[each.state] for each in deliveries if each.state in _FAILURE_EVENTS
     }
+    refused = (each.id for each in deliveries if each.held_reason == LinkCause.REFUSED)
+    events |= dict.fromkeys(refused, LedgerEvent.CONSIGNMENT_PARKED)
     if not events:
         return {}
     with transaction(engine) as connection:

@@ -7,7 +7,7 @@ from collections.abc import Iterator, Mapping
 from typing import Any, Final
 
 from axis import VIETNAM_TIMEZONE
-from axis.delivery.causes import DELIVERY_CAUSES, REPORTED_CAUSE
+from axis.delivery.causes import DELIVERY_CAUSES, LINK_CAUSES
 from axis.delivery.document import is_update
 from axis.delivery.document_state import (
     DocumentOutcome,
@@ -125,8 +125,13 @@ def _iter_recipient_phrases(
     reception = RECEPTION_LABELS[recipient.reception].in_language(lang)
     cause = DELIVERY_CAUSES.get(recipient.delivery.held_reason or "")
     is_explained = recipient.reception in {ReceptionState.STUCK, ReceptionState.FAILED}
-    is_explained |= recipient.delivery.held_reason == REPORTED_CAUSE
-    yield f"{reception} ({cause.get_text(lang)})" if cause and is_explained else reception
+    # The outcome of a link replaces the general words, unless a status or a recall says more.
+    is_decisive = is_explained or recipient.reception is ReceptionState.IN_TRANSIT
+    is_decisive |= recipient.version is not None and recipient.delivery.confirmed_at is not None
+    if cause and is_decisive and recipient.delivery.held_reason in LINK_CAUSES:
+        yield cause.get_text(lang)
+    else:
+        yield f"{reception} ({cause.get_text(lang)})" if cause and is_explained else reception
     if recipient.successor is not None:
         yield _SUCCESSOR.in_language(lang).format(recipient.successor)
     version, expected = recipient.version, recipient.expected_version

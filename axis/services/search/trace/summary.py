@@ -3,12 +3,14 @@
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Callable, Iterator, Mapping
+from collections.abc import Callable, Iterable, Iterator, Mapping
 from typing import Final
 
 from axis.bilingual import BilingualText
+from axis.delivery.causes import LINK_CAUSES
 from axis.delivery.progress import DocumentProgress
 from axis.delivery.states import DeliveryState
+from axis.delivery.values import Delivery
 from axis.errors import Lang
 from axis.services.search.trace.timeline import PackageTimeline
 
@@ -55,6 +57,22 @@ PROGRESS_LABELS: Final[Mapping[DocumentProgress, BilingualText]] = {
 }
 
 
+def name_delivery_state(state: DeliveryState, cause: str | None, lang: Lang) -> str:
+    """Return the name of a delivery's state. Over a VXP link, this is the name of its outcome."""
+    outcome = LINK_CAUSES.get(cause or "")
+    return outcome.get_text(lang) if outcome else DELIVERY_STATE_LABELS[state].in_language(lang)
+
+
+def count_state_names(
+    deliveries: Iterable[Delivery], order: Iterable[DeliveryState], lang: Lang
+) -> list[tuple[DeliveryState, str, int]]:
+    """Count deliveries by the names of their states, in the given order of states."""
+    counts = Counter(
+        (d.state, name_delivery_state(d.state, d.held_reason, lang)) for d in deliveries
+    )
+    return [(s, name, n) for state in order for (s, name), n in counts.items() if s is state]
+
+
 def has_many_receivers(chapter: PackageTimeline) -> bool:
     """Return whether a package has too many receivers to show the history of each."""
     return len(chapter.deliveries) > MAX_DETAILED_RECEIVERS
@@ -65,19 +83,15 @@ def summarize_deliveries(
 ) -> Iterator[str]:
     """Yield text lines that count deliveries by state and list the unconfirmed receivers."""
     total = len(chapter.deliveries)
-    counts = Counter(delivery.state for delivery in chapter.deliveries)
-    parts = [
-        f"{counts[state]} {DELIVERY_STATE_LABELS[state].in_language(lang)}"
-        for state in DELIVERY_STATE_LABELS
-        if counts[state]
-    ]
+    counts = count_state_names(chapter.deliveries, DELIVERY_STATE_LABELS, lang)
+    parts = [f"{count} {name}" for _, name, count in counts]
     noun = BilingualText(en="recipients", vi="nơi nhận").in_language(lang)
     yield f"{total} {noun}: {', '.join(parts)}"
     unconfirmed = [
         delivery for delivery in chapter.deliveries if delivery.state is not DeliveryState.CONFIRMED
     ]
     for delivery in unconfirmed[:MAX_LISTED_UNCONFIRMED]:
-        state = DELIVERY_STATE_LABELS[delivery.state].in_language(lang)
+        state = name_delivery_state(delivery.state, delivery.held_reason, lang)
         yield f"  {name_of(delivery.address)}: {state}"
     if len(unconfirmed) > MAX_LISTED_UNCONFIRMED:
         rest = len(unconfirmed) - MAX_LISTED_UNCONFIRMED

@@ -12,7 +12,7 @@ from uuid import UUID
 from axis.bilingual import BilingualText, untranslated
 from axis.delivery.causes import (
     DUPLICATE_CAUSE,
-    REPORTED_CAUSE,
+    LINK_CAUSES,
     UNWANTED_COPY_CAUSE,
     describe_reason,
 )
@@ -142,14 +142,10 @@ TEXTS_BY_REASON: Final[Mapping[str, BilingualText]] = {
         en="received from the national axis, which reports {by} as the sender",
         vi="đã nhận từ Trục quốc gia; nơi gửi theo thông báo của Trục quốc gia là {by}",
     ),
-    "national-axis": BilingualText(
-        en="the national axis reports that it has accepted the package for {to}",
-        vi="Trục quốc gia thông báo đã tiếp nhận gói tin để chuyển đến {to}",
-    ),
-    REPORTED_CAUSE: BilingualText(
-        en="the national axis reports that {to} has received the package",
-        vi="Trục quốc gia thông báo {to} đã nhận gói tin",
-    ),
+    **{
+        code: BilingualText(en=f"{{to}}: {cause.en}{{note}}", vi=f"{{to}}: {cause.vi}{{note}}")
+        for code, cause in LINK_CAUSES.items()
+    },
     DUPLICATE_CAUSE: BilingualText(
         en="sent to the national axis again, so {to} may receive the package twice",
         vi="đã gửi lại lên Trục quốc gia nên {to} có thể nhận gói tin hai lần",
@@ -363,12 +359,17 @@ def _build_timeline_event(
         status=BUSINESS_STATUS_LABELS.get(status, untranslated(status)).in_language(lang),
         served=name_of(values["served"]) if "served" in values else "–",
         kind=_get_request_kind_label(leaf, lang),
+        note=_describe_manual_action(values),
         why=(refusals.get((entry.package_id, reason)) or describe_reason(reason, lang))
         + _describe_manual_action(values),
     )
     if status and leaf.weak:  # only the national axis vouches for such a status
         text += BilingualText(
             en=" (reported by the national axis)", vi=" (theo Trục quốc gia)"
+        ).in_language(lang)
+    if leaf.facts and "converted" in leaf.facts:
+        text += BilingualText(
+            en="; converted from an invalid file", vi="; đã chuyển đổi từ tệp không hợp lệ"
         ).in_language(lang)
     return TimelineEvent(
         at=datetime.fromisoformat(leaf.time),

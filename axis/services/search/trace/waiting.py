@@ -6,7 +6,7 @@ derived from the delivery's state and from the health of the receiving system.
 
 from __future__ import annotations
 
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from datetime import datetime
 from typing import Final
 
@@ -16,15 +16,17 @@ from axis.delivery.backoff import NotificationHealth
 from axis.delivery.causes import (
     DELIVERY_CAUSES,
     QUEUE_REJECTS_CAUSE,
+    SENDER_UNTOLD_CAUSE,
     WAITING_CAUSES,
+    LinkCause,
     ResponsibleParty,
 )
 from axis.delivery.reach import LastSystemActivity
 from axis.delivery.states import DeliveryState
 from axis.delivery.values import Delivery
 from axis.directory.values import QUEUED_RECEIVE_METHODS, System
-from axis.errors import Lang
-from axis.store.peers import PeerRefusalRecord
+from axis.errors import Lang, load_error_catalogue
+from axis.store.peers import PeerRecord, PeerRefusalRecord
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -43,6 +45,8 @@ def explain_delivery(
     health: NotificationHealth | None,
     called: LastSystemActivity | None,
     refused: PeerRefusalRecord | None = None,
+    link: PeerRecord | None = None,
+    is_sender_untold: bool = False,
     now: datetime,
     lang: Lang,
 ) -> DeliveryExplanation | None:
@@ -54,6 +58,8 @@ def explain_delivery(
         health: the health of that system's queue, if notifications have failed.
         called: the time of that system's last API call, if any.
         refused: why the receiving office's own axis refused the package.
+        link: the VXP link that carries the delivery, if one does.
+        is_sender_untold: the delivery has failed, and its national sender does not know.
         now: the current time.
         lang: the language of the texts.
     """
@@ -61,10 +67,10 @@ def explain_delivery(
         return None
     cause = DELIVERY_CAUSES.get(delivery.held_reason or "")
     if cause is not None:
-        text, hint = ("vi", "next_vi") if lang == "vi" else ("en", "next_en")
-        return DeliveryExplanation(
-            text=getattr(cause, text), owner=cause.owner, next=getattr(cause, hint)
-        )
+        duty = WAITING_CAUSES[SENDER_UNTOLD_CAUSE] if is_sender_untold else cause
+        step = duty.next_vi if lang == "vi" else duty.next_en
+        stored = DeliveryExplanation(text=cause.get_text(lang), owner=duty.owner, next=step)
+        return _add_link_details(stored, delivery, link, refused, lang) if link else stored
     name = (system.name or system.system_id) if system else (delivery.system_id or "–")
     if refused is not None:
         return _explain_peer_refusal(refused, name, lang)
@@ -157,6 +163,42 @@ def _select_template(
         return _NOTIFIED_TEMPLATE
     polls = system is not None and system.receives_by not in QUEUED_RECEIVE_METHODS
     return _IN_MAILBOX_TEMPLATE if polls else _NOTIFYING_TEMPLATE
+
+
+_LINK_DOWN_TEXT: Final = BilingualText(
+    en="{}; the link has been down since {:%H:%M %d/%m/%Y}",
+    vi="{}; mất kết nối với Trục quốc gia từ {:%H:%M %d/%m/%Y}",
+)
+_UNSENT_CAUSES: Final = frozenset(
+    {LinkCause.WAITING, LinkCause.SENDING, LinkCause.REFUSED, LinkCause.UNKNOWN}
+)
+
+
+def _add_link_details(
+    stored: DeliveryExplanation,
+    delivery: Delivery,
+    link: PeerRecord,
+    refused: PeerRefusalRecord | None,
+    lang: Lang,
+) -> DeliveryExplanation:
+    """Add why a VXP link has not handed a package over."""
+    if delivery.held_reason not in _UNSENT_CAUSES:
+        return stored
+    if link.failed_at is not None and delivery.held_reason != LinkCause.REFUSED:
+        since = link.failed_at.astimezone(VIETNAM_TIMEZONE)
+        text = _LINK_DOWN_TEXT.in_language(lang).format(stored.text, since)
+        return replace(stored, text=text, owner=ResponsibleParty.OPERATOR)
+    if refused is not None:
+        hint = load_error_catalogue()["peer.refused"] if refused.code == "peer.refused" else None
+        text = f"{stored.text} ({refused.title})"
+        step = (
+            f"{hint.hint_vi if lang == 'vi' else hint.hint_en}; {stored.next}"
+            if hint
+            else stored.next
+        )
+        return DeliveryExplanation(text=text, owner=ResponsibleParty.OPERATOR, next=step)
+    is_normal = delivery.held_reason == LinkCause.WAITING
+    return replace(stored, owner=ResponsibleParty.AXIS) if is_normal else stored
 
 
 def _explain_peer_refusal(refused: PeerRefusalRecord, name: str, lang: Lang) -> DeliveryExplanation:

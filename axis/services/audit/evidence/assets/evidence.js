@@ -130,7 +130,7 @@ function deriveRecipients(receipts, verdict, outcomes) {
   const recipients = new Map();
   for (const receipt of receipts) {
     const { delivery, to, served } = receipt.values;
-    if (receipt.event in outcomes) {
+    if (receipt.event in outcomes || receipt.reason in outcomes) {
       if (!recipients.has(delivery)) {
         // A delivery that a redirection has added does not follow from the acceptance.
         const isAddressed = receipt.prev === verdict.id;
