@@ -189,6 +189,7 @@ COMMANDS: Final[Mapping[str, CommandTableEntry]] = {
         "list": "adapters.peer.command:list_",
         "status": "adapters.peer.command:status",
         "sync": "adapters.peer.command:sync",
+        "check": "adapters.peer.check.command:check",
         "held": "adapters.peer.command:held",
         "retry": "adapters.peer.command:retry",
         "refuse": "adapters.peer.command:refuse",

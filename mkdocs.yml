@@ -69,6 +69,7 @@ nav:
       - operate/upgrade.md
       - operate/onboard.md
       - operate/province.md
+      - operate/peer-check.md
       - operate/proxy.md
       - console.md
       - operate/access.md
@@ -112,6 +113,7 @@ nav:
       - vi/gui-van-ban.md
       - vi/thu-muc.md
       - vi/ket-noi-tinh.md
+      - vi/kiem-tra-ket-noi.md
       - vi/chuyen-phat.md
       - vi/quan-tri.md
       - vi/kiem-toan.md

@@ -101,6 +101,10 @@ class VxpClient:
         parameters = {"servicetype": "eDoc", "messagetype": "status"}
         await self._call("getReceivedEdocList", parameters, b"")
 
+    async def check_count(self) -> None:
+        """Call ``countReceiveEdoc``, which older servers lack."""
+        await self._call("countReceiveEdoc", {}, b"{}")
+
     async def send(self, file: IO[bytes], *, sender: str, kind: str, to: list[str]) -> str:
         """Send a package and return its DocId. ``to`` may name the recipients that need it."""
         file.seek(0)

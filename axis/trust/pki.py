@@ -118,6 +118,14 @@ def issue_certificate(
     return key, certify_public_key(folder, spki, name=name, now=now, days=days, code=code)
 
 
+def issue_self_signed_certificate(name: str, *, now: datetime) -> tuple[PrivateKey, Certificate]:
+    """Generate an RSA key and a signing certificate for one day, which nobody trusts."""
+    key, subject = generate_key(KeyKind.RSA2048), _build_name(name)
+    builder = _create_builder(subject, subject, key.public_key(), now, now + timedelta(days=1))
+    signed = _sign_certificate(builder.add_extension(_build_key_usage(sign=True), True), key)
+    return key, parse_der_certificate(signed.public_bytes(Encoding.DER))
+
+
 def certify_public_key(
     folder: Path,
     spki: bytes,
