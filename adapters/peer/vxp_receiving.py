@@ -18,13 +18,20 @@ from functools import partial
 from tempfile import SpooledTemporaryFile
 from typing import IO, TYPE_CHECKING, Final
 
+from adapters.peer.check.packages import (
+    MAX_CHECK_BYTES,
+    CheckMark,
+    may_be_check_package,
+    read_check_mark,
+)
 from adapters.peer.tasks import run_limited
 from adapters.peer.vxp_sending import SPOOLED_BYTES
+from adapters.peer.vxp_words import CONFIRMED_WORDS
 from adapters.vxp.client import VxpClient, parse_vxp_time
 from adapters.vxp.kinds import VXP_MESSAGE_TYPES
 from axis.directory.national_list import ListedOffice
 from axis.errors import AxisError, Refusal
-from axis.services.installation.resources import open_body_store
+from axis.services.installation.resources import open_body_store, open_sealer
 from axis.services.peers import office_list, vxp_held, vxp_receiving
 from axis.services.peers.office_list import OfficeListState
 from axis.services.peers.vxp_held import HeldItem, HeldState
@@ -45,7 +52,6 @@ WINDOW_SIZE: Final = 50
 MIN_SYNC_INTERVAL: Final = timedelta(minutes=5)
 _DOC_ID: Final = re.compile(r"[!-~]{1,128}")
 _CODE: Final = re.compile(r"[0-9A-Za-z][0-9A-Za-z._-]{0,63}")
-_CONFIRMED_WORDS: Final = frozenset({"done", "fail"})
 _UNUSABLE_ID_PREFIX: Final = "unusable-"
 _NOT_SERVED_CODE: Final = "peer.not-served"
 #: Unreadable bytes may be the fault of a transfer, so they are downloaded in this many attempts.
@@ -66,6 +72,7 @@ class _Round:
     waiting: dict[str, Refusal]  #: the packages that are unconfirmed now, with the reasons
     places: Mapping[str, tuple[str, int]]  #: the sender of each package, and its place by age
     kept: dict[str, bytes] = field(default_factory=dict)  #: the digests of stored downloads
+    tests: set[str] = field(default_factory=set)  #: left to a running ``axis peer check``
 
     def list_earlier_problems(self, item: ListedItem) -> set[str]:
         sender, place = self.places[item.doc_id]
@@ -132,6 +139,10 @@ class VxpReceiver:
         new = [item for item in items if item.doc_id not in state.settled]
         problems = await self._download_and_submit(client, new, state)
         settled: list[str] = []
+        cleared = [
+            item.doc_id for item in items if item.doc_id in state.tests and item.doc_id in held
+        ]
+        items = [item for item in items if item.doc_id not in state.tests]
 
         async def answer_in_order(own: Sequence[ListedItem]) -> None:
             """After a crash, a document is thus never listed again without its later recall."""
@@ -152,7 +163,8 @@ class VxpReceiver:
 
         senders = dict.fromkeys(item.sender for item in items)
         await run_limited(answer_in_order, [[i for i in items if i.sender == s] for s in senders])
-        confirm, cleared = vxp_receiving.record_confirmations, [k for k in settled if k in held]
+        confirm = vxp_receiving.record_confirmations
+        cleared += [key for key in settled if key in held]
         await asyncio.to_thread(confirm, engine, system_id, settled, self.clock())
         await asyncio.to_thread(vxp_held.forget_held_items, engine, system_id, cleared)
         return len(settled)
@@ -182,6 +194,11 @@ class VxpReceiver:
 
             await run_limited(download, items)
             for item in (item for item in items if item.doc_id not in problems):
+                if mark := await self._read_check_mark(files[item.doc_id]):
+                    problems[item.doc_id] = None  # it is confirmed only if it has been abandoned
+                    if self.clock() < mark.until:
+                        state.tests.add(item.doc_id)
+                    continue
                 file, meaning, original = files[item.doc_id], meanings[item.doc_id], None
                 converted = stack.enter_context(SpooledTemporaryFile(SPOOLED_BYTES))
                 convert = partial(convert_file, file, converted, settings.limits.package_bytes)
@@ -209,6 +226,12 @@ class VxpReceiver:
             for key in (key for key in meanings if problems[key] is not None):
                 state.kept[key] = await asyncio.to_thread(_store_file, state.bodies, files[key])
         return problems
+
+    async def _read_check_mark(self, file: IO[bytes]) -> CheckMark | None:
+        file.seek(0)
+        if not may_be_check_package(body := file.read(MAX_CHECK_BYTES + 1)):
+            return None
+        return await asyncio.to_thread(lambda: read_check_mark(body, open_sealer(self.settings)))
 
     async def _load(
         self, client: VxpClient, item: ListedItem, file: IO[bytes], state: _Round
@@ -297,7 +320,7 @@ def _merge_rows(rows: Sequence[Mapping[str, str]]) -> list[ListedItem]:
     items: dict[str, ListedItem] = {}
     for row in rows:
         doc_id, recipients = row.get("docId") or row.get("id", ""), _CODE.findall(row.get("to", ""))
-        if row.get("status", "").lower() in _CONFIRMED_WORDS:
+        if row.get("status", "").lower() in CONFIRMED_WORDS:
             continue
         if not _DOC_ID.fullmatch(doc_id):
             names = ("docId", "id", "from", "to", "created_time")

@@ -74,6 +74,7 @@ def check(
     from axis.services.installation.resources import open_sealer
     from axis.services.peers.check_offices import choose_check_offices, list_recent_senders
     from axis.services.peers.links import require_vxp_link
+    from axis.services.peers.vxp_held import forget_held_items
 
     session: CommandSession = context.obj
     if math.isnan(timeout_s):
@@ -106,7 +107,10 @@ def check(
                 client, offices, sealer, timeout_s=timeout_s, list_recent_senders=senders
             ).run()
 
-    context.exit(_report(asyncio.run(exchange()), session.lang, output, as_json=as_json))
+    seen = asyncio.run(exchange())
+    # The link holds what it cannot download, which may happen to a copy that we have confirmed.
+    forget_held_items(session.engine, system_id, [copy.doc_id for _, copy in seen.list_copies()])
+    context.exit(_report(seen, session.lang, output, as_json=as_json))
 
 
 def _report(seen: Observations, lang: Lang, output: Path | None, *, as_json: bool) -> int:

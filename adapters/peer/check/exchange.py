@@ -22,7 +22,7 @@ from adapters.peer.check.packages import MAX_CHECK_BYTES, CheckPackageBuilder, r
 from adapters.peer.vxp_words import CONFIRMED_WORDS
 from adapters.vxp.client import VxpClient, VxpUnreachableError
 from adapters.vxp.kinds import VXP_MESSAGE_TYPES
-from axis.directory.codes import guess_code_scheme
+from axis.directory.codes import get_equivalent_code, guess_code_scheme
 from axis.directory.national_list import get_code_key
 from axis.errors import AxisError
 from axis.ledger.entry import EntrySealer
@@ -105,7 +105,10 @@ class CheckExchange:
             old in keys and guess_code_scheme(old) != guess_code_scheme(key) for key, old in pairs
         )
         codes = [
-            next((code for code in own if code in listed), own[0]) for own in self._offices.codes
+            next(
+                (code for code in (*own, *map(get_equivalent_code, own)) if code in listed), own[0]
+            )
+            for own in self._offices.codes
         ]
         return codes, self._offices.find_unknown_code(keys | {old for _, old in pairs})
 
@@ -114,7 +117,8 @@ class CheckExchange:
         if not offices:
             return
         sender = offices[0]
-        recipients = [*offices[1:], sender][:2]
+        can_address_itself = any(upload.doc_id for upload in self._seen.uploads)
+        recipients = [*offices[1:], sender][:2] if can_address_itself else offices[1:] or [sender]
         first = recipients[:1]
         await self._send(Probe.MALFORMED, sender, [], body=b"<connection-test/>")
         if unknown:

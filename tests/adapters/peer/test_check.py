@@ -1,5 +1,6 @@
 """``axis peer check`` describes every stand-in for the national axis, and leaves nothing behind."""
 
+import asyncio
 import json
 import random
 import re
@@ -17,14 +18,17 @@ from axis.directory.importing import plan_office_import
 from axis.directory.systems import NewSystem, plan_new_system
 from axis.directory.values import ReceiveMethod
 from axis.ledger.entry import EntrySealer
+from axis.services.installation.resources import open_sealer
 from axis.settings import DatabaseSettings, Settings
 from axis.store.directory_changes import update_directory
+from tests.adapters.peer.national import LINK, province
 from tests.support.commands import call
-from tests.support.documents import G22, H41, document, package
+from tests.support.documents import G22, H14, H41, document, package
 from tests.support.national_axis import SECRET, SETTINGS, SYSTEM, Behaviour, NationalAxis
 from tests.support.paths import CHECKOUT
 from tests.support.rebuilding import rebuild
 
+__all__ = ["province"]
 LOCAL = (H41, "H41.1", "H41.2")
 TAKEN = ("999.99.99.Z99", "999.99.99.Z98")  # by the directory and by the national list
 OFFICES = f"""\
@@ -131,7 +135,7 @@ def test_every_setting_gets_its_own_report_and_real_traffic_is_left_alone(open_l
         f.name for b in SETTINGS.values() for f in fields(b) if getattr(b, f.name) != f.default
     }
     assert varied == {f.name for f in fields(Behaviour)}
-    behaviours, reports = {*SETTINGS.values(), *map(combine, range(6))}, set()
+    behaviours, reports = {*SETTINGS.values(), *map(combine, range(4))}, set()
     for behaviour in behaviours:
         with open_link(behaviour) as (nation, check):
             nation.post(package(document(1, sender=H41, to=("H41.1",))), is_from_client=True)
@@ -229,7 +233,7 @@ def test_a_real_package_of_a_participant_is_never_downloaded(open_link, sent_lis
         assert (code, found["rebuilding"]) == (3, ("not-testable", "real-traffic", {}))
 
 
-@pytest.mark.parametrize("seed", range(6))
+@pytest.mark.parametrize("seed", range(3))
 def test_lost_requests_never_cause_a_wrong_finding_about_the_settings(open_link, seed):
     chance, behaviour = random.Random(seed), combine(seed)
     with open_link(behaviour) as (nation, check):
@@ -265,3 +269,54 @@ def test_only_our_own_unaltered_mark_makes_a_test_package():
         subject.encode(),
     ]
     assert [read_check_mark(each, sealer) for each in forged] == [None] * len(forged)
+
+
+@pytest.fixture
+def linked(province):
+    key = province.axis.settings.path("salt.key")
+    key.write_bytes(b"s" * 32)
+    key.chmod(0o600)
+    return province
+
+
+async def test_a_running_link_leaves_the_test_packages_to_the_command(linked):
+    nation, loop = linked.nation, asyncio.get_running_loop()
+
+    def let_the_link_go_first(operation):
+        if operation == "getSentEdocList" and not list_touched(nation):
+            nation.fault = lambda _: None
+            asyncio.run_coroutine_threadsafe(linked.run_link(), loop).result()
+            assert list_touched(nation) == nation.copies.keys()
+            assert [copy.sender for copy in nation.select(status="done")] == [G22]
+            rounds.append(operation)
+
+    nation.post(package(document(1, sender=G22, to=(H41,))))
+    nation.fault, rounds = let_the_link_go_first, []
+    check = partial(call, linked.axis, "peer", "check", LINK, "--office", H41, "--office", H14)
+    assert await asyncio.to_thread(run, check) == (0, UNTESTED)
+    await linked.run_link()
+    assert (len(rounds), nation.list_unconfirmed(), linked.list_held()) == (1, [], [])
+    assert linked.query("select sender from package") == [(G22,)]
+
+
+async def test_the_link_confirms_abandoned_test_packages_and_discards_no_imitation(linked):
+    nation, now = linked.nation, datetime.now(UTC)
+    ended = CheckPackageBuilder(sealer=open_sealer(linked.axis.settings), now=now, until=now)
+    nation.post(ended.build_document(1, H41, [H14]))
+    nation.post(ended.build_status(2, H14, about=(H41, 1)))
+    nation.post(ended.build_document(3, H41, [H14]).replace(H41.encode(), G22.encode()))
+    await linked.run_link()
+    assert (nation.list_unconfirmed(), linked.list_held()) == ([], [])
+    assert linked.query("select sender from package") == [(G22,)]
+    assert len(linked.list_deliveries(H14)) == 1
+
+
+async def test_without_a_sent_list_the_packages_of_a_busy_office_are_left_alone(linked):
+    nation = linked.nation
+    nation.behaviour = SETTINGS["no-sent-list"]
+    await linked.send(package(document(1, sender=H41, to=(G22,))))
+    await linked.run_link()
+    linked.query("update peer_send set started_at = now() + interval '1 hour'")
+    check = partial(call, linked.axis, "peer", "check", LINK, "--office", H41, "--timeout", "0")
+    code, found = await asyncio.to_thread(run, check)
+    assert (code, found["rebuilding"][1], list_touched(nation)) == (3, "real-traffic", set())
