@@ -73,7 +73,7 @@ def render_page(
             lang=lang,
             say=say,
             word=lambda key: get_label(key, lang),
-            outcome=lambda each: name_delivery_state(each.state, each.held_reason, lang),
+            delivery_state=lambda each: name_delivery_state(each.state, each.held_reason, lang),
             level=lambda key: get_level_label(key, lang),
             link=visit.link,
             file=lambda name: visit.root + get_static_url(name),
