@@ -219,6 +219,13 @@ def sync(session: CommandSession, system_id: str, accept_short: bool, as_json: b
     )
     if state.unknown:
         print_message("local offices that the list lacks: {codes}", codes=", ".join(state.unknown))
+    for group in state.unapplied:
+        print_message(
+            "outside offices that need your decision ({reason}): {count}, such as {codes}",
+            reason=group.reason,
+            count=group.count,
+            codes=", ".join(group.codes[:10]),
+        )
 
 
 @click.command

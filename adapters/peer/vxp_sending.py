@@ -21,6 +21,7 @@ from typing import IO, TYPE_CHECKING, Final
 
 from adapters.peer.refusals import is_permanent_refusal_code
 from adapters.peer.tasks import run_limited
+from adapters.peer.vxp_words import FAILED_WORDS, RECEIVED_WORDS
 from adapters.vxp import codes
 from adapters.vxp.client import (
     REFUSING_STATUSES,
@@ -54,8 +55,6 @@ MAX_PACKAGES_PER_ROUND: Final = 100
 SPOOLED_BYTES: Final = 256 * 1024
 #: The header ``to`` is sent twice, and servers commonly refuse more than 8 KiB of headers.
 _MAX_TO_LENGTH: Final = 1500
-_RECEIVED_WORDS: Final = frozenset({"done", "success", "received"})
-_FAILED_WORDS: Final = frozenset({"fail", "failed", "error"})
 _PERMANENT_NUMBERS: Final = frozenset({codes.ERROR_INVALID_FILE, codes.ERROR_INVALID_FORMAT})
 #: After any other error number, the other axis may have stored the package.
 _CERTAIN_NUMBERS: Final = _PERMANENT_NUMBERS | {
@@ -260,7 +259,7 @@ async def _read_sent_list(client: VxpClient, kind: str | None) -> list[SentRow]:
         for row in await _list_sent(client, kind)
         if row.get("senderDocId")
         and row.get("messageType", wanted).lower() == wanted
-        and row.get("sendStatus", "").lower() not in _FAILED_WORDS
+        and row.get("sendStatus", "").lower() not in FAILED_WORDS
     ]
 
 
@@ -269,13 +268,13 @@ def _interpret_rows(rows: Sequence[Mapping[str, str]], doc_id: str) -> dict[str,
     reports: dict[str, LinkReport] = {}
     for row in (row for row in rows if row.get("senderDocId") == doc_id):
         code, word = row.get("toCode", ""), row.get("receiveStatus", "").lower()
-        if code and word in _RECEIVED_WORDS:
+        if code and word in RECEIVED_WORDS:
             reports[code] = LinkCause.REPORTED, ""
         elif code in reports and reports[code][0] is LinkCause.REPORTED:
             continue  # a recipient may answer `fail` to its second copy
-        elif code and word in _FAILED_WORDS:
+        elif code and word in FAILED_WORDS:
             reports[code] = LinkCause.FAILURE_REPORTED, row.get("receiveStatusDesc", "")[:300]
-        elif row.get("sendStatus", "").lower() in _FAILED_WORDS:
+        elif row.get("sendStatus", "").lower() in FAILED_WORDS:
             cause = LinkCause.MISSED if code else LinkCause.INVALID
             reports[code] = cause, row.get("sendStatusDesc", "")[:300]
         else:
