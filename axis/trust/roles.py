@@ -78,6 +78,7 @@ REQUIRED_ROLES: Final[Mapping[str, AdminRole]] = {
     "peer sync": AdminRole.REGISTRAR,
     "peer check": AdminRole.OPERATOR,
     "peer refuse": AdminRole.OPERATOR,
+    "peer retry": AdminRole.OPERATOR,
     "type add": AdminRole.REGISTRAR,
     "type activate": AdminRole.REGISTRAR,
     "type retire": AdminRole.REGISTRAR,
