@@ -115,7 +115,7 @@ class VxpReceiver:
         held, ids = {each.doc_id: each for each in found}, {item.doc_id for item in listed}
         waiting = {each.doc_id: each.refusal for each in found if each.state is HeldState.HELD}
         items = [_to_listed_item(held[key]) for key in waiting if key not in ids] + list(listed)
-        settled = vxp_receiving.find_settled_items(engine, system_id, listed)
+        settled = vxp_receiving.find_settled_items(engine, system_id, items)
 
         def is_due(key: str) -> bool:
             if key in held:

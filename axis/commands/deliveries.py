@@ -131,6 +131,12 @@ def stuck(
     found = list_stuck_deliveries(
         session.engine, chosen, session.settings, now=now, lang=lang, limit=limit
     )
+    if found.held_by_links:
+        print_message(
+            "incoming packages that have not reached their offices: {count}; list them with "
+            "`axis peer held`",
+            count=found.held_by_links,
+        )
     if not (found.deliveries or found.packages or found.refused_calls or chosen.to_facts()):
         _print_in_transit_summary(found, now)
         return

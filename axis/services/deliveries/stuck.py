@@ -42,6 +42,7 @@ from axis.store.engine import transaction
 from axis.store.notifications import count_open_deliveries
 from axis.store.pending_packages import PendingPackage, list_pending_packages
 from axis.store.systems import find_systems, list_queue_health, list_queued_systems
+from axis.store.vxp_links import select_held_items
 
 __all__ = [
     "DeliveryFilter",
@@ -76,6 +77,7 @@ class StuckDeliveryReport:
     under_way: int
     oldest: datetime | None  #: when the oldest delivery in transit was routed
     refused_calls: Sequence[Package] = ()  #: Portal calls that were refused after their answer
+    held_by_links: int = 0  #: incoming packages that VXP links hold
 
 
 def list_stuck_deliveries(
@@ -102,7 +104,9 @@ def list_stuck_deliveries(
         names = find_office_names(connection, {match.delivery.address for match in found}, at=now)
         packages = list_pending_packages(connection) if is_default else []
         refused_calls = list_refused_calls(connection, now)[:limit] if is_default else []
+        held = select_held_items(connection) if is_default else []
     return StuckDeliveryReport(
+        held_by_links=len(held),
         refused_calls=refused_calls,
         deliveries=found,
         why=explain_unconfirmed_deliveries(

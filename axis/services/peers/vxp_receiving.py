@@ -94,7 +94,7 @@ def find_settled_items(
         item.doc_id: record
         for item in items
         if (record := known.get(item.doc_id)) and record.is_settled
-        if (record.sender, record.created_at) == (item.sender, item.created_at)
+        if record.sender == item.sender and item.created_at in {None, record.created_at}
         if set(item.recipients) <= set(record.recipients)
     }
 
@@ -205,7 +205,7 @@ def _plan_submissions(
             recipients=tuple(
                 dict.fromkeys((*(before.recipients if before else ()), *item.recipients))
             ),
-            created_at=item.created_at,
+            created_at=item.created_at or (before.created_at if before else None),
             meaning=each.identity,
             digest=digest,
             package_id=derive_package_id(system_id, digest),

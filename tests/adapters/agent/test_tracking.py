@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import json
 import shutil
+from dataclasses import replace
 from datetime import UTC, datetime
 
 import pytest
@@ -12,6 +13,7 @@ from click.testing import CliRunner
 from adapters.agent.outbox import SENT_PACKAGE_NAME
 from adapters.agent.web.progress import load_outgoing_progress
 from adapters.client import Delivery
+from axis.delivery.causes import LINK_CAUSES
 from axis.delivery.states import DeliveryEvent
 from axis.delivery.transitions import apply_event
 from axis.envelope.package import parse_package
@@ -100,6 +102,22 @@ def test_a_delivery_that_ends_is_reported_until_it_is_confirmed_after_all(
     track(sender, hours=2)
     assert (sender.names("rejected"), list_codes(sender)) == ([], [])
     assert track(sender, hours=3) == 0
+
+
+def test_the_clerk_reads_each_outcome_at_the_national_axis(sender: Office, world: Running) -> None:
+    send_letter(sender)
+    delivery = find_waiting(world, "nghean")
+    end_delivery(world, delivery, DeliveryEvent.FETCH)
+    for cause in ("national-unknown", "national-axis"):  # both have the same state
+        with transaction(world.axis.engine) as connection:
+            (locked,) = lock_deliveries(connection, [delivery.delivery_id]).values()
+            save_deliveries(connection, [replace(locked, held_reason=cause)])
+        assert [track(sender), track(sender)] == [1, 0]
+        assert LINK_CAUSES[cause].vi in text_of(sender, "sent/*/ket-qua.txt")
+        (entry,) = list_entries(sender, "out")
+        with sender.agent.open_spool() as spool:
+            (recipient,) = load_outgoing_progress(spool, entry).recipients
+        assert (recipient.state, recipient.cause) == ("moving", cause)
 
 
 def test_a_held_delivery_is_shown_but_is_no_failure(sender: Office) -> None:

@@ -36,7 +36,8 @@ def run(axis: Installation, *words: str) -> str:
 def verify_evidence(axis: Installation, name: str) -> tuple[str, dict]:
     """Return the text and the JSON object of ``axis evidence verify`` for a new evidence file."""
     settings = axis.settings
-    create_notary_key(settings.path(settings.notary.key))
+    if not settings.path(settings.notary.key).exists():
+        create_notary_key(settings.path(settings.notary.key))
     sequence_pending_entries(axis.engine, settings, now=lambda: datetime.now(UTC), elapsed=float)
     key, file = settings.path("axis.vkey"), str(settings.path("evidence.zip"))
     with transaction(axis.engine) as connection:

@@ -83,6 +83,7 @@ async def test_an_unacceptable_package_is_kept_until_an_operator_decides(provinc
     await province.run_link(4)
     assert [copy.status for copy in nation.select()] == ["initial", "initial"]
     assert "doctor.peer-held" in province.diagnose()
+    assert "axis peer held" in (await province.call("stuck")).stderr
     assert count_downloads(nation) == 4
     assert axis.count("package") == 2
     with transaction(axis.engine) as connection:
@@ -118,6 +119,18 @@ async def test_a_held_package_arrives_although_the_national_axis_has_dropped_it(
     await province.run_link()
     assert province.list_held() == ["signature.missing"]
     province.allow_weak()
+    await province.run_link()
+    assert (take(province), province.list_held()) == (1, [])
+
+
+async def test_a_confirmation_whose_answer_is_lost_leaves_nothing_held(province):
+    nation = province.nation
+    nation.fault = lambda operation: "lose" if operation == "updateStatus" else None
+    nation.post(package(document(1)))
+    await province.run_link()
+    assert province.list_held() == ["peer.no-answer"]
+    nation.copies.clear()
+    nation.fault = lambda _: None
     await province.run_link()
     assert (take(province), province.list_held()) == (1, [])
 

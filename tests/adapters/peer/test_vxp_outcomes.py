@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import asyncio
 import itertools
 import json
 from datetime import UTC, datetime, timedelta
@@ -27,6 +28,7 @@ from axis.services.peers.links import list_peers
 from axis.services.search.trace.history import find_failure_reasons
 from axis.store.engine import transaction
 from axis.store.invariants import INVARIANT_QUERIES, find_invariant_violations
+from axis.store.migrate import downgrade_schema, upgrade_schema
 from tests.adapters.peer.national import (
     A80,
     G17,
@@ -35,6 +37,7 @@ from tests.adapters.peer.national import (
     with_every_setting,
     with_other_settings,
 )
+from tests.adapters.peer.test_unsigned_marks import verify_evidence
 from tests.support.documents import G22, H14, H41, document, package, status
 
 __all__ = ["province"]
@@ -290,3 +293,43 @@ async def test_a_circular_is_one_upload(province, count):
     assert (
         province.count_entries("possible-duplicate") + province.count_entries("possible-copy") == 0
     )
+
+
+async def send_with_each_outcome(province):
+    """Send one letter that is handed over, one without an answer, and one that is refused."""
+    nation, letters = (
+        province.nation,
+        [document(n, sender=H41, to=(to,)) for n, to in enumerate((G22, G17, A80), 1)],
+    )
+    nation.unknown = {A80}
+    await province.send(package(letters[0]))
+    await province.send(package(letters[2]))
+    await province.run_link()
+    nation.fault = lambda operation: "drop" if operation == "sendEdoc" else None
+    await province.send(package(letters[1]))
+    province.query("update peer_refusal set again_at = again_at + interval '1 day'")
+    await province.links.run_once(list_peers(province.axis.engine)[0])
+    return zip(letters, ("national-axis", "national-unknown", "national-refused"), strict=True)
+
+
+async def test_evidence_names_the_outcome_in_its_statement_and_from_its_receipts(province):
+    for letter, cause in await send_with_each_outcome(province):
+        province.axis.settings.path("evidence.zip").unlink(missing_ok=True)
+        text, _ = await asyncio.to_thread(verify_evidence, province.axis, letter.document_id)
+        assert text.count(LINK_CAUSES[cause].en) == 2
+        assert "fetched" not in text
+
+
+@pytest.mark.fresh_database
+async def test_the_open_deliveries_of_release_1_0_get_their_outcomes(province):
+    await send_with_each_outcome(province)
+    province.query("update delivery set state = 'fetched', fetched_at = routed_at")
+    downgrade_schema(province.axis.engine, "0039_ledger_keys")
+    assert province.query("select distinct held_reason from delivery") == [(None,)]
+    upgrade_schema(province.axis.engine)
+    found = [province.list_outcomes(code)[0][1] for code in (G22, G17, A80)]
+    assert found == ["national-axis", "national-unknown", "national-waiting"]
+    province.nation.fault = lambda _: None
+    await province.run_link()
+    found = [province.list_outcomes(code)[0][1] for code in (G22, G17, A80)]
+    assert found == ["national-axis", "national-axis", "national-refused"]
