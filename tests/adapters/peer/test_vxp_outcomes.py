@@ -307,7 +307,7 @@ async def send_with_each_outcome(province):
     await province.run_link()
     nation.fault = lambda operation: "drop" if operation == "sendEdoc" else None
     await province.send(package(letters[1]))
-    province.query("update peer_refusal set again_at = again_at + interval '1 day'")
+    province.query("update peer_refusal set again_at = again_at + interval '30 minutes'")
     await province.links.run_once(list_peers(province.axis.engine)[0])
     return zip(letters, ("national-axis", "national-unknown", "national-refused"), strict=True)
 
