@@ -246,13 +246,13 @@ def held(session: CommandSession, as_json: bool, with_refused: bool = False) -> 
       axis peer held
       axis peer held --all --json
     """
-    from axis.services.peers.vxp_held import list_held_items
+    from axis.services.peers.vxp_held import describe_remedy, list_held_items
 
     columns = ("system_id", "doc_id", "state", "sender", "recipients", "since")
     rows = [
         {name: getattr(item, name) for name in (*columns, "package_id")}
         | {"code": item.refusal.code, "why": item.refusal.text(session.lang)}
-        | {"next": item.refusal.hint(session.lang), "is_kept": item.digest is not None}
+        | {"next": describe_remedy(item, session.lang), "is_kept": item.digest is not None}
         for item in list_held_items(session.engine, with_refused=with_refused)
     ]
     print_rows(rows, as_json=as_json, columns=(*columns, "why", "next"))

@@ -13,7 +13,7 @@ import re
 from collections.abc import AsyncIterator, Callable, Collection, Mapping, Sequence
 from contextlib import ExitStack, suppress
 from dataclasses import dataclass, field, replace
-from datetime import datetime, timedelta
+from datetime import UTC, datetime, timedelta
 from functools import partial
 from tempfile import SpooledTemporaryFile
 from typing import IO, TYPE_CHECKING, Final
@@ -54,8 +54,6 @@ _DOC_ID: Final = re.compile(r"[!-~]{1,128}")
 _CODE: Final = re.compile(r"[0-9A-Za-z][0-9A-Za-z._-]{0,63}")
 _UNUSABLE_ID_PREFIX: Final = "unusable-"
 _NOT_SERVED_CODE: Final = "peer.not-served"
-#: Unreadable bytes may be the fault of a transfer, so they are downloaded in this many attempts.
-_MAX_DOWNLOADS: Final = 2
 #: Refusals after which a newer office list may help.
 _DIRECTORY_CODES: Final = frozenset({"sender.unknown-office", "sender.not-of-system"})
 
@@ -193,7 +191,8 @@ class VxpReceiver:
                     problems[item.doc_id] = state.waiting[item.doc_id] = error.refusal
 
             await run_limited(download, items)
-            for item in (item for item in items if item.doc_id not in problems):
+            loaded = [item for item in items if item.doc_id not in problems]
+            for item in await asyncio.to_thread(self._order_ties, loaded, files):
                 if mark := await self._read_check_mark(files[item.doc_id]):
                     problems[item.doc_id] = None  # it is confirmed only if it has been abandoned
                     if self.clock() < mark.until:
@@ -227,6 +226,24 @@ class VxpReceiver:
                 state.kept[key] = await asyncio.to_thread(_store_file, state.bodies, files[key])
         return problems
 
+    def _order_ties(
+        self, items: Sequence[ListedItem], files: Mapping[str, IO[bytes]]
+    ) -> list[ListedItem]:
+        """Move a change of an unknown document behind its sender's packages of the same time.
+
+        The list has times in seconds, and may begin with its newest row.
+        """
+        last = {(item.sender, item.created_at): place for place, item in enumerate(items)}
+
+        def get_place(pair: tuple[int, ListedItem]) -> tuple[int, bool]:
+            place, item = pair
+            end, file = last[item.sender, item.created_at], files[item.doc_id]
+            file.seek(0)
+            wait = partial(vxp_receiving.must_wait_for_earlier, self.engine, self.settings)
+            return (end, True) if place < end and wait(file.read, ()) else (place, False)
+
+        return [item for _, item in sorted(enumerate(items), key=get_place)]
+
     async def _read_check_mark(self, file: IO[bytes]) -> CheckMark | None:
         file.seek(0)
         if not may_be_check_package(body := file.read(MAX_CHECK_BYTES + 1)):
@@ -244,14 +261,17 @@ class VxpReceiver:
         )
         is_package = is_kept or await self._stream(client, item, file)
         meaning = await asyncio.to_thread(read) if is_package else None
-        if meaning or (before is not None and is_kept and before.tries >= _MAX_DOWNLOADS):
+        if meaning:
             return meaning
         try:  # a stream may be an error page or be cut short, which JSON cannot
             await self._fetch(client, item, file)
         except AxisError:
             if not is_package:
                 raise
-        return await asyncio.to_thread(read)
+        meaning = await asyncio.to_thread(read)
+        if before is not None and is_kept and meaning is None:  # one unreadable copy is enough
+            await asyncio.to_thread(_load_file, state.bodies, before, file)
+        return meaning
 
     async def _stream(self, client: VxpClient, item: ListedItem, file: IO[bytes]) -> bool:
         """Download a package with flat memory, and return whether it looks like one."""
@@ -333,9 +353,10 @@ def _merge_rows(rows: Sequence[Mapping[str, str]]) -> list[ListedItem]:
             created_at=parse_vxp_time(row.get("created_time", "")),
         )
         items[doc_id] = replace(item, recipients=(*item.recipients, *recipients))
-    if all(item.created_at for item in items.values()):
-        return sorted(items.values(), key=lambda item: item.created_at or datetime.min)  # noqa: DTZ901
-    return list(items.values())
+    found, times, last = list(items.values()), {}, datetime.min.replace(tzinfo=UTC)
+    for item in found:  # a row without a usable time stays behind its predecessor
+        times[item.doc_id] = last = item.created_at or last
+    return sorted(found, key=lambda item: times[item.doc_id])
 
 
 def _to_listed_offices(rows: Sequence[Mapping[str, str]]) -> list[ListedOffice]:
@@ -380,6 +401,8 @@ def _load_file(bodies: BodyStore, held: HeldItem, file: IO[bytes]) -> bool:
     """Copy the kept bytes of a package into a file, and return whether they were intact."""
     with suppress(AxisError):
         if held.digest is not None:
+            file.seek(0)
+            file.truncate()
             for chunk in bodies.stream(held.digest):
                 file.write(chunk)
             return True

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections import Counter
 from collections.abc import Sequence
+from dataclasses import replace
 from datetime import datetime, timedelta
 from typing import Final
 
@@ -11,7 +12,12 @@ from axis.delivery.causes import FAILED_LINK_CAUSES, LinkCause
 from axis.errors import AxisError
 from axis.operations.doctor.values import CheckContext, CheckFindings
 from axis.services.peers.office_list import get_office_list_state
-from axis.store.delivery_search import DeliveryFilter, FailureScope, count_by_cause
+from axis.store.delivery_search import (
+    DeliveryFilter,
+    FailureScope,
+    count_by_cause,
+    select_deliveries,
+)
 from axis.store.engine import transaction
 from axis.store.peers import select_peers
 from axis.store.trust import select_signature_policies
@@ -23,6 +29,8 @@ _PATIENCE: Final = timedelta(minutes=5)
 _PASSING_CODES: Final = frozenset({"peer.no-answer", "peer.not-validated", "peer.awaits-earlier"})
 #: The sender has been told of a delivery that has ended, so the operator is told only briefly.
 _FAILURE_NOTICE: Final = timedelta(days=1)
+_NEWS_PERIOD: Final = timedelta(hours=2)
+_MAX_EXAMINED: Final = 20_000
 _POLICY_NOTICE: Final = timedelta(days=30)
 
 
@@ -46,8 +54,14 @@ def check_peers(context: CheckContext, findings: CheckFindings) -> None:
             )
         if peer.vxp_system_id is None:
             continue
-        _check_held_items([item for item in held if item.system_id == system], now, findings)
-        _check_outcomes(context, system, findings)
+        own = [item for item in held if item.system_id == system]
+        troubles = _check_held_items(own, now, findings) | _check_outcomes(
+            context, system, findings
+        )
+        # An acknowledged alert stays silent while it lasts, so the latest trouble has its own.
+        latest = max(troubles, key=troubles.__getitem__, default="")
+        if len(troubles) > 1 and now - troubles[latest] < _NEWS_PERIOD:
+            findings.add(AxisError("doctor.peer-another", system=system, name=latest))
         if lenient.get(system, now) < now + _POLICY_NOTICE:
             findings.add(AxisError("doctor.peer-policy", system=system, days=_POLICY_NOTICE.days))
         if offices.failure:
@@ -57,7 +71,10 @@ def check_peers(context: CheckContext, findings: CheckFindings) -> None:
             findings.add(AxisError("doctor.peer-unlisted", system=system, count=count, codes=codes))
 
 
-def _check_held_items(items: Sequence[HeldItem], now: datetime, findings: CheckFindings) -> None:
+def _check_held_items(
+    items: Sequence[HeldItem], now: datetime, findings: CheckFindings
+) -> dict[str, datetime]:
+    """Report held packages, and return since when each has been held."""
     undelivered = [item for item in items if item.state is HeldState.UNDELIVERED]
     late = [
         item
@@ -72,18 +89,26 @@ def _check_held_items(items: Sequence[HeldItem], now: datetime, findings: CheckF
     if undelivered:
         system, count = undelivered[0].system_id, len(undelivered)
         findings.add(AxisError("doctor.peer-undelivered", system=system, count=count))
+    return {item.doc_id: item.since for item in (*late, *undelivered)}
 
 
-def _check_outcomes(context: CheckContext, system: str, findings: CheckFindings) -> None:
-    """Report refusals at once, and lost answers that the link could not clear up."""
+def _check_outcomes(
+    context: CheckContext, system: str, findings: CheckFindings
+) -> dict[str, datetime]:
+    """Report refusals and lasting doubts, and return when each of these packages failed."""
     now = context.now()
     chosen = DeliveryFilter(
         system_id=system, failures=FailureScope(ended_after=now - _FAILURE_NOTICE)
     )
+    times = {}
     with transaction(context.engine) as connection:
-        groups = count_by_cause(connection, chosen)
-    for group in groups:
-        is_late = group.key == LinkCause.UNKNOWN and now - (group.oldest or now) > _PATIENCE
-        if is_late or group.key in {LinkCause.REFUSED, *FAILED_LINK_CAUSES}:
+        for group in count_by_cause(connection, chosen):
             count, cause = group.deliveries, group.key
+            is_late = cause == LinkCause.UNKNOWN and now - (group.oldest or now) > _PATIENCE
+            if not (is_late or cause in {LinkCause.REFUSED, *FAILED_LINK_CAUSES}):
+                continue
             findings.add(AxisError("doctor.peer-refused", system=system, count=count, cause=cause))
+            found = select_deliveries(connection, replace(chosen, cause=cause), limit=_MAX_EXAMINED)
+            for delivery in (match.delivery for match in found):
+                times[str(delivery.package_id)] = delivery.ended_at or delivery.routed_at
+    return times

@@ -16,13 +16,14 @@ from uuid import UUID
 
 import sqlalchemy as sa
 
+from axis.bilingual import BilingualText
 from axis.delivery.backoff import RetryPolicy, compute_backoff
 from axis.delivery.causes import FAILURE_CAUSES
 from axis.delivery.ids import derive_package_id
 from axis.delivery.states import FINAL_STATES
 from axis.delivery.values import Delivery
 from axis.directory.codes import list_code_spellings
-from axis.errors import AxisError, Refusal
+from axis.errors import AxisError, Lang, Refusal
 from axis.services.peers.vxp_receiving import ListedItem
 from axis.store.deliveries import list_package_deliveries
 from axis.store.delivery_search import DeliveryFilter, FailureScope, select_deliveries
@@ -40,6 +41,17 @@ __all__ = ["HeldItem", "HeldState"]
 
 #: The retry intervals for a package that cannot be accepted at the moment.
 HOLD_RETRY_POLICY: Final = RetryPolicy(first=timedelta(seconds=5), most=timedelta(minutes=15))
+_CONTENT_PREFIXES: Final = frozenset({"attachment", "business", "envelope", "schema", "status"})
+_CONTENT_REMEDY: Final = BilingualText(
+    en="give the sender this reason and ask for a corrected package, then run `axis peer refuse`",
+    vi="báo lý do này cho nơi gửi và đề nghị gửi gói tin đã sửa, sau đó chạy `axis peer refuse`",
+)
+_SENDER_REMEDY: Final = BilingualText(
+    en="if the sender is an outside office, assign it to the link; if it is a local office, do not "
+    "do so, but ask whether its recipients have the document, then run `axis peer refuse`",
+    vi="nếu nơi gửi là cơ quan bên ngoài, phân công cơ quan đó cho liên kết; nếu là cơ quan trong "
+    "tỉnh thì không phân công, mà xác minh nơi nhận đã có văn bản rồi chạy `axis peer refuse`",
+)
 #: More than any package has.
 _MAX_DELIVERIES: Final = 100_000
 
@@ -50,6 +62,17 @@ def list_held_items(
     """Return the incoming packages that have not reached their offices, oldest first."""
     with transaction(engine) as connection:
         return select_held_items(connection, system_id, with_refused=with_refused)
+
+
+def describe_remedy(item: HeldItem, lang: Lang) -> str:
+    """Return the operator's next step. The hints of most refusals are written for a sender."""
+    code = item.refusal.code
+    if code == "sender.not-of-system":
+        return _SENDER_REMEDY.in_language(lang)
+    is_content = code.partition(".")[0] in _CONTENT_PREFIXES and code != "envelope.too-large"
+    if code.startswith("signature."):
+        return AxisError("doctor.peer-policy", system=item.system_id, days=0).refusal.hint(lang)
+    return _CONTENT_REMEDY.in_language(lang) if is_content else item.refusal.hint(lang)
 
 
 def require_held_item(engine: sa.Engine, system_id: str, doc_id: str) -> HeldItem:

@@ -50,6 +50,10 @@ from axis.store.vxp_received import (
 from axis.trust.registry import SignaturePolicy
 
 TRANSFER_CODES: Final = frozenset({"peer.no-answer", "peer.refused"})
+#: Besides the sender, number and subject, a copy of our own package has these fields unchanged.
+_IDENTIFYING_FIELDS: Final = frozenset(
+    {"To", "StatusCode", "Bussiness/BussinessDocType", "Attachment/ContentTransferEncoded"}
+)
 _VERDICT_TIMEOUT_S: Final = 60.0
 _POLL_INTERVAL_S: Final = 0.05
 _LONG_AGO: Final = datetime(2000, 1, 1, tzinfo=UTC)
@@ -290,7 +294,7 @@ def _find_own_package(
 ) -> Package | None:
     """Return the package of ours that a refused one is a copy of, although its meaning is new.
 
-    Release 1.0.0 has recorded no meanings, and the other axis drops dates that it cannot read.
+    Release 1.0.0 has recorded no meanings, and the other axis drops values that it cannot read.
     """
     own_id = find_sent_package_id(connection, refused.system_id, refused)
     if own_id is None:
@@ -301,7 +305,7 @@ def _find_own_package(
         fields = list_differences(bodies.read(own.digest), bodies.read(refused.digest), limits)
     except AxisError:
         return None
-    return own if all(name.endswith(("Date", "Timestamp")) for name in fields) else None
+    return own if _IDENTIFYING_FIELDS.isdisjoint(fields) else None
 
 
 def _read_envelope(read: Callable[[], bytes], settings: Settings) -> Envelope | None:

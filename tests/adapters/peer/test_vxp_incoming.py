@@ -3,13 +3,17 @@
 from __future__ import annotations
 
 import asyncio
+import itertools
 import re
 from datetime import UTC, datetime, timedelta
 from hashlib import sha256
 
 import pytest
+from msgspec import structs
 
-from axis.envelope.values import StatusCode
+from axis.envelope.values import BusinessInfo, BusinessType, StatusCode
+from axis.operations.doctor.peers import check_peers
+from axis.operations.doctor.values import CheckContext, CheckFindings, get_problem_subject
 from axis.services.deliveries.due import DeliveryScheduler
 from axis.services.deliveries.mailbox import (
     confirm_delivery,
@@ -84,7 +88,7 @@ async def test_an_unacceptable_package_is_kept_until_an_operator_decides(provinc
     assert [copy.status for copy in nation.select()] == ["initial", "initial"]
     assert "doctor.peer-held" in province.diagnose()
     assert "axis peer held" in (await province.call("stuck")).stderr
-    assert count_downloads(nation) == 4
+    assert count_downloads(nation) == 6
     assert axis.count("package") == 2
     with transaction(axis.engine) as connection:
         later = datetime.now(UTC) + timedelta(days=1)
@@ -243,8 +247,9 @@ async def test_a_package_that_release_1_0_has_sent_is_recognised_when_it_returns
     assert (nation.select(to=H14)[0].status, take(province, H14)) == ("done", 1)
 
 
-async def test_our_own_package_is_recognised_without_the_date_that_was_dropped(province):
+async def test_our_own_package_is_recognised_without_the_values_that_were_dropped(province):
     letter = package(document(1, sender=H41, to=(G22, H14)))
+    letter = re.sub(rb"(?<=Priority>)0", b" 2 ", letter)
     await province.send(re.sub(rb"(PromulgationDate>\d+)/(\d+)/", rb"\1-\2-", letter))
     await province.run_link(2)
     assert (province.nation.select(to=H14)[0].status, take(province, H14)) == ("done", 1)
@@ -270,3 +275,36 @@ async def test_what_only_the_governments_library_reads_arrives_and_is_kept(
     assert (f'"converted":"{sha256(body).hexdigest()}"'.encode() in leaves) == is_converted
     ((package_id,),) = province.query("select id from package where accepted")
     assert ("converted" in (await province.call("trace", str(package_id))).stdout) == is_converted
+
+
+async def test_a_damaged_download_is_repeated_until_it_is_whole(province):
+    nation, letter = province.nation, package(document(1))
+    nation.post(letter[:-200], like=letter)
+    await province.run_link(4)
+    nation.select()[0].body = letter
+    await province.run_link()
+    assert (take(province), province.list_held()) == (1, [])
+
+
+@pytest.mark.parametrize("at", ["2026-03-02 08:00:00", "unknown"])
+async def test_a_recall_that_is_listed_before_its_letter_stops_it(province, at):
+    nation, letter = province.nation, document(1)
+    business = BusinessInfo(doc_type=BusinessType.RECALL, document_id=letter.document_id)
+    for envelope in (structs.replace(document(2), business=business), letter):
+        nation.post(package(envelope))
+        nation.select()[-1].at = at
+    await province.run_link()
+    assert (
+        dict(province.list_deliveries(H41))[sha256(nation.select()[1].body).digest()] == "recalled"
+    )
+
+
+async def test_each_further_trouble_has_an_alert_of_its_own(province):
+    axis, subjects = province.axis, []
+    for number in (1, 2, 3):
+        province.nation.post(package(document(number, sender="G99.1")))
+        await province.run_link()
+        findings = CheckFindings()
+        check_peers(CheckContext(axis.settings, axis.engine, lambda: datetime.now(UTC)), findings)
+        subjects.append({(each.code, get_problem_subject(each)) for each in findings.troubles})
+    assert [len(after - before) for before, after in itertools.pairwise(subjects)] == [1, 1]
