@@ -16,6 +16,7 @@ from contextlib import suppress
 from dataclasses import dataclass
 from datetime import datetime
 from functools import partial
+from http import HTTPStatus
 from tempfile import SpooledTemporaryFile
 from typing import IO, TYPE_CHECKING, Final
 
@@ -56,12 +57,13 @@ SPOOLED_BYTES: Final = 256 * 1024
 #: The header ``to`` is sent twice, and servers commonly refuse more than 8 KiB of headers.
 _MAX_TO_LENGTH: Final = 1500
 _PERMANENT_NUMBERS: Final = frozenset({codes.ERROR_INVALID_FILE, codes.ERROR_INVALID_FORMAT})
-#: After any other error number, the other axis may have stored the package.
-_CERTAIN_NUMBERS: Final = _PERMANENT_NUMBERS | {
-    codes.ERROR_RECIPIENT_UNKNOWN,
-    codes.ERROR_SENDER_UNKNOWN,
-    codes.ERROR_RECIPIENT_LOCKED,
-}
+#: The other axis's own faults, after which it may have stored the package.
+_DOUBTFUL_NUMBERS: Final = frozenset(
+    {codes.ERROR_INTERNAL, codes.ERROR_PROCESSING_FAILED, *map(str, range(500, 600))}
+)
+_ADDRESS_NUMBERS: Final = frozenset(
+    {codes.ERROR_RECIPIENT_UNKNOWN, codes.ERROR_SENDER_UNKNOWN, codes.ERROR_RECIPIENT_LOCKED}
+)
 #: Another installation of this software ends its description with the code of the error.
 _OWN_CODE: Final = re.compile(r"\[([a-z-]+\.[a-z0-9-]+)\]$")
 
@@ -284,10 +286,11 @@ def _interpret_rows(rows: Sequence[Mapping[str, str]], doc_id: str) -> dict[str,
 
 def _is_certain(error: AxisError) -> bool:
     """Return whether a failed request has certainly left no copy at the other axis."""
-    is_refusal = isinstance(error, VxpRefusedError) and (
-        error.facts["number"] in _CERTAIN_NUMBERS or error.facts["status"] in REFUSING_STATUSES
-    )
-    return is_refusal or isinstance(error, VxpUnreachableError)
+    if not isinstance(error, VxpRefusedError):
+        return isinstance(error, VxpUnreachableError)
+    number, status = error.facts["number"], error.facts["status"]
+    is_known = status in REFUSING_STATUSES or number in _PERMANENT_NUMBERS | _ADDRESS_NUMBERS
+    return is_known or (status == HTTPStatus.OK and number not in _DOUBTFUL_NUMBERS)
 
 
 def _name_outcome(error: AxisError) -> LinkCause:

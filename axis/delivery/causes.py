@@ -88,9 +88,10 @@ LINK_CAUSES: Final[Mapping[str, DeliveryCause]] = {
         owner=ResponsibleParty.OPERATOR,
         en="waiting for the link to the national axis",
         vi="đang chờ gửi lên Trục quốc gia",
-        next_en="the link sends it automatically; if it does not, the operator should check "
-        "`axis peer status`",
-        next_vi="Trục sẽ tự động gửi; nếu chờ lâu, đơn vị vận hành Trục cần xem `axis peer status`",
+        next_en="the link sends it automatically, after any earlier package of the same document; "
+        "if this takes long, the operator should check `axis peer status` and `axis stuck`",
+        next_vi="Trục sẽ tự động gửi sau các gói tin trước đó của cùng văn bản; nếu chờ lâu, đơn "
+        "vị vận hành Trục cần xem `axis peer status` và `axis stuck`",
     ),
     LinkCause.SENDING.value: DeliveryCause(
         owner=ResponsibleParty.AXIS,

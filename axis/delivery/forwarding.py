@@ -53,12 +53,17 @@ class PeerDeliveryReport:
         return self.state in _FINAL_STATE_EVENTS
 
 
-def list_blocked_deliveries(documents: DocumentSet, unaccepted: Collection[UUID]) -> set[UUID]:
+def list_blocked_deliveries(
+    documents: DocumentSet, unaccepted: Collection[UUID], *, reaches_all: bool = False
+) -> set[UUID]:
     """Return those of the deliveries that a peer has not accepted that must wait for another.
 
     A change waits for the document that it changes. A document for an added office waits for the
     update, which proves to the peer that the sender has added the office. Otherwise, an update
     waits for the earlier packages of its document, because the peer orders them by their arrival.
+
+    With ``reaches_all``, the peer gives a package to every office that it names. A recall then also
+    waits if it has stopped the package only for some of them.
     """
     requests = [
         request
@@ -91,6 +96,10 @@ def list_blocked_deliveries(documents: DocumentSet, unaccepted: Collection[UUID]
     for document in documents.documents.values():
         waiting = [p for p in documents.list_packages(document) if p.id in queued]
         blocked.update(key for p in waiting[1:] if is_update(p) for key in queued[p.id])
+    for request in documents.iter_requests() if reaches_all else ():
+        if request.outcome is ChangeOutcome.STOPPED and request.target_package_id in queued:
+            own = map(documents.get_delivery, queued.get(request.package_id, ()))
+            blocked.update(d.id for d in own if d.office_id == request.office_id)
     return blocked
 
 

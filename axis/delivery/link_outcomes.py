@@ -11,15 +11,21 @@ from collections.abc import Collection
 from contextlib import suppress
 from dataclasses import replace
 from datetime import datetime
+from typing import Final
 
 from axis.delivery.causes import FAILED_LINK_CAUSES, LinkCause
 from axis.delivery.document_set import DocumentSet
 from axis.delivery.errors import DeliveryEndedError, TransitionRefusedError
 from axis.delivery.forwarding import apply_peer_event
 from axis.delivery.states import OPEN_STATES, DeliveryEvent, DeliveryState, build_transition_error
+from axis.delivery.status_rules import REGISTERED_STATUSES, ChangeOutcome
 from axis.delivery.values import Delivery
 from axis.ledger.entry import LedgerEntry
 from axis.ledger.events import LedgerEvent
+
+_STOPPED_STATES: Final = frozenset(
+    {DeliveryState.RECALLED, DeliveryState.UNDELIVERABLE, DeliveryState.EXPIRED}
+)
 
 
 def mark_waiting_deliveries(documents: DocumentSet, links: Collection[str]) -> None:
@@ -118,7 +124,24 @@ def record_reception(
 def confirm_by_status(documents: DocumentSet, delivery: Delivery, now: datetime) -> None:
     """Confirm a delivery over the link, about which its recipient has sent a status."""
     if not documents.may_have_only_update(delivery):
+        if delivery.status_code in REGISTERED_STATUSES:  # a lesser one may be about the recall
+            delivery = record_unwanted_copy(documents, delivery, now)
         record_reception(documents, delivery, LinkCause.REPORTED_BY_RECIPIENT, now)
+
+
+def record_unwanted_copy(documents: DocumentSet, delivery: Delivery, now: datetime) -> Delivery:
+    """Open a delivery that was stopped here, if its office has got the upload for the others.
+
+    The recall that stopped it needs an answer after all. Return the delivery.
+    """
+    if delivery.state not in _STOPPED_STATES or delivery.fetched_at is not None:
+        return delivery
+    for request in documents.list_current_withdrawals(delivery):
+        if request.outcome is ChangeOutcome.STOPPED:
+            documents.put_request(replace(request, outcome=ChangeOutcome.PENDING))
+    digest, reason = documents.packages[delivery.package_id].digest, LinkCause.HANDED_OVER.value
+    opened = replace(delivery, state=DeliveryState.ROUTED, ended_at=None)
+    return apply_peer_event(documents, opened, DeliveryEvent.FETCH, now, body=digest, reason=reason)
 
 
 def apply_link_report(
@@ -135,7 +158,14 @@ def apply_link_report(
     elif delivery.status_code and (is_listed or not documents.may_have_only_update(delivery)):
         record_reception(documents, delivery, LinkCause.REPORTED_BY_RECIPIENT, now)
     elif cause is not None and cause in FAILED_LINK_CAUSES:
+        if cause is LinkCause.FAILURE_REPORTED and is_only_reported(delivery):
+            delivery = replace(delivery, state=DeliveryState.FETCHED, confirmed_at=None)
         record_link_failure(documents, delivery, cause, now, why)
+
+
+def is_only_reported(delivery: Delivery) -> bool:
+    """Return whether a receipt rests on the national axis's report alone, which may change."""
+    return delivery.held_reason == LinkCause.REPORTED and delivery.status_code is None
 
 
 def record_link_note(

@@ -67,6 +67,7 @@ from axis.store.peers import (
     mark_package_resent,
     save_forwarded_deliveries,
     save_peer_refusal,
+    select_vxp_link_ids,
 )
 
 log = logging.getLogger(__name__)
@@ -137,7 +138,9 @@ def _build_bundles(
     documents = load_documents(connection, sealer, {p.delivery.package_id for p in page}, scope)
     unaccepted = list_unaccepted_deliveries(connection, system_id, list(documents.packages))
     blocked = list_blocked_deliveries(
-        documents, {delivery.id for delivery in unaccepted if documents.find_delivery(delivery.id)}
+        documents,
+        {delivery.id for delivery in unaccepted if documents.find_delivery(delivery.id)},
+        reaches_all=system_id in select_vxp_link_ids(connection),
     )
     ready: dict[UUID, list[Delivery]] = {}
     withdrawn = set()

@@ -2,7 +2,9 @@
 
 from __future__ import annotations
 
+from collections import defaultdict
 from collections.abc import Mapping, Sequence
+from dataclasses import replace
 from datetime import datetime, timedelta
 from typing import Final
 from uuid import UUID
@@ -10,9 +12,9 @@ from uuid import UUID
 import sqlalchemy as sa
 
 from axis.delivery.causes import FAILED_LINK_CAUSES, LinkCause
-from axis.delivery.link_outcomes import apply_link_report
+from axis.delivery.link_outcomes import apply_link_report, is_only_reported, record_unwanted_copy
 from axis.delivery.states import OPEN_STATES
-from axis.delivery.values import Delivery
+from axis.delivery.values import Delivery, Package
 from axis.directory.codes import list_code_spellings
 from axis.ledger.entry import EntrySealer
 from axis.services.documents.events import load_documents, save_event
@@ -22,13 +24,14 @@ from axis.store.directory import load_latest_directory
 from axis.store.documents import LoadDepth, LoadScope
 from axis.store.engine import transaction
 from axis.store.packages import find_packages
-from axis.store.peers import ForwardedDelivery, mark_deliveries_polled
+from axis.store.peers import ForwardedDelivery, mark_deliveries_polled, save_forwarded_deliveries
 
 #: The other axis may need this long to list all recipients of a package.
 LISTING_DELAY: Final = timedelta(seconds=30)
 _MAX_POLL_INTERVAL: Final = timedelta(hours=1)
-#: A reported failure is polled for this long, because a later report may correct it.
-_CORRECTION_PERIOD: Final = timedelta(days=2)
+#: A reported outcome is polled for this long, at growing intervals, because it may be corrected.
+_CORRECTION_PERIOD: Final = timedelta(days=7)
+_MIN_RECHECK_INTERVAL: Final = timedelta(minutes=1)
 
 #: An outcome in the sent list, with the other axis's description.
 LinkReport = tuple[LinkCause, str]
@@ -66,26 +69,47 @@ def record_reported_states(
         documents = load_documents(connection, sealer, [package_id], scope)
         offices = {code: o.office_id for code in states if (o := directory.find(code, now))}
         by_key = {offices[code]: states[code] for code in offices} | dict(states)
-        siblings = documents.list_deliveries([documents.packages[package_id]])
+        package = documents.packages[package_id]
+        siblings = documents.list_deliveries([package])
         keys = {key for delivery in siblings for key in _list_keys(delivery)}
         is_complete = bool(states) and all(c in keys or offices.get(c) in keys for c in states)
         is_missed = is_complete and age >= LISTING_DELAY
         absent = states.get("") or (LinkCause.MISSED if is_missed else None, "")
-        changed, polled, ended = 0, list[UUID](), list[UUID]()
-        for item in forwarded:
+        copies = [
+            replace(first, delivery_id=delivery.id)
+            for delivery in siblings
+            if delivery.system_id == first.system_id
+            and not by_key.keys().isdisjoint(_list_keys(delivery))
+            if record_unwanted_copy(documents, delivery, now) != delivery
+        ]
+        changed, polls = 0, defaultdict[datetime | None, list[UUID]](list)
+        for item in (*forwarded, *copies):
             before = documents.get_delivery(item.delivery_id)
             cause, why = next(filter(None, map(by_key.get, _list_keys(before))), absent)
             if is_ours := before.system_id == item.system_id:
                 apply_link_report(documents, before, cause, now, why)
             after = documents.get_delivery(item.delivery_id)
-            may_be_corrected = after.held_reason in FAILED_LINK_CAUSES and age < _CORRECTION_PERIOD
-            is_open = is_ours and (after.state in OPEN_STATES or may_be_corrected)
-            (polled if is_open else ended).append(after.id)
+            wait = _compute_poll_interval(after, package, age) if is_ours else None
+            polls[None if wait is None else now + wait].append(after.id)
             changed += after != before
         save_event(connection, documents, now)
-        mark_deliveries_polled(connection, polled, at=now, again=now + min(age, _MAX_POLL_INTERVAL))
-        mark_deliveries_polled(connection, ended, at=now, again=None)
+        if copies:
+            save_forwarded_deliveries(connection, copies)
+        for again, ids in polls.items():
+            mark_deliveries_polled(connection, ids, at=now, again=again)
     return changed
+
+
+def _compute_poll_interval(
+    delivery: Delivery, package: Package, age: timedelta
+) -> timedelta | None:
+    """Return when to ask again. The report about a document may be corrected later."""
+    if delivery.state in OPEN_STATES:
+        return min(age, _MAX_POLL_INTERVAL)
+    may_change = delivery.held_reason in FAILED_LINK_CAUSES or (
+        is_only_reported(delivery) and package.status_code is None
+    )
+    return max(3 * age, _MIN_RECHECK_INTERVAL) if may_change and age < _CORRECTION_PERIOD else None
 
 
 def _list_keys(delivery: Delivery) -> tuple[str, ...]:

@@ -162,6 +162,8 @@ async def test_a_refused_letter_is_recalled_here_or_released_at_once(province):
         (400, {"status": "FAIL", "ErrorCode": "22"}, "national-invalid"),
         (500, {"status": "FAIL", "ErrorCode": "18"}, "national-refused"),
         (400, {"status": "FAIL", "ErrorCode": "99"}, "national-refused"),
+        (200, {"status": "FAIL", "ErrorCode": "-1"}, "national-refused"),
+        (502, {"status": "FAIL", "ErrorCode": "-1"}, "national-unknown"),
         (404, {"status": 404}, "national-refused"),
         (413, "too large", "national-refused"),
         (429, "slow down", "national-waiting"),
@@ -208,6 +210,37 @@ async def test_a_status_outweighs_a_reported_failure_and_a_recall_is_still_sent(
     await province.send(change(letter, BusinessType.RECALL, (G17,)))
     (request,) = (await read_recipient(province, sent, G17))["requests"]
     assert request["outcome"] == "pending"
+
+
+async def test_a_failure_that_is_reported_after_the_receipt_reaches_the_sender(province):
+    sent = await province.send(package(document(1, sender=H41, to=(G22,))))
+    await province.run_link()
+    for word, cause in (("done", "reported"), ("fail", "national-failure"), ("done", "reported")):
+        province.nation.select()[0].status = word
+        await province.run_link()
+        await assert_outcome(
+            province, sent, G22, cause, word=word, stuck_on="sender" * (word == "fail")
+        )
+
+
+@with_other_settings
+async def test_an_office_that_gets_a_recalled_letter_anyway_gets_the_recall_afterwards(province):
+    nation, letter = province.nation, document(1, sender=H41, to=(G22, G17))
+    sent = await province.send(package(letter))
+    await province.send(change(letter, BusinessType.RECALL, (G17,)))
+    await province.run_link()
+    assert nation.count_uploads() == 1
+    await province.run_link(2)
+    numbers = [copy.number.partition("/")[0] for copy in nation.select(to=G17)]
+    assert numbers == (["99"] if nation.behaviour.obeys_to else ["1", "99"])
+    if nation.behaviour.sent_list == "missing":
+        nation.post(status(StatusCode.REGISTERED, letter, reporter=G17, target=H41))
+        await province.run_link()
+    (request,) = (await read_recipient(province, sent, G17))["requests"]
+    assert request["outcome"] == ("stopped" if nation.behaviour.obeys_to else "pending")
+    nation.post(status(StatusCode.CHANGE_AGREED, letter, reporter=G17, target=H41))
+    await province.run_link()
+    assert (await read_recipient(province, sent, G17))["reception"] == "recalled"
 
 
 async def test_the_furthest_national_status_counts_in_any_order(province):
