@@ -307,4 +307,5 @@ async def test_each_further_trouble_has_an_alert_of_its_own(province):
         findings = CheckFindings()
         check_peers(CheckContext(axis.settings, axis.engine, lambda: datetime.now(UTC)), findings)
         subjects.append({(each.code, get_problem_subject(each)) for each in findings.troubles})
-    assert [len(after - before) for before, after in itertools.pairwise(subjects)] == [1, 1]
+    new = [after - before for before, after in itertools.pairwise(subjects)]
+    assert new == [{("doctor.peer-another", copy.id)} for copy in province.nation.select()[1:]]
