@@ -2,7 +2,7 @@
 
 1. Record the mailbox's deliveries in the spool. One that the axis has reopened starts again.
 2. Fetch, verify and save each package. A package that fails goes to ``suspect`` and is not
-   confirmed.
+   confirmed. If the office's settings exclude its weakness, the delivery is also refused.
 3. Create the document's folder in ``inbox``, under a name that was recorded before.
 4. Confirm the delivery, which ends the responsibility of the axis.
 5. Fetch and verify receipts, save them in the folder, and report 01 (arrived).
@@ -53,6 +53,7 @@ from adapters.client import Client, Delivery, Received
 from adapters.client.errors import ProblemError
 from adapters.client.files import get_reporting_office
 from adapters.client.flows import poll_mailbox
+from adapters.client.verification import WEAK_REFUSED_PROBLEM
 from axis.delivery.lanes import PriorityLane
 from axis.envelope.values import (
     CustomMessage,
@@ -119,6 +120,8 @@ class InboxReceiver:
         self._client = client
         self._open_signer = open_signer
         self._cursor: str | None = None
+        self._relist_at = math.inf  #: when to read the whole mailbox again
+        self._failed_refusals = 0
         self._offers = offers
         self._open = RECEIVING_STATES if offers else (*RECEIVING_STATES, *SETTLING_STATES)
         self._notes = AttachmentNoteUpdater(
@@ -129,7 +132,10 @@ class InboxReceiver:
         """Process all due deliveries, waiting up to ``wait_s`` seconds for new ones."""
         self._notes.refresh()
         wait_s = self._notes.limit_wait(wait_s)
-        retry_in_s = self._spool.find_next_due(SpooledDelivery, self._open) - time.time()
+        if self._relist_at <= time.time():
+            self._cursor, self._relist_at = None, math.inf
+        retry_at = min(self._spool.find_next_due(SpooledDelivery, self._open), self._relist_at)
+        retry_in_s = retry_at - time.time()
         if retry_in_s < wait_s:  # a long poll must not delay a retry
             wait_s = max(0, math.ceil(retry_in_s))
         progressed = self._poll_mailbox(wait_s)
@@ -248,6 +254,8 @@ class InboxReceiver:
                 if error.fault is FaultCategory.OUTAGE or error.code.startswith("agent."):
                     raise
                 self._mark_suspect(delivery, error)
+                if error.facts.get("problem") == WEAK_REFUSED_PROBLEM:
+                    self._refuse_suspect(delivery, error.refusal.text(self._settings.lang))
                 return
             delivery = self._write_to_inbox(delivery, received)
         if delivery.state == "shown" and self._offers:
@@ -328,9 +336,7 @@ class InboxReceiver:
             instead = received.instead
             note = staff_notes.describe_redirection(instead, lang) if instead else ""
             record_arrival(self._spool, delivery, received, note=note)
-        # from an earlier failure
-        for suspect in list(self._places.suspect.glob(f"* {delivery.id}")):
-            remove_path(suspect)
+        self._remove_suspect_folders(delivery)
         for part in received.parts.values():  # already copied, but a send job may need it too
             if not self._spool.is_file_needed(part.name):
                 remove_path(part)
@@ -419,11 +425,32 @@ class InboxReceiver:
         reason = build_staff_note(error, self._settings.lang)
         name = _build_suspect_folder_name(delivery)
         text = staff_notes.render_refusal_note(reason, self._settings.lang, head="suspect")
+        self._remove_suspect_folders(delivery)
         create_folder_atomically(
             self._places.suspect / name, {"ly-do.txt": text}, making=self._places.staging
         )
         self._spool.put(replace(delivery, state="suspect", told=reason, target=name))
         log.error("a delivery failed verification", extra={"code": error.code, "id": delivery.id})
+
+    def _remove_suspect_folders(self, delivery: SpooledDelivery) -> None:
+        """Delete the notes about a delivery's earlier failures."""
+        for folder in list(self._places.suspect.glob(f"* {delivery.id}")):
+            remove_path(folder)
+
+    def _refuse_suspect(self, delivery: SpooledDelivery, why: str) -> None:
+        """Refuse a suspect delivery at the axis, which tells its sender or the operator.
+
+        If a crash or a failure prevents this, the delivery stays in the mailbox. It is verified
+        again, with the settings of that time, when the mailbox is next read from its beginning.
+        """
+        try:
+            self._client.refuse(UUID(delivery.id), why)
+        except AxisError as error:
+            self._failed_refusals += 1
+            self._relist_at = compute_retry_time(self._settings, self._failed_refusals, error)
+            log.warning("could not refuse a delivery; will retry", extra={"code": error.code})
+        else:
+            self._failed_refusals = 0
 
     def _schedule_retry(self, delivery: SpooledDelivery, error: AxisError) -> None:
         current = self._spool.find(SpooledDelivery, delivery.id) or delivery

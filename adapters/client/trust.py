@@ -128,6 +128,17 @@ class Trust:
         """Return whether the ``weak`` argument excludes a weakness that the axis can allow."""
         return weak in _POLICY_WEAKNESSES - self._tolerated
 
+    def find_refused_weakness(self, body: bytes, weak: str | None) -> str | None:
+        """Return an accepted package's weakness that the ``weak`` argument excludes, if any."""
+        if self.refuses(weak):
+            return weak
+        # The axis reports only the worst weakness, and an unregistered signer may also use SHA-1.
+        if weak == SignatureWeakness.UNREGISTERED and self.refuses(SignatureWeakness.SHA1):
+            signature = self._inspect(body).weak
+            if signature is not None and signature.weak is SignatureWeakness.SHA1:
+                return signature.weak
+        return None
+
     def apply_weakness(
         self, envelope: Envelope, signature: VerifiedSignature, weak: str | None
     ) -> VerifiedSignature:

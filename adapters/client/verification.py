@@ -19,6 +19,8 @@ from axis.trust.weaknesses import describe_weakness
 
 #: The catalogue's hints for these errors are addressed to the sender or to the axis's operator.
 _SIGNATURE_ERRORS: Final = ("signature.", "certificate.", "type.unsigned")
+#: An error's ``problem`` if the settings exclude a weakness that the axis has confirmed.
+WEAK_REFUSED_PROBLEM: Final = "client.weak-refused"
 
 
 def fetch_trust_statement(
@@ -59,7 +61,8 @@ def open_delivered_package(
         return envelope, trust.apply_weakness(envelope, signature, delivery.weak)
     except AxisError as error:
         failure = error
-    if key is not None and trust.tolerates(delivery.weak):
+    refused = None
+    if key is not None and (trust.tolerates(delivery.weak) or trust.refuses(delivery.weak)):
         key.follow(memory.checkpoint(key.name))
         statement = yield from fetch_trust_statement(key, delivery=str(delivery.delivery_id))
         accepted = statement.package if statement else None
@@ -69,18 +72,19 @@ def open_delivered_package(
                     return opened
             except AxisError as error:
                 failure = error
+            refused = trust.find_refused_weakness(body, accepted.weak)
     if failure.fault is FaultCategory.INPUT and failure.code.startswith(_SIGNATURE_ERRORS):
-        _address_to_recipient(failure, delivery.weak, trust)
+        _address_to_recipient(failure, refused)
     raise failure
 
 
-def _address_to_recipient(error: AxisError, weak: str | None, trust: Trust) -> None:
+def _address_to_recipient(error: AxisError, refused: str | None) -> None:
     """Give an error a message and a next step for the receiving office, and keep its code."""
     error.facts.update(error.describe_cause(), problem="client.unverified")
-    if trust.refuses(weak):
+    if refused:
         error.facts.update(
-            problem="client.weak-refused",
-            weak=weak or "",
-            cause_en=describe_weakness(weak, "en"),
-            cause_vi=describe_weakness(weak, "vi"),
+            problem=WEAK_REFUSED_PROBLEM,
+            weak=str(refused),
+            cause_en=describe_weakness(refused, "en"),
+            cause_vi=describe_weakness(refused, "vi"),
         )

@@ -58,7 +58,7 @@ def build_incoming_routes() -> list[Route]:
 
 def _show_register(request: MailboxRequest, error: AxisError | None = None) -> Response:
     page, spool = load_register_page(request, "in"), request.spool
-    unavailable = spool.list_due(SpooledDelivery, ("suspect", "known", "kept"), math.inf, limit=20)
+    unavailable = spool.list_due(SpooledDelivery, ("suspect", "known", "kept"), math.inf)
     return render_page(
         request,
         "incoming.html",
@@ -70,7 +70,7 @@ def _show_register(request: MailboxRequest, error: AxisError | None = None) -> R
             for entry in page.entries
         ],
         names=find_office_names(request, (entry.summary.sender for entry in page.entries)),
-        unavailable=[delivery for delivery in unavailable if delivery.told],
+        unavailable=[delivery for delivery in unavailable if delivery.told][-20:],  # the latest
     )
 
 
