@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import hashlib
 import io
+from collections import deque
 from collections.abc import Collection, Iterator, Mapping
 from functools import partial
 from pathlib import Path
@@ -14,6 +15,7 @@ from lxml import etree
 from adapters.agent.file_names import MAX_NAME_LENGTH, make_safe_file_name
 from adapters.agent.folders import FileContent
 from axis.envelope.base64 import decode_base64_chunks
+from axis.envelope.errors import EnvelopeError
 from axis.envelope.executables import FILE_HEAD_BYTES
 from axis.envelope.tree import EDXML_NAMESPACE, parse_tree
 from axis.envelope.unzip import (
@@ -23,7 +25,7 @@ from axis.envelope.unzip import (
     is_attached_unchanged,
     is_zip_wrapped,
 )
-from axis.envelope.values import CustomMessage, DocumentEnvelope
+from axis.envelope.values import Attachment, CustomMessage, DocumentEnvelope, ManifestReference
 
 
 def extract_attachments(
@@ -37,6 +39,8 @@ def extract_attachments(
 ) -> dict[str, FileContent]:
     """Return a package's attachments in manifest order, keyed by sanitized file name.
 
+    A file that cannot be taken out of its ZIP wrapper gets the extension ``.zip``.
+
     Args:
         body: the package's bytes.
         envelope: its parsed content.
@@ -49,19 +53,30 @@ def extract_attachments(
     found: dict[str, FileContent] = {}
     names = {attachment.content_id: attachment.attachment_name for attachment in envelope.manifest}
     names |= {content_id: None for content_id in inside if content_id not in names}
-    for number, (content_id, name) in enumerate(names.items(), 1):
+    listed: list[ManifestReference | Attachment] = [*envelope.manifest, *envelope.attachments]
+    declared_zips = {each.content_id for each in listed if each.content_type == "application/zip"}
+    trial = AttachmentUnwrapper(limits)  # the names are needed before the files are written
+    for number, (content_id, written_name) in enumerate(names.items(), 1):
+        content, name = parts.get(content_id) or inside.get(content_id), written_name
+        if content is None:
+            continue
+        with _open_content(content) as file:
+            is_packed = is_zip_wrapped(file.read(FILE_HEAD_BYTES), name)
+            if is_packed:
+                file.seek(0)
+                digest = hashlib.file_digest(file, "sha256").digest()
+                is_packed = not is_attached_unchanged(content_id, digest)
+            try:
+                deque(trial.unwrap(file) if is_packed else (), maxlen=0)
+            except EnvelopeError as error:
+                is_packed = False
+                # An archive of several files may be a document in a format that is based on ZIP.
+                if error.facts["rule"] != "zip: entries" or content_id in declared_zips:
+                    name = f"{(name or f'tep-{number}').removesuffix('.zip')}.zip"
         safe = make_safe_file_name(
             name, otherwise=f"tep-{number}", taken=[*taken, *found], most=most
         )
-        content = parts.get(content_id) or inside.get(content_id)
-        if content is not None:
-            with _open_content(content) as file:
-                is_packed = is_zip_wrapped(file.read(FILE_HEAD_BYTES), name)
-                if is_packed:
-                    file.seek(0)
-                    digest = hashlib.file_digest(file, "sha256").digest()
-                    is_packed = not is_attached_unchanged(content_id, digest)
-            found[safe] = partial(_unwrap, unwrapping, content) if is_packed else content
+        found[safe] = partial(_unwrap, unwrapping, content) if is_packed else content
     return found
 
 

@@ -26,7 +26,7 @@ from axis.envelope.package import parse_package
 from axis.envelope.prescan import prescan_package
 from axis.envelope.reader import normalize_content_id
 from axis.envelope.repair import repair_date
-from axis.envelope.rules import UNSAFE_NAME_CHARACTERS
+from axis.envelope.rules import UNSAFE_NAME_CHARACTERS, replace_confusable_letters
 from axis.envelope.tree import (
     EDXML_NAMESPACE,
     XMLDSIG_NAMESPACE,
@@ -60,6 +60,11 @@ _MAXIMUM_BY_TYPE: Final = {
 }
 #: An entry of a list is omitted if it lacks this child.
 _KEY_BY_ENTRY: Final = {"To": "OrganId", "Receiver": "OrganId", "ReplacementInfo": "DocumentId"}
+#: Texts that are not shortened like descriptions, because something refers to them.
+_IDENTIFIERS: Final = frozenset(
+    {"OrganId", "DocumentId", "Code", "CodeNumber", "CodeNotation", "TaskCode", "ContentId"}
+    | {"AttachmentName"}
+)
 _REFERENCE_FIELDS: Final = ("ContentId", "ContentType", "Description", "AttachmentName")
 _HEADER: Final = "{*}edXMLEnvelope/{*}edXMLHeader"
 
@@ -134,6 +139,8 @@ def _copy_children(
             else:
                 text = (child.text or "") + "".join(inner.tail or "" for inner in child)
                 element.text = _convert_value(text.strip(" \t\r\n"), child_type.name)
+                if child_type.most_characters and name not in _IDENTIFIERS:
+                    element.text = _shorten_text(element.text, child_type.most_characters)
             if name in _KEY_BY_ENTRY and not element.findtext(f"{{*}}{_KEY_BY_ENTRY[name]}"):
                 target.remove(element)
 
@@ -170,6 +177,19 @@ def _convert_value(text: str, type_name: str) -> str:
     if type_name in {"BussinessDocType", "ReceiverType", "StatusCode"} and text.isdecimal():
         return text if number is None else str(number).zfill(2 if type_name == "StatusCode" else 1)
     return text
+
+
+def _shorten_text(text: str, most: int) -> str:
+    """Cut a text to ``most`` characters, ending with a note for the Vietnamese reader."""
+    if len(text) <= most:
+        return text
+    note = f"… [đã rút gọn {_compute_fingerprint(text)}]"
+    return text[: most - len(note)] + note
+
+
+def _compute_fingerprint(original: str) -> str:
+    """Return a mark that keeps different texts different after their conversion."""
+    return hashlib.sha256(original.encode()).hexdigest()[:16]
 
 
 def _convert_date(text: str, *, with_time: bool) -> str:
@@ -246,12 +266,15 @@ def _get_content_id(entry: etree._Element) -> str:
 
 
 def _convert_file_name(name: str, limits: PackageLimits) -> str:
-    """Replace control characters, and shorten a long name while keeping its extension."""
-    name = UNSAFE_NAME_CHARACTERS.sub("_", name)
-    if len(name) > limits.line_characters:  # the schema refuses it
+    """Replace control characters and look-alikes, and shorten a name but keep its extension."""
+    composed, most = unicodedata.normalize("NFC", name), limits.attachment_name_bytes
+    clean = replace_confusable_letters(UNSAFE_NAME_CHARACTERS.sub("_", name))
+    if clean == name and len(composed.encode()) <= most:
         return name
-    composed = unicodedata.normalize("NFC", name).encode()
-    if len(composed) <= limits.attachment_name_bytes:
-        return name
-    start = composed[: limits.attachment_name_bytes - 24].decode(errors="ignore")
-    return f"{start}~{composed[-23:].decode(errors='ignore')}"
+    clean = unicodedata.normalize("NFC", clean)
+    clean = replace_confusable_letters(clean)  # composition can join two words
+    stem, dot, extension = clean.rpartition(".")
+    if not dot or len(extension) > 10:
+        stem, dot, extension = clean, "", ""
+    ending = f"~{_compute_fingerprint(name)}{dot}{extension}"
+    return stem.encode()[: most - len(ending.encode())].decode(errors="ignore") + ending

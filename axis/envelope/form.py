@@ -17,6 +17,7 @@ from axis.directory.codes import guess_code_scheme, split_codes
 from axis.directory.values import CodeScheme
 from axis.envelope.dates import EdxmlDate, format_edxml_date, format_edxml_time, parse_date
 from axis.envelope.errors import EnvelopeError
+from axis.envelope.unzip import is_taken_for_wrapper
 from axis.envelope.values import (
     PRIORITY_LABELS,
     BusinessInfo,
@@ -278,12 +279,8 @@ def compose_envelope(
 
 
 def _choose_content_type(name: str, declared: str | None) -> str:
-    """Return a type with which the Government's Java library does not unpack the file.
-
-    It takes a file without a type, or with the type of ZIP files, for a wrapper unless the name
-    ends in lower-case ``.zip``, and keeps only the first entry.
-    """
-    if declared is None or (declared == "application/zip" and not name.endswith(".zip")):
+    """Return a type with which the Government's Java library does not unpack the file."""
+    if declared is None or is_taken_for_wrapper(name, declared):
         return "application/octet-stream"
     return declared
 

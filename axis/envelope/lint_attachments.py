@@ -8,6 +8,7 @@ from typing import Final
 
 from axis.envelope.elements import EDXML_PREFIX, get_text
 from axis.envelope.executables import FILE_HEAD_BYTES
+from axis.envelope.library_damage import find_damaged_attachments
 from axis.envelope.package import ParsedPackage
 from axis.envelope.reader import iter_attachment_bytes, normalize_content_id
 from axis.envelope.remarks import INVISIBLE_CHARACTERS, LintWarning, build_lint_warning
@@ -58,7 +59,7 @@ def _lint_inline_attachments(
     }
     names = {reference.content_id: reference.attachment_name for reference in envelope.manifest}
     elements = package.tree.iterfind(f"{EDXML_PREFIX}AttachmentEncoded/{EDXML_PREFIX}Attachment")
-    screened = screen_package(package)
+    screened, damaged = screen_package(package), find_damaged_attachments(package)
     for attachment, element, result in zip(envelope.attachments, elements, screened, strict=True):
         content_id = attachment.content_id
         name = attachment.attachment_name or names.get(content_id) or content_id
@@ -67,6 +68,8 @@ def _lint_inline_attachments(
             yield build_lint_warning("lint.base64-line-breaks", encoded)
         if result.finding is not None and not result.finding.is_indeterminate:
             yield build_lint_warning("lint.attachment-executable", element, got=name)
+        if content_id in damaged:
+            yield build_lint_warning("lint.attachment-at-risk", element, got=name)
         if attachment.size_bytes == 0:
             yield build_lint_warning("lint.attachment-empty", element, got=name)
         head = next(iter_attachment_bytes(package.tree, content_id), b"")[:FILE_HEAD_BYTES]

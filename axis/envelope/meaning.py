@@ -10,9 +10,8 @@ from __future__ import annotations
 import hashlib
 import io
 import json
-from collections.abc import Callable, Iterator
-from dataclasses import replace
-from typing import Final
+from contextlib import suppress
+from typing import IO, Final
 
 from lxml import etree
 
@@ -25,7 +24,7 @@ from axis.envelope.limits import PackageLimits
 from axis.envelope.package import ParsedPackage, parse_package
 from axis.envelope.reader import iter_inline_contents, normalize_content_id
 from axis.envelope.tree import XMLDSIG_NAMESPACE, get_local_name
-from axis.envelope.unzip import DEFAULT_ZIP_LIMITS, unwrap_zip
+from axis.envelope.unzip import AttachmentUnwrapper, BoundedZipArchive, is_taken_for_wrapper
 
 #: The values of each field, in order. A value is a text, or a list of names and values.
 _Description = dict[str, list[object]]
@@ -115,18 +114,15 @@ def _describe_attachments(package: ParsedPackage, header: etree._Element) -> _De
     attachments = package.envelope.attachments
     names = {entry.content_id: entry.attachment_name for entry in package.envelope.manifest}
     contents = iter_inline_contents(attachments, package.tree, package.skeleton)
-    hasher = _WrappedContentHasher()
+    unwrapper = AttachmentUnwrapper()
     files: list[tuple[str | None, str | None, str]] = []
     for attachment, (_, read) in zip(attachments, contents, strict=True):
         listed_name = names.pop(attachment.content_id, None)
         name = attachment.attachment_name or listed_name or ""
         # This is the library's rule, so the result is the same after it has wrapped the file again.
-        is_wrapped = (
-            attachment.is_zip
-            and attachment.content_type in {None, "application/zip"}
-            and not name.lower().endswith(".zip")
-        )
-        digest = (hasher.hash(read) if is_wrapped else None) or attachment.sha256
+        digest = attachment.sha256
+        if attachment.is_zip and is_taken_for_wrapper(name.lower(), attachment.content_type):
+            digest = _hash_wrapped_file(unwrapper, io.BytesIO(b"".join(read()))) or digest
         files.append((name, attachment.description, base64.encode(digest).decode()))
     # Only the signature has the digests of detached files. They are inlined without a description.
     signed = {
@@ -138,19 +134,16 @@ def _describe_attachments(package: ParsedPackage, header: etree._Element) -> _De
     return {f"Attachment/{field}": [file[at] for file in files] for at, field in enumerate(fields)}
 
 
-class _WrappedContentHasher:
-    """Hashes the wrapped files of one package, within the limits for all of them together."""
-
-    def __init__(self) -> None:
-        self._left = DEFAULT_ZIP_LIMITS.total_bytes
-
-    def hash(self, read: Callable[[], Iterator[bytes]]) -> bytes | None:
-        """Return the digest of an archive's only file, or None if it cannot be unwrapped."""
-        digest, limits = hashlib.sha256(), replace(DEFAULT_ZIP_LIMITS, total_bytes=self._left)
-        try:
-            for piece in unwrap_zip(io.BytesIO(b"".join(read())), limits)[1]:
-                digest.update(piece)
-                self._left -= len(piece)
-        except EnvelopeError:
-            return None
+def _hash_wrapped_file(unwrapper: AttachmentUnwrapper, wrapper: IO[bytes]) -> bytes | None:
+    """Return the digest of an archive's only file, or None if there is no such file."""
+    digest = hashlib.sha256()
+    with suppress(EnvelopeError):
+        for piece in unwrapper.unwrap(wrapper):
+            digest.update(piece)
         return digest.digest()
+    # Above the limits, the packed data identify the file. Its random name and time must not count.
+    with suppress(EnvelopeError):
+        archive = BoundedZipArchive(wrapper)
+        if len(archive.entries) == 1:
+            return b"packed" + archive.hash_packed(archive.entries[0])
+    return None

@@ -52,6 +52,12 @@ LINT_MESSAGES: Final[Mapping[str, BilingualText]] = {
         vi="tệp đính kèm {got} được khai báo trong manifest nhưng không có trong gói tin; cần "
         "tải lên riêng tệp này",
     ),
+    "lint.attachment-at-risk": BilingualText(
+        en="the national axis and the Java SDK damage or cannot read {got}; write its name, "
+        "content and own ContentType in Attachment, and end an archive's name with .zip",
+        vi="Trục quốc gia và Java SDK làm hỏng hoặc không đọc được tệp {got}; hãy ghi đủ tên, nội "
+        "dung và ContentType đúng loại tệp trong Attachment, và đặt đuôi .zip cho tệp nén",
+    ),
     "lint.attachment-empty": BilingualText(
         en="attachment {got} is empty", vi="tệp đính kèm {got} không có nội dung"
     ),

@@ -29,11 +29,13 @@ UNSAFE_NAME_CHARACTERS: Final = re.compile(
 
 _WORD: Final = re.compile(r"[^\W\d_]+")
 _LATIN_LETTERS: Final = re.compile("[A-Za-z\u00c0-\u024f\u1e00-\u1eff]")
-#: Cyrillic and Greek letters that look like Latin ones (Unicode confusables).
-_CONFUSABLE_LETTERS: Final = re.compile(
-    "[\u0405\u0406\u0408\u0410\u0412\u0415\u041a\u041c-\u041e\u0420-\u0422\u0425\u0430\u0435\u043e"
-    "\u0440\u0441\u0443\u0445\u0455\u0456\u0458\u04bb\u04cf\u0501\u051b\u051d"
-    "\u0391\u0392\u0395-\u0397\u0399\u039a\u039c\u039d\u039f\u03a1\u03a4\u03a5\u03a7\u03bd\u03bf\u03c1]"
+#: Cyrillic and Greek letters that look like Latin ones (Unicode confusables), and those letters.
+_LATIN_BY_CONFUSABLE: Final = str.maketrans(
+    "\u0405\u0406\u0408\u0410\u0412\u0415\u041a\u041c\u041d\u041e\u0420\u0421\u0422\u0425"
+    "\u0430\u0435\u043e\u0440\u0441\u0443\u0445\u0455\u0456\u0458\u04bb\u04cf\u0501\u051b\u051d"
+    "\u0391\u0392\u0395\u0396\u0397\u0399\u039a\u039c\u039d\u039f\u03a1\u03a4\u03a5\u03a7"
+    "\u03bd\u03bf\u03c1",
+    "SIJABEKMHOPCTXaeopcyxsijhldqwABEZHIKMNOPTYXvop",
 )
 _SIGNATURE_TAG: Final = f"{{{XMLDSIG_NAMESPACE}}}Signature"
 _SIGNATURE_REFERENCE_TAG: Final = f"{{{XMLDSIG_NAMESPACE}}}Reference"
@@ -280,7 +282,14 @@ def _iter_name_errors(
 
 def _has_mixed_scripts(word: str) -> bool:
     """Return whether a word mixes Latin letters with look-alikes from another script."""
-    return _CONFUSABLE_LETTERS.search(word) is not None and _LATIN_LETTERS.search(word) is not None
+    return word.translate(_LATIN_BY_CONFUSABLE) != word and _LATIN_LETTERS.search(word) is not None
+
+
+def replace_confusable_letters(name: str) -> str:
+    """Return a name with Latin letters in place of the look-alikes in its Latin words."""
+    return _WORD.sub(
+        lambda w: w[0].translate(_LATIN_BY_CONFUSABLE) if _has_mixed_scripts(w[0]) else w[0], name
+    )
 
 
 #: The rules for all packages with recipients and attachments, in the order of reporting.

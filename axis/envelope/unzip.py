@@ -8,6 +8,7 @@ result, entries must not share bytes, and nested archives are opened only to a l
 
 from __future__ import annotations
 
+import hashlib
 import re
 import shutil
 import struct
@@ -71,6 +72,11 @@ class ZipLimits:
         100,
         "compression ratio of an entry, not counting its first MiB",
         "tỷ lệ nén của một mục, không tính 1 MiB đầu tiên",
+    )
+    compressible_bytes: int = _define_limit(
+        64 * 1024 * 1024,
+        "total size of a package's wrapped files that are unwrapped despite their ratio, in bytes",
+        "tổng dung lượng các tệp trong một gói tin vẫn được giải nén dù vượt tỷ lệ nén (byte)",
     )
     depth: int = _define_limit(
         1, "nesting depth to which archives are opened", "số cấp tệp nén lồng nhau được giải nén"
@@ -201,6 +207,15 @@ class BoundedZipArchive:
         except _ZIP_ERRORS as error:
             _raise_form_error(error)
 
+    def hash_packed(self, entry: ZipEntry) -> bytes:
+        """Return the SHA-256 digest of an entry's method and packed data, without its name."""
+        info = self._infos[entry]
+        self._file.seek(info.header_offset)
+        *_, name, extra = _LOCAL_HEADER.unpack(self._file.read(_LOCAL_HEADER.size))
+        self._file.seek(name + extra, 1)
+        method = info.compress_type.to_bytes(2)
+        return hashlib.sha256(method + self._file.read(info.compress_size)).digest()
+
     def unpack(self, entry: ZipEntry) -> Iterator[bytes]:
         """Yield the unpacked bytes of an archive entry.
 
@@ -285,6 +300,11 @@ def is_zip_wrapped(head: bytes, name: str | None) -> bool:
     return has_ending and is_generated if name.endswith(".zip") else has_ending or is_generated
 
 
+def is_taken_for_wrapper(name: str, content_type: str | None) -> bool:
+    """Return whether the Government's Java library replaces a file by its first ZIP entry."""
+    return content_type in {None, "application/zip"} and not name.endswith(".zip")
+
+
 def is_attached_unchanged(content_id: str, sha256: bytes) -> bool:
     """Return whether the axis's own writer, which never wraps a file, named an attachment."""
     return content_id.endswith(f"-{sha256.hex()[:24]}")
@@ -313,14 +333,31 @@ class AttachmentUnwrapper:
 
     def __init__(self, limits: ZipLimits = DEFAULT_ZIP_LIMITS) -> None:
         self._limits = limits
-        self._left = limits.total_bytes
+        self._left, self._compressible_left = limits.total_bytes, limits.compressible_bytes
+
+    def unwrap(self, wrapper: IO[bytes]) -> Iterator[bytes]:
+        """Yield the only file of a wrapper in chunks.
+
+        Raises:
+            EnvelopeError: see :func:`unwrap_zip`. A limit is reported before anything is unpacked.
+        """
+        limits = self._limits
+        entry, pieces = unwrap_zip(wrapper, replace(limits, ratio=limits.entry_bytes))
+        size, most = entry.unpacked_bytes, min(limits.entry_bytes, self._left)
+        if size > most:
+            _raise_zip_error("total_bytes", f"≤ {most}", size)
+        if size > max(_RATIO_EXEMPT_BYTES, limits.ratio * entry.packed_bytes):  # a blank scan
+            if size > self._compressible_left:
+                _raise_zip_error("compressible_bytes", f"≤ {self._compressible_left}", size)
+            self._compressible_left -= size
+        self._left -= size
+        yield from pieces
 
     def write(self, wrapper: IO[bytes], file: IO[bytes]) -> None:
         """Unzip one attachment to an empty file in chunks."""
         try:
-            for piece in unwrap_zip(wrapper, replace(self._limits, total_bytes=self._left))[1]:
+            for piece in self.unwrap(wrapper):
                 file.write(piece)
-            self._left -= file.tell()
         except EnvelopeError:
             file.seek(0)
             file.truncate()

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 from datetime import date
 
 import pytest
@@ -18,9 +19,12 @@ from tests.support.traffic import read_fields, read_files
 #: The refusals that remain for every malformed sample that has them.
 GUARDS = {
     *("envelope.doctype", "envelope.too-large", "envelope.part-too-large", "envelope.too-deep"),
-    *("envelope.too-many-elements", "envelope.too-many-attributes", "schema.too-long"),
+    *(
+        "envelope.too-many-elements",
+        "envelope.too-many-attributes",
+    ),
     *("envelope.namespace-declarations", "envelope.tag-mismatch", "envelope.truncated"),
-    *("envelope.undefined-entity", "envelope.compressed", "attachment.name-deceptive"),
+    *("envelope.undefined-entity", "envelope.compressed"),
 }
 
 
@@ -105,8 +109,22 @@ def test_other_dates_are_converted_or_omitted(text: str, day: date | None):
 
 def test_long_and_unsafe_file_names_keep_their_extension():
     [long], [unsafe] = (read(rename(n)).attachments for n in ("ộ" * 99 + ".pdf", "a\u202efdp.exe"))
-    assert long.attachment_name.endswith("ộộ.pdf")
-    assert unsafe.attachment_name == "a_fdp.exe"
+    assert re.fullmatch(r"ộ+~\w{16}\.pdf", long.attachment_name)
+    assert re.fullmatch(r"a_fdp~\w{16}\.exe", unsafe.attachment_name)
+
+
+def test_look_alikes_are_replaced_only_in_latin_words():
+    [file] = read(rename("B\u0430\u03bf \u0430\u043e.\u0435xe")).attachments
+    assert re.fullmatch("Bao \u0430\u043e~\\w{16}\\.exe", file.attachment_name)
+
+
+def test_a_long_description_is_shortened_but_a_long_identifier_is_refused():
+    subject = read(edxml.swap(GOOD, "<edXML:Subject>", "<edXML:Subject>" + "ộ" * 11_700)).subject
+    assert (len(subject), subject[:9_900]) == (10_000, "ộ" * 9_900)
+    for field in ("CodeNumber", "OrganId", "DocumentId"):
+        with pytest.raises(AxisError) as raised:
+            read(edxml.swap(GOOD, f"<edXML:{field}>", f"<edXML:{field}>" + "7" * 255))
+        assert raised.value.code == "schema.too-long"
 
 
 def test_a_missing_document_id_is_the_same_in_every_attempt():

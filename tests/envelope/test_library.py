@@ -5,6 +5,8 @@ The imitation gets a share of the cases, and the real library gets all of them.
 
 from __future__ import annotations
 
+import base64
+import itertools
 import random
 import re
 from contextlib import suppress
@@ -15,6 +17,7 @@ from msgspec.structs import replace
 from axis.envelope.composing import FileToAttach, compose_package
 from axis.envelope.conforming import conform_package
 from axis.envelope.form import PackageForm
+from axis.envelope.library_damage import find_damaged_attachments
 from axis.envelope.limits import DEFAULT_LIMITS
 from axis.envelope.lint import lint_package
 from axis.envelope.meaning import compute_meaning_digest, list_differences
@@ -118,6 +121,73 @@ def test_composed_files_pass_through_the_library(library, now, name: str):
         rebuilt = library(body)
         assert (read_fields(rebuilt), read_files(rebuilt)) == (read_fields(body), [(name, content)])
         assert list_differences(body, rebuilt, DEFAULT_LIMITS) == []
+
+
+def with_file(name: str | None, content_type: str | None, content: bytes | None) -> bytes:
+    """Return a document with one attachment, which lacks the elements that are None."""
+    encoded = None if content is None else base64.b64encode(content).decode()
+    fields = {
+        "AttachmentName": name,
+        "ContentType": content_type,
+        "ContentTransferEncoded": encoded,
+    }
+    inner = "".join(f"<{tag}>{text}</{tag}>" for tag, text in fields.items() if text is not None)
+    body = edxml.swap(edxml.document_bytes(), "7816 công văn.pdf", name or "a.pdf")
+    attachment = f"<Attachment><ContentId>cid:209</ContentId>{inner}</Attachment>"
+    return re.sub(rb"(?s)<Attachment>.*</Attachment>", attachment.encode(), body)
+
+
+def test_exactly_the_files_that_do_not_survive_are_found(library):
+    pair = build_archive(a=b"1", b=b"2")
+    wrapped = {build_archive(x=inner): inner for inner in (b"text", pair)}
+    odd = (build_archive(**{"d/a": b"1"}), build_archive(abc=b"1").replace(b"abc", b"a\xe0c"))
+    for name, content_type, content in itertools.product(
+        (None, "a.pdf", "a.xlsx", "a", "a.zip", "HoSo.ZIP"),
+        (None, "", "application/zip", " application/zip", "application/pdf"),
+        (None, b"", b"%PDF", pair, *odd, *wrapped),
+    ):
+        body, intact = with_file(name, content_type, content), [content]
+        if content in wrapped and (wrapped[content] == pair or "zip" not in str(name).lower()):
+            intact.append(wrapped[content])
+        rebuilt = rebuild_or_none(library, body)
+        survives = rebuilt is not None and read_files(rebuilt)[0][1] in intact
+        for lean in (True, False):
+            damaged = find_damaged_attachments(parse_package(body, lean=lean))
+            assert bool(damaged) != survives, (name, content_type, content)
+
+
+def test_a_blank_scan_has_the_same_meaning_in_every_copy(library):
+    def digest_copy(content: bytes) -> bytes:
+        body = with_file("scan.bmp", "application/zip", build_archive(x=content))
+        return compute_meaning_digest(library(body), DEFAULT_LIMITS)
+
+    blank = bytes(3_000_000)
+    assert digest_copy(blank) == digest_copy(blank) != digest_copy(blank + b"1")
+
+
+def test_long_texts_and_look_alikes_are_converted_but_stay_different(library):
+    long, document = "ộ " * 5850, edxml.document_bytes()
+    bodies = [
+        re.sub(rf"(?<=<edXML:{field}>)[^<]*".encode(), (long + end).encode(), document)
+        for field in ("Subject", "Content", "OrganName", "Telephone", "Place", "BussinessDocReason")
+        for end in "12"
+    ]
+    names = ["Bao.pdf", "B\u0430o.pdf", "Ba\u043e.pdf", "Ba\u03bf.pdf", "Bao.\u0440df"]
+    names += [f"{long}{middle}{long}.pdf" for middle in "12"]
+    bodies += [with_file(name, "application/pdf", b"%PDF") for name in names]
+    digests = set()
+    for body in bodies:
+        copies = (body, library(body), conform_package(library(body), DEFAULT_LIMITS))
+        assert parse_package(copies[2]).envelope.attachments[0].attachment_name.endswith(".pdf")
+        [digest] = {compute_meaning_digest(copy, DEFAULT_LIMITS) for copy in copies}
+        digests.add(digest)
+    assert len(digests) == len(bodies)
+
+
+@pytest.mark.parametrize(("text", "kept"), [("2", 2), ("02", 2), (" 2", 0), ("\n  2\n", 0)])
+def test_a_priority_is_lost_only_with_surrounding_whitespace(library, text: str, kept: int):
+    body = re.sub(rb"(?<=<edXML:Priority>)\d", text.encode(), edxml.document_bytes())
+    assert parse_package(library(body)).envelope.priority == kept
 
 
 def test_the_largest_number_of_attachments_is_accepted_from_the_library(library, now):

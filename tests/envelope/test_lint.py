@@ -39,6 +39,7 @@ MAKE: dict[str, Callable[[], bytes]] = {
         "</edXML:edXMLHeader>",
         signature("#e", "cid:209").decode(),
     ),
+    "lint.attachment-at-risk": lambda: cut(good(), "<ContentType>", "</ContentType>"),
     "lint.attachment-empty": lambda: encoded(b""),
     "lint.attachment-executable": lambda: encoded(b"#!/bin/sh"),
     "lint.attachment-zipped": lambda: encoded(ZIP),

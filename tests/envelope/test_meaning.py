@@ -88,10 +88,19 @@ def test_files_are_compared_by_name_and_unwrapped_content():
         assert list_differences(plain, other, DEFAULT_LIMITS) == expected
 
 
-def test_an_archive_over_the_limits_is_compared_as_it_is():
+def test_a_very_compressible_file_is_compared_by_its_content():
     zeros = bytes(3 * 2**20)
-    one, other = (attach("a.txt", build_archive(**{name: zeros})) for name in "xy")
-    assert digest(one) != digest(other)
+    assert digest(attach("a.txt", build_archive(x=zeros))) == digest(attach("a.txt", zeros, "a/b"))
+
+
+def test_a_file_over_the_limits_is_compared_without_the_name_in_its_wrapper():
+    wrapper = build_archive(random=bytes(65 * 2**20))
+    renamed, changed = (
+        wrapper.replace(b"random", b"second"),
+        wrapper.replace(bytes(99), b"1" * 99, 1),
+    )
+    one, same, other = (digest(attach("a.bmp", each)) for each in (wrapper, renamed, changed))
+    assert one == same != other
 
 
 def test_detached_files_are_compared_by_their_signed_digests():

@@ -390,6 +390,8 @@ def _unzip(data: bytes) -> bytes:
     try:
         with zipfile.ZipFile(io.BytesIO(data)) as archive:
             entry = archive.infolist()[0]
+            if not entry.flag_bits & 0x800:  # the library reads every name as UTF-8
+                entry.filename.encode("cp437").decode()
             if "/" in entry.filename.rstrip("/"):
                 raise ValueError("the first entry of an archive is in a folder")
             return archive.read(entry)

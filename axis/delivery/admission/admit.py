@@ -209,6 +209,7 @@ def admit_package(
     all_routes = (*routes, *added, *unnamed)
     if outside := next((route for route in all_routes if route.to_national), None):
         _check_national_transport(envelope, outside, directory, groups)
+        check_national_attachments(envelope, all_routes, inspection.damaged_by_library)
     # 5. The message type: this office may send it, and each addressee accepts it.
     enforce_type_rules(
         types,
@@ -315,11 +316,34 @@ def _check_national_transport(
     """
     if not isinstance(envelope, DocumentEnvelope | StatusEnvelope):
         raise AxisError("peer.edxml-only", type=envelope.type, address=outside.address)
-    if isinstance(envelope, DocumentEnvelope) and envelope.business.doc_type is BusinessType.RECALL:
+    if _is_recall(envelope):
         return
     for address in envelope.addresses:
         if _is_group(address, directory, groups):
             raise AxisError("recipient.local-group", group=address, address=outside.address)
+
+
+def check_national_attachments(
+    envelope: Envelope, routes: Iterable[DeliveryRoute], damaged: Iterable[str]
+) -> None:
+    """Refuse a package for an outside office if the national axis would damage one of its files.
+
+    ``damaged`` yields the names of such files, and is read only if necessary. A recall passes.
+
+    Raises:
+        AxisError: ``peer.attachment-at-risk``.
+    """
+    outside = next((route for route in routes if route.to_national), None)
+    if outside is None or _is_recall(envelope):
+        return
+    for name in damaged:
+        raise AxisError("peer.attachment-at-risk", name=name, address=outside.address)
+
+
+def _is_recall(envelope: Envelope) -> bool:
+    return (
+        isinstance(envelope, DocumentEnvelope) and envelope.business.doc_type is BusinessType.RECALL
+    )
 
 
 def _is_group(address: str, directory: Directory, groups: OfficeGroups) -> bool:

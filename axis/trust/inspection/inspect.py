@@ -11,6 +11,7 @@ import msgspec
 
 from axis.envelope.errors import EnvelopeError
 from axis.envelope.findings import ScreenedAttachment
+from axis.envelope.library_damage import find_damaged_attachments
 from axis.envelope.limits import PackageLimits
 from axis.envelope.package import (
     EDXML_ONLY_READER,
@@ -42,6 +43,8 @@ class PackageInspection(msgspec.Struct, frozen=True, kw_only=True, gc=False):
     #: the signature as verified by the legacy rules, if it fails the strict rules
     weak: VerifiedSignature | None = None
     attachments: tuple[ScreenedAttachment, ...] = ()  #: the attachments inside the package
+    #: the names of those that would not survive the national axis
+    damaged_by_library: tuple[str, ...] = ()
 
     def verified(self) -> VerifiedSignature:
         """Return the verified signature.
@@ -176,6 +179,7 @@ def _run_inspection_steps(
         signature=signature,
         weak=weak,
         attachments=screen_package(package),
+        damaged_by_library=tuple(find_damaged_attachments(package).values()),
     )
 
 

@@ -26,6 +26,7 @@ class _WireResult(msgspec.Struct, frozen=True, array_like=True, gc=False):
     weak: VerifiedSignature | None = None
     refusal: Refusal | None = None  #: error of the package, or of its signature
     attachments: tuple[ScreenedAttachment, ...] = ()
+    damaged_by_library: tuple[str, ...] = ()
 
 
 _ENCODER: Final = msgspec.msgpack.Encoder()
@@ -56,12 +57,10 @@ def decode_inspection_results(message: bytes) -> list[PackageInspection | AxisEr
 def _to_wire_result(result: PackageInspection | AxisError) -> _WireResult:
     if isinstance(result, AxisError):
         return _WireResult(refusal=result.refusal)
-    signature = result.signature
+    signature, files = result.signature, (result.attachments, result.damaged_by_library)
     if isinstance(signature, AxisError):
-        return _WireResult(
-            result.envelope, None, result.weak, signature.refusal, result.attachments
-        )
-    return _WireResult(result.envelope, signature, result.weak, None, result.attachments)
+        return _WireResult(result.envelope, None, result.weak, signature.refusal, *files)
+    return _WireResult(result.envelope, signature, result.weak, None, *files)
 
 
 def _from_wire_result(encoded: _WireResult) -> PackageInspection | AxisError:
@@ -75,6 +74,7 @@ def _from_wire_result(encoded: _WireResult) -> PackageInspection | AxisError:
         signature=signature,
         weak=encoded.weak,
         attachments=encoded.attachments,
+        damaged_by_library=encoded.damaged_by_library,
     )
 
 

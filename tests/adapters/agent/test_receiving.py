@@ -126,8 +126,8 @@ def zipped(**members: bytes) -> bytes:
     return made.getvalue()
 
 
-def shown(tmp_path: Path, attachments: list[bytes], **limits: int) -> list[bytes]:
-    """The files that an office finds for attachments named 1.pdf, 2.pdf …"""
+def shown(tmp_path: Path, attachments: list[bytes], **limits: int) -> dict[str, bytes]:
+    """The files that an office finds for attachments named 0.pdf, 1.pdf …"""
     manifest = tuple(
         ManifestReference(content_id=str(number), attachment_name=f"{number}.pdf")
         for number in range(len(attachments))
@@ -140,13 +140,18 @@ def shown(tmp_path: Path, attachments: list[bytes], **limits: int) -> list[bytes
     folder = tmp_path / uuid4().hex
     create_folder_atomically(folder, files, making=tmp_path / "making")
     assert not list((tmp_path / "making").iterdir())
-    return [(folder / f"{number}.pdf").read_bytes() for number in range(len(attachments))]
+    return {name: (folder / name).read_bytes() for name in files}
 
 
 def test_what_a_sender_wrapped_in_an_archive_is_unwrapped(tmp_path: Path) -> None:
     two, broken = zipped(a=b"1", b=b"2"), b"PK\x03\x04 broken"
     came = [zipped(a=b"%PDF"), two, broken, b"%PDF"]
-    assert shown(tmp_path, came) == [b"%PDF", two, broken, b"%PDF"]
+    assert shown(tmp_path, came) == {
+        "0.pdf": b"%PDF",
+        "1.pdf": two,
+        "2.pdf.zip": broken,
+        "3.pdf": b"%PDF",
+    }
 
 
 def test_archives_that_would_fill_the_disk_are_left_packed(tmp_path: Path) -> None:
@@ -154,8 +159,10 @@ def test_archives_that_would_fill_the_disk_are_left_packed(tmp_path: Path) -> No
     bomb = zipped(a=bytes(3 * mib))  # 1000 times its size
     packed = zipped(a=random.Random(1).randbytes(mib))
     found = shown(tmp_path, [bomb, packed, packed, packed], total_bytes=2 * mib)
-    assert [len(data) for data in found] == [len(bomb), mib, mib, len(packed)]
-    assert found[0] == bomb
+    assert list(found) == ["0.pdf.zip", "1.pdf", "2.pdf", "3.pdf.zip"]
+    assert [len(data) for data in found.values()] == [len(bomb), mib, mib, len(packed)]
+    found = shown(tmp_path, [bomb, bomb], compressible_bytes=4 * mib)
+    assert found == {"0.pdf": bytes(3 * mib), "1.pdf.zip": bomb}
 
 
 def test_a_status_by_command_goes_out(sender: Office, receiver: Office) -> None:

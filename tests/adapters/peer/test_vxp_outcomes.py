@@ -21,7 +21,8 @@ from axis.envelope.values import (
     ReceiverType,
     StatusCode,
 )
-from axis.envelope.writer import encode_package
+from axis.envelope.writer import describe_attachment, encode_package
+from axis.services.attachments.storage import record_stored_attachment
 from axis.services.deliveries.due import DeliveryScheduler
 from axis.services.packages.results import find_verdict
 from axis.services.peers.links import list_peers
@@ -29,16 +30,20 @@ from axis.services.search.trace.history import find_failure_reasons
 from axis.store.engine import transaction
 from axis.store.invariants import INVARIANT_QUERIES, find_invariant_violations
 from axis.store.migrate import downgrade_schema, upgrade_schema
+from axis.trust.sign import sign_package
+from axis.trust.values import SignatureShape
 from tests.adapters.peer.national import (
     A80,
     G17,
     LINK,
+    SYSTEM_OF,
     province,
     with_every_setting,
     with_other_settings,
 )
 from tests.adapters.peer.test_unsigned_marks import verify_evidence
 from tests.support.documents import G22, H14, H41, document, package, status
+from tests.support.traffic import build_archive
 
 __all__ = ["province"]
 
@@ -306,6 +311,30 @@ async def test_a_local_group_beside_an_outside_office_is_refused_at_submission(p
         refusal = (await province.send(package(document(number, sender=H41, to=to)))).refusal
         assert (refusal.code, refusal.facts["group"]) == ("recipient.local-group", to[0])
     assert (await province.send(package(document(3, sender=H41, to=("nhom.xa",))))).accepted
+
+
+@pytest.mark.parametrize("is_detached", [False, True])
+async def test_a_file_that_the_national_axis_damages_is_refused_at_submission(
+    province, is_detached
+):
+    axis, pair = province.axis, build_archive(a=b"1", b=b"2")
+
+    async def send(number, name, content, to):
+        reference, _ = describe_attachment("1", name, content, content_type="application/zip")
+        envelope = structs.replace(document(number, sender=H41, to=to), manifest=(reference,))
+        if not is_detached:
+            return await province.send(package(envelope, content))
+        stored, system = axis.bodies.put(content), SYSTEM_OF[H41]
+        record_stored_attachment(axis.engine, system, stored, {}, datetime.now(UTC))
+        unsigned, apart = encode_package(envelope), {"1": stored.digest}
+        signed = sign_package(unsigned, axis.signers[H41], SignatureShape.MANIFEST, apart=apart)
+        return await axis.verdict((await axis.submit(signed, system=system)).package_id)
+
+    refusal = (await send(1, "HoSo.ZIP", pair, (H14, G22))).refusal
+    assert (refusal.code, refusal.facts["name"]) == ("peer.attachment-at-risk", "HoSo.ZIP")
+    assert (await send(2, "HoSo.ZIP", pair, (H14,))).accepted
+    assert (await send(3, "HoSo.zip", pair, (G22,))).accepted
+    assert (await send(4, "a.xlsx", build_archive(x=pair), (G22,))).accepted
 
 
 @pytest.mark.parametrize(

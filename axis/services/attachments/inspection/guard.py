@@ -8,10 +8,15 @@ from dataclasses import replace
 from functools import partial
 from typing import IO
 
-from axis.delivery.admission.admit import AdmissionResult, AdmittedAttachment
+from axis.delivery.admission.admit import (
+    AdmissionResult,
+    AdmittedAttachment,
+    check_national_attachments,
+)
 from axis.delivery.quarantine import QuarantinePolicy
 from axis.envelope.executables import FILE_HEAD_BYTES
 from axis.envelope.findings import ScreenedAttachment
+from axis.envelope.library_damage import is_damaged_by_library
 from axis.envelope.screening import AttachmentScreener
 from axis.envelope.values import Attachment
 from axis.errors import AxisError
@@ -47,10 +52,20 @@ class AttachmentGuard:
 
         Raises:
             AxisError: ``attachment.signature-rejected``: the settings refuse one of its PDF files.
+            AxisError: ``peer.attachment-at-risk``: the national axis would damage a detached file.
             AxisError: with fault OUTAGE, if the scanner or the body store is unavailable.
         """
         if not self._needs_inspection(admission, policy):
             return admission
+        damaged = (
+            part.name or part.content_id
+            for part in admission.parts
+            if is_damaged_by_library(
+                part.name, part.content_type, partial(self._open_attachment, part)
+            )
+        )
+        routes = (*admission.routes, *admission.added)
+        check_national_attachments(admission.envelope, routes, damaged)
         detached = {part.content_id for part in admission.parts}
         contents = AttachmentContents(self._bodies, read_body, detached)
         attachments = []
