@@ -60,6 +60,7 @@ TAKEN_BACK = {
     "enrollment new": "enrollment reject",
     "enrollment approve": "cert revoke",
     "peer add": "system set",
+    "peer retry": "park",
     "peer sync": "system assign",
     "console account add": "console account remove",
     "admin add": "admin remove",
