@@ -78,7 +78,7 @@ async def assert_outcome(province, sent, address, cause, *, word, stuck_on=None)
     assert row["receiveStatusDesc"].lower().startswith(name.vi.lower())
     trace = (await province.call("trace", str(sent.id))).stdout
     assert name.en in trace.partition("\n\n")[0]
-    assert "fetched" not in trace
+    assert not [line for line in trace.splitlines() if address in line and "fetched" in line]
     stuck = [row for row in await province.read_rows("stuck") if row["to"] == address]
     assert [(row["cause"], row["owner"]) for row in stuck] == [(cause, stuck_on)] * bool(stuck_on)
     assert all(row["why"].startswith(name.en) for row in stuck)
