@@ -301,11 +301,8 @@ def _name_outcome(error: AxisError) -> LinkCause:
         is_unknown = error.code in {"peer.no-answer", "peer.response-too-large"}
         return LinkCause.UNKNOWN if is_unknown else LinkCause.WAITING
     found = _OWN_CODE.search(str(error.facts["reason"]))
-    if (
-        is_permanent_refusal_code(found[1])
-        if found
-        else error.facts["number"] in _PERMANENT_NUMBERS
-    ):
+    is_invalid = error.facts["number"] in _PERMANENT_NUMBERS
+    if is_permanent_refusal_code(found[1]) if found else is_invalid:
         return LinkCause.INVALID
     return LinkCause.REFUSED if _is_certain(error) else LinkCause.UNKNOWN
 

@@ -66,7 +66,7 @@ class LinkCause(StrEnum):
     UNCONFIRMED = "national-unconfirmed"
 
 
-REPORTED_CAUSE: Final = LinkCause.REPORTED.value
+REPORTED_CAUSE: Final = LinkCause.REPORTED.value  #: kept for programs written against 1.0.0
 #: The reasons of the ledger entries about copies that the link may have caused.
 DUPLICATE_CAUSE: Final = "possible-duplicate"
 UNWANTED_COPY_CAUSE: Final = "possible-copy"
@@ -144,7 +144,7 @@ LINK_CAUSES: Final[Mapping[str, DeliveryCause]] = {
     ),
     LinkCause.INVALID.value: DeliveryCause(
         owner=ResponsibleParty.SENDER,
-        en="refused by the national axis for good",
+        en="permanently refused by the national axis",
         vi="bị Trục quốc gia từ chối, không tự gửi lại",
         next_en="the sender should correct the package and send it again",
         next_vi="nơi gửi cần sửa gói tin rồi gửi lại",
@@ -343,13 +343,13 @@ EARLIER_VERSION_CAUSE: Final = "earlier-version"
 SUPERSEDED_CAUSE: Final = "superseded"
 EXPIRED_PARKED_CAUSE: Final = "expired-parked"
 
-#: The cause of a failure about which the sender, who is beyond a VXP link, has not been told.
-SENDER_UNTOLD_CAUSE: Final = "national-sender-untold"
+#: The cause of a failure that has not been reported to the sender beyond a VXP link.
+UNREPORTED_FAILURE_CAUSE: Final = "national-unreported-failure"
 
 #: Causes of deliveries that have ended without reaching their office, although they should have.
 FAILURE_CAUSES: Final = frozenset(
     {"expired", "unconfirmed", "given-up", "refused-by-system", "resubmission-refused"}
-) | {EXPIRED_PARKED_CAUSE, SENDER_UNTOLD_CAUSE, LinkCause.UNCONFIRMED, *FAILED_LINK_CAUSES}
+) | {EXPIRED_PARKED_CAUSE, UNREPORTED_FAILURE_CAUSE, LinkCause.UNCONFIRMED, *FAILED_LINK_CAUSES}
 
 #: The cause of deliveries whose system's queue rejects notices.
 QUEUE_REJECTS_CAUSE: Final = "queue-takes-nothing"
@@ -379,7 +379,7 @@ WAITING_CAUSES: Final[Mapping[str, DeliveryCause]] = {
         "automatically",
         next_vi="kiểm tra RabbitMQ và tài khoản của hệ thống nhận; Trục sẽ tự động thử lại",
     ),
-    SENDER_UNTOLD_CAUSE: DeliveryCause(
+    UNREPORTED_FAILURE_CAUSE: DeliveryCause(
         owner=ResponsibleParty.OPERATOR,
         en="a package from the national axis has not reached its office, and its sender does not "
         "know",

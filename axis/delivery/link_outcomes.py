@@ -171,7 +171,7 @@ def is_only_reported(delivery: Delivery) -> bool:
 def record_link_note(
     documents: DocumentSet, delivery: Delivery, reason: str, now: datetime, why: str | None = None
 ) -> Delivery:
-    """Record in the ledger a doubt that does not change the state of a delivery."""
+    """Record in the ledger an uncertainty that does not change the state of a delivery."""
     entry = documents.sealer.seal(
         LedgerEntry(
             event=LedgerEvent.RELAY_FAILURE,

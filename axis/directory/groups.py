@@ -98,6 +98,11 @@ def parse_group_rule(rule: str) -> dict[str, str]:
     return conditions
 
 
+def is_group_address(directory: Directory, groups: OfficeGroups, address: str) -> bool:
+    """Return whether an address names a group. An office's code takes precedence."""
+    return not directory.get_code_holders(address) and groups.has_group(address)
+
+
 def expand_group(
     directory: Directory, groups: OfficeGroups, group_id: str, at: datetime
 ) -> list[Office]:

@@ -11,7 +11,7 @@ from uuid import UUID
 
 import sqlalchemy as sa
 
-from axis.delivery.causes import QUEUE_REJECTS_CAUSE, SENDER_UNTOLD_CAUSE, LinkCause
+from axis.delivery.causes import QUEUE_REJECTS_CAUSE, UNREPORTED_FAILURE_CAUSE, LinkCause
 from axis.delivery.deadlines import LateThresholds
 from axis.delivery.document_set import DocumentSet
 from axis.delivery.lanes import PriorityLane
@@ -266,7 +266,7 @@ def build_delivery_conditions(chosen: DeliveryFilter) -> list[sa.ColumnElement[b
             sa.or_(
                 DELIVERY.c.state.in_(_HELD_OR_PARKED),
                 DELIVERY.c.system_id.in_(sa.select(SYSTEM_HEALTH.c.system_id)),
-                build_link_trouble_filter(),
+                _build_link_failure_filter(),
                 sa.and_(~build_registered_filter(), build_overdue_filter(chosen.in_need)),
             )
         )
@@ -275,7 +275,7 @@ def build_delivery_conditions(chosen: DeliveryFilter) -> list[sa.ColumnElement[b
     return conditions
 
 
-def build_link_trouble_filter() -> sa.ColumnElement[bool]:
+def _build_link_failure_filter() -> sa.ColumnElement[bool]:
     """Build an SQL condition for open deliveries that a VXP link has failed to hand over."""
     c = DELIVERY.c
     is_down = c.system_id.in_(sa.select(PEER.c.system_id).where(PEER.c.failed_at.is_not(None)))
@@ -286,17 +286,17 @@ def build_link_trouble_filter() -> sa.ColumnElement[bool]:
     return (c.held_reason == LinkCause.UNKNOWN.value) | (is_waiting & (is_down | has_failed))
 
 
-def select_untold_failures(connection: sa.Connection, ids: Collection[UUID]) -> set[UUID]:
-    """Return those failed deliveries whose national senders believe that they have arrived."""
-    query = sa.select(DELIVERY.c.id).where(DELIVERY.c.id.in_(ids), _build_untold_filter())
+def select_unreported_failures(connection: sa.Connection, ids: Collection[UUID]) -> set[UUID]:
+    """Return those failed deliveries that have not been reported to their national senders."""
+    query = sa.select(DELIVERY.c.id).where(DELIVERY.c.id.in_(ids), _build_unreported_filter())
     return set(connection.scalars(query)) if ids else set()
 
 
-def _build_untold_filter() -> sa.ColumnElement[bool]:
+def _build_unreported_filter() -> sa.ColumnElement[bool]:
     held = PEER_HELD_ITEM.c
-    untold = sa.select(held.package_id).where(held.state == HeldState.UNDELIVERED.value)
+    unreported = sa.select(held.package_id).where(held.state == HeldState.UNDELIVERED.value)
     failed = (*_FAILED_STATE_VALUES, DeliveryState.UNDELIVERABLE.value)
-    return DELIVERY.c.state.in_(failed) & DELIVERY.c.package_id.in_(untold)
+    return DELIVERY.c.state.in_(failed) & DELIVERY.c.package_id.in_(unreported)
 
 
 def count_unfetched_deliveries(connection: sa.Connection, late: LateThresholds) -> dict[str, int]:
@@ -409,7 +409,7 @@ def _build_cause_expression() -> sa.ColumnElement[str]:
     Its value is a key of ``DELIVERY_CAUSES`` or ``WAITING_CAUSES``.
     """
     return sa.case(
-        (_build_untold_filter(), SENDER_UNTOLD_CAUSE),
+        (_build_unreported_filter(), UNREPORTED_FAILURE_CAUSE),
         (DELIVERY.c.held_reason.is_not(None), DELIVERY.c.held_reason),
         (DELIVERY.c.system_id.in_(sa.select(SYSTEM_HEALTH.c.system_id)), QUEUE_REJECTS_CAUSE),
         else_=sa.literal("waits-") + DELIVERY.c.state,

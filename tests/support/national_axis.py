@@ -33,7 +33,7 @@ OTHER_WORDS = {"initial": "CHUA_NHAN", "done": "DA_NHAN", "fail": "LOI"}
 class Behaviour:
     """One answer to each open question. The defaults are the most likely answers."""
 
-    rebuilds: bool = True  #: every copy is written anew by the Government's library
+    rebuilds: bool = True  #: every copy is rewritten by the Government's library
     obeys_to: bool = False  #: the header ``to`` replaces the recipients that the package names
     skips_unknown: bool = False  #: a package with an unknown recipient reaches the others
     lists_confirmed: bool = False  #: the received list keeps confirmed rows, with their state

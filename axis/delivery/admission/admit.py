@@ -13,6 +13,7 @@ from functools import partial
 from types import MappingProxyType
 from typing import TYPE_CHECKING, Final
 
+from axis.delivery.admission.national import check_national_attachments, check_national_transport
 from axis.delivery.admission.policy import ALLOW_ALL_POLICY, SendingPolicy, enforce_policy
 from axis.delivery.admission.types import enforce_type_rules
 from axis.delivery.dossiers import PORTAL_DOOR
@@ -25,14 +26,14 @@ from axis.directory.errors import (
     RecipientUnknownError,
 )
 from axis.directory.grace import list_signing_offices
-from axis.directory.groups import NO_GROUPS, OfficeGroups, expand_group
+from axis.directory.groups import NO_GROUPS, OfficeGroups, expand_group, is_group_address
 from axis.directory.inheritance import find_receiving_successor
 from axis.directory.snapshot import Directory
 from axis.directory.values import HeldAddress
 from axis.envelope.errors import EnvelopeError
 from axis.envelope.findings import ScreenedAttachment
 from axis.envelope.types.registry import TypeRegistry
-from axis.envelope.values import BusinessType, DocumentEnvelope, Envelope, OrganId, StatusEnvelope
+from axis.envelope.values import DocumentEnvelope, Envelope, OrganId, StatusEnvelope
 from axis.errors import AxisError
 from axis.trust.errors import CertificateNotBoundError
 from axis.trust.values import SignaturePolicy, SignatureWeakness, VerifiedSignature
@@ -208,7 +209,7 @@ def admit_package(
         added = _build_routes(envelope.added, way=router, groups=groups) if envelope.added else ()
     all_routes = (*routes, *added, *unnamed)
     if outside := next((route for route in all_routes if route.to_national), None):
-        _check_national_transport(envelope, outside, directory, groups)
+        check_national_transport(envelope, outside, directory, groups)
         check_national_attachments(envelope, all_routes, inspection.damaged_by_library)
     # 5. The message type: this office may send it, and each addressee accepts it.
     enforce_type_rules(
@@ -305,49 +306,6 @@ def _is_local_code(code: str, link_id: str, directory: Directory, now: datetime)
     office_id = find_receiving_successor(directory, code, now) or (office and office.office_id)
     system = directory.get_office_system(office_id, now) if office_id else None
     return system is not None and system.system_id != link_id
-
-
-def _check_national_transport(
-    envelope: Envelope, outside: DeliveryRoute, directory: Directory, groups: OfficeGroups
-) -> None:
-    """Refuse a package for an outside office that the national axis can never take.
-
-    A recall passes, because it must still stop the local copies of its document.
-    """
-    if not isinstance(envelope, DocumentEnvelope | StatusEnvelope):
-        raise AxisError("peer.edxml-only", type=envelope.type, address=outside.address)
-    if _is_recall(envelope):
-        return
-    for address in envelope.addresses:
-        if _is_group(address, directory, groups):
-            raise AxisError("recipient.local-group", group=address, address=outside.address)
-
-
-def check_national_attachments(
-    envelope: Envelope, routes: Iterable[DeliveryRoute], damaged: Iterable[str]
-) -> None:
-    """Refuse a package for an outside office if the national axis would damage one of its files.
-
-    ``damaged`` yields the names of such files, and is read only if necessary. A recall passes.
-
-    Raises:
-        AxisError: ``peer.attachment-at-risk``.
-    """
-    outside = next((route for route in routes if route.to_national), None)
-    if outside is None or _is_recall(envelope):
-        return
-    for name in damaged:
-        raise AxisError("peer.attachment-at-risk", name=name, address=outside.address)
-
-
-def _is_recall(envelope: Envelope) -> bool:
-    return (
-        isinstance(envelope, DocumentEnvelope) and envelope.business.doc_type is BusinessType.RECALL
-    )
-
-
-def _is_group(address: str, directory: Directory, groups: OfficeGroups) -> bool:
-    return not directory.get_code_holders(address) and groups.has_group(address)
 
 
 def _find_reporting_successor(
@@ -487,7 +445,9 @@ def _build_routes(
     The sender gets none through a group.
     """
     all_addresses = tuple(addresses)
-    in_groups = {address for address in all_addresses if _is_group(address, way.directory, groups)}
+    in_groups = {
+        address for address in all_addresses if is_group_address(way.directory, groups, address)
+    }
     direct = {
         address: way.find_route(address) for address in all_addresses if address not in in_groups
     }

@@ -27,9 +27,9 @@ from axis.trust.registry import SignaturePolicy
 #: Trouble that has lasted less long may still pass by itself.
 _PATIENCE: Final = timedelta(minutes=5)
 _PASSING_CODES: Final = frozenset({"peer.no-answer", "peer.not-validated", "peer.awaits-earlier"})
-#: The sender has been told of a delivery that has ended, so the operator is told only briefly.
+#: An ended delivery is reported for this long only, because its sender has been notified.
 _FAILURE_NOTICE: Final = timedelta(days=1)
-_NEWS_PERIOD: Final = timedelta(hours=2)
+_NEW_FAILURE_PERIOD: Final = timedelta(hours=2)
 _MAX_EXAMINED: Final = 20_000
 _POLICY_NOTICE: Final = timedelta(days=30)
 
@@ -55,13 +55,11 @@ def check_peers(context: CheckContext, findings: CheckFindings) -> None:
         if peer.vxp_system_id is None:
             continue
         own = [item for item in held if item.system_id == system]
-        troubles = _check_held_items(own, now, findings) | _check_outcomes(
-            context, system, findings
-        )
-        # An acknowledged alert stays silent while it lasts, so the latest trouble has its own.
-        latest = max(troubles, key=troubles.__getitem__, default="")
-        if len(troubles) > 1 and now - troubles[latest] < _NEWS_PERIOD:
-            findings.add(AxisError("doctor.peer-another", system=system, name=latest))
+        times = _check_held_items(own, now, findings) | _check_outcomes(context, system, findings)
+        # An acknowledged alert sends no notifications, so the latest failure gets its own alert.
+        latest = max(times, key=times.__getitem__, default="")
+        if len(times) > 1 and now - times[latest] < _NEW_FAILURE_PERIOD:
+            findings.add(AxisError("doctor.peer-further-failure", system=system, name=latest))
         if lenient.get(system, now) < now + _POLICY_NOTICE:
             findings.add(AxisError("doctor.peer-policy", system=system, days=_POLICY_NOTICE.days))
         if offices.failure:
@@ -95,7 +93,7 @@ def _check_held_items(
 def _check_outcomes(
     context: CheckContext, system: str, findings: CheckFindings
 ) -> dict[str, datetime]:
-    """Report refusals and lasting doubts, and return when each of these packages failed."""
+    """Report refusals and overdue unknown outcomes, and return the failure time of each package."""
     now = context.now()
     chosen = DeliveryFilter(
         system_id=system, failures=FailureScope(ended_after=now - _FAILURE_NOTICE)

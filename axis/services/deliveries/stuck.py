@@ -14,7 +14,7 @@ from uuid import UUID
 import sqlalchemy as sa
 
 from axis.delivery.backoff import NotificationHealth
-from axis.delivery.causes import FAILURE_CAUSES, SENDER_UNTOLD_CAUSE
+from axis.delivery.causes import FAILURE_CAUSES, UNREPORTED_FAILURE_CAUSE
 from axis.delivery.deadlines import DeliveryDeadlines, LateThresholds
 from axis.delivery.values import Package
 from axis.delivery.visibility import DocumentScope
@@ -152,7 +152,7 @@ def build_report_filter(
     lifetime = timedelta(days=max(clock.expire_express_days, clock.expire_normal_days))
     failures = FailureScope(
         ended_after=since,
-        with_cancelled=chosen.cause in {"given-up", SENDER_UNTOLD_CAUSE},
+        with_cancelled=chosen.cause in {"given-up", UNREPORTED_FAILURE_CAUSE},
         # Only a delivery that has not expired can be cancelled. The factor allows for downtime.
         routed_after=since - 2 * lifetime,
     )

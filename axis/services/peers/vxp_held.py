@@ -1,7 +1,7 @@
 """Keep the incoming packages of a VXP link that have not reached their offices.
 
-Nothing here ends without an operator: the national sender cannot see this axis, and ``fail`` is
-final for it. All functions raise DatabaseUnavailableError if the database cannot be reached.
+Only an operator gives a package up, because its sender cannot see this axis and ``fail`` is
+final. All functions raise DatabaseUnavailableError if the database cannot be reached.
 """
 
 from __future__ import annotations
@@ -52,7 +52,13 @@ _SENDER_REMEDY: Final = BilingualText(
     vi="nếu nơi gửi là cơ quan bên ngoài, phân công cơ quan đó cho liên kết; nếu là cơ quan trong "
     "tỉnh thì không phân công, mà xác minh nơi nhận đã có văn bản rồi chạy `axis peer refuse`",
 )
-#: More than any package has.
+_SIGNATURE_REMEDY: Final = BilingualText(
+    en="allow weak signatures with `axis policy signing {} legacy-unsigned "
+    "--until DATE --why REASON`",
+    vi="cho phép chữ ký yếu bằng `axis policy signing {} legacy-unsigned "
+    "--until DATE --why REASON`",
+)
+#: This exceeds the number of deliveries of any package.
 _MAX_DELIVERIES: Final = 100_000
 
 
@@ -69,9 +75,9 @@ def describe_remedy(item: HeldItem, lang: Lang) -> str:
     code = item.refusal.code
     if code == "sender.not-of-system":
         return _SENDER_REMEDY.in_language(lang)
-    is_content = code.partition(".")[0] in _CONTENT_PREFIXES and code != "envelope.too-large"
     if code.startswith("signature."):
-        return AxisError("doctor.peer-policy", system=item.system_id, days=0).refusal.hint(lang)
+        return _SIGNATURE_REMEDY.in_language(lang).format(item.system_id)
+    is_content = code.partition(".")[0] in _CONTENT_PREFIXES and code != "envelope.too-large"
     return _CONTENT_REMEDY.in_language(lang) if is_content else item.refusal.hint(lang)
 
 
@@ -151,13 +157,16 @@ def hold_undelivered_items(engine: sa.Engine, system_id: str, now: datetime) -> 
         for package_id, records in copies.items():
             failures = _assign_failures(connection, records, held)
             for record in (record for record in records if record.doc_id in failures):
-                before, item = held.get(record.doc_id), _build_item(record, failures, now)
-                obsolete.discard(record.doc_id)
-                is_known = before is not None and (before.state, before.refusal) == (
-                    item.state,
-                    item.refusal,
+                before, item = (
+                    held.get(record.doc_id),
+                    _build_item(record, failures[record.doc_id], now),
                 )
-                if not is_known and (before is None or before.state is not HeldState.HELD):
+                obsolete.discard(record.doc_id)
+                is_outdated = before is None or (
+                    before.state is not HeldState.HELD
+                    and (before.state, before.refusal) != (item.state, item.refusal)
+                )
+                if is_outdated:
                     save_held_item(connection, item)
             deliveries = list_package_deliveries(connection, [package_id])
             if not failures and all(delivery.state in FINAL_STATES for delivery in deliveries):
@@ -191,10 +200,7 @@ def _assign_failures(
     return failures
 
 
-def _build_item(
-    record: ReceivedItem, failures: dict[str, list[Delivery]], now: datetime
-) -> HeldItem:
-    failed = failures[record.doc_id]
+def _build_item(record: ReceivedItem, failed: Sequence[Delivery], now: datetime) -> HeldItem:
     addresses = ", ".join(delivery.address for delivery in failed)
     error = AxisError("peer.not-delivered-here", address=addresses, cause=failed[0].held_reason)
     return HeldItem(

@@ -25,13 +25,13 @@ def read_meaning(file: IO[bytes], package_bytes: int) -> bytes | None:
             return compute_meaning_digest(file.read(), PackageLimits(package_bytes=package_bytes))
         except AxisError:
             return None
-        except Exception:  # one strange package must not stop the link
+        except Exception:  # one malformed package must not stop the link
             log.exception("could not read the meaning of a package")
             return None
 
 
 def convert_file(file: IO[bytes], target: IO[bytes], package_bytes: int) -> bool:
-    """Write an invalid package as the Government's library reads it, and return whether it was."""
+    """Write the converted form of an invalid package to ``target``; return False if it has none."""
     with _READING:
         file.seek(0)
         body = file.read()

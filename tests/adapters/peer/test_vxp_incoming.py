@@ -308,4 +308,6 @@ async def test_each_further_trouble_has_an_alert_of_its_own(province):
         check_peers(CheckContext(axis.settings, axis.engine, lambda: datetime.now(UTC)), findings)
         subjects.append({(each.code, get_problem_subject(each)) for each in findings.troubles})
     new = [after - before for before, after in itertools.pairwise(subjects)]
-    assert new == [{("doctor.peer-another", copy.id)} for copy in province.nation.select()[1:]]
+    assert new == [
+        {("doctor.peer-further-failure", copy.id)} for copy in province.nation.select()[1:]
+    ]

@@ -11,8 +11,8 @@ from typing import IO
 from axis.delivery.admission.admit import (
     AdmissionResult,
     AdmittedAttachment,
-    check_national_attachments,
 )
+from axis.delivery.admission.national import check_national_attachments
 from axis.delivery.quarantine import QuarantinePolicy
 from axis.envelope.executables import FILE_HEAD_BYTES
 from axis.envelope.findings import ScreenedAttachment

@@ -15,7 +15,7 @@ from axis.delivery.values import Delivery
 from axis.errors import Lang
 from axis.services.search.trace.waiting import DeliveryExplanation, explain_delivery
 from axis.settings import Settings
-from axis.store.delivery_search import select_untold_failures
+from axis.store.delivery_search import select_unreported_failures
 from axis.store.engine import transaction
 from axis.store.peers import find_peer_refusals, select_peers
 from axis.store.systems import find_systems, list_last_requests, list_queue_health
@@ -59,7 +59,9 @@ def explain_unconfirmed_deliveries(
         health, calls = list_queue_health(connection), list_last_requests(connection)
         refused = find_peer_refusals(connection, deliveries)
         links = {peer.system_id: peer for peer in select_peers(connection) if peer.vxp_system_id}
-        untold = select_untold_failures(connection, [d.id for d in deliveries if d.ended_at])
+        unreported = select_unreported_failures(
+            connection, [d.id for d in deliveries if d.ended_at]
+        )
     reason_by_id = {
         delivery.id: explain_delivery(
             delivery,
@@ -68,7 +70,7 @@ def explain_unconfirmed_deliveries(
             called=calls.get(delivery.system_id or ""),
             refused=refused.get(delivery.id),
             link=links.get(delivery.system_id or ""),
-            is_sender_untold=delivery.id in untold,
+            is_unreported=delivery.id in unreported,
             now=now,
             lang=lang,
         )

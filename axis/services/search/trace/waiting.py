@@ -16,7 +16,7 @@ from axis.delivery.backoff import NotificationHealth
 from axis.delivery.causes import (
     DELIVERY_CAUSES,
     QUEUE_REJECTS_CAUSE,
-    SENDER_UNTOLD_CAUSE,
+    UNREPORTED_FAILURE_CAUSE,
     WAITING_CAUSES,
     LinkCause,
     ResponsibleParty,
@@ -46,7 +46,7 @@ def explain_delivery(
     called: LastSystemActivity | None,
     refused: PeerRefusalRecord | None = None,
     link: PeerRecord | None = None,
-    is_sender_untold: bool = False,
+    is_unreported: bool = False,
     now: datetime,
     lang: Lang,
 ) -> DeliveryExplanation | None:
@@ -59,7 +59,7 @@ def explain_delivery(
         called: the time of that system's last API call, if any.
         refused: why the receiving office's own axis refused the package.
         link: the VXP link that carries the delivery, if one does.
-        is_sender_untold: the delivery has failed, and its national sender does not know.
+        is_unreported: the delivery has failed, and its national sender does not know.
         now: the current time.
         lang: the language of the texts.
     """
@@ -67,7 +67,7 @@ def explain_delivery(
         return None
     cause = DELIVERY_CAUSES.get(delivery.held_reason or "")
     if cause is not None:
-        duty = WAITING_CAUSES[SENDER_UNTOLD_CAUSE] if is_sender_untold else cause
+        duty = WAITING_CAUSES[UNREPORTED_FAILURE_CAUSE] if is_unreported else cause
         step = duty.next_vi if lang == "vi" else duty.next_en
         stored = DeliveryExplanation(text=cause.get_text(lang), owner=duty.owner, next=step)
         return _add_link_details(stored, delivery, link, refused, lang) if link else stored
