@@ -11,6 +11,7 @@ from axis.delivery.document_set import DocumentSet
 from axis.delivery.references import DocumentMatch, build_ambiguity_error, narrow_matches
 from axis.delivery.status_rules import (
     NOT_HANDED_OVER_STATES,
+    STOPPING_CHANGE_KINDS,
     ChangeKind,
     ChangeOutcome,
     ChangeRequestRecord,
@@ -80,6 +81,26 @@ def apply_answer(
         documents.put_request(
             replace(settled, outcome=outcome, answered_at=now, answer_package_id=answer.id)
         )
+    if is_agreed:
+        _close_needless_requests(documents, (request, *others))
+
+
+def _close_needless_requests(documents: DocumentSet, agreed: Sequence[ChangeRequestRecord]) -> None:
+    """Close the requests that are pointless once an office gives back or replaces its copies."""
+    replaced = {r.delivery_id for r in agreed if r.kind is ChangeKind.REPLACE}
+    returned = {
+        (r.target_package_id, r.office_id)
+        for r in agreed
+        if r.kind in STOPPING_CHANGE_KINDS and r.target_package_id != r.package_id
+    }
+    for other in list(filter(_is_pending, documents.iter_requests())):
+        target = documents.find_delivery(other.delivery_id)
+        if (
+            (other.package_id, other.office_id) in returned
+            or (other.kind is ChangeKind.UPDATE and other.delivery_id in replaced)
+            or (target is not None and documents.is_request_needless(other.kind, target))
+        ):
+            documents.put_request(replace(other, outcome=ChangeOutcome.MOOT))
 
 
 def _is_pending(request: ChangeRequestRecord) -> bool:

@@ -55,6 +55,8 @@ def request_change(
     """
     delivery = documents.get_delivery(delivery_id)
     outcome = _get_initial_outcome(RequestedChange(kind, delivery))
+    if documents.is_request_needless(kind, delivery):
+        outcome = ChangeOutcome.MOOT
     request = ChangeRequestRecord(
         package_id=by_package,
         delivery_id=delivery.id,

@@ -97,7 +97,7 @@ def plan_change(
             RecipientAddition(route=route, version=None, gets_update=True)
             for route in submission.admission.added
         ]
-    _plan_routes(plan, submission)
+    _plan_routes(plan, documents, submission)
     if not (plan.routes or plan.further_routes):
         raise build_no_local_recipient_error(envelope, submission.system_id)
     return plan
@@ -226,8 +226,9 @@ def _is_returned(documents: DocumentSet, delivery: Delivery) -> bool:
     return carrier.ended_at is None and documents.is_missing(carrier)
 
 
-def _plan_routes(plan: ChangePlan, submission: PackageSubmission) -> None:
-    routes, plan.answering_offices = route_requests(submission, plan.requests)
+def _plan_routes(plan: ChangePlan, documents: DocumentSet, submission: PackageSubmission) -> None:
+    needed = [request for request in plan.requests if not documents.is_request_needless(*request)]
+    routes, plan.answering_offices = route_requests(submission, needed)
     routed = {route.address for route in routes}
     listed = submission.forwarded_to or ()
     further = [

@@ -25,6 +25,7 @@ from axis.delivery.states import ENDED_STATES, FINAL_STATES, OPEN_STATES, Delive
 from axis.delivery.status_rules import (
     REFUSED_STATUS,
     STOPPING_CHANGE_KINDS,
+    ChangeKind,
     ChangeOutcome,
     ChangeRequestRecord,
     may_have_document,
@@ -283,6 +284,40 @@ class DocumentSet:
         return delivery.state is DeliveryState.RECALLED or any(
             request.outcome is ChangeOutcome.AGREED
             for request in self.list_current_withdrawals(delivery)
+        )
+
+    def has_agreed_to_recall(self, package_id: UUID, office_id: str) -> bool:
+        """Return whether an office has agreed to give back the whole document of a package.
+
+        This lasts until the sender adds the office again or sends it a regenerated file.
+        """
+        document = self.get_owner(package_id)
+        recipient = document.recipients.get(office_id) if document else None
+        if not (document and recipient) or any(a.is_wanted for a in recipient.addresses):
+            return False
+        answers = [
+            (request.answered_at, request.outcome is ChangeOutcome.AGREED)
+            for address in recipient.addresses
+            for key in document.package_ids
+            if (delivery := self.find_delivery_to(key, address.code))
+            for request in self.list_current_withdrawals(self.get_carrier(delivery))
+            if request.answered_at is not None
+            if request.package_id in {address.recalled_by, address.removed_by}
+            or not is_update(self.packages[key])
+        ]
+        return bool(answers) and max(answers)[1]
+
+    def find_agreement_time(self, delivery: Delivery) -> datetime | None:
+        """Return when an office agreed to give a delivery back, unless it was sent again since."""
+        withdrawals = self.list_current_withdrawals(self.get_carrier(delivery))
+        agreed = (r.answered_at for r in withdrawals if r.outcome is ChangeOutcome.AGREED)
+        return max(filter(None, agreed), default=None)
+
+    def is_request_needless(self, kind: ChangeKind, target: Delivery) -> bool:
+        """Return whether an update or replacement concerns a copy that its office gave back."""
+        return kind not in STOPPING_CHANGE_KINDS and (
+            self.find_agreement_time(target) is not None
+            or self.has_agreed_to_recall(target.package_id, target.office_id)
         )
 
     def is_withdrawn(self, delivery: Delivery, *, unless_declined: bool = False) -> bool:

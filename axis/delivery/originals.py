@@ -155,8 +155,8 @@ def _apply_withdrawals(
 ) -> None:
     """Stop a new delivery if the sender withdrew its address or office after submitting it.
 
-    A later submission cancels a recall. It also cancels a removal, unless its bytes are the same as
-    before the removal.
+    A later submission cancels a recall or removal. If its bytes are the same as before, it cancels
+    only a recall to which the office has not agreed.
     """
     package = documents.packages[delivery.package_id]
     same_bytes = (p for p in documents.list_packages(document) if p.digest == package.digest)
@@ -169,9 +169,11 @@ def _apply_withdrawals(
     address = structs.replace(
         address, added_by=stored.added_by, former_changes=stored.former_changes
     )
+    is_agreed = documents.has_agreed_to_recall(package.id, delivery.office_id)
+    sent_at = first_received_at if is_agreed else package.received_at
     decisions = (
         ("removed_by", known and known.removed_by, first_received_at),
-        ("recalled_by", known and known.recalled_by, package.received_at),
+        ("recalled_by", known and known.recalled_by, sent_at),
     )
     for decision, change_id, received_at in decisions:
         change = documents.packages.get(change_id) if change_id else None

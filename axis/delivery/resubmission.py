@@ -96,6 +96,7 @@ def _list_due_deliveries(documents: DocumentSet, resent: Resubmission) -> list[D
         if resent.is_meant_for(delivery.address)
         and not _is_covered(chains, documents.get_carrier(delivery))
         and _is_wanted(documents, delivery)
+        and not _was_given_back(documents, delivery)
         and resent.received_at > _get_failure_time(documents, documents.get_carrier(delivery))
         and (resent.routed_at is None or resent.routed_at > delivery.routed_at)
     ]
@@ -111,6 +112,23 @@ def _is_wanted(documents: DocumentSet, delivery: Delivery) -> bool:
     if removed_by != delivery.package_id:
         return removed_by is None or is_recall(documents.packages[delivery.package_id])
     return delivery.state is not DeliveryState.RECALLED
+
+
+def _was_given_back(documents: DocumentSet, delivery: Delivery) -> bool:
+    """Return whether an office has agreed to give a package back, and was not added again since."""
+    if _has_left(documents, documents.packages[delivery.package_id], delivery.office_id):
+        return True
+    agreed_at = documents.find_agreement_time(delivery)
+    added_by = documents.get_address(delivery).added_by
+    return agreed_at is not None and not (
+        added_by in documents.packages and documents.packages[added_by].decided_at > agreed_at
+    )
+
+
+def _has_left(documents: DocumentSet, package: Package, office_id: str) -> bool:
+    """Return whether a package is an original or update of a document that an office gave back."""
+    is_part = is_update(package) or not is_change(package)
+    return is_part and documents.has_agreed_to_recall(package.id, office_id)
 
 
 def _get_failure_time(documents: DocumentSet, delivery: Delivery) -> datetime:
@@ -146,6 +164,7 @@ def _add_new_routes(
     files = [p.id for p in documents.list_versions(document) if not is_change(p)]
     for route in admission.routes:
         is_wanted = is_recall(package) or removed.isdisjoint({route.address, route.group})
+        is_wanted &= not _has_left(documents, package, route.office_id)
         if not (is_wanted and _lacks_delivery(documents, resent, route.address)):
             continue
         if package.id not in files:
@@ -160,6 +179,7 @@ def _add_new_routes(
                 ensure_delivery(documents, update, route, now)
     for route in admission.added if is_update(package) else ():
         is_new = route.address not in known and route.group not in removed
+        is_new &= not _has_left(documents, package, route.office_id)
         if is_new and resent.is_meant_for(route.address):
             earlier = list_needed(package.received_at - TIMESTAMP_STEP)
             needed = {other.id: other for other in (*earlier, package, *list_needed(now))}

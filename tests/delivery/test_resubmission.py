@@ -47,13 +47,10 @@ def test_a_submission_from_before_the_expiry_is_a_retry(exchange, delay, state) 
     assert exchange.states(original) == {"A": state}
 
 
-@pytest.mark.parametrize("loss", ["stopped", "02", "15"])
+@pytest.mark.parametrize("loss", ["stopped", "02"])
 def test_a_withdrawn_or_returned_document_is_reopened_by_a_later_submission(exchange, loss) -> None:
     original = (exchange.send if loss == "stopped" else exchange.deliver)(document())
-    if loss != "02":
-        last = exchange.send(recall())
-    if loss != "stopped":
-        last = exchange.send(status(loss))
+    last = exchange.send(recall() if loss == "stopped" else status(loss))
     exchange.resend(original, received_at=last.received_at)
     assert exchange.states(original)["A"] != "routed"
     exchange.resend(original, received_at=last.received_at + INSTANT)
@@ -62,6 +59,77 @@ def test_a_withdrawn_or_returned_document_is_reopened_by_a_later_submission(exch
     exchange.advance(original, "A", "fetch", "confirm")
     exchange.resend(original)
     assert exchange.states(original) == {"A": "confirmed"}
+
+
+@pytest.mark.parametrize("withdrawal", [recall("A"), status("13", "S", to="A"), update(remove="A")])
+def test_no_resubmission_reaches_an_office_that_gave_the_document_back(exchange, withdrawal):
+    original = exchange.deliver(document("A B"))
+    fetched = exchange.deliver(update("A B", number=80, attachments=(FILE,)))
+    expired = exchange.send(update("A B", number=81))
+    exchange.advance(expired, "A B", "expire")
+    stopped = exchange.send(update("A B", number=82))
+    exchange.deliver(withdrawal)
+    exchange.send(status("15"))
+    late = exchange.send(update("A B", number=83))
+    exchange.advance(late, "A", "expire")
+    parts = original, fetched, expired, stopped, late
+    before = [exchange.get(package) for package in parts]
+    exchange.resend(*parts)
+    assert [exchange.get(package) for package in parts] == before
+    assert exchange.states(expired)["B"] == "routed"
+    assert not exchange.addresses(original)["a"][0].is_wanted
+
+
+def test_a_peer_cannot_resubmit_a_document_for_an_office_that_gave_it_back(exchange) -> None:
+    original = exchange.deliver(document("A", sender="P"))
+    exchange.deliver(recall("A", sender="P"))
+    exchange.send(status("15", to="P"))
+    exchange.resend(original, forwarded_to=("A",), routed_at=exchange.now + INSTANT)
+    assert exchange.states(original) == {"A": "confirmed"}
+
+
+def test_a_resubmission_for_a_new_group_member_skips_one_that_gave_the_document_back(exchange):
+    exchange.deliver(document("A C"))
+    change = exchange.deliver(update("all"))
+    exchange.deliver(recall("C"))
+    exchange.send(status("15", "C"))
+    exchange.groups = build_group("A B C D")
+    exchange.resend(change)
+    assert set(exchange.states(change)) == set("ABD")
+
+
+def test_the_next_system_cannot_bring_back_a_document_that_was_given_back(exchange) -> None:
+    original = exchange.deliver(document("A B"))
+    exchange.deliver(recall("A"))
+    exchange.send(status("15"))
+    exchange.reorganise(systems={"S": "sys-b"})
+    again = exchange.send(document("A B"), digest=original.digest)
+    assert (again.id != original.id, exchange.states(again)["A"]) == (True, "recalled")
+
+
+def test_an_update_that_was_given_back_alone_is_not_reopened(exchange) -> None:
+    exchange.deliver(document())
+    change = exchange.deliver(update())
+    exchange.deliver(recall(of="doc-92"))
+    exchange.send(status("15", about="doc-91"))
+    exchange.resend(change)
+    assert (exchange.states(change), exchange.asked(change)) == (
+        {"A": "confirmed"},
+        {"A": "update moot"},
+    )
+
+
+@pytest.mark.parametrize("way", [document(), update(add="A")])
+def test_a_new_file_or_an_addition_gives_an_office_the_document_again(exchange, way) -> None:
+    original = exchange.deliver(document())
+    exchange.deliver(recall())
+    exchange.send(status("15"))
+    sent = exchange.send(way)
+    version = original if way.is_change else sent
+    exchange.advance(version, "A", "expire")
+    exchange.resend(version)
+    assert exchange.states(version) == {"A": "routed"}
+    assert exchange.asked(exchange.send(update(number=80)), version) == {"A": "update pending"}
 
 
 def test_an_office_that_refused_a_recall_or_agreed_to_an_update_keeps_its_copy(exchange) -> None:
@@ -254,7 +322,8 @@ def test_a_resubmitted_recall_goes_to_the_successor_that_must_answer(exchange) -
     original = exchange.deliver(document("B"))
     exchange.reorganise(closed={"B": "A"})
     change = exchange.deliver(recall("A"))
-    exchange.send(status("15"))
+    exchange.send(status("16"))
+    exchange.send(status("02"))
     exchange.resend(original)
     exchange.advance(original, "B", "fetch")
     exchange.resend(change)

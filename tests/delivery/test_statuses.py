@@ -279,7 +279,33 @@ def test_one_answer_settles_all_withdrawals_of_the_same_document(exchange) -> No
     ]
     exchange.send(status("15"))
     outcomes = [{r.outcome.value for r in exchange.list_requests(change)} for change in changes]
-    assert outcomes == [{"pending"}, {"agreed"}, {"pending"}, {"agreed"}]
+    assert outcomes == [{"moot"}, {"agreed"}, {"pending"}, {"agreed"}]
+
+
+@pytest.mark.parametrize(
+    "change", [recall(), status("13", "S", to="A"), update(remove="A"), replacement()]
+)
+@pytest.mark.parametrize(("answer", "outcome"), [("15", "moot"), ("16", "pending")])
+def test_giving_up_a_document_ends_the_updates_of_that_office(exchange, change, answer, outcome):
+    exchange.deliver(document("A B"))
+    updates = [exchange.deliver(update("A B", number=number)) for number in (80, 81)]
+    exchange.deliver(change)
+    exchange.send(status(answer))
+    for package in updates:
+        asked = {(r.office_id, r.outcome.value) for r in exchange.list_requests(package)}
+        assert asked == {("a", outcome), ("b", "pending")}
+
+
+def test_later_changes_ask_nothing_of_an_office_that_gave_the_document_back(exchange) -> None:
+    exchange.deliver(document("A B"))
+    exchange.deliver(recall())
+    changes = [exchange.deliver(update("A B", number=80))]
+    exchange.send(status("15", about="doc-91"))
+    changes += [exchange.deliver(update("A B", number=81)), exchange.send(replacement("B"))]
+    for package in changes:
+        asked = {(r.office_id, r.outcome.value) for r in exchange.list_requests(package)}
+        assert asked == {("a", "moot"), ("b", "pending")}
+    assert exchange.states(changes[-1]) == {"B": "routed"}
 
 
 def test_a_successor_answers_its_predecessors_requests(exchange) -> None:

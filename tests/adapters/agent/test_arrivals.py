@@ -63,16 +63,19 @@ def test_a_returned_letter_arrives_again_also_in_the_spool_of_a_released_agent(w
 
 def test_a_recalled_letter_and_its_recall_can_both_arrive_again(world, receiver):
     letter, recall = sign(world, document()), sign(world, build_change(BusinessType.RECALL))
-    expected = []
-    for number in (1, 2):
-        sent = submit(world, letter)
-        report(receiver, *receive(receiver, 2 * number - 1), "03")
-        assert read_incoming(receiver) == [*expected, ("new", "03", number)]
+    added = (ReceiverChange(organ_id=H41, receiver_type=ReceiverType.ADDED),)
+    addition = structs.replace(build_change(BusinessType.UPDATE, receivers=added), manifest=())
+    sent, expected = submit(world, letter), []
+    for number, count in ((1, 1), (2, 4)):
+        if number == 2:
+            submit(world, sign(world, addition))
+        report(receiver, receive(receiver, count)[0], "03")
+        assert read_incoming(receiver)[: len(expected) + 1] == [*expected, ("new", "03", number)]
         assert read_axis(world, sent) == [("received", "03")]
         submit(world, recall)
-        report(receiver, *receive(receiver, 2 * number), "15")
+        report(receiver, *receive(receiver, count + 1), "15")
         expected += [("new", "recalled", number), ("recall", "15", None)]
-        assert read_incoming(receiver) == expected
+        assert [row for row in read_incoming(receiver) if row[0] != "update"] == expected
         assert read_axis(world, sent)[0][0] == "recalled"
 
 

@@ -340,7 +340,7 @@ def test_a_confirmation_counts_after_the_document_was_sent_again(world: World) -
 # --- returned, sent again, recalled again ---
 
 
-def test_what_an_office_gave_back_is_delivered_when_it_is_sent_again(world: World) -> None:
+def test_a_document_that_was_given_back_is_not_delivered_again(world: World) -> None:
     paper = document(to=(PROVINCE,))
     data = world.sign(paper)
     (first,) = world.relay(data)
@@ -349,9 +349,6 @@ def test_what_an_office_gave_back_is_delivered_when_it_is_sent_again(world: Worl
     world.relay(data)
     assert world.states(first) == {PROVINCE: "confirmed"}, "it has not answered yet"
     world.report("15", paper, by=PROVINCE)
-    world.relay(data)
-    assert world.states(first) == {PROVINCE: "routed"}
-    world.take(world.deliveries(first)[PROVINCE])
     world.relay(data)
     assert world.states(first) == {PROVINCE: "confirmed"}
 
@@ -386,15 +383,12 @@ def test_a_repeated_call_from_before_a_recall_does_not_undo_it(
     assert world.states(first) == {PROVINCE: "recalled"}
 
 
-@pytest.mark.parametrize("how", ["15", "02"])
-def test_a_returned_document_is_as_new_when_it_is_sent_again(world: World, how: str) -> None:
+def test_a_returned_document_is_as_new_when_it_is_sent_again(world: World) -> None:
     paper = document(to=(OTHER,))
     data = world.sign(paper)
     (first,) = world.relay(data)
     world.take(world.deliveries(first)[OTHER])
-    if how == "15":
-        world.send(change_of(paper, RECALL, to=[OTHER]))
-    world.report(how, paper, by=OTHER)
+    world.report("02", paper, by=OTHER)
     world.relay(data)
     world.connect("eoffice-moi", OTHER)
     world.scheduler().release_deliveries()

@@ -19,11 +19,11 @@ from adapters.tools.chaos.model.views import (
     STATUS_ASPECT,
     VERDICT_ASPECT,
 )
-from axis.delivery import changes, references, states, statuses, tasks
+from axis.delivery import changes, references, resubmission, states, statuses, tasks
 from axis.delivery.admission import admit
 from axis.delivery.document_set import DocumentSet
 from axis.delivery.states import DeliveryEvent, DeliveryState
-from axis.delivery.status_rules import ChangeOutcome, StatusEffect
+from axis.delivery.status_rules import StatusEffect
 from axis.services.deliveries import due
 from axis.services.deliveries.mailbox import apply_delivery_step, lock_system_delivery
 from axis.services.packages import urgency, validation
@@ -73,11 +73,8 @@ def a_resubmission_skips_an_office_that_reported_02(patch):
 
 
 @planted("returned", STATE_ASPECT)
-def a_resubmission_skips_an_office_that_answered_15(patch):
-    def has_agreed(documents, delivery):
-        return any(r.outcome is ChangeOutcome.AGREED for r in documents.list_withdrawals(delivery))
-
-    _skip_in_resubmission(patch, has_agreed)
+def a_resubmission_reaches_an_office_that_answered_15(patch):
+    patch.setattr(resubmission, "_was_given_back", lambda *_: False)
 
 
 @planted("statuses", STATUS_ASPECT)

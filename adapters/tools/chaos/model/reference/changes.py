@@ -9,11 +9,13 @@ from adapters.tools.chaos.model.reference.documents import (
     find_due_date,
     get_document,
     get_reference,
+    group_by_recipient,
     is_recall_of_update,
     is_update,
     list_full_versions,
     list_in_force,
     list_orphans,
+    list_parts,
     list_updates,
     list_versions,
 )
@@ -145,8 +147,23 @@ def withdraw(
 def ask(axis: ReferenceAxis, change: str, copies: Iterable[OfficeCopy]) -> None:
     """Ask the offices to accept an update or replacement."""
     for copy in copies:
-        outcome = Outcome.PENDING if copy.is_waiting or copy.is_received else Outcome.MOOT
+        is_asked = (copy.is_waiting or copy.is_received) and not is_given_back(axis, copy)
+        outcome = Outcome.PENDING if is_asked else Outcome.MOOT
         record_request(axis, change, copy, outcome, is_withdrawal=False)
+
+
+def is_given_back(axis: ReferenceAxis, copy: OfficeCopy) -> bool:
+    """Return whether an office has agreed to the withdrawal of a copy or of its whole document."""
+    if any(request.outcome is Outcome.AGREED for request in axis.list_withdrawals(copy)):
+        return True
+    parts = list_parts(axis, copy.package)
+    return isinstance(MESSAGES[copy.package], DocumentEnvelope) and any(
+        request.outcome is Outcome.AGREED and not is_recall_of_update(request.change)
+        for copies in group_by_recipient(axis, parts).values()
+        if copy in copies and not is_recipient(axis, copies)
+        for other in copies
+        for request in axis.list_withdrawals(other)
+    )
 
 
 def record_request(

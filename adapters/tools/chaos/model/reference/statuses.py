@@ -8,15 +8,21 @@ from adapters.tools.chaos.model.packages import MESSAGES
 from adapters.tools.chaos.model.reference.changes import (
     ExpectedRefusalError,
     find_packages,
+    is_given_back,
     record_request,
 )
 from adapters.tools.chaos.model.reference.documents import (
     get_reference,
+    is_update,
     list_orphans,
     list_parts,
     list_versions,
 )
-from adapters.tools.chaos.model.reference.transport import OfficeCopy, ReferenceAxis
+from adapters.tools.chaos.model.reference.transport import (
+    OfficeCopy,
+    ReferenceAxis,
+    ReferenceRequest,
+)
 from axis.delivery.states import DeliveryState as State
 from axis.delivery.status_rules import ChangeOutcome as Outcome
 from axis.envelope.values import DocumentEnvelope, StatusEnvelope
@@ -124,6 +130,8 @@ def apply_answer(axis: ReferenceAxis, status: StatusEnvelope) -> None:
             if is_same and request.outcome is Outcome.PENDING:
                 request.outcome = answer
                 request.is_current |= request.copy.is_fetched  # it concerns what the office has
+        if answer is Outcome.AGREED:
+            _close_needless_requests(axis, last)
     elif unasked := [
         copy
         for copy in changes
@@ -132,7 +140,7 @@ def apply_answer(axis: ReferenceAxis, status: StatusEnvelope) -> None:
     ]:
         record_request(axis, unasked[-1].package, unasked[-1], answer, is_withdrawal=False)
     elif requests:
-        if requests[-1].outcome in {Outcome.AGREED, Outcome.REFUSED} - {answer}:
+        if all(r.outcome in {Outcome.AGREED, Outcome.REFUSED} - {answer} for r in requests):
             raise ExpectedRefusalError("status.answered-before")
     else:
         copies = [*axis.list_copies(*about), *changes]
@@ -141,6 +149,21 @@ def apply_answer(axis: ReferenceAxis, status: StatusEnvelope) -> None:
             "no-request" if is_recipient else "not-addressed" if copies else "unknown-document"
         )
         raise ExpectedRefusalError(f"status.{problem}")
+
+
+def _close_needless_requests(axis: ReferenceAxis, agreed: ReferenceRequest) -> None:
+    """End the requests that an office need not answer after a withdrawal or replacement."""
+    is_replacement = not (agreed.is_withdrawal or is_update(agreed.change))
+    replaced = [r.copy for r in axis.requests if r.change == agreed.change and is_replacement]
+    for request in (r for r in axis.requests if r.outcome is Outcome.PENDING):
+        own = [c for c in axis.list_copies(request.change) if c.office == request.office]
+        is_replaced = request.copy in replaced and request.office == agreed.office
+        is_undone = any(r.outcome is Outcome.AGREED for c in own for r in axis.list_withdrawals(c))
+        if is_undone or (
+            not request.is_withdrawal
+            and (is_given_back(axis, request.copy) or (is_replaced and is_update(request.change)))
+        ):
+            request.outcome = Outcome.MOOT
 
 
 def _list_change_copies(axis: ReferenceAxis, status: StatusEnvelope) -> list[OfficeCopy]:

@@ -237,6 +237,7 @@ def _resubmit(
         is_due = (copy.state in FAILED or is_returned) and (
             forwarded_to is None or not set(forwarded_to).isdisjoint(copy.addresses)
         )
+        is_due = is_due and not changes.is_given_back(axis, copy)
         if is_due and _is_wanted(axis, copy) and not is_covered(axis, copy):
             if is_valid:
                 changes.cancel_recalls(axis, list_parts(axis, package), copy.addresses)
