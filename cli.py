@@ -190,6 +190,7 @@ COMMANDS: Final[Mapping[str, CommandTableEntry]] = {
         "status": "adapters.peer.command:status",
         "sync": "adapters.peer.command:sync",
         "check": "adapters.peer.check.command:check",
+        "move": "adapters.peer.command_move:move",
         "held": "adapters.peer.command:held",
         "retry": "adapters.peer.command:retry",
         "refuse": "adapters.peer.command:refuse",

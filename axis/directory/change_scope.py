@@ -10,6 +10,7 @@ import re
 from collections import defaultdict
 from collections.abc import Collection, Iterable, Iterator
 from datetime import UTC, datetime
+from itertools import product
 from typing import Final
 
 from axis.directory.change import DirectoryChange, FactDifference, list_differences
@@ -48,16 +49,19 @@ def find_scope_violations(
     change: DirectoryChange,
     *,
     now: datetime | None = None,
+    link_ids: Collection[str] = (),
 ) -> set[str]:
     """Return the ids of the offices, systems and groups that a province may not change this way.
 
     Whatever differs must be the province's for as long as it differs, both before and after the
-    change. So must every parent, successor, system, code and group member that it names.
+    change. So must every parent, successor, system, code and group member that it names,
+    except that its offices may be assigned to the VXP links in ``link_ids``.
     """
     if not change:
         return set()
     now = now or scope.at or datetime.fromtimestamp(0, UTC)
     checker = _ScopeChecker(scope, directory, groups, change, now)
+    checker.permitted.update(product(scope.office_ids, link_ids))
     return {*checker.iter_refused_subjects(), *checker.iter_joining_offices()}
 
 
@@ -127,8 +131,8 @@ class _ScopeChecker:
         self.systems = scope.list_owned_systems(directory)
         if new_systems:
             self.systems |= self.new_scope.list_owned_systems(self.after) & new_systems
-        #: successors, and the systems of their predecessors
-        self.inherited = {
+        #: offices and the foreign systems that they may get, such as those of their predecessors
+        self.permitted = {
             (fact.successor_id, acting.system_id)
             for fact in change.added
             if isinstance(fact, SuccessionFact) and fact.successor_id != fact.office_id
@@ -209,8 +213,8 @@ class _ScopeChecker:
         """Return whether everything that a fact about an office refers to is the province's."""
         match fact := difference.fact:
             case ActingFact():
-                is_inherited = (fact.office_id, fact.system_id) in self.inherited
-                return not difference.is_gained or is_inherited or fact.system_id in self.systems
+                is_permitted = (fact.office_id, fact.system_id) in self.permitted
+                return not difference.is_gained or is_permitted or fact.system_id in self.systems
             case MemberFact():
                 return True
             case _ if getattr(fact, "office_id", "") == self.scope.province.office_id:

@@ -17,7 +17,7 @@ import sqlalchemy as sa
 from axis.delivery.causes import LinkCause
 from axis.delivery.states import OPEN_STATES, DeliveryState
 from axis.delivery.values import Delivery, Package
-from axis.store.deliveries import row_to_delivery
+from axis.store.deliveries import UNFINISHED_STATE_VALUES, row_to_delivery
 from axis.store.packages import row_to_package
 from axis.store.scheduler import build_due_filter
 from axis.store.tables.delivery import DELIVERY, PACKAGE
@@ -352,6 +352,33 @@ def count_peer_backlog(connection: sa.Connection, system_id: str) -> PeerBacklog
     return PeerBacklog(
         waiting=row.waiting, refused=row.refused, oldest=row.oldest, under_way=under_way or 0
     )
+
+
+def count_move_traffic(
+    connection: sa.Connection, link_id: str, office_ids: Collection[str]
+) -> dict[str, int]:
+    """Count the unfinished deliveries and requests of some offices, by the effect of a move."""
+    d, p, r, count = DELIVERY.c, PACKAGE.c, CHANGE_REQUEST.c, sa.func.count
+    is_theirs, is_linked = d.office_id.in_(office_ids), d.system_id == link_id
+    uploaded = LinkCause.SENDING.value, LinkCause.UNKNOWN.value, LinkCause.HANDED_OVER.value
+    is_uploaded = sa.func.coalesce(d.held_reason, "").in_(uploaded)
+    is_unfetched = is_theirs & d.fetched_at.is_(None)
+    groups = {
+        "waiting": is_theirs & (is_linked | d.system_id.is_(None)) & ~is_uploaded,
+        "handed_over": is_theirs & is_uploaded,
+        "unfetched_local": is_unfetched & (p.system_id != link_id),
+        "unfetched_national": is_unfetched & (p.system_id == link_id),
+        "fetched": is_theirs & d.fetched_at.is_not(None),
+        "outgoing": p.sender_office.in_(office_ids) & is_linked & ~is_uploaded,
+    }
+    requests = sa.select(count()).where(r.office_id.in_(office_ids), r.outcome == "pending")
+    query = (
+        sa.select(*(count().filter(where).label(key) for key, where in groups.items()))
+        .add_columns(requests.scalar_subquery().label("requests"))
+        .join_from(DELIVERY, PACKAGE)
+        .where(d.state.in_(UNFINISHED_STATE_VALUES), is_theirs | is_linked)
+    )
+    return connection.execute(query).one()._asdict()
 
 
 def _join_peer_records(system_id: str, deliveries: sa.FromClause) -> sa.FromClause:

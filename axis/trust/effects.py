@@ -113,14 +113,16 @@ class ChangeEffect:
             lines.append(repr((right.commands, right.key, right.office_ids, offices)))
         return hashlib.sha256("\n".join(sorted(lines)).encode()).digest() if lines else b""
 
-    def require_within(self, scope: ProvinceScope) -> None:
-        """Check that nothing differs outside a province.
+    def require_within(self, scope: ProvinceScope, link_ids: Sequence[str] = ()) -> None:
+        """Check that nothing differs outside a province, whose offices may use these VXP links.
 
         Raises:
             AxisError: ``signin.other-province``: something does.
         """
         directory = self.directory
-        violations = find_scope_violations(scope, directory, self.groups, self.change, now=self.now)
+        violations = find_scope_violations(
+            scope, directory, self.groups, self.change, now=self.now, link_ids=link_ids
+        )
         if violations or not all(self._is_within(scope, right) for right in self.rights):
             raise AxisError("signin.other-province", province=scope.province.name)
 

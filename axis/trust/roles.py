@@ -76,6 +76,7 @@ REQUIRED_ROLES: Final[Mapping[str, AdminRole]] = {
     "enrollment reject": AdminRole.KEEPER,
     "peer add": AdminRole.KEEPER,
     "peer sync": AdminRole.REGISTRAR,
+    "peer move": AdminRole.REGISTRAR,
     "peer check": AdminRole.OPERATOR,
     "peer refuse": AdminRole.OPERATOR,
     "peer retry": AdminRole.OPERATOR,

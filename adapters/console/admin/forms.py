@@ -166,6 +166,8 @@ class AdminForm:
     included_commands: tuple[str, ...] = ()  #: no longer used; approval follows the effect
     #: its input or result is secret, so only the requester carries it out
     has_secrets: bool = False
+    #: returns whether this installation has a use for the form; otherwise it is not listed
+    is_relevant: Callable[[ConsoleRequest], bool] = lambda _: True
 
     def __post_init__(self) -> None:
         _put_vietnamese_first(self, "section", "title", "description", "links")

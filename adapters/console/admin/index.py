@@ -10,6 +10,7 @@ from adapters.console.admin import (
     communes,
     credentials,
     enrollments,
+    office_moves,
     quarantine,
     systems,
 )
@@ -36,6 +37,7 @@ ADMIN_FORMS: Final[tuple[AdminForm, ...]] = (
     *reversal.FORMS,
     *groups.FORMS,
     *systems.FORMS,
+    *office_moves.FORMS,
     *credentials.FORMS,
     *certificates.FORMS,
     *communes.FORMS,
@@ -85,7 +87,8 @@ def show_admin_index(request: ConsoleRequest) -> ConsoleResponse:
         if is_scoped or is_national:
             sections[section].append((path, title))
     for form in ADMIN_FORMS:
-        if form.is_listed and request.person.kind in form.kinds and (form.is_scoped or is_national):
+        is_allowed = request.person.kind in form.kinds and (form.is_scoped or is_national)
+        if form.is_listed and is_allowed and form.is_relevant(request):
             sections[form.section].append((form.path, form.title))
     waiting = sum(approval.approved is None for approval in list_visible_requests(request))
     return render_page(request, "admin/index.html", sections=sections, waiting=waiting)

@@ -299,7 +299,7 @@ _METHOD_FIELD: Final = FormField(
     FieldKind.CHOICE,
     choices=list_choices([ReceiveMethod.POLL, ReceiveMethod.AMQP, ReceiveMethod.WEBHOOK]),
 )
-_OFFICES_FIELD: Final = build_office_field(
+OFFICES_FIELD: Final = build_office_field(
     "office",
     OFFICE_LABEL,
     is_list=True,
@@ -343,7 +343,7 @@ FORMS: Final = (
                 ),
             ),
             _NAME_FIELD,
-            replace(_OFFICES_FIELD, required=False),
+            replace(OFFICES_FIELD, required=False),
             _BELOW_FIELD,
             _METHOD_FIELD,
             FormField(
@@ -368,7 +368,7 @@ FORMS: Final = (
             vi="Mỗi cơ quan chỉ dùng một hệ thống. Hệ thống mới thay thế hệ thống hiện tại.",
             en="An office uses one system at a time, so this system replaces its current one.",
         ),
-        fields=(SYSTEM_FIELD, _OFFICES_FIELD, _BELOW_FIELD, _FROM_FIELD),
+        fields=(SYSTEM_FIELD, OFFICES_FIELD, _BELOW_FIELD, _FROM_FIELD),
         prepare=_prepare_assign,
         is_scoped=True,
     ),
@@ -416,7 +416,7 @@ FORMS: Final = (
             en="A one-stop system may synchronize the dossiers of these offices and all below "
             "them.",
         ),
-        fields=(SYSTEM_FIELD, _OFFICES_FIELD),
+        fields=(SYSTEM_FIELD, OFFICES_FIELD),
         prepare=partial(_prepare_dossier_grant, is_granted=True),
         is_scoped=True,
     ),
@@ -431,7 +431,7 @@ FORMS: Final = (
             vi="Hệ thống vẫn đồng bộ được hồ sơ của các cơ quan được gán cho hệ thống đó.",
             en="The system can still synchronize the dossiers of the offices assigned to it.",
         ),
-        fields=(SYSTEM_FIELD, _OFFICES_FIELD),
+        fields=(SYSTEM_FIELD, OFFICES_FIELD),
         prepare=partial(_prepare_dossier_grant, is_granted=False),
         is_scoped=True,
     ),

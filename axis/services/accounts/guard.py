@@ -28,6 +28,7 @@ from axis.services.accounts.admin_actions import (
 from axis.store.directory import load_latest_directory, refresh_directory
 from axis.store.directory_changes import lock_directory
 from axis.store.directory_groups import load_office_groups
+from axis.store.peers import select_peers
 from axis.store.review import ACTIVE_GUARD
 from axis.trust.effect_texts import describe_effect
 from axis.trust.effects import ChangeEffect, RightChange
@@ -36,7 +37,7 @@ from axis.trust.roles import requires_approval, requires_second_approval
 #: The commands and command groups that submit all of their changes to the guard.
 REVIEWED_COMMANDS: Final = (
     *("office", "group", "cert", "enrollment", "console account", "admin"),
-    *("system add", "system assign", "system set", "system dossiers"),
+    *("system add", "system assign", "system set", "system dossiers", "peer move"),
     *("system token", "system secret", "system certificate"),
 )
 
@@ -80,7 +81,8 @@ class EffectGuard:
         )
         if self.scope is not None:
             scope = build_province_scope(directory, self.scope.province.office_id, now)
-            replace(effect, groups=load_office_groups(connection)).require_within(scope)
+            links = [peer.system_id for peer in select_peers(connection) if peer.vxp_system_id]
+            replace(effect, groups=load_office_groups(connection)).require_within(scope, links)
         self.accept(connection, effect)
         self.may_commit = True
 

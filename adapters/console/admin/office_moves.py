@@ -1,0 +1,98 @@
+"""Move offices from the national axis to a local system, or back."""
+
+from __future__ import annotations
+
+from dataclasses import replace
+from io import StringIO
+from typing import Final
+
+from adapters.console.admin import forms
+from adapters.console.admin.office_fields import build_office_field
+from adapters.console.admin.system_access import require_visible_system
+from adapters.console.admin.system_fields import SYSTEM_FIELD
+from adapters.console.admin.systems import OFFICES_FIELD, SECTION
+from adapters.console.naming import get_current_directory
+from adapters.console.request import ConsoleRequest
+from adapters.web.uploads import UploadedFile
+from axis.bilingual import BilingualText
+from axis.formats.writing import BYTE_ORDER_MARK, write_csv
+from axis.services.peers.links import list_peers
+from axis.services.peers.office_moves import OfficeMove, move_offices, preview_office_move
+
+
+def _list_links(request: ConsoleRequest) -> list[str]:
+    return [p.system_id for p in list_peers(request.installation.engine) if p.vxp_system_id]
+
+
+def _prepare(request: ConsoleRequest, given: forms.FormInput) -> forms.ActionPlan:
+    say, engine, now = request.say, request.installation.engine, request.now
+    system_id, codes, province = given["system_id"], given.split("office"), given["communes"]
+    if system_id:
+        require_visible_system(request, system_id)
+    if request.scope is not None:  # before planning, because a plan's errors describe offices
+        holders = map(get_current_directory(request).get_code_holders, (*codes, province))
+        request.scope.require_offices(facts[-1].office_id for facts in holders if facts)
+    move = OfficeMove(given["link"], system_id, bool(given["back"]), codes, province)
+    preview = preview_office_move(engine, move, now, request.lang)
+    if request.scope is not None:
+        selected = (*preview.plan.moved, *preview.plan.unchanged, *preview.plan.skipped)
+        request.scope.require_offices(office.office_id for office in selected)
+    table = forms.SummaryTable(
+        title=say("Mã cần đăng ký tại VDXP", "Codes to register at VDXP"),
+        columns=[say("Mã định danh", "Code"), say("Cơ quan", "Office")],
+        rows=preview.registrations,
+    )
+
+    def apply() -> forms.ActionResult:
+        count = len(move_offices(engine, move, by=request.person.name, now=now)[0].moved)
+        write_csv(text := StringIO(), [table.columns, *table.rows])
+        return forms.ActionResult(
+            message=say(
+                f"Đã chuyển {count} cơ quan. Hãy gửi danh sách cho đơn vị vận hành VDXP.",
+                f"Offices moved: {count}. Send the list to VDXP’s operator.",
+            ),
+            download=UploadedFile("vdxp.csv", f"{BYTE_ORDER_MARK}{text.getvalue()}".encode()),
+            tables=[table],
+        )
+
+    return forms.ActionPlan(
+        apply=apply,
+        summary=preview.summary,
+        facts=list(preview.under_way.values()),
+        tables=[table],
+        warnings=list(preview.warnings.values()),
+    )
+
+
+FORMS: Final = (
+    forms.AdminForm(
+        path="/admin/peer/move",
+        command="peer move",
+        section=SECTION,
+        title=BilingualText(vi="Chuyển cơ quan giữa hai trục", en="Move offices between the axes"),
+        description=BilingualText(
+            vi="Nhập hệ thống sẽ phục vụ các cơ quan tại trục này, hoặc chọn chuyển về VDXP.",
+            en="Enter the system that will serve the offices here, or move them back to VDXP.",
+        ),
+        fields=(
+            forms.FormField("link", BilingualText(vi="Liên kết VXP", en="VXP link")),
+            replace(OFFICES_FIELD, required=False),
+            build_office_field(
+                "communes",
+                BilingualText(vi="Tất cả các xã của tỉnh", en="All communes of the province"),
+                required=False,
+            ),
+            replace(SYSTEM_FIELD, required=False),
+            forms.FormField(
+                "back",
+                BilingualText(vi="Chuyển về VDXP", en="Move back to VDXP"),
+                forms.FieldKind.CHECKBOX,
+                required=False,
+            ),
+        ),
+        prepare=_prepare,
+        prefill=lambda request: {"link": next(iter(_list_links(request)), "")},
+        is_scoped=True,
+        is_relevant=lambda request: bool(_list_links(request)),
+    ),
+)
