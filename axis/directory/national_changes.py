@@ -1,7 +1,8 @@
 """Plan the changes that bring the national axis's list of offices into the directory.
 
 The list adds outside offices, assigns them to the link, and changes their name, parent, level and
-codes. It never changes a local office, and never closes an office, because it names no successors.
+codes. An office without a system is an outside office, also if it belongs to the province. The list
+never changes a local office, and never closes an office, because it names no successors.
 """
 
 from __future__ import annotations
@@ -15,7 +16,6 @@ from typing import Final, NamedTuple, Self, TypeVar
 
 from msgspec import structs
 
-from axis.directory.borders import find_province
 from axis.directory.change import DirectoryChange
 from axis.directory.codes import guess_code_scheme
 from axis.directory.national_list import (
@@ -91,8 +91,6 @@ class OfficeListContext:
     is_group: Callable[[str], bool]
     listed: Mapping[str, ListedOffice]  #: the rows of the cleaned list, by the key of each code
     local: Sequence[OfficeRecord]  #: the offices that a system of this installation serves
-    #: These offices, and those without a system in their provinces.
-    local_ids: frozenset[str]
     above_local_ids: frozenset[str]
 
     @classmethod
@@ -107,29 +105,21 @@ class OfficeListContext:
     ) -> Self:
         """Return the context for a cleaned list and the directory before its first change."""
         local, t = list_local_offices(directory, now), to_micros(now)
-        own = {find_province(directory, record.office_id, t, as_of=t) for record in local} - {""}
-        local_ids = {record.office_id for record in local} | {
-            record.office_id
-            for record in directory.iter_records()
-            if not record.actings and find_province(directory, record.office_id, t, as_of=t) in own
-        }
         return cls(
             system_id=system_id,
             now=now,
             is_group=is_group,
             listed=index_by_code(rows),
             local=local,
-            local_ids=frozenset(local_ids),
             above_local_ids=frozenset(
-                above for key in local_ids for above in _list_lineage(directory, key, t)
+                above for record in local for above in _list_lineage(directory, record.office_id, t)
             ),
         )
 
     def is_outside(self, record: OfficeRecord, t: int) -> bool:
         """Return whether the list may change an office."""
-        if record.actings:
-            return {fact.system_id for fact in record.actings if fact.end > t} == {self.system_id}
-        return record.office_id not in self.local_ids
+        systems = {fact.system_id for fact in record.actings if fact.end > t}
+        return not record.actings or systems == {self.system_id}
 
 
 def plan_listed_offices(

@@ -24,9 +24,10 @@ H41,UBND tỉnh Nghệ An,provincial,,
 H41.3,UBND xã chưa kết nối,commune,H41,
 G22,Văn phòng Chính phủ,central,,
 """
-LOCAL = ("H41", "000.01.02.H41", "H41.3")
+LOCAL = ("H41", "000.01.02.H41")
 CODES = [
     *LOCAL,
+    "H41.3",
     "000.00.00.H41",
     "h41",
     "H41.2",
@@ -45,7 +46,7 @@ CODES = [
 def engine(sqlite_engine):
     now = datetime.now(UTC)
     system = NewSystem(
-        system_id="own", name="", receives_by=ReceiveMethod.POLL, connected=True, codes=LOCAL[:2]
+        system_id="own", name="", receives_by=ReceiveMethod.POLL, connected=True, codes=LOCAL
     )
     for plan in (
         partial(plan_office_import, data=OFFICES.encode(), now=now, source="test"),
