@@ -299,7 +299,7 @@ class PeerSettings(SettingsSection, frozen=True):
     retry_most_s: float = 60.0  #: maximum retry delay for a link that is down
     poll_s: float = 10.0  #: how often a VXP link asks for incoming packages
     offices_every_h: float = 24.0  #: how often a VXP link synchronises the office list
-    moved_on: str = ""  #: statuses about unknown documents issued up to this ISO date are relayed
+    moved_on: str = ""  #: deprecated; statuses about unknown documents up to this date are relayed
     proxy: str = ""  #: outgoing proxy's URL, or ``none``; empty: as in ``HTTPS_PROXY``
 
     def __post_init__(self) -> None:

@@ -230,7 +230,7 @@ def sync(session: CommandSession, system_id: str, accept_short: bool, as_json: b
 
 @click.command
 @click.option(
-    "--all", "with_refused", is_flag=True, help="Also list the packages that were refused."
+    "--all", "with_refused", is_flag=True, help="Also list refused and returned packages."
 )
 @add_output_format_options
 @click.pass_obj

@@ -26,8 +26,8 @@ from adapters.peer.check.packages import (
 )
 from adapters.peer.tasks import run_limited
 from adapters.peer.vxp_sending import SPOOLED_BYTES
-from adapters.peer.vxp_words import CONFIRMED_WORDS
-from adapters.vxp.client import VxpClient, parse_vxp_time
+from adapters.peer.vxp_words import CONFIRMED_WORDS, WAITING_WORD
+from adapters.vxp.client import VxpClient, VxpRefusedError, parse_vxp_time
 from adapters.vxp.kinds import VXP_MESSAGE_TYPES
 from axis.directory.national_list import ListedOffice
 from axis.errors import AxisError, Refusal
@@ -53,7 +53,7 @@ MIN_SYNC_INTERVAL: Final = timedelta(minutes=5)
 _DOC_ID: Final = re.compile(r"[!-~]{1,128}")
 _CODE: Final = re.compile(r"[0-9A-Za-z][0-9A-Za-z._-]{0,63}")
 _UNUSABLE_ID_PREFIX: Final = "unusable-"
-_NOT_SERVED_CODE: Final = "peer.not-served"
+_MOVE_CODES: Final = frozenset({vxp_receiving.NOT_SERVED_CODE, vxp_held.LEFT_CODE})
 #: Refusals after which a newer office list may help.
 _DIRECTORY_CODES: Final = frozenset({"sender.unknown-office", "sender.not-of-system"})
 
@@ -78,7 +78,7 @@ class _Round:
             why.code
             for key, why in self.waiting.items()
             if self.places[key][0] == sender and self.places[key][1] < place
-        } - {_NOT_SERVED_CODE}
+        } - _MOVE_CODES
 
 
 @dataclass(slots=True, kw_only=True)
@@ -99,6 +99,7 @@ class VxpReceiver:
         """
         engine, system_id = self.engine, self.system_id
         await asyncio.to_thread(vxp_held.hold_undelivered_items, engine, system_id, self.clock())
+        await self._hand_back(client)
         rows = [row for kind in VXP_MESSAGE_TYPES for row in await client.list_received(kind)]
         due, state = await asyncio.to_thread(self._plan_round, _merge_rows(rows))
         settled = 0
@@ -106,11 +107,25 @@ class VxpReceiver:
             settled += await self._receive(client, due[start : start + WINDOW_SIZE], state)
         return settled
 
+    async def _hand_back(self, client: VxpClient) -> None:
+        """Ask the other axis to offer packages again, for offices that have moved back."""
+        engine, find = self.engine, vxp_held.list_items_to_hand_back
+        for item in await asyncio.to_thread(find, engine, self.system_id, self.clock()):
+            try:
+                await client.report(item.doc_id, WAITING_WORD)
+            except VxpRefusedError as error:  # the package stays with the operator
+                log.warning(
+                    "a package was not taken back", extra={"doc": item.doc_id, "code": error.code}
+                )
+                await client.check_link()
+            await asyncio.to_thread(vxp_held.record_hand_back, engine, item, self.clock())
+
     def _plan_round(self, listed: Sequence[ListedItem]) -> tuple[list[ListedItem], _Round]:
         """Return the packages that are due. A held one stays so if it is no longer listed."""
         engine, system_id, now = self.engine, self.system_id, self.clock()
-        found = vxp_held.list_held_items(engine, system_id, with_refused=True)
-        held, ids = {each.doc_id: each for each in found}, {item.doc_id for item in listed}
+        ids = {item.doc_id for item in listed}
+        found = vxp_held.follow_moves(engine, system_id, ids, now)
+        held = {each.doc_id: each for each in found}
         waiting = {each.doc_id: each.refusal for each in found if each.state is HeldState.HELD}
         items = [_to_listed_item(held[key]) for key in waiting if key not in ids] + list(listed)
         settled = vxp_receiving.find_settled_items(engine, system_id, items)
@@ -156,14 +171,25 @@ class VxpReceiver:
                 if why is not None:
                     log.warning("an incoming package is held", extra={"doc": key, "code": why.code})
                     state.waiting[key] = why
-                    hold = partial(vxp_held.hold_item, now=self.clock(), digest=state.kept.get(key))
+                    hold = partial(
+                        vxp_held.hold_item,
+                        now=self.clock(),
+                        digest=state.kept.get(key),
+                        is_listed=key in state.listed,
+                    )
                     await asyncio.to_thread(hold, engine, system_id, item, why, held.get(key))
 
         senders = dict.fromkeys(item.sender for item in items)
         await run_limited(answer_in_order, [[i for i in items if i.sender == s] for s in senders])
-        confirm = vxp_receiving.record_confirmations
+        moved = {key for key in held if held[key].refusal.code in _MOVE_CODES}
+        confirm = partial(
+            vxp_receiving.record_confirmations,
+            late=state.settled,
+            doubtful=moved.difference(state.listed),
+            now=self.clock(),
+        )
         cleared += [key for key in settled if key in held]
-        await asyncio.to_thread(confirm, engine, system_id, settled, self.clock())
+        await asyncio.to_thread(confirm, engine, self.settings, system_id, settled)
         await asyncio.to_thread(vxp_held.forget_held_items, engine, system_id, cleared)
         return len(settled)
 
@@ -214,7 +240,9 @@ class VxpReceiver:
                     continue
                 digests = await asyncio.to_thread(_hash_file, file)
                 before = state.held.get(item.doc_id)
-                is_repeated = before is not None and before.refusal.code == _NOT_SERVED_CODE
+                is_repeated = (
+                    before is not None and before.refusal.code == vxp_receiving.NOT_SERVED_CODE
+                )
                 chunks = _read_chunks(file)
                 ordered.append(
                     DownloadedItem(item, digests, chunks, is_repeated, meaning, original)

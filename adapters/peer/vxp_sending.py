@@ -22,7 +22,7 @@ from typing import IO, TYPE_CHECKING, Final
 
 from adapters.peer.refusals import is_permanent_refusal_code
 from adapters.peer.tasks import run_limited
-from adapters.peer.vxp_words import FAILED_WORDS, RECEIVED_WORDS
+from adapters.peer.vxp_words import FAILED_WORDS, RECEIVED_WORDS, WAITING_WORD
 from adapters.vxp import codes
 from adapters.vxp.client import (
     REFUSING_STATUSES,
@@ -33,6 +33,7 @@ from adapters.vxp.client import (
 )
 from adapters.vxp.inlining import check_inlined_size, iter_inlined_file
 from adapters.vxp.kinds import VXP_MESSAGE_TYPES, to_vxp_message_type
+from axis.delivery.admission.admit import VXP_LINK_DOOR
 from axis.delivery.causes import FAILED_LINK_CAUSES, LinkCause
 from axis.delivery.link_outcomes import begin_upload
 from axis.errors import AxisError
@@ -139,7 +140,7 @@ class VxpSender:
             await asyncio.to_thread(
                 record, engine, self.sealer, system_id, bundle, cause, _describe_error(error)
             )
-            if cause in FAILED_LINK_CAUSES:
+            if cause in FAILED_LINK_CAUSES or cause is LinkCause.RETURNED:
                 return True
             if isinstance(error, VxpUnreachableError):
                 raise
@@ -165,8 +166,10 @@ class VxpSender:
         rows: Sequence[SentRow],
     ) -> None:
         engine, sealer, package, record = self.engine, self.sealer, item.package, item.last
+        address = bundle.deliveries[0].address
+        if package.door == VXP_LINK_DOOR:  # an upload would reach all its recipients again
+            raise AxisError("peer.left-to-other-axis", address=address)
         if package.kind not in VXP_MESSAGE_TYPES.values():
-            address = bundle.deliveries[0].address
             raise AxisError("peer.edxml-only", type=package.kind or "", address=address)
         check_inlined_size(package.size_bytes, item.parts, limit=self.package_bytes)
         fetch = partial(begin_upload, is_uncertain=record is not None and record.is_uncertain)
@@ -178,6 +181,8 @@ class VxpSender:
         if record is not None and record.is_uncertain:
             find = vxp_sending.find_lost_doc_id
             doc_id = await asyncio.to_thread(find, engine, package, record, rows)
+        elif record is not None and await self._is_still_waiting(client, item, outgoing.bundle):
+            doc_id = record.doc_id
         if record is None or doc_id is None:
             with SpooledTemporaryFile(SPOOLED_BYTES) as file:
                 digest, meaning = await asyncio.to_thread(self._write_file, item, file)
@@ -205,6 +210,26 @@ class VxpSender:
         await asyncio.to_thread(
             vxp_sending.record_doc_id, engine, sealer, outgoing, record, doc_id, now=self.clock()
         )
+
+    async def _is_still_waiting(
+        self, client: VxpClient, item: PackageToSend, bundle: ForwardingBundle
+    ) -> bool:
+        """Return whether offices that have moved back will get the last upload anyway."""
+        engine, last, deliveries = self.engine, item.last, bundle.deliveries
+        if last is None or last.doc_id is None:
+            return False
+        if not await asyncio.to_thread(
+            vxp_sending.list_moved_back, engine, deliveries, self.clock()
+        ):
+            return False
+        waiting = [
+            row["toCode"]
+            for row in await _list_sent(client, item.package.kind, last.doc_id)
+            if row.get("senderDocId") == last.doc_id and row.get("toCode")
+            if row.get("receiveStatus", "").lower() == WAITING_WORD
+        ]
+        check = vxp_sending.has_waiting_copies
+        return await asyncio.to_thread(check, engine, last, deliveries, waiting)
 
     def _write_file(self, item: PackageToSend, file: IO[bytes]) -> tuple[bytes, bytes | None]:
         """Write a package with its attachments, and return the digests of its bytes and meaning."""
@@ -297,6 +322,8 @@ def _name_outcome(error: AxisError) -> LinkCause:
     """Return the outcome of a package that could not be handed over."""
     if error.code in {"peer.edxml-only", "vxp.parts-too-large"}:
         return LinkCause.UNSENDABLE
+    if error.code == "peer.left-to-other-axis":
+        return LinkCause.RETURNED
     if not isinstance(error, VxpRefusedError):
         is_unknown = error.code in {"peer.no-answer", "peer.response-too-large"}
         return LinkCause.UNKNOWN if is_unknown else LinkCause.WAITING
@@ -309,6 +336,8 @@ def _name_outcome(error: AxisError) -> LinkCause:
 
 def _describe_error(error: AxisError) -> str:
     """Return the reason that the ledger and the sender get. It has no address of the link."""
+    if error.code == "peer.left-to-other-axis":
+        return ""
     if isinstance(error, VxpRefusedError):
         return f"{error.facts['number']}: {error.facts['reason']}"
     return f"{error.code}: {error.facts['reason'] if 'url' in error.facts else error}"

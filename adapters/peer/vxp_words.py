@@ -9,3 +9,5 @@ CONFIRMED_WORDS: Final = frozenset({"done", "fail"})
 #: ``receiveStatus`` and ``sendStatus`` in the sent list.
 RECEIVED_WORDS: Final = frozenset({"done", "success", "received"})
 FAILED_WORDS: Final = frozenset({"fail", "failed", "error"})
+#: The state of a copy that no system has confirmed.
+WAITING_WORD: Final = "initial"

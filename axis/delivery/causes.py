@@ -64,6 +64,7 @@ class LinkCause(StrEnum):
     FAILURE_REPORTED = "national-failure"
     MISSED = "national-missed"
     UNCONFIRMED = "national-unconfirmed"
+    RETURNED = "national-returned"  #: a national package for an office that has moved back
 
 
 REPORTED_CAUSE: Final = LinkCause.REPORTED.value  #: kept for programs written against 1.0.0
@@ -75,7 +76,7 @@ NATIONAL_SENDER_CAUSE: Final = "national-sender"
 #: The outcomes in which the package has certainly not reached the office.
 UNREACHED_LINK_CAUSES: Final = frozenset(
     {LinkCause.WAITING, LinkCause.REFUSED, LinkCause.INVALID}
-    | {LinkCause.UNSENDABLE, LinkCause.MISSED}
+    | {LinkCause.UNSENDABLE, LinkCause.MISSED, LinkCause.RETURNED}
 )
 #: The outcomes that end a delivery as refused.
 FAILED_LINK_CAUSES: Final = frozenset(
@@ -171,6 +172,13 @@ LINK_CAUSES: Final[Mapping[str, DeliveryCause]] = {
         next_en="the sender should check the office's code, and send it a package that names it "
         "as a recipient",
         next_vi="nơi gửi cần kiểm tra mã định danh và gửi văn bản có ghi cơ quan này ở nơi nhận",
+    ),
+    LinkCause.RETURNED.value: DeliveryCause(
+        owner=ResponsibleParty.OPERATOR,
+        en="left to the national axis, which the office uses directly",
+        vi="do Trục quốc gia chuyển, vì cơ quan nhận kết nối trực tiếp với Trục quốc gia",
+        next_en="no action is needed unless `axis peer held` lists the package",
+        next_vi="không cần xử lý, trừ khi `axis peer held` liệt kê gói tin này",
     ),
     LinkCause.UNCONFIRMED.value: DeliveryCause(
         owner=ResponsibleParty.SENDER,
@@ -349,7 +357,9 @@ UNREPORTED_FAILURE_CAUSE: Final = "national-unreported-failure"
 #: Causes of deliveries that have ended without reaching their office, although they should have.
 FAILURE_CAUSES: Final = frozenset(
     {"expired", "unconfirmed", "given-up", "refused-by-system", "resubmission-refused"}
-) | {EXPIRED_PARKED_CAUSE, UNREPORTED_FAILURE_CAUSE, LinkCause.UNCONFIRMED, *FAILED_LINK_CAUSES}
+    | {EXPIRED_PARKED_CAUSE, UNREPORTED_FAILURE_CAUSE, LinkCause.UNCONFIRMED, LinkCause.RETURNED}
+    | FAILED_LINK_CAUSES
+)
 
 #: The cause of deliveries whose system's queue rejects notices.
 QUEUE_REJECTS_CAUSE: Final = "queue-takes-nothing"

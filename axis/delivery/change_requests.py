@@ -106,10 +106,12 @@ def route_requests(
         for office in submission.offices.get(route.address, ())
     }
     answering |= {route.office_id: route.office_id for route in addressed}
+    unlisted = {route.office_id for route in submission.admission.unlisted}
     for change in requested:
         target = change.target
         if (
             target.office_id not in answering
+            and target.office_id not in unlisted
             and _get_initial_outcome(change) is ChangeOutcome.PENDING
         ):
             routes[target.address] = build_route_to_holder(target)
@@ -124,6 +126,23 @@ def route_requests(
     }
     answering = {office: substitutes.get(other, other) for office, other in answering.items()}
     return RequestRoutes(tuple(routes.values()), answering)
+
+
+def omit_outside_requests(
+    submission: PackageSubmission, requested: Iterable[RequestedChange]
+) -> list[RequestedChange]:
+    """Omit the questions that a national change asks outside offices, which answer elsewhere."""
+    outside = {route.office_id for route in submission.admission.unlisted if route.to_peer}
+    return [
+        change
+        for change in requested
+        if not submission.admission.is_national
+        or _get_initial_outcome(change) is not ChangeOutcome.PENDING
+        or not (
+            change.target.office_id in outside or change.target.system_id == submission.system_id
+        )
+        or any(route.office_id == change.target.office_id for route in submission.admission.routes)
+    ]
 
 
 def _get_initial_outcome(change: RequestedChange) -> ChangeOutcome:

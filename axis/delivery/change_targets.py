@@ -13,6 +13,7 @@ from dataclasses import dataclass
 from datetime import datetime
 from typing import Final
 
+from axis.delivery.admission.admit import VXP_LINK_DOOR
 from axis.delivery.document import is_real_document_number, is_recall, is_update
 from axis.delivery.document_set import DocumentSet
 from axis.delivery.references import (
@@ -139,9 +140,10 @@ class _TargetFinder:
         selected = select_recipients(self.documents, matches, addressed)
         if selected:
             return self.choose(name, selected)
-        # Only the sender's axis knows all recipients, and an update can be recalled from an office
-        # that it added but did not address.
-        if self.submission.admission.from_peer or self._adds_addressee(matches[-1]):
+        # Only the axis that the sender used knows all recipients, and an update can be recalled
+        # from an office that it added but did not address.
+        is_national = any(package.door == VXP_LINK_DOOR for package in matches[-1].packages)
+        if self.submission.admission.from_peer or is_national or self._adds_addressee(matches[-1]):
             return matches[-1]
         raise AxisError("change.not-addressed", document_id=name)
 

@@ -11,7 +11,12 @@ from dataclasses import dataclass, field
 from datetime import datetime
 
 from axis.delivery.admission.admit import DeliveryRoute, build_no_local_recipient_error
-from axis.delivery.change_requests import RequestedChange, request_change, route_requests
+from axis.delivery.change_requests import (
+    RequestedChange,
+    omit_outside_requests,
+    request_change,
+    route_requests,
+)
 from axis.delivery.change_targets import ChangeTargets, find_change_targets, list_added_deliveries
 from axis.delivery.document import (
     Document,
@@ -227,6 +232,7 @@ def _is_returned(documents: DocumentSet, delivery: Delivery) -> bool:
 
 
 def _plan_routes(plan: ChangePlan, documents: DocumentSet, submission: PackageSubmission) -> None:
+    plan.requests = omit_outside_requests(submission, plan.requests)
     needed = [request for request in plan.requests if not documents.is_request_needless(*request)]
     routes, plan.answering_offices = route_requests(submission, needed)
     routed = {route.address for route in routes}
@@ -240,10 +246,12 @@ def _plan_routes(plan: ChangePlan, documents: DocumentSet, submission: PackageSu
     routed |= {route.address for route in further}
     # The sender's axis cannot know that an office has not fetched the document, and waits for a
     # delivery of the change to it. That delivery is recorded, and stopped at once.
+    unlisted = {route.office_id for route in submission.admission.unlisted}
     withheld = {
         target.address: build_route_to_holder(target)
         for kind, target in (plan.requests if submission.admission.from_peer else ())
         if target.address not in routed
+        and target.office_id not in unlisted
         and (target.address in listed or _is_unreached_removal(plan, kind, target))
     }
     plan.routes, plan.withheld = (*routes, *withheld.values()), frozenset(withheld)

@@ -19,6 +19,7 @@ from axis.delivery.change_requests import request_change
 from axis.delivery.changes import add_recipient
 from axis.delivery.document import Document, is_change, is_recall, is_update
 from axis.delivery.document_set import DocumentSet
+from axis.delivery.moves import repeat_requests
 from axis.delivery.originals import list_awaiting_routes
 from axis.delivery.reconciliation import build_route_to_holder, ensure_delivery, reopen_delivery
 from axis.delivery.references import list_request_targets
@@ -50,6 +51,9 @@ class Resubmission:
 
     def is_meant_for(self, address: str) -> bool:
         """Return whether the submission says anything about an address."""
+        if self.admission and self.admission.is_national:  # its list may use other codes
+            routes = (*self.admission.routes, *self.admission.added, *self.admission.unnamed)
+            return self.forwarded_to is None or any(route.address == address for route in routes)
         return self.forwarded_to is None or address in self.forwarded_to
 
 
@@ -77,6 +81,8 @@ def apply_resubmissions(
                 reopen_delivery(documents, delivery, routes.get(delivery.address), now)
         _add_new_routes(documents, resent, resent.admission, now)
         if len(documents.changes.list_opened()) > opened:
+            if resent.admission.is_national:
+                repeat_requests(documents, resent.package, resent.admission, now)
             documents.changes.restored.add(resent.package.id)
             now += TIMESTAMP_STEP  # mailboxes sort by time, and a document precedes its update
     return refused

@@ -55,6 +55,7 @@ from axis.ledger.events import get_event_for_status
 
 #: Errors that mean only that this axis has not carried the document to the office.
 _NO_RECORD_ERRORS: Final = frozenset({"status.unknown-document", "status.not-addressed"})
+_NO_HISTORY_ERRORS: Final = _NO_RECORD_ERRORS | {"status.no-request"}
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -102,8 +103,9 @@ def match_status(
     try:
         return _StatusMatcher(documents, submission, status).match(matches)
     except AxisError as error:
-        is_old = submission.is_before_move and error.code == "status.unknown-document"
-        if is_old or (error.code in _NO_RECORD_ERRORS and _is_judged_by_peer(submission, matches)):
+        if error.code in _NO_RECORD_ERRORS and _is_judged_by_peer(submission, matches):
+            return None
+        if error.code in _NO_HISTORY_ERRORS and _is_from_before_move(submission, matches):
             return None
         if submission.admission.is_national and error.code != "status.not-sender":
             return None  # the national axis has accepted it, and its sender cannot be told
@@ -118,6 +120,13 @@ def _is_judged_by_peer(submission: PackageSubmission, matches: Sequence[Document
         peers.add(submission.system_id)
     originals = [p for match in matches for p in match.packages if not is_change(p)]
     return bool(peers) and all(package.system_id in peers for package in originals)
+
+
+def _is_from_before_move(submission: PackageSubmission, matches: Sequence[DocumentMatch]) -> bool:
+    """Return whether a document or its change may have reached an office without this axis."""
+    packages = [package for match in matches for package in match.packages]
+    is_national = all(map(is_change, packages)) or any(p.door == VXP_LINK_DOOR for p in packages)
+    return submission.is_before_move and is_national
 
 
 def route_status(
@@ -165,8 +174,11 @@ def apply_status(
 
 
 def _is_over_link(submission: PackageSubmission, delivery: Delivery) -> bool:
-    """Return whether a status has come over the VXP link that carries a delivery."""
-    return submission.admission.is_national and delivery.system_id == submission.system_id
+    """Return whether a status is about a delivery that a VXP link carries."""
+    is_same = submission.admission.is_national and delivery.system_id == submission.system_id
+    return is_same or (
+        submission.moved_at is not None and delivery.system_id in submission.vxp_links
+    )
 
 
 def build_status_entry(status: Package, about: Delivery, now: datetime) -> LedgerEntry:
@@ -310,11 +322,19 @@ class _StatusMatcher:
                 fetched=delivery.fetched_at is not None,
                 document_id=self.status.response_for.name,
                 reporter=self.status.sender.organ_id,
-                is_national=_is_over_link(self.submission, delivery),
+                is_national=self._may_lack_statuses(delivery),
             )
         except AxisError as error:
             return error
         return StatusMatch(delivery=delivery, effect=effect, document_id=self._get_name(delivery))
+
+    def _may_lack_statuses(self, delivery: Delivery) -> bool:
+        """Return whether an office's other statuses may have gone through the national axis."""
+        submission, package = self.submission, self.documents.packages[delivery.package_id]
+        has_moved = submission.moved_at is not None and submission.moved_at > package.received_at
+        is_given = delivery.fetched_at is not None or _is_over_link(submission, delivery)
+        is_national = submission.admission.is_national or _is_over_link(submission, delivery)
+        return is_given and (is_national or has_moved)
 
     def _match_answer(self, matches: Sequence[DocumentMatch]) -> StatusMatch:
         documents, offices, is_recipient = self.documents, set(self.submission.senders), False

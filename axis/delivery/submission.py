@@ -27,6 +27,9 @@ class PackageSubmission:
     reports_for: str | None = None
     #: for a status, whether its document was issued before the offices moved to this axis
     is_before_move: bool = False
+    #: for a status about such a document, when its sender last used the national axis directly
+    moved_at: datetime | None = None
+    vxp_links: frozenset[str] = frozenset()
 
     @property
     def senders(self) -> frozenset[str]:

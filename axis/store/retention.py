@@ -16,7 +16,7 @@ from axis.store.tables.delivery_tracking import BODY_PURGE, LEGAL_HOLD
 from axis.store.tables.detached_attachments import PART
 from axis.store.tables.documents import DOCUMENT_LINK
 from axis.store.tables.peers import PEER_HELD_ITEM
-from axis.store.vxp_links import HeldState
+from axis.store.vxp_links import CLOSED_HELD_STATES
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -104,7 +104,7 @@ def _build_purgeable_conditions(
         PACKAGE.c.id.not_in(_HOLDS),
         ~sa.exists().where(
             PEER_HELD_ITEM.c.package_id == PACKAGE.c.id,
-            PEER_HELD_ITEM.c.state != HeldState.REFUSED.value,
+            PEER_HELD_ITEM.c.state.not_in(CLOSED_HELD_STATES),
         ),
     )
 

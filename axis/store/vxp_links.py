@@ -6,7 +6,7 @@ from collections.abc import Collection, Sequence
 from dataclasses import asdict, dataclass
 from datetime import datetime
 from enum import StrEnum
-from typing import Any
+from typing import Any, Final
 from uuid import UUID
 
 import msgspec
@@ -33,6 +33,7 @@ class SendRecord:
     duplicates: int  #: how often it was sent although the other axis may have had it
     meaning: bytes | None = None  #: the digest by which a rebuilt copy is recognised
     is_refused: bool = False  #: the attempt has certainly left no copy
+    is_checked: bool = False  #: its copies for local offices have come back, or are recorded
 
     @property
     def may_have_copy(self) -> bool:
@@ -46,6 +47,11 @@ class HeldState(StrEnum):
     HELD = "held"  #: it is unconfirmed at the other axis, and the link tries it again
     UNDELIVERED = "undelivered"  #: it was confirmed, and a delivery has failed since
     REFUSED = "refused"  #: an operator has given it up
+    RETURNED = "returned"  #: the other axis gives it to the system of an office that has moved
+
+
+#: The states in which nobody needs to act.
+CLOSED_HELD_STATES: Final = (HeldState.REFUSED.value, HeldState.RETURNED.value)
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -68,6 +74,12 @@ class HeldItem:
 def save_send_record(connection: sa.Connection, record: SendRecord) -> None:
     """Insert or replace the record of a package."""
     upsert_rows(connection, PEER_SEND, [asdict(record)])
+
+
+def mark_upload_checked(connection: sa.Connection, record: SendRecord) -> None:
+    """Set ``is_checked``, unless the package has been uploaded again."""
+    same = (PEER_SEND.c[name] == getattr(record, name) for name in ("package_id", "started_at"))
+    connection.execute(sa.update(PEER_SEND).where(*same).values(is_checked=True))
 
 
 def select_send_records(
@@ -110,6 +122,23 @@ def find_sent_package_id(connection: sa.Connection, system_id: str, like: Packag
     return connection.scalar(query.order_by(c.decided_at.desc()).limit(1))
 
 
+def find_first_upload_time(
+    connection: sa.Connection, system_id: str, office_id: str, since: datetime, *, is_certain: bool
+) -> datetime | None:
+    """Return when a link first sent an office's package, or with ``is_certain`` succeeded."""
+    c = PEER_SEND.c
+    query = (
+        sa.select(sa.func.min(c.started_at))
+        .join_from(PEER_SEND, PACKAGE, PACKAGE.c.id == c.package_id)
+        .where(
+            c.system_id == system_id, c.started_at >= since, PACKAGE.c.sender_office == office_id
+        )
+    )
+    query = query.where(~c.is_refused, ~c.is_uncertain) if is_certain else query
+    first: datetime | None = connection.scalar(query)
+    return first
+
+
 def count_possible_duplicates(connection: sa.Connection, system_id: str, since: datetime) -> int:
     """Count the packages since a time that the other axis may have twice."""
     c = PEER_SEND.c
@@ -131,7 +160,7 @@ def select_held_items(
     query = sa.select(PEER_HELD_ITEM).order_by(PEER_HELD_ITEM.c.since)
     query = query.where(PEER_HELD_ITEM.c.system_id == system_id) if system_id else query
     query = (
-        query if with_refused else query.where(PEER_HELD_ITEM.c.state != HeldState.REFUSED.value)
+        query if with_refused else query.where(PEER_HELD_ITEM.c.state.not_in(CLOSED_HELD_STATES))
     )
     return [
         HeldItem(

@@ -74,6 +74,23 @@ def select_items_by_meaning(
     return _select(connection, _C.system_id == system_id, _C.meaning.in_(meanings))
 
 
+def has_received_for(
+    connection: sa.Connection,
+    system_id: str,
+    codes: Collection[str],
+    since: datetime,
+    until: datetime,
+) -> bool:
+    """Return whether the other axis has listed a package for one of the codes within a period."""
+    recipients = sa.cast(_C.recipients, sa.Text)
+    found = sa.exists().where(
+        _C.system_id == system_id,
+        _C.seen_at.between(since, until),
+        sa.or_(*(recipients.contains(f'"{code}"', autoescape=True) for code in codes)),
+    )
+    return bool(connection.scalar(sa.select(found)))
+
+
 def select_watched_items(connection: sa.Connection, system_id: str) -> list[ReceivedItem]:
     """Return the watched items whose packages have a failed delivery, oldest first.
 

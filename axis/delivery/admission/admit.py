@@ -7,13 +7,18 @@ everything is checked as of the time of acceptance. R5: only signed data determi
 from __future__ import annotations
 
 from collections.abc import Collection, Iterable, Mapping, Sequence
+from contextlib import suppress
 from dataclasses import dataclass, replace
 from datetime import datetime, timedelta
 from functools import partial
 from types import MappingProxyType
 from typing import TYPE_CHECKING, Final
 
-from axis.delivery.admission.national import check_national_attachments, check_national_transport
+from axis.delivery.admission.national import (
+    check_national_attachments,
+    check_national_transport,
+    keep_listed_routes,
+)
 from axis.delivery.admission.policy import ALLOW_ALL_POLICY, SendingPolicy, enforce_policy
 from axis.delivery.admission.types import enforce_type_rules
 from axis.delivery.dossiers import PORTAL_DOOR
@@ -113,6 +118,8 @@ class AdmissionResult:
     added: tuple[DeliveryRoute, ...] = ()  #: for an update, the routes to the added receivers
     #: routes to the other offices for which a peer forwards it; an update must have added them
     unnamed: tuple[DeliveryRoute, ...] = ()
+    #: routes to the addressees that get a national package through another download or system
+    unlisted: tuple[DeliveryRoute, ...] = ()
     from_peer: bool = False  #: whether another axis forwarded it
     is_national: bool = False  #: whether it came over a VXP link
     #: the code of the error in its signature or certificate, if the link's policy tolerated one
@@ -135,12 +142,14 @@ def admit_package(
     forwarded_to: Sequence[str] = (),
     door: str = "",
     vxp_links: Collection[str] = (),
+    former_office: str | None = None,
 ) -> AdmissionResult:
     """Decide whether to accept an inspected package, and return its delivery routes.
 
     ``parts`` are the attachments that this system uploaded separately. They are indexed by the
     digest computed on upload, so a successful look-up also proves that the content matches.
-    ``forwarded_to`` has the addresses for which a peer forwards the package.
+    ``forwarded_to`` has the addresses for which a peer forwards the package. A VXP link may submit
+    it for ``former_office``, which has sent it before its move to this axis.
 
     Raises:
         AxisError: the signature, certificate, sender or an addressee is not accepted; see the code.
@@ -173,6 +182,7 @@ def admit_package(
         grace=_NATIONAL_GRACE if is_national else grace,
         now=now,
         successor=_find_reporting_successor(envelope, directory, now),
+        former_office=former_office if is_national else None,
     )
     try:
         if door == PORTAL_DOOR:  # that API has checked the separate right to synchronize dossiers
@@ -185,7 +195,8 @@ def admit_package(
             raise
         signature, problem = inspection.downgrade_signature(signature, error), error
         sender_office, path = authorize(signature)
-    if is_national and _is_local_code(envelope.sender.organ_id, system_id, directory, now):
+    is_outside = is_national and sender_office != former_office
+    if is_outside and _is_local_code(envelope.sender.organ_id, system_id, directory, now):
         raise AxisError(
             "sender.not-of-system", system_id=system_id, sender=envelope.sender.organ_id
         )
@@ -200,10 +211,17 @@ def admit_package(
     )
     from_peer = directory.is_peer(system_id)
     unnamed: tuple[DeliveryRoute, ...] = ()
+    unlisted: tuple[DeliveryRoute, ...] = ()
     if from_peer:
         routes, added, unnamed = _build_peer_routes(
-            envelope, forwarded_to, way=router, groups=groups, system_id=system_id
+            envelope, forwarded_to, way=router, groups=groups
         )
+        if is_national:
+            named = _build_known_routes(envelope.addresses, way=router, groups=groups)
+            routes, added, unlisted = keep_listed_routes(named, added, forwarded_to, directory, now)
+        # A change may have no route at all, and still concern a local office that has the document.
+        if not (routes or unnamed or envelope.is_change):
+            raise build_no_local_recipient_error(envelope, system_id)
     else:
         routes = _build_routes(envelope.addresses, way=router, groups=groups)
         added = _build_routes(envelope.added, way=router, groups=groups) if envelope.added else ()
@@ -245,6 +263,7 @@ def admit_package(
         weak=signature.weak or (SignatureWeakness.AUTHORITY if path and path.weak else None),
         added=added,
         unnamed=unnamed,
+        unlisted=unlisted,
         attachments=inspection.attachments,
     )
 
@@ -259,6 +278,7 @@ def _authorize_sender(
     grace: timedelta,
     now: datetime,
     successor: str | None,
+    former_office: str | None,
 ) -> tuple[str, ValidCertificatePath | None]:
     """Check that a system may send for a package's sender (rule R3).
 
@@ -279,7 +299,7 @@ def _authorize_sender(
     acting = [
         office_id
         for office_id in signing_offices
-        if directory.can_act_for(system_id, office_id, now)
+        if office_id == former_office or directory.can_act_for(system_id, office_id, now)
     ]
     if not acting:
         raise AxisError("sender.not-of-system", system_id=system_id, sender=code)
@@ -473,7 +493,6 @@ def _build_peer_routes(
     *,
     way: _AddressRouter,
     groups: OfficeGroups,
-    system_id: str,
 ) -> tuple[tuple[DeliveryRoute, ...], ...]:
     """Return the routes to local offices for a package that was forwarded by a peer.
 
@@ -483,19 +502,13 @@ def _build_peer_routes(
 
     Returns:
         the routes to the addressees, to the receivers that an update adds, and to the other
-        addresses in ``forwarded_to``. A change may have no route at all, and still concern a local
-        office that has the document.
-
-    Raises:
-        AxisError: ``recipient.not-here``: this axis serves none of them.
+        addresses in ``forwarded_to``.
     """
     routes = _build_local_routes(envelope.addresses, way=way, groups=groups)
     added = _build_local_routes(envelope.added, way=way, groups=groups)
     named = {route.address for route in (*routes, *added)}
     others = [OrganId(code) for code in forwarded_to if code not in named]
     unnamed = () if envelope.is_status else _build_local_routes(others, way=way, groups=NO_GROUPS)
-    if not (routes or unnamed or envelope.is_change):
-        raise build_no_local_recipient_error(envelope, system_id)
     return routes, added, unnamed
 
 
@@ -509,11 +522,15 @@ def _build_local_routes(
     addresses: Iterable[OrganId], *, way: _AddressRouter, groups: OfficeGroups
 ) -> tuple[DeliveryRoute, ...]:
     """Return the routes for local recipients, ignoring all other addresses."""
-    local: dict[str, DeliveryRoute] = {}
+    routes = _build_known_routes(addresses, way=way, groups=groups)
+    return tuple(route for route in routes if not route.to_peer)
+
+
+def _build_known_routes(
+    addresses: Iterable[OrganId], *, way: _AddressRouter, groups: OfficeGroups
+) -> tuple[DeliveryRoute, ...]:
+    known: dict[str, DeliveryRoute] = {}
     for address in addresses:
-        try:
-            routes = _build_routes([address], way=way, groups=groups)
-        except _UNKNOWN_ADDRESS_ERRORS:
-            continue
-        local |= {route.address: route for route in routes if not route.to_peer}
-    return tuple(local.values())
+        with suppress(*_UNKNOWN_ADDRESS_ERRORS):
+            known |= {r.address: r for r in _build_routes([address], way=way, groups=groups)}
+    return tuple(known.values())

@@ -1,11 +1,13 @@
-"""Refuse at submission the packages that the national axis cannot carry to an outside office."""
+"""Apply the rules of admission that hold only for packages to and from the national axis."""
 
 from __future__ import annotations
 
-from collections.abc import Iterable
+from collections.abc import Iterable, Sequence
+from datetime import datetime
 from typing import TYPE_CHECKING
 
 from axis.directory.groups import OfficeGroups, is_group_address
+from axis.directory.moves import list_code_keys
 from axis.directory.snapshot import Directory
 from axis.envelope.values import BusinessType, DocumentEnvelope, Envelope, StatusEnvelope
 from axis.errors import AxisError
@@ -45,6 +47,35 @@ def check_national_attachments(
         return
     for name in damaged:
         raise AxisError("peer.attachment-at-risk", name=name, address=outside.address)
+
+
+def keep_listed_routes(
+    named: Sequence[DeliveryRoute],
+    added: Sequence[DeliveryRoute],
+    listed: Sequence[str],
+    directory: Directory,
+    now: datetime,
+) -> tuple[tuple[DeliveryRoute, ...], ...]:
+    """Limit the routes of a download to the local offices for which the national axis listed it.
+
+    That axis has a copy for every addressee, and may give it to another system. It has none for an
+    office that an update adds without addressing it. An empty list stands for all offices.
+
+    Returns:
+        the routes to the listed addressees, to the added offices, and to the other addressees.
+    """
+    keys = list_code_keys(directory, listed, now)
+
+    def is_listed(route: DeliveryRoute) -> bool:
+        own = list_code_keys(directory, filter(None, (route.address, route.group)), now)
+        return not route.to_peer and (not keys or not keys.isdisjoint({route.office_id, *own}))
+
+    routes = tuple(filter(is_listed, named))
+    reached = {route.office_id for route in routes}
+    unlisted = tuple(route for route in named if route.office_id not in reached)
+    others = {route.office_id for route in unlisted}
+    kept = (r for r in added if r.office_id not in others and (r.system_id or is_listed(r)))
+    return routes, tuple(kept), unlisted
 
 
 def _is_recall(envelope: Envelope) -> bool:

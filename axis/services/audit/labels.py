@@ -108,6 +108,9 @@ _REASON_LABELS: Final[Mapping[str, BilingualText]] = {
         en="a revoked directory change had sent it elsewhere",
         vi="bị chuyển nhầm theo một thay đổi danh mục đã hủy",
     ),
+    "moved-here": BilingualText(
+        en="the recipient has moved to this axis", vi="nơi nhận đã chuyển sang Trục"
+    ),
     "reordered": BilingualText(
         en="queued again to keep the order of versions",
         vi="xếp lại hàng đợi để giữ đúng thứ tự các phiên bản",

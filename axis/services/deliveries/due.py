@@ -10,7 +10,7 @@ from functools import partial
 
 import sqlalchemy as sa
 
-from axis.delivery.causes import EARLIER_VERSION_CAUSE
+from axis.delivery.causes import EARLIER_VERSION_CAUSE, LinkCause
 from axis.delivery.change_set import DeliveryChanges
 from axis.delivery.lanes import PriorityLane
 from axis.delivery.rerouting import (
@@ -110,6 +110,7 @@ class DeliveryScheduler:
         ):
             return
         self._reroute(self._load_directory(), _is_outdated)
+        self._release_from_link(self._load_directory())
         self._correct_misdeliveries(self._load_directory())
         if current_round.resumes_at is None:
             self.expire_deliveries()
@@ -215,8 +216,22 @@ class DeliveryScheduler:
         count = self._reroute(directory, _may_need_rerouting)
         parked = partial(list_parked_deliveries, reasons=AUTO_RELEASE_REASONS)
         count += self._apply_to_pages(parked, unpark)
+        count += self._release_from_link(directory)
         self._period = period
         return count
+
+    def _release_from_link(self, directory: Directory) -> int:
+        """Release what the national axis has refused, for the offices that have moved here."""
+
+        def release(delivery: Delivery, facts: RoutingFacts, at: datetime) -> _Transitions:
+            if delivery.held_reason != LinkCause.REFUSED or delivery.fetched_at is not None:
+                return []
+            route = find_current_route(delivery, directory, at, facts)
+            is_same = route.delivery.system_id == delivery.system_id
+            return [] if is_same else release_delivery(route, self.sealer, at)
+
+        parked = partial(list_parked_deliveries, reasons=[LinkCause.REFUSED.value])
+        return self._apply_to_pages(parked, release)
 
     def _reroute(
         self,

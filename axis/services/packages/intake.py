@@ -109,6 +109,7 @@ async def submit_package(
         forwarded_to=peer.forwarded_to,
         routed_at=peer.routed_at,
         reports_for=peer.reports_for,
+        former_office=peer.former_office,
         stored=stored,
         content=content,
         checksum=checksum.finish() if body.size_bytes > MAX_PIPED_BYTES else None,

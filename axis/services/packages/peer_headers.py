@@ -19,6 +19,7 @@ class PeerHeaders(NamedTuple):
     forwarded_to: tuple[str, ...] | None = None
     routed_at: datetime | None = None
     reports_for: str | None = None
+    former_office: str | None = None  #: no request can set this
 
 
 NO_PEER_HEADERS: Final = PeerHeaders()

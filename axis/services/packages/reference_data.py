@@ -8,6 +8,7 @@ from datetime import date, timedelta
 
 import sqlalchemy as sa
 
+from axis import VIETNAM_TIMEZONE
 from axis.delivery.admission.policy import ALLOW_ALL_POLICY, SendingPolicy
 from axis.directory.snapshot import Directory
 from axis.directory.values import QUEUED_RECEIVE_METHODS
@@ -19,7 +20,7 @@ from axis.store.attachments import find_upgrade_time, list_file_blocks
 from axis.store.directory import load_directory, refresh_directory, select_directory_version
 from axis.store.directory_groups import load_office_groups
 from axis.store.engine import open_read_connection, transaction
-from axis.store.peers import select_vxp_link_ids
+from axis.store.peers import select_peers, select_vxp_link_ids
 from axis.store.reference_versions import select_all_versions
 from axis.store.trust import load_certificate_registry, select_registry_version
 from axis.store.types import load_type_registry, select_types_version
@@ -84,7 +85,7 @@ class ReferenceDataCache:
                 limits=self._limits,
                 policy=self._policy,
                 grace=self._grace,
-                moved_on=self._moved_on,
+                moved_on=self._find_move_date(connection),
                 groups=load_office_groups(connection),
                 types=self._load_types(connection, versions[2]),
                 blocked=frozenset(block.sha256 for block in list_file_blocks(connection)),
@@ -97,6 +98,15 @@ class ReferenceDataCache:
                 for system in self._reference.directory.get_systems().values()
                 if system.receives_by in QUEUED_RECEIVE_METHODS
             )
+
+    def _find_move_date(self, connection: sa.Connection) -> date | None:
+        """Return the last day on which any office may have used the national axis directly."""
+        days = [
+            peer.added_at.astimezone(VIETNAM_TIMEZONE).date() - timedelta(days=1)
+            for peer in select_peers(connection)
+            if peer.vxp_system_id
+        ]
+        return max(filter(None, (self._moved_on, min(days, default=None))), default=None)
 
     def _load_types(self, connection: sa.Connection, version: int) -> TypeRegistry:
         """Load the message types, or reuse the cached ones if they have not changed."""

@@ -113,7 +113,9 @@ def _load_reported_documents(
         offices.update(target if is_from_sender else submission.senders)
         addresses.update(status.addresses if is_from_sender else ())
         addresses.update([submission.reports_for] if submission.reports_for else ())
-        is_relayed = submission.reports_for or submission.admission.is_national
+        is_relayed = (
+            submission.reports_for or submission.admission.is_national or submission.moved_at
+        )
         if is_relayed or status.status_code.value not in list_receiver_statuses():
             depth = LoadDepth.RECIPIENTS
         names = [reference.name for reference in list_status_references(status)]

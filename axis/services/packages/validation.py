@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections.abc import Iterable, Mapping
 from dataclasses import dataclass, field, replace
 from datetime import date, datetime, timedelta
 
@@ -10,6 +10,7 @@ from axis.broker.notices import IntakeNotice
 from axis.delivery.admission.admit import NO_UPLOADS, AdmissionResult, UploadIndex, admit_package
 from axis.delivery.admission.policy import ALLOW_ALL_POLICY, SendingPolicy
 from axis.delivery.change_targets import list_referenced_receivers
+from axis.delivery.references import to_number_reference
 from axis.delivery.status_rules import list_receiver_statuses
 from axis.delivery.submission import PackageSubmission
 from axis.directory.groups import NO_GROUPS, OfficeGroups
@@ -18,6 +19,7 @@ from axis.directory.inheritance import (
     find_offices_for_code,
     find_receiving_successor,
 )
+from axis.directory.moves import REGISTRATION_PERIOD, find_last_time_outside
 from axis.directory.snapshot import Directory
 from axis.envelope.errors import EnvelopeError
 from axis.envelope.limits import PackageLimits
@@ -62,6 +64,8 @@ class ValidatedPackage:
     #: For changes and statuses, the offices that each address in the package resolves to.
     offices: Mapping[str, frozenset[str]] = field(default_factory=dict)
     is_before_move: bool = False  #: a status about a document from before the move to this axis
+    moved_at: datetime | None = None  #: see :class:`PackageSubmission`
+    vxp_links: frozenset[str] = frozenset()
 
     def to_submission(self) -> PackageSubmission:
         """Return the facts that the rules for documents need. The package must be admitted."""
@@ -76,6 +80,8 @@ class ValidatedPackage:
             forwarded_to=notice.forwarded_to if from_peer else None,
             reports_for=notice.reports_for if from_peer else None,
             is_before_move=self.is_before_move,
+            moved_at=self.moved_at,
+            vxp_links=self.vxp_links,
         )
 
 
@@ -126,6 +132,7 @@ def validate_package(
             forwarded_to=notice.forwarded_to or (),
             door=notice.door,
             vxp_links=reference.vxp_links,
+            former_office=notice.former_office,
         )
     except AxisError as error:
         return ValidatedPackage(
@@ -148,13 +155,8 @@ def validate_package(
         isinstance(envelope, StatusEnvelope)
         and envelope.status_code.value in list_receiver_statuses()
     )
-    issued = (
-        envelope.response_for.promulgation_date if isinstance(envelope, StatusEnvelope) else None
-    )
-    issued_on, moved_on = issued.date if issued else None, reference.moved_on
-    return replace(
+    validated = replace(
         validated,
-        is_before_move=bool(issued_on and moved_on and issued_on <= moved_on),
         inherited=find_inherited_offices(
             directory, admission.sender_office, now, undecided=is_progress
         ),
@@ -163,6 +165,27 @@ def validate_package(
         else None,
         offices={code: find_offices_for_code(directory, code, now) for code in codes},
     )
+    return _add_move_history(validated, admission, reference, now)
+
+
+def _add_move_history(
+    validated: ValidatedPackage, admission: AdmissionResult, reference: ReferenceData, now: datetime
+) -> ValidatedPackage:
+    """Add whether the parties of a status may have exchanged its document without this axis."""
+    status, links = admission.envelope, reference.vxp_links
+    if not isinstance(status, StatusEnvelope) or not (links or reference.moved_on):
+        return validated
+    issued_on = to_number_reference(status.response_for).issued_on
+
+    def find_move(office_ids: Iterable[str]) -> datetime | None:
+        at = find_last_time_outside(reference.directory, office_ids, links, now)
+        is_earlier = at and (issued_on is None or issued_on <= (at + REGISTRATION_PERIOD).date())
+        return at if is_earlier else None
+
+    moved_at = find_move({admission.sender_office, *validated.inherited})
+    is_old = bool(issued_on and reference.moved_on and issued_on <= reference.moved_on)
+    is_old |= bool(moved_at and find_move(validated.offices[status.addresses[0]]))
+    return replace(validated, is_before_move=is_old, moved_at=moved_at, vxp_links=links)
 
 
 def _check_api(notice: IntakeNotice, envelope: Envelope, reference: ReferenceData) -> None:

@@ -31,7 +31,12 @@ from axis.store.peers import (
     select_peers,
 )
 from axis.store.systems import save_last_requests
-from axis.store.vxp_links import HeldState, count_possible_duplicates, select_held_items
+from axis.store.vxp_links import (
+    CLOSED_HELD_STATES,
+    HeldState,
+    count_possible_duplicates,
+    select_held_items,
+)
 
 __all__ = [
     "DatabaseUnavailableError",
@@ -97,7 +102,7 @@ def count_link_troubles(engine: sa.Engine, system_id: str, now: datetime) -> dic
         items = select_held_items(connection, system_id, with_refused=True)
         given_up = sum(item.state is HeldState.REFUSED for item in items)
         return {
-            "held": len(items) - given_up,
+            "held": sum(item.state not in CLOSED_HELD_STATES for item in items),
             "given_up": given_up,
             "duplicates": count_possible_duplicates(connection, system_id, now - timedelta(30)),
         }

@@ -8,7 +8,7 @@ from __future__ import annotations
 
 import random
 from collections import defaultdict
-from collections.abc import Sequence
+from collections.abc import Collection, Sequence
 from dataclasses import replace
 from datetime import datetime, timedelta
 from typing import Final
@@ -18,29 +18,39 @@ import sqlalchemy as sa
 
 from axis.bilingual import BilingualText
 from axis.delivery.backoff import RetryPolicy, compute_backoff
-from axis.delivery.causes import FAILURE_CAUSES
+from axis.delivery.causes import FAILURE_CAUSES, LinkCause
 from axis.delivery.ids import derive_package_id
 from axis.delivery.states import FINAL_STATES
 from axis.delivery.values import Delivery
 from axis.directory.codes import list_code_spellings
+from axis.directory.moves import has_moved_back, is_outside_code
 from axis.errors import AxisError, Lang, Refusal
-from axis.services.peers.vxp_receiving import ListedItem
+from axis.services.peers.vxp_receiving import NOT_SERVED_CODE, ListedItem
 from axis.store.deliveries import list_package_deliveries
 from axis.store.delivery_search import DeliveryFilter, FailureScope, select_deliveries
+from axis.store.directory import load_latest_directory
 from axis.store.engine import transaction
+from axis.store.packages import find_packages
 from axis.store.vxp_links import (
+    CLOSED_HELD_STATES,
     HeldItem,
     HeldState,
     delete_held_items,
     save_held_item,
     select_held_items,
 )
-from axis.store.vxp_received import ReceivedItem, select_watched_items, update_received_items
+from axis.store.vxp_received import (
+    ReceivedItem,
+    find_received_items,
+    select_watched_items,
+    update_received_items,
+)
 
 __all__ = ["HeldItem", "HeldState"]
 
 #: The retry intervals for a package that cannot be accepted at the moment.
 HOLD_RETRY_POLICY: Final = RetryPolicy(first=timedelta(seconds=5), most=timedelta(minutes=15))
+LEFT_CODE: Final = "peer.left-to-other-axis"
 _CONTENT_PREFIXES: Final = frozenset({"attachment", "business", "envelope", "schema", "status"})
 _CONTENT_REMEDY: Final = BilingualText(
     en="give the sender this reason and ask for a corrected package, then run `axis peer refuse`",
@@ -102,8 +112,12 @@ def hold_item(
     *,
     now: datetime,
     digest: bytes | None = None,
+    is_listed: bool = True,
 ) -> None:
     """Record why a package is left unconfirmed, its stored bytes, and when to try it again."""
+    was_waiting = before is not None and before.refusal.code == NOT_SERVED_CODE
+    if refusal.code == NOT_SERVED_CODE and not (is_listed or was_waiting):
+        refusal = AxisError(LEFT_CODE, address=refusal.facts["address"]).refusal
     tries = before.tries + 1 if before else 1
     wait = compute_backoff(tries, HOLD_RETRY_POLICY, chance=random.random())  # noqa: S311  spreads retries
     digest = digest or (before.digest if before else None)
@@ -144,6 +158,71 @@ def record_refusal(engine: sa.Engine, item: HeldItem, now: datetime) -> None:
     """Record that an operator has given a package up. It can still be tried again."""
     with transaction(engine) as connection:
         save_held_item(connection, replace(item, state=HeldState.REFUSED, again_at=now))
+
+
+def list_items_to_hand_back(engine: sa.Engine, system_id: str, now: datetime) -> list[HeldItem]:
+    """Return the confirmed packages that offices have not fetched before they moved back."""
+    with transaction(engine) as connection:
+        items = [
+            item
+            for item in select_held_items(connection, system_id)
+            if item.state is HeldState.UNDELIVERED and item.refusal.code == LEFT_CODE
+            if not item.tries
+        ]
+        records = find_received_items(connection, system_id, (item.doc_id for item in items))
+        directory = load_latest_directory(connection)
+    # The other axis would offer an id that is also for other offices to all of them again.
+    return [
+        item
+        for item in items
+        if (codes := records[item.doc_id].recipients)
+        if all(is_outside_code(directory, code, now) for code in codes)
+        if len(codes) <= len(item.recipients.split(", "))
+    ]
+
+
+def record_hand_back(engine: sa.Engine, item: HeldItem, now: datetime) -> None:
+    """Record that the other axis was asked to offer a package again. Only its list proves that."""
+    with transaction(engine) as connection:
+        save_held_item(connection, replace(item, tries=1))
+        again = {"is_settled": False, "is_new_copy": False, "seen_at": now}
+        update_received_items(connection, item.system_id, [item.doc_id], **again)
+
+
+def follow_moves(
+    engine: sa.Engine, system_id: str, listed: Collection[str], now: datetime
+) -> list[HeldItem]:
+    """Update the held packages of offices that have moved, and return all items of a link.
+
+    A package is due as soon as its office is served here, or if it is listed again. One that
+    leaves the list unconfirmed has gone to the system of an office that has moved back.
+    """
+    with transaction(engine) as connection:
+        items = select_held_items(connection, system_id, with_refused=True)
+        moving = [item for item in items if item.refusal.code in {NOT_SERVED_CODE, LEFT_CODE}]
+        moving = [item for item in moving if item.state is not HeldState.REFUSED]
+        if not moving:
+            return items
+        records = find_received_items(connection, system_id, (item.doc_id for item in moving))
+        packages = find_packages(connection, {record.package_id for record in records.values()})
+        directory = load_latest_directory(connection)
+        for item in (item for item in moving if item.doc_id in records):
+            record, is_listed = records[item.doc_id], item.doc_id in listed
+            package, code = packages.get(record.package_id), str(item.refusal.facts["address"])
+            # The sent list shows what becomes of our own package.
+            is_own = package is not None and package.system_id != system_id
+            if item.state is not HeldState.HELD:
+                if is_listed and not record.is_settled:
+                    save_held_item(connection, replace(item, state=HeldState.HELD, again_at=now))
+            elif item.refusal.code == LEFT_CODE:
+                continue
+            elif not is_listed and (is_own or has_moved_back(directory, code, now)):
+                save_held_item(connection, replace(item, state=HeldState.RETURNED, again_at=now))
+            elif is_outside_code(directory, code, record.submitted_at) and not is_outside_code(
+                directory, code, now
+            ):
+                save_held_item(connection, replace(item, again_at=now))
+        return select_held_items(connection, system_id, with_refused=True)
 
 
 def hold_undelivered_items(engine: sa.Engine, system_id: str, now: datetime) -> None:
@@ -189,12 +268,13 @@ def _assign_failures(
         if (
             delivery.held_reason in FAILURE_CAUSES
             and delivery.ended_at
+            and delivery.held_reason != LinkCause.MISSED  # that is for a local sender to correct
             and not delivery.status_code
         ):
             doc_id = owners.get(delivery.address, copies[-1]).doc_id
             item = held.get(doc_id)
             if not (
-                item and item.state is HeldState.REFUSED and item.again_at >= delivery.ended_at
+                item and item.state in CLOSED_HELD_STATES and item.again_at >= delivery.ended_at
             ):
                 failures[doc_id].append(delivery)
     return failures
@@ -203,6 +283,8 @@ def _assign_failures(
 def _build_item(record: ReceivedItem, failed: Sequence[Delivery], now: datetime) -> HeldItem:
     addresses = ", ".join(delivery.address for delivery in failed)
     error = AxisError("peer.not-delivered-here", address=addresses, cause=failed[0].held_reason)
+    if all(delivery.held_reason == LinkCause.RETURNED for delivery in failed):
+        error = AxisError(LEFT_CODE, address=addresses)
     return HeldItem(
         system_id=record.system_id,
         doc_id=record.doc_id,

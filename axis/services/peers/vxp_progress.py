@@ -19,15 +19,15 @@ from axis.directory.codes import list_code_spellings
 from axis.ledger.entry import EntrySealer
 from axis.services.documents.events import load_documents, save_event
 from axis.services.packages.peer_headers import DOC_ID_PREFIX
+from axis.services.peers.vxp_moves import LISTING_DELAY, check_local_copies
 from axis.store.deliveries import find_deliveries_with_bodies
 from axis.store.directory import load_latest_directory
 from axis.store.documents import LoadDepth, LoadScope
 from axis.store.engine import transaction
 from axis.store.packages import find_packages
 from axis.store.peers import ForwardedDelivery, mark_deliveries_polled, save_forwarded_deliveries
+from axis.store.vxp_links import select_send_records
 
-#: The other axis may need this long to list all recipients of a package.
-LISTING_DELAY: Final = timedelta(seconds=30)
 _MAX_POLL_INTERVAL: Final = timedelta(hours=1)
 #: A reported outcome is polled for this long, at growing intervals, because it may be corrected.
 _CORRECTION_PERIOD: Final = timedelta(days=7)
@@ -82,6 +82,12 @@ def record_reported_states(
             and not by_key.keys().isdisjoint(_list_keys(delivery))
             if record_unwanted_copy(documents, delivery, now) != delivery
         ]
+        rows = {code: cause for code, (cause, _) in states.items() if code}
+        awaits_copies = any(
+            check_local_copies(connection, documents, upload, rows, now)
+            for upload in select_send_records(connection, first.system_id, package_ids=[package_id])
+            if not upload.is_checked
+        )
         changed, polls = 0, defaultdict[datetime | None, list[UUID]](list)
         for item in (*forwarded, *copies):
             before = documents.get_delivery(item.delivery_id)
@@ -90,6 +96,7 @@ def record_reported_states(
                 apply_link_report(documents, before, cause, now, why)
             after = documents.get_delivery(item.delivery_id)
             wait = _compute_poll_interval(after, package, age) if is_ours else None
+            wait = min(age, _MAX_POLL_INTERVAL) if awaits_copies and item is first else wait
             polls[None if wait is None else now + wait].append(after.id)
             changed += after != before
         save_event(connection, documents, now)

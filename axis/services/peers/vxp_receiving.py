@@ -12,7 +12,7 @@ import time
 from collections import defaultdict
 from collections.abc import AsyncIterable, AsyncIterator, Callable, Collection, Iterable, Sequence
 from dataclasses import dataclass, replace
-from datetime import UTC, datetime
+from datetime import UTC, datetime, timedelta
 from typing import Final
 
 import sqlalchemy as sa
@@ -20,18 +20,26 @@ import sqlalchemy as sa
 from axis.delivery.admission.admit import VXP_LINK_DOOR
 from axis.delivery.document import is_change
 from axis.delivery.ids import derive_package_id
+from axis.delivery.states import FINAL_STATES
 from axis.delivery.status_rules import SENDER_STATUSES
-from axis.delivery.values import Package
+from axis.delivery.values import Delivery, Package
 from axis.directory.codes import list_code_spellings
+from axis.directory.moves import is_outside_code, is_outside_office
 from axis.directory.snapshot import Directory
-from axis.directory.values import HeldAddress
 from axis.envelope.limits import PackageLimits
 from axis.envelope.meaning import list_differences
 from axis.envelope.package import parse_package
 from axis.envelope.values import DocumentEnvelope, Envelope, StatusEnvelope
 from axis.errors import AxisError, Refusal
+from axis.services.installation.resources import open_sealer
 from axis.services.packages.peer_headers import PeerHeaders, format_download_name
 from axis.services.packages.sending import send_packages
+from axis.services.peers.vxp_moves import (
+    find_former_office,
+    record_second_copies,
+    select_listed,
+    take_over_returned_package,
+)
 from axis.settings import Settings
 from axis.store.bodies import BodyStore, open_configured_body_store
 from axis.store.deliveries import list_package_deliveries
@@ -39,7 +47,7 @@ from axis.store.directory import load_latest_directory
 from axis.store.engine import transaction
 from axis.store.packages import find_packages, find_packages_by_reference
 from axis.store.trust import select_signature_policies
-from axis.store.vxp_links import find_sent_package_id, select_send_records
+from axis.store.vxp_links import find_first_upload_time, find_sent_package_id, select_send_records
 from axis.store.vxp_received import (
     ReceivedItem,
     find_received_items,
@@ -49,6 +57,7 @@ from axis.store.vxp_received import (
 )
 from axis.trust.registry import SignaturePolicy
 
+NOT_SERVED_CODE: Final = "peer.not-served"
 TRANSFER_CODES: Final = frozenset({"peer.no-answer", "peer.refused"})
 #: Besides the sender, number and subject, a copy of our own package has these fields unchanged.
 _IDENTIFYING_FIELDS: Final = frozenset(
@@ -56,6 +65,9 @@ _IDENTIFYING_FIELDS: Final = frozenset(
 )
 _VERDICT_TIMEOUT_S: Final = 60.0
 _POLL_INTERVAL_S: Final = 0.05
+#: The relay may need this long to see a change of the directory.
+_DIRECTORY_DELAY: Final = timedelta(seconds=10)
+_MAX_UPLOAD_TIME: Final = timedelta(hours=1)
 _LONG_AGO: Final = datetime(2000, 1, 1, tzinfo=UTC)
 
 
@@ -104,10 +116,23 @@ def find_settled_items(
 
 
 def record_confirmations(
-    engine: sa.Engine, system_id: str, doc_ids: Collection[str], now: datetime
+    engine: sa.Engine,
+    settings: Settings,
+    system_id: str,
+    doc_ids: Collection[str],
+    *,
+    late: Collection[str],
+    doubtful: Collection[str],
+    now: datetime,
 ) -> None:
-    """Record that the other axis has been told ``done``."""
+    """Record that the other axis has been told ``done``.
+
+    The ``late`` ids were settled in an earlier round, and the ``doubtful`` ones were not listed.
+    """
     with transaction(engine) as connection:
+        known = find_received_items(connection, system_id, {*late, *doubtful} & set(doc_ids))
+        if first := [r for r in known.values() if r.reported_at is None or r.doc_id in doubtful]:
+            record_second_copies(connection, open_sealer(settings), first, doubtful, now)
         update_received_items(connection, system_id, doc_ids, reported_at=now)
 
 
@@ -134,7 +159,10 @@ def accept_downloads(
         groups: dict[bytes, list[ReceivedItem]] = defaultdict(list)
         for record in (record for record in records if record.decided_at is None):
             groups[record.meaning].append(record)
-        headers = [_build_headers(connection, group) for group in groups.values()]
+        headers = [
+            _build_headers(group, _vouch_for_sender(connection, bodies, settings, group[0]))
+            for group in groups.values()
+        ]
     # 2. Submit each package once for all its copies. The relay marks the first of them.
     firsts = [group[0] for group in groups.values()]
     by_digest = {each.digests[0]: each for each in downloads}
@@ -163,7 +191,7 @@ def accept_downloads(
     with transaction(engine) as connection:
         directory, results = load_latest_directory(connection), []
         for record in records:
-            verdict = verdicts.get(record.meaning, record)
+            verdict = record if record.decided_at else verdicts.get(record.meaning, record)
             decided = replace(record, decided_at=verdict.decided_at, refusal=verdict.refusal)
             results.append(_settle(connection, bodies, settings, directory, decided, clock()))
         # A verdict that comes late must not be overwritten.
@@ -187,7 +215,7 @@ def _plan_submissions(
     for record in select_items_by_meaning(connection, system_id, keys):
         history[record.meaning].append(record)
     packages = find_packages(connection, {r.package_id for rs in history.values() for r in rs})
-    records: list[ReceivedItem] = []
+    directory, records = load_latest_directory(connection), list[ReceivedItem]()
     for each in downloads:
         item, copies = each.item, history[each.identity]
         before = next((r for r in copies if r.doc_id == item.doc_id), None)
@@ -216,12 +244,16 @@ def _plan_submissions(
             seen_at=before.seen_at if before else now,
             is_new_copy=before.is_new_copy if before else is_new_copy or each.is_repeated,
             submitted_at=now,
+            is_watched=before is not None and before.is_watched,
         )
         # A second copy for an office may have been sent after a recall, so it keeps its place.
         if any(_shares_recipient(r, item) or r.is_new_copy != record.is_new_copy for r in together):
             break
         if ours := next(filter(None, map(own.get, (*each.digests, each.identity))), None):
             record = replace(record, package_id=ours.package_id, decided_at=now)
+        elif item.recipients and all(is_outside_code(directory, c, now) for c in item.recipients):
+            why = AxisError(NOT_SERVED_CODE, address=item.recipients[0]).refusal
+            record = replace(record, decided_at=now, refusal=why)
         records.append(record)
     return records
 
@@ -231,23 +263,31 @@ def _shares_recipient(record: ReceivedItem, item: ListedItem) -> bool:
     return not (codes and record.recipients) or not codes.isdisjoint(record.recipients)
 
 
-def _build_headers(connection: sa.Connection, copies: Sequence[ReceivedItem]) -> PeerHeaders:
+def _vouch_for_sender(
+    connection: sa.Connection, bodies: BodyStore, settings: Settings, item: ReceivedItem
+) -> str | None:
+    """Return the local office that has sent a download before its move, if there is one."""
+    office_id = find_former_office(connection, item, item.submitted_at)
+    since = (item.created_at or item.seen_at) - _MAX_UPLOAD_TIME
+    if not office_id or not find_first_upload_time(
+        connection, item.system_id, office_id, since, is_certain=False
+    ):
+        return office_id
+    # It may be a changed copy of our own package, which is recognised only after a refusal.
+    known = find_packages(connection, [item.package_id]).get(item.package_id)
+    is_other = known and (
+        known.accepted or not _find_own_package(connection, bodies, settings, known)
+    )
+    return office_id if is_other else None
+
+
+def _build_headers(copies: Sequence[ReceivedItem], former: str | None) -> PeerHeaders:
     """Say for whom a package is submitted, and whether that may start a delivery again."""
     first = copies[0]
     routed_at = _LONG_AGO if first.is_new_copy else max(copy.seen_at for copy in copies)
     codes = [code for copy in copies for code in copy.recipients]
-    # The list may name an office by another code than the package does.
-    deliveries = list_package_deliveries(connection, [first.package_id]) if codes else []
-    if deliveries:
-        directory = load_latest_directory(connection)
-        offices = {code: directory.find(code, first.submitted_at) for code in codes}
-        addresses = {delivery.office_id: delivery.address for delivery in deliveries}
-        known = {delivery.address for delivery in deliveries}
-        codes = [
-            addresses.get(office.office_id, code) if office and code not in known else code
-            for code, office in offices.items()
-        ]
-    return PeerHeaders(tuple(codes) or None, routed_at)
+    is_for_all = any(not copy.recipients for copy in copies)
+    return PeerHeaders(None if is_for_all else tuple(codes), routed_at, former_office=former)
 
 
 async def _read_body(bodies: BodyStore, digest: bytes) -> AsyncIterator[bytes]:
@@ -278,14 +318,18 @@ def _settle(
     """Return a record as settled, or with the reason why it must not be confirmed."""
     if record.decided_at is None:
         return replace(record, refusal=AxisError("peer.not-validated").refusal)
+    if record.refusal and record.refusal.code == NOT_SERVED_CODE:
+        return record
     package = find_packages(connection, [record.package_id])[record.package_id]
     if not package.accepted:
         own = _find_own_package(connection, bodies, settings, package)
         if own is None:
             return replace(record, refusal=package.refusal)
         package, record = own, replace(record, package_id=own.id, refusal=None)
-    why = record.refusal or _find_missed_recipient(connection, directory, package, record, now)
     is_national = package.system_id == record.system_id
+    if not is_national:
+        take_over_returned_package(connection, open_sealer(settings), record, now)
+    why = record.refusal or _find_missed_recipient(connection, directory, package, record, now)
     return replace(record, refusal=why, is_settled=why is None, is_watched=is_national)
 
 
@@ -349,22 +393,26 @@ def _find_missed_recipient(
     item: ReceivedItem,
     now: datetime,
 ) -> Refusal | None:
+    def has_reached(delivery: Delivery) -> bool:
+        is_local = not directory.is_peer(delivery.system_id)
+        if is_outside_office(directory, delivery.office_id, now):
+            return is_local and (delivery.fetched_at is not None or delivery.state in FINAL_STATES)
+        return is_local or delivery.confirmed_at is not None or delivery.carried_by is not None
+
     deliveries = list_package_deliveries(connection, [package.id])
-    local = [delivery for delivery in deliveries if not directory.is_peer(delivery.system_id)]
-    reached = {key for delivery in local for key in (delivery.address, delivery.office_id)}
-    for code in (code for code in item.recipients if code not in reached):
-        try:
-            resolved = directory.resolve(code, now)
-        except AxisError:
-            return AxisError("peer.not-served", address=code).refusal
-        system = directory.get_office_system(resolved.office_id, now)
-        is_local = isinstance(resolved, HeldAddress) or not directory.is_peer(
-            system.system_id if system else None
-        )
+    for code in item.recipients:
+        listed = select_listed(directory, deliveries, [code], now)
         # A change or a status reaches only the offices that it still concerns.
-        may_skip = is_local and (is_change(package) or package.status_code is not None)
-        if resolved.office_id not in reached and not may_skip:
-            return AxisError("peer.not-served", address=code).refusal
+        may_skip = (
+            (is_change(package) or package.status_code is not None)
+            and not listed
+            and directory.find(code, now) is not None
+            and not any(
+                is_outside_code(directory, code, at) for at in (now, now - _DIRECTORY_DELAY)
+            )
+        )
+        if not (may_skip or any(map(has_reached, listed))):
+            return AxisError(NOT_SERVED_CODE, address=code).refusal
     return None
 
 

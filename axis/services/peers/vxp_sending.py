@@ -24,8 +24,9 @@ from axis.delivery.link_outcomes import (
     record_link_note,
     record_lost_answer,
 )
-from axis.delivery.values import Package
+from axis.delivery.values import Delivery, Package
 from axis.directory.codes import list_code_spellings
+from axis.directory.moves import has_moved_back
 from axis.envelope.values import STATUS_MESSAGE_TYPE
 from axis.ledger.entry import EntrySealer
 from axis.services.documents.events import load_documents_for_offices, save_event
@@ -34,12 +35,14 @@ from axis.services.peers.forwarding import (
     OutgoingPeerPackage,
     save_peer_acceptance,
 )
+from axis.services.peers.vxp_moves import list_returned_codes, select_listed
 from axis.store.deliveries import (
     list_package_deliveries,
     lock_deliveries,
 )
 from axis.store.delivery_changes import save_changes
 from axis.store.detached_attachments import PackageAttachmentRecord, select_detached_attachments
+from axis.store.directory import load_latest_directory
 from axis.store.engine import transaction
 from axis.store.packages import find_packages
 from axis.store.peers import (
@@ -149,6 +152,30 @@ def find_lost_doc_id(
     )
 
 
+def has_waiting_copies(
+    engine: sa.Engine, last: SendRecord, deliveries: Sequence[Delivery], waiting: Collection[str]
+) -> bool:
+    """Return whether an earlier upload still waits for offices that have moved back since.
+
+    ``waiting`` has the codes whose copies no system has confirmed.
+    """
+    with transaction(engine) as connection:
+        directory, at = load_latest_directory(connection), last.started_at
+        returned = list_returned_codes(connection, last)
+    if returned is None or (returned and select_listed(directory, deliveries, returned, at)):
+        return False  # the link has confirmed a copy, or is about to
+    return bool(waiting) and select_listed(directory, deliveries, waiting, at) == list(deliveries)
+
+
+def list_moved_back(
+    engine: sa.Engine, deliveries: Sequence[Delivery], now: datetime
+) -> list[Delivery]:
+    """Return the deliveries to offices that a local system has served."""
+    with transaction(engine) as connection:
+        directory = load_latest_directory(connection)
+    return [delivery for delivery in deliveries if has_moved_back(directory, delivery.address, now)]
+
+
 def begin_attempt(
     engine: sa.Engine,
     sealer: EntrySealer,
@@ -222,7 +249,9 @@ def record_outcome(
         for delivery in filter(None, (documents.find_delivery(d.id) for d in bundle.deliveries)):
             if delivery.system_id != system_id:
                 continue
-            if cause is LinkCause.UNKNOWN:
+            if cause is LinkCause.RETURNED and documents.is_added_copy(delivery):
+                record_link_failure(documents, delivery, LinkCause.MISSED, now, None)
+            elif cause is LinkCause.UNKNOWN:
                 record_lost_answer(documents, delivery, now, why)
             elif cause in {LinkCause.REFUSED, LinkCause.WAITING}:
                 refusal = why if cause is LinkCause.REFUSED else None

@@ -64,6 +64,7 @@ PEER_SEND = sa.Table(
     sa.Column("duplicates", sa.Integer, nullable=False),
     sa.Column("meaning", DigestType),  # null in the rows of release 1.0.0
     sa.Column("is_refused", sa.Boolean, nullable=False, server_default=sa.false()),
+    sa.Column("is_checked", sa.Boolean, nullable=False, server_default=sa.true()),
     sa.Index("ix_peer_send_digest", "digest"),
     sa.Index("ix_peer_send_meaning", "meaning"),
     sa.Index("ix_peer_send_started_at", "system_id", "started_at"),

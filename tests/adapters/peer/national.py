@@ -115,6 +115,7 @@ class Province:
     def let_time_pass(self) -> None:
         """Make the uploads a minute older, so that the sent list must show all their recipients."""
         self.query("update peer_relay set accepted_at = accepted_at - interval '1 minute'")
+        self.query("update peer_send set started_at = started_at - interval '1 minute'")
 
     def list_held(self) -> list[str]:
         return [item.refusal.code for item in list_held_items(self.axis.engine)]

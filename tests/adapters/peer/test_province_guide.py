@@ -4,14 +4,11 @@ import asyncio
 import re
 import shlex
 from contextlib import chdir
-from datetime import UTC, datetime
 from pathlib import Path
-
-from msgspec import structs
 
 from axis.envelope.values import StatusCode
 from axis.services.installation.resources import open_body_store, open_sealer
-from axis.settings import AmqpSettings, DatabaseSettings, PeerSettings, Settings
+from axis.settings import AmqpSettings, DatabaseSettings, Settings
 from tests.adapters.peer.national import Province
 from tests.support.commands import call
 from tests.support.documents import G22, H41, document, package, status
@@ -59,8 +56,6 @@ async def test_the_guide_leads_to_a_document_in_each_direction(
         assert "7816" in await asyncio.to_thread(follow, axis, third, nation.url)
         assert [copy.original for copy in nation.select(to=G22)] == [letter]
 
-    today = f"{datetime.now(UTC).date()}"
-    axis.settings = structs.replace(settings, peer=PeerSettings(moved_on=today))
     old = status(StatusCode.REGISTERED, document(2, sender=H41), reporter=H41, target=H41)
     async with axis.running():
         assert (await axis.verdict((await axis.submit(old, system="eoffice")).package_id)).accepted

@@ -72,10 +72,11 @@ async def test_a_late_first_copy_does_not_reopen_what_an_office_has_refused(prov
     nation.client_offices.remove(H14)
     nation.post(package(document(1, to=(H41, H14))))
     await province.run_link()
-    assert take(province, H14, refuses=True) == 1
+    assert (take(province, refuses=True), take(province, H14)) == (1, 0)
     nation.client_offices.add(H14)
     await province.run_link(2)
-    assert (take(province, H14), province.list_held()) == (0, ["peer.not-delivered-here"])
+    assert (take(province), take(province, H14)) == (0, 1)
+    assert province.list_held() == ["peer.not-delivered-here"]
 
 
 @with_other_settings

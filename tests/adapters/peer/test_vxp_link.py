@@ -284,6 +284,11 @@ async def test_statuses_about_documents_from_before_the_move_are_relayed(provinc
     local = await province.send(
         status(StatusCode.ARRIVED, sent_before, reporter=H14, target=H41), H14
     )
+    assert local.accepted
+    today = structs.replace(
+        sent_before, document_id=f"{H41},{datetime.now(UTC) + 24 * HOUR:%Y/%m/%d},1/CV"
+    )
+    local = await province.send(status(StatusCode.ARRIVED, today, reporter=H14, target=H41), H14)
     assert local.refusal.code == "status.unknown-document"
 
 

@@ -48,9 +48,9 @@ from tests.support.traffic import build_archive
 __all__ = ["province"]
 
 
-def change(about, kind, to, number=99, **business):
+def change(about, kind, to, number=99, sender=H41, **business):
     info = BusinessInfo(doc_type=kind, document_id=about.document_id, **business)
-    envelope = document(number, sender=H41, to=to)
+    envelope = document(number, sender=sender, to=to)
     return encode_package(structs.replace(envelope, business=info, manifest=(), attachments=()), {})
 
 

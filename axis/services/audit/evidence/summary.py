@@ -107,7 +107,7 @@ def list_weak_acceptances(evidence: EvidenceVerification) -> list[VerifiedReceip
 
 
 def list_possible_copies(evidence: EvidenceVerification) -> list[VerifiedReceipt]:
-    """Return the receipts which say that an outside office may have an extra copy, oldest first."""
+    """Return the receipts which say that an office may have an extra copy, oldest first."""
     reasons = (DUPLICATE_CAUSE, UNWANTED_COPY_CAUSE)
     found = (receipt for receipt in evidence.receipts.values() if receipt.leaf.reason in reasons)
     return sorted(found, key=lambda receipt: (receipt.leaf.time, receipt.index))

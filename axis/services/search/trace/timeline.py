@@ -134,6 +134,10 @@ TEXTS_BY_REASON: Final[Mapping[str, BilingualText]] = {
         en="queued again for {to}, because a revoked directory change had sent it elsewhere",
         vi="đã chuyển lại đến {to}, do trước đó bị chuyển nhầm theo một thay đổi danh mục đã hủy",
     ),
+    "moved-here": BilingualText(
+        en="returned by the national axis and queued for {to}, which has moved to this axis",
+        vi="Trục quốc gia chuyển lại và đã xếp hàng đợi đến {to}, do cơ quan đã chuyển sang Trục",
+    ),
     "reordered": BilingualText(
         en="queued again for {to}, so that the versions of the document arrive in order",
         vi="đã xếp lại hàng đợi chuyển đến {to} để các phiên bản của văn bản đến đúng thứ tự",
@@ -147,8 +151,8 @@ TEXTS_BY_REASON: Final[Mapping[str, BilingualText]] = {
         for code, cause in LINK_CAUSES.items()
     },
     DUPLICATE_CAUSE: BilingualText(
-        en="sent to the national axis again, so {to} may receive the package twice",
-        vi="đã gửi lại lên Trục quốc gia nên {to} có thể nhận gói tin hai lần",
+        en="{to} may receive the package twice, because the national axis may have another copy",
+        vi="{to} có thể nhận gói tin hai lần, do Trục quốc gia có thể còn một bản khác",
     ),
     UNWANTED_COPY_CAUSE: BilingualText(
         en="sent to the national axis for other recipients, so {to} may receive the package too",

@@ -1,0 +1,376 @@
+"""An office moves to this axis or back while its documents are under way. H14 is that office."""
+
+from __future__ import annotations
+
+import itertools
+import json
+import random
+from collections import Counter
+from datetime import UTC, datetime, timedelta
+from xml.etree import ElementTree as ET
+
+import pytest
+
+from axis.envelope.values import BusinessType, ReceiverChange, ReceiverType, StatusCode
+from axis.services.deliveries.due import DeliveryScheduler
+from axis.services.deliveries.mailbox import (
+    confirm_delivery,
+    fetch_delivery,
+    list_pending_deliveries,
+)
+from axis.services.peers.links import list_peers
+from axis.store.engine import transaction
+from axis.store.invariants import INVARIANT_QUERIES, find_invariant_violations
+from tests.adapters.peer.national import G17, LINK, province, with_other_settings
+from tests.adapters.peer.test_vxp_outcomes import change, read_recipient, read_sent_row
+from tests.support.documents import G22, H14, H41, document, package, status
+from tests.support.installation import SYSTEM_OF
+from tests.support.national_axis import RefusalError
+
+__all__ = ["province"]
+
+
+def name_package(body):
+    """Return a package's number, or the code of a status with its document's number."""
+    header = ET.fromstring(body).find(".//{*}MessageHeader")
+    if code := header.findtext("{*}StatusCode"):
+        return f"{code} {header.findtext('{*}ResponseFor/{*}Code').partition('/')[0]}"
+    return header.findtext("{*}Code/{*}CodeNumber")
+
+
+class Scene:
+    """The offices and their systems. An office can have a system at each of the two axes."""
+
+    def __init__(self, province):
+        self.province, self.nation, self.axis = province, province.nation, province.axis
+        self.nation.unlisted |= {H41, H14}
+        self.taken = {code: Counter() for code in (H41, H14, G22, G17)}
+        self.scheduler = DeliveryScheduler(
+            engine=self.axis.engine,
+            settings=self.axis.settings.clock,
+            sealer=self.axis.sealer,
+            clock=lambda: datetime.now(UTC),
+        )
+
+    def assign(self, office=H14, *, here):
+        self.province.assign(SYSTEM_OF[office] if here else LINK, office)
+        self.scheduler.release_deliveries()
+
+    def register(self, office=H14, *, here):
+        offices = self.nation.client_offices
+        (offices.add if here else offices.discard)(office)
+
+    def move(self, *offices, here):
+        for office in offices or (H14,):
+            self.assign(office, here=here)
+            self.register(office, here=here)
+
+    def collect(self, office=H14):
+        """Let an office fetch what waits for it at both axes, and return all that it has got."""
+        axis, system, taken = self.axis, SYSTEM_OF[office], self.taken[office]
+        for listed in list_pending_deliveries(axis.engine, system):
+            if listed.delivery.address == office:
+                given = {
+                    "delivery_id": listed.delivery.id,
+                    "system_id": system,
+                    "now": datetime.now(UTC),
+                }
+                _, body = fetch_delivery(axis.engine, axis.bodies, axis.sealer, **given)
+                confirm_delivery(axis.engine, axis.sealer, **given)
+                taken[name_package(body)] += 1
+        if office not in self.nation.client_offices:
+            for copy in self.nation.select(to=office, status="initial"):
+                copy.status = "done"
+                taken[name_package(copy.original)] += 1
+        return dict(taken)
+
+    async def settle(self, rounds=2):
+        for _ in range(rounds):
+            self.scheduler.release_deliveries()
+            await self.province.run_link()
+
+    async def send(self, body, sender):
+        sent = await self.province.send(body, sender)
+        assert sent.accepted, sent.refusal
+        return sent
+
+    def list_recorded_duplicates(self):
+        """Return the numbers of the packages that the ledger says an office may have twice."""
+        numbers = dict(self.province.query("select id::text, sign from package"))
+        leaves = self.province.query("select package_id::text, leaf from ledger_inbox")
+        return {
+            numbers[key].partition("/")[0]
+            for key, leaf in leaves
+            if json.loads(bytes(leaf)).get("reason") == "possible-duplicate"
+        }
+
+    def assert_consistent(self):
+        with transaction(self.axis.engine) as connection:
+            assert not [n for n in INVARIANT_QUERIES if find_invariant_violations(connection, n)]
+
+
+@pytest.fixture
+def scene(province):
+    return Scene(province)
+
+
+def recall(about, to, number=99):
+    return change(about, BusinessType.RECALL, to, number, sender=about.sender.organ_id)
+
+
+@pytest.mark.parametrize("here", [True, False], ids=["here", "back"])
+@pytest.mark.parametrize("first", ["assign", "register"])
+@with_other_settings
+async def test_each_package_arrives_once_or_its_duplicate_is_recorded(scene, here, first):
+    province, numbers, expected = (
+        scene.province,
+        itertools.count(1),
+        {c: set() for c in scene.taken},
+    )
+    chance = random.Random(f"{here} {first}")
+    if here:
+        scene.move(here=False)
+
+    async def write():
+        lists = [(H41, (H14,)), (H41, (H14, G22)), (G22, (H14,)), (G22, (H41, H14))]
+        lists += [] if H14 in scene.nation.client_offices else [(H14, (H41,))]
+        for sender, to in chance.sample(lists, len(lists)):
+            body = package(document(number := next(numbers), sender=sender, to=to))
+            await scene.send(body, H41) if sender == H41 else scene.nation.post(body)
+            for office in to:
+                expected[office].add(str(number))
+
+    for step in (first, *{"assign", "register"} - {first}, None):
+        await write()
+        await scene.settle()
+        scene.collect()
+        await write()
+        await scene.settle(1)
+        await write()
+        if step:
+            getattr(scene, step)(here=here)
+    for _ in range(3):
+        await scene.settle()
+        province.let_time_pass()
+        received = {office: scene.collect(office) for office in expected}
+    assert {office: set(found) for office, found in received.items()} == expected
+    twice = {number for found in received.values() for number, n in found.items() if n > 1}
+    assert twice <= scene.list_recorded_duplicates()
+    assert set(received[H41].values()) == {1}
+    assert province.list_held() in ([], ["peer.left-to-other-axis"] * len(province.list_held()))
+    assert first == "register" or not province.list_held()
+    scene.assert_consistent()
+
+
+async def test_an_imported_office_is_reached_through_the_link_and_gets_no_old_circular(scene):
+    province, commune = scene.province, "000.09.09.H41"
+    scene.nation.offices.append({"code": commune, "name": "UBND xã chưa kết nối"})
+    scene.nation.post(package(document(1, to=(H41, commune))))
+    await scene.send(package(document(2, sender=H41, to=(commune,))), H41)
+    await scene.settle()
+    assert [name_package(copy.original) for copy in scene.nation.select(to=commune)] == ["1", "2"]
+    for copy in scene.nation.select(to=commune):
+        copy.status = "done"
+    province.assign("khac", commune)
+    scene.register(commune, here=True)
+    await scene.settle()
+    assert province.list_outcomes(commune) == [("confirmed", "reported")]
+
+
+async def test_a_letter_and_a_status_that_wait_at_the_national_axis_follow_their_office(scene):
+    scene.move(here=False)
+    scene.nation.post(package(task := document(1, sender=H14, to=(H41,))))
+    await scene.settle(1)
+    scene.collect(H41)
+    await scene.send(status(StatusCode.REGISTERED, task, reporter=H41, target=H14), H41)
+    sent = await scene.send(package(document(2, sender=H41, to=(H14,))), H41)
+    await scene.settle(1)
+    scene.move(here=True)
+    await scene.settle()
+    assert (await read_recipient(scene.province, sent, H14))["reception"] == "in-transit"
+    assert scene.collect() == {"03 1": 1, "2": 1}
+    assert (scene.province.list_held(), scene.list_recorded_duplicates()) == ([], set())
+
+
+@pytest.mark.parametrize("is_recalled_first", [True, False])
+async def test_a_letter_that_is_recalled_on_its_way_is_stopped_after_the_move(
+    scene, is_recalled_first
+):
+    scene.move(here=False)
+    sent = await scene.send(package(letter := document(1, sender=H41, to=(H14,))), H41)
+    await scene.settle(1)
+    if not is_recalled_first:
+        scene.move(here=True)
+    await scene.send(recall(letter, (H14,)), H41)
+    await scene.settle(1)
+    scene.move(here=True)
+    await scene.settle()
+    assert scene.collect() == {"99": 1}
+    state = await read_recipient(scene.province, sent, H14)
+    assert (state["reception"], state["requests"][0]["outcome"]) == ("recalled", "stopped")
+    scene.assert_consistent()
+
+
+async def test_a_letter_that_the_national_axis_refuses_is_delivered_here_after_the_move(scene):
+    scene.move(here=False)
+    scene.nation.unknown = {H14}
+    await scene.send(package(document(1, sender=H41, to=(H14,))), H41)
+    await scene.settle(1)
+    scene.assign(here=True)
+    assert scene.collect() == {"1": 1}
+
+
+async def test_a_held_circular_and_its_recall_apply_as_soon_as_the_office_is_assigned(scene):
+    province = scene.province
+    scene.assign(here=False)
+    scene.nation.post(package(letter := document(1, to=(H41, H14))))
+    await scene.settle(1)
+    scene.nation.post(recall(letter, (H41, H14)))
+    await scene.settle(1)
+    assert province.list_held() == ["peer.not-served"] * 2
+    province.query("update peer_held_item set again_at = again_at + interval '10 minutes'")
+    scene.assign(here=True)
+    await province.links.run_once(list_peers(scene.axis.engine)[0])
+    assert (scene.collect(), province.list_held()) == ({"99": 1}, [])
+
+
+async def test_offices_answer_and_recall_what_they_exchanged_before_the_move(scene):
+    nation, commune = scene.nation, "28.22.H17"
+    scene.move(H41, H14, here=False)
+    known = document(1, sender=H41, to=(commune, H14, G22))
+    unknown = document(2, sender=H41, to=(H14, G22))
+    nation.post(package(known))
+    nation.post(package(unknown))
+    await scene.settle(1)
+    scene.collect()
+    scene.move(H41, H14, here=True)
+    for number, task in enumerate((known, unknown), 91):
+        await scene.send(status(StatusCode.COMPLETED, task, reporter=H14, target=H41), H14)
+        await scene.send(status(StatusCode.RECALL_REQUESTED, task, reporter=H41, target=G22), H41)
+        await scene.send(recall(task, (H14, G22), number), H41)
+        await scene.send(status(StatusCode.CHANGE_AGREED, task, reporter=H14, target=H41), H14)
+    await scene.settle()
+    assert set(scene.collect(H41)) == {"06 1", "06 2", "15 1", "15 2"}
+    assert scene.collect() == dict.fromkeys(("1", "2", "91", "92"), 1)
+    assert scene.collect(G22) == dict.fromkeys(("1", "2", "13 1", "13 2", "91", "92"), 1)
+
+
+async def test_a_status_counts_although_the_earlier_ones_went_through_the_other_axis(scene):
+    scene.move(here=False)
+    sent = await scene.send(package(task := document(1, sender=H41, to=(H14,))), H41)
+    await scene.settle(1)
+    scene.collect()
+    scene.move(here=True)
+    await scene.send(status(StatusCode.COMPLETED, task, reporter=H14, target=H41), H14)
+    state = await read_recipient(scene.province, sent, H14)
+    assert (state["reception"], state["status_code"]) == ("received", "06")
+
+    await scene.send(package(later := document(2, sender=H41, to=(H14,))), H41)
+    await scene.send(package(other := document(3, sender=H41, to=(G22,))), H41)
+    scene.collect()
+    for about, code in ((later, "status.before-registration"), (other, "status.not-addressed")):
+        report = status(StatusCode.COMPLETED, about, reporter=H14, target=H41)
+        assert (await scene.province.send(report, H14)).refusal.code == code
+
+
+async def test_the_link_sends_for_a_local_office_only_until_its_registration_shows(scene):
+    nation = scene.nation
+    scene.move(here=False)
+    nation.post(package(document(1, sender=H14, to=(H41,))))
+    scene.assign(here=True)
+    nation.post(package(document(2, sender=H14, to=(H41,))))
+    scene.register(here=True)
+    await scene.send(package(document(3, sender=H14, to=(G22,))), H14)
+    nation.post(package(document(4, sender=H14, to=(H41,))))
+    nation.select(number="4/VPCP-TTĐT")[
+        0
+    ].at = f"{datetime.now(UTC) + timedelta(hours=7, minutes=5):%Y-%m-%d %H:%M:%S}"
+    await scene.settle()
+    assert scene.collect(H41) == {"1": 1, "2": 1}
+    assert scene.province.list_held() == ["sender.not-of-system"]
+
+
+@pytest.mark.parametrize("takes_back", [True, False])
+async def test_a_national_letter_is_handed_back_or_stays_the_operators_duty(
+    scene, monkeypatch, takes_back
+):
+    province, nation = scene.province, scene.nation
+    nation.post(package(document(1, to=(H41, H14))))
+    await scene.settle(1)
+
+    def refuse(*_):
+        raise RefusalError("21", "Trang thai khong hop le")
+
+    if not takes_back:
+        monkeypatch.setattr(nation, "_update_status", refuse)
+    scene.assign(here=False)
+    await scene.settle()
+    scene.register(here=False)
+    await province.call("peer", "retry", LINK)
+    await scene.settle()
+    assert (scene.collect(), nation.count_uploads()) == ({"1": 1} if takes_back else {}, 0)
+    assert province.list_held() == ["peer.left-to-other-axis"] * (not takes_back)
+    assert bool(province.diagnose() - {"doctor.peer-unlisted"}) != takes_back
+    scene.move(here=True)
+    await scene.settle()
+    assert (scene.collect(), scene.collect(H41), province.list_held()) == ({"1": 1}, {"1": 1}, [])
+
+
+async def test_an_upload_that_still_waits_for_an_office_that_moves_back_is_not_repeated(scene):
+    scene.register(here=False)
+    sent = await scene.send(package(document(1, sender=H41, to=(H14, G22))), H41)
+    await scene.settle(1)
+    scene.assign(here=False)
+    await scene.settle()
+    assert (scene.collect(), scene.collect(G22)) == ({"1": 1}, {"1": 1})
+    await scene.settle(1)
+    assert (await read_recipient(scene.province, sent, H14))["reception"] == "received"
+
+
+async def test_a_lost_confirmation_before_a_move_back_is_recorded_as_a_duplicate(scene):
+    scene.nation.post(package(document(1, to=(H14,))))
+    scene.nation.fault = lambda operation: "drop" if operation == "updateStatus" else None
+    await scene.settle(1)
+    scene.collect()
+    scene.move(here=False)
+    scene.nation.fault = lambda _: None
+    assert scene.collect() == {"1": 2}
+    await scene.settle()
+    assert (scene.list_recorded_duplicates(), scene.province.list_held()) == ({"1"}, [])
+
+
+@with_other_settings
+@pytest.mark.parametrize("kind", [ReceiverType.ADDED, ReceiverType.REMOVED])
+async def test_the_sender_is_told_if_an_update_does_not_reach_a_listed_office(scene, kind):
+    province, is_added = scene.province, kind is ReceiverType.ADDED
+    letter = document(1, sender=H41, to=(G22,) if is_added else (G22, G17))
+    original = await scene.send(package(letter), H41)
+    await scene.settle(1)
+    scene.collect(G17)
+    receivers = (ReceiverChange(organ_id=G17, receiver_type=kind),)
+    flags = {"document_info": False, "document_receiver": True, "receivers": receivers}
+    update = await scene.send(change(letter, BusinessType.UPDATE, (G22,), **flags), H41)
+    await scene.settle(3)
+    province.let_time_pass()
+    await scene.settle(1)
+    behaviour = scene.nation.behaviour
+    assert ("99" in scene.collect(G17)) == behaviour.obeys_to
+    is_missed = not behaviour.obeys_to and behaviour.sent_list != "missing"
+    for sent in (update, original) if is_added else (update,):
+        assert (read_sent_row(province, sent, G17)["receiveStatus"] == "fail") == is_missed
+    stuck = {(row["to"], row["owner"]) for row in await province.read_rows("stuck")}
+    assert stuck == ({(G17, "sender")} if is_missed else set())
+
+
+async def test_an_office_that_is_added_to_a_letter_from_before_the_move_is_reported(scene):
+    scene.move(H41, here=False)
+    scene.nation.post(package(letter := document(1, sender=H41, to=(H14, G22))))
+    await scene.settle(1)
+    scene.move(H41, here=True)
+    receivers = (ReceiverChange(organ_id=G17, receiver_type=ReceiverType.ADDED),)
+    flags = {"document_info": False, "document_receiver": True, "receivers": receivers}
+    await scene.send(change(letter, BusinessType.UPDATE, (G17,), **flags), H41)
+    await scene.settle(3)
+    assert (scene.collect(G17), scene.collect(G22)) == ({"99": 1}, {"1": 1})
+    stuck = [(row["to"], row["cause"]) for row in await scene.province.read_rows("stuck")]
+    assert (stuck, scene.province.list_held()) == ([(G17, "national-missed")], [])
