@@ -15,6 +15,7 @@ from uuid import UUID
 from msgspec import structs
 
 from axis.delivery.admission.admit import NO_SYSTEM, DeliveryRoute
+from axis.delivery.causes import LinkCause
 from axis.delivery.document import is_change
 from axis.delivery.document_set import DocumentSet
 from axis.delivery.ids import derive_delivery_id
@@ -144,7 +145,12 @@ def _add_delivery(
 
 def _close_obsolete_requests(documents: DocumentSet) -> None:
     """Close the requests about a stopped delivery, and the requests of a stopped change."""
-    stopped = [d for d in documents.changes.updated.values() if d.state is DeliveryState.RECALLED]
+    stopped = [
+        delivery
+        for delivery in documents.changes.updated.values()
+        # An office that has moved back answers a national sender without this axis.
+        if delivery.state is DeliveryState.RECALLED or delivery.held_reason == LinkCause.RETURNED
+    ]
     targets = {delivery.id for delivery in stopped}
     changes = {(delivery.package_id, delivery.office_id) for delivery in stopped}
     for request in list(documents.iter_requests()):

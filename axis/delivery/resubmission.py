@@ -171,9 +171,11 @@ def _add_new_routes(
     for route in admission.routes:
         is_wanted = is_recall(package) or removed.isdisjoint({route.address, route.group})
         is_wanted &= not _has_left(documents, package, route.office_id)
+        # The national axis lists a package for each office, so this is that office's first copy.
+        is_wanted |= admission.is_national
         if not (is_wanted and _lacks_delivery(documents, resent, route.address)):
             continue
-        if package.id not in files:
+        if package.id not in files or admission.is_national:
             ensure_delivery(documents, package, route, now, is_addressed=True)
             continue
         copies = filter(None, (documents.find_delivery_to(key, route.address) for key in files))

@@ -34,6 +34,7 @@ from axis.delivery.forwarding import (
 )
 from axis.delivery.states import OPEN_STATES, DeliveryEvent
 from axis.delivery.values import Delivery, Package
+from axis.directory.moves import is_outside_office
 from axis.errors import AxisError
 from axis.ledger.entry import EntrySealer, LedgerEntry
 from axis.ledger.events import LedgerEvent
@@ -125,23 +126,32 @@ def list_packages_to_forward(
             page = list_pending_forwards(
                 connection, system_id, now=now, skip=skip, limit=BATCH_SIZE
             )
-            bundles = _build_bundles(connection, sealer, system_id, page) if page else []
+            bundles = _build_bundles(connection, sealer, system_id, page, now) if page else []
             if bundles or len(page) < BATCH_SIZE:
                 break
     return bundles
 
 
 def _build_bundles(
-    connection: sa.Connection, sealer: EntrySealer, system_id: str, page: Sequence[PendingForward]
+    connection: sa.Connection,
+    sealer: EntrySealer,
+    system_id: str,
+    page: Sequence[PendingForward],
+    now: datetime,
 ) -> list[ForwardingBundle]:
     scope = LoadScope(depth=LoadDepth.RECIPIENTS, is_locked=False)
     documents = load_documents(connection, sealer, {p.delivery.package_id for p in page}, scope)
     unaccepted = list_unaccepted_deliveries(connection, system_id, list(documents.packages))
+    is_national = system_id in select_vxp_link_ids(connection)
     blocked = list_blocked_deliveries(
         documents,
         {delivery.id for delivery in unaccepted if documents.find_delivery(delivery.id)},
-        reaches_all=system_id in select_vxp_link_ids(connection),
+        reaches_all=is_national,
     )
+    if is_national:  # the scheduler routes these to the offices that have moved here
+        directory = load_latest_directory(connection)
+        unsent = (delivery for delivery in unaccepted if delivery.fetched_at is None)
+        blocked |= {d.id for d in unsent if not is_outside_office(directory, d.office_id, now)}
     ready: dict[UUID, list[Delivery]] = {}
     withdrawn = set()
     for delivery, is_due, is_absent in page:

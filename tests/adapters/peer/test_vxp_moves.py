@@ -118,6 +118,12 @@ def recall(about, to, number=99):
     return change(about, BusinessType.RECALL, to, number, sender=about.sender.organ_id)
 
 
+def update(about, to, kind, office):
+    receivers = (ReceiverChange(organ_id=office, receiver_type=kind),)
+    flags = {"document_info": False, "document_receiver": True, "receivers": receivers}
+    return change(about, BusinessType.UPDATE, to, sender=about.sender.organ_id, **flags)
+
+
 @pytest.mark.parametrize("here", [True, False], ids=["here", "back"])
 @pytest.mark.parametrize("first", ["assign", "register"])
 @with_other_settings
@@ -347,16 +353,14 @@ async def test_the_sender_is_told_if_an_update_does_not_reach_a_listed_office(sc
     original = await scene.send(package(letter), H41)
     await scene.settle(1)
     scene.collect(G17)
-    receivers = (ReceiverChange(organ_id=G17, receiver_type=kind),)
-    flags = {"document_info": False, "document_receiver": True, "receivers": receivers}
-    update = await scene.send(change(letter, BusinessType.UPDATE, (G22,), **flags), H41)
+    changed = await scene.send(update(letter, (G22,), kind, G17), H41)
     await scene.settle(3)
     province.let_time_pass()
     await scene.settle(1)
     behaviour = scene.nation.behaviour
     assert ("99" in scene.collect(G17)) == behaviour.obeys_to
     is_missed = not behaviour.obeys_to and behaviour.sent_list != "missing"
-    for sent in (update, original) if is_added else (update,):
+    for sent in (changed, original) if is_added else (changed,):
         assert (read_sent_row(province, sent, G17)["receiveStatus"] == "fail") == is_missed
     stuck = {(row["to"], row["owner"]) for row in await province.read_rows("stuck")}
     assert stuck == ({(G17, "sender")} if is_missed else set())
@@ -367,10 +371,47 @@ async def test_an_office_that_is_added_to_a_letter_from_before_the_move_is_repor
     scene.nation.post(package(letter := document(1, sender=H41, to=(H14, G22))))
     await scene.settle(1)
     scene.move(H41, here=True)
-    receivers = (ReceiverChange(organ_id=G17, receiver_type=ReceiverType.ADDED),)
-    flags = {"document_info": False, "document_receiver": True, "receivers": receivers}
-    await scene.send(change(letter, BusinessType.UPDATE, (G17,), **flags), H41)
+    await scene.send(update(letter, (G17,), ReceiverType.ADDED, G17), H41)
     await scene.settle(3)
     assert (scene.collect(G17), scene.collect(G22)) == ({"99": 1}, {"1": 1})
     stuck = [(row["to"], row["cause"]) for row in await scene.province.read_rows("stuck")]
     assert (stuck, scene.province.list_held()) == ([(G17, "national-missed")], [])
+
+
+async def test_an_office_whose_copies_are_listed_later_gets_every_file_and_its_removal(scene):
+    nation, letter = scene.nation, document(1, to=(H41, H14))
+    removal = update(letter, (H41, H14), ReceiverType.REMOVED, H14)
+    for body in (package(letter), package(letter, b"%PDF-1.4 corrected"), removal):
+        scene.register(here=False)
+        nation.post(body)
+        await scene.settle(1)
+        scene.register(here=True)
+        await scene.settle(1)
+        scene.collect()
+    assert (scene.collect(), scene.province.list_held()) == ({"1": 2, "99": 1}, [])
+    await scene.send(status(StatusCode.CHANGE_AGREED, letter, reporter=H14, target=G22), H14)
+    assert await scene.province.read_rows("stuck", "--requests", "--to", H14) == []
+
+
+async def test_an_office_that_has_moved_here_is_asked_about_its_removal(scene):
+    scene.move(here=False)
+    await scene.send(package(letter := document(1, sender=H41, to=(H14, G22))), H41)
+    await scene.settle(1)
+    scene.collect()
+    scene.move(here=True)
+    await scene.send(update(letter, (G22,), ReceiverType.REMOVED, H14), H41)
+    await scene.settle(1)
+    scene.scheduler.run_round()
+    assert (scene.collect(), scene.collect(G22)) == ({"1": 1, "99": 1}, {"1": 1, "99": 1})
+
+
+async def test_a_national_recall_needs_no_answer_here_from_an_office_that_has_moved_back(scene):
+    scene.nation.post(package(letter := document(1, to=(H14,))))
+    await scene.settle(1)
+    scene.collect()
+    scene.nation.post(recall(letter, (H14,)))
+    await scene.settle(1)
+    scene.move(here=False)
+    await scene.settle()
+    assert scene.collect() == {"1": 1, "99": 1}
+    assert await scene.province.read_rows("stuck", "--requests") == []
