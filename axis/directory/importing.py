@@ -1,7 +1,7 @@
 """Import offices from a CSV file or workbook in a single all-or-nothing change.
 
-An import only adds offices. A line about a known office must agree with the directory and then
-changes nothing, so importing a file twice is safe.
+An import adds offices, and completes those that a synchronisation has added. A line about any other
+known office must agree with the directory and changes nothing, so importing a file twice is safe.
 """
 
 from __future__ import annotations
@@ -12,6 +12,8 @@ from dataclasses import dataclass, field
 from datetime import datetime
 from typing import Final
 
+from msgspec import structs
+
 from axis.directory.change import DirectoryChange
 from axis.directory.code_matching import (
     merge_duplicate_code_forms,
@@ -19,6 +21,7 @@ from axis.directory.code_matching import (
     resolve_parent_codes,
 )
 from axis.directory.codes import get_equivalent_code, normalize_new_code, normalize_new_name
+from axis.directory.completion import find_synchronised_office
 from axis.directory.errors import DirectoryRefusedError
 from axis.directory.office_rows import (
     MAX_HOLDERS,
@@ -86,7 +89,10 @@ class OfficeImportPlan:
                 names[fact.office_id] = fact.name
             elif isinstance(fact, StandingFact) and fact.state == OfficeState.CLOSED:
                 closed.add(fact.office_id)
-        return [(code, names.get(key, "")) for key, code in codes.items() if key not in closed]
+        new = {
+            fact.office_id for fact in self.change.added if isinstance(fact, OfficeFact)
+        } - closed
+        return [(code, names.get(key, "")) for key, code in codes.items() if key in new]
 
 
 def plan_office_import(
@@ -152,8 +158,8 @@ def _plan_rows(
         if row.scheme == CodeScheme.OTHER
     )
     return OfficeImportPlan(
-        change=DirectoryChange(added=tuple(facts)),
-        added=len(rows) - unchanged,
+        change=DirectoryChange(added=tuple(facts), retired=tuple(planner.retired)),
+        added=len(rows) - unchanged - len(planner.completed),
         unchanged=unchanged,
         warnings=(*table.remarks, *remarks, *folded, *planner.remarks, *warnings),
         table=table,
@@ -188,6 +194,8 @@ class _ImportPlanner:
         self.problems = problems
         self.now = now
         self.remarks: list[Refusal] = []
+        self.retired: list[SnapshotFact] = []
+        self.completed: dict[str, OfficeRow] = {}  #: by office id
         self._sibling_names: dict[str, dict[str, str]] = {}
         self.by_code: dict[str, list[OfficeRow]] = {}
         for row in rows:
@@ -209,9 +217,15 @@ class _ImportPlanner:
                 self._warn_if_doubtful(row, parent_id)
                 if not row.parent_code and row.level in _SUBORDINATE_LEVELS:
                     orphans.append(row)
+            elif completion := self._complete(row, known, parent_id):
+                facts += completion
+                self.completed[known.office_id] = row
             else:
                 unchanged += 1
                 self._compare(row, known, parent_id)
+        if self.completed:
+            self._refuse_completed_cycles(facts)
+            self.remarks.append(AxisError("directory.completed", count=len(self.completed)).refusal)
         if has_parents:
             for row in orphans:
                 self._add_warning(row, "parent_code", "directory.no-parent", name=row.name)
@@ -254,7 +268,50 @@ class _ImportPlanner:
         for fact in self.directory.get_code_holders(row.code):
             if fact.start < row.end and row.start < fact.end:
                 return self.directory.get_record(fact.office_id)
-        return None
+        return find_synchronised_office(self.directory, (code for _, code in row.other_codes))
+
+    def _complete(
+        self, row: OfficeRow, known: OfficeRecord, parent_id: str | None
+    ) -> list[SnapshotFact]:
+        """Return the facts that give a synchronised office those values that it never had."""
+        key, codes = known.office_id, [fact.code for fact in known.codes]
+        if key in self.completed or find_synchronised_office(self.directory, codes) is not known:
+            return []
+        added: list[SnapshotFact] = []
+        name = _match_recorded_name(row.name, [fact.name for fact in known.names])
+        for facts, column, value in (
+            (known.standings, "level", row.level),
+            (known.names, "name", name),
+            (known.parents, "parent_id", parent_id),
+        ):
+            if value and all(getattr(fact, column) != value for fact in facts):
+                self.retired += facts
+                added += [structs.replace(fact, **{column: value}) for fact in facts]
+        for fact in _build_office_facts(row, parent_id):
+            is_missing = (
+                (isinstance(fact, ParentFact) and not known.parents)
+                or (isinstance(fact, ContactFact) and not known.contacts)
+                or (isinstance(fact, CodeFact) and not self.directory.get_code_holders(fact.code))
+            )
+            if is_missing:
+                added.append(
+                    structs.replace(fact, office_id=key, start=MIN_TIMESTAMP, end=MAX_TIMESTAMP)
+                )
+        return added
+
+    def _refuse_completed_cycles(self, facts: Sequence[SnapshotFact]) -> None:
+        """Reject a new parent that is below its office in the directory."""
+        draft = self.directory.create_draft()
+        draft.apply(DirectoryChange(added=tuple(facts), retired=tuple(self.retired)))
+        for key, row in self.completed.items():
+            way = [key]
+            for record in filter(None, map(draft.get_record, way)):  # the list grows meanwhile
+                way += {fact.parent_id for fact in record.parents} - set(way[1:])
+            if key in way[1:]:
+                loop = " → ".join(map(self._format_value, way))
+                self.problems.add_cell_error(
+                    row.line, "parent_code", "directory.parent-cycle", code=row.code, way=loop
+                )
 
     def _resolve_parent_id(self, row: OfficeRow) -> str | None:
         if not row.parent_code:
@@ -297,7 +354,9 @@ class _ImportPlanner:
         for column, got, expected in comparisons:
             if column == "parent_code" and got is None:
                 continue
-            if column == "kind" and not row.line.cells.get("kind"):
+            if column == "kind" and (
+                not row.line.cells.get("kind") or find_synchronised_office(self.directory, codes)
+            ):
                 continue
             if got not in expected:
                 self.problems.add_cell_error(

@@ -50,9 +50,12 @@ class ImportedSourceRow:
     rest: Mapping[str, str] = field(default_factory=dict)
 
 
-def iter_source_rows(directory: Directory, files: ReformDataFiles) -> Iterator[ImportedSourceRow]:
-    """Yield the extra data that must be stored to reconstruct each imported row."""
-    for name, line, offices in _iter_rows_with_offices(files):
+def iter_source_rows(
+    directory: Directory, files: ReformDataFiles, ids: Mapping[str, str] | None = None
+) -> Iterator[ImportedSourceRow]:
+    """Yield the extra data that reconstructs each imported row. ``ids`` replaces derived ids."""
+    for name, line, keys in _iter_rows_with_offices(files):
+        offices = {role: (ids or {}).get(key, key) for role, key in keys.items()}
         derived = _derive_cells(directory, name, offices)
         rest = {key: cell for key, cell in line.cells.items() if derived.get(key) != cell}
         yield ImportedSourceRow(file=name, line=line.number, offices=offices, rest=rest)

@@ -12,6 +12,7 @@ from datetime import datetime
 import sqlalchemy as sa
 
 from axis.directory.change import DirectoryChange
+from axis.directory.completion import plan_adoption
 from axis.directory.errors import DirectoryRefusedError
 from axis.directory.records import get_name_at
 from axis.directory.snapshot import Directory
@@ -31,7 +32,7 @@ from axis.directory.vn2025_export import (
     export_reform_rows,
     iter_source_rows,
 )
-from axis.directory.vn2025_facts import iter_reform_facts
+from axis.directory.vn2025_facts import derive_province_key, iter_reform_facts
 from axis.errors import AxisError, ErrorLocation
 from axis.formats.problems import TableErrorCollector
 from axis.store.directory import load_directory
@@ -80,13 +81,15 @@ def import_vn2025_files(
     with transaction(engine) as connection:
         version = lock_directory(connection)
         known = _list_source_lines(connection)
-        change = DirectoryChange()
+        change, ids = DirectoryChange(), dict[str, str]()
         if known:
             base = load_directory(connection, version=max(since for since, _ in known))
             _compare_with_earlier_import(base, [source for _, source in known], files, problems)
         else:
             directory = load_directory(connection, version=version)
-            change = DirectoryChange(added=tuple(iter_reform_facts(files)))
+            codes = (line.cells["old_h_code"] for line in files.provinces)
+            provinces = {derive_province_key(code): code for code in codes}
+            change, ids = plan_adoption(directory, iter_reform_facts(files), provinces)
             _report_duplicate_codes(directory, change, problems)
         _raise_if_problems(problems)
         if change and not dry_run:
@@ -100,9 +103,8 @@ def import_vn2025_files(
                 facts=dict(files.explained),
                 progress=progress,
             )
-            _insert_source_lines(
-                connection, iter_source_rows(directory.advance(change, version), files), version
-            )
+            rows = iter_source_rows(directory.advance(change, version), files, ids)
+            _insert_source_lines(connection, rows, version)
     return ReformImportResult(
         provinces=len(files.provinces),
         communes=len(files.communes),
@@ -173,6 +175,8 @@ def _report_duplicate_codes(
         if not isinstance(fact, CodeFact):
             continue
         for holder in directory.get_code_holders(fact.code):
+            if holder in change.retired:
+                continue
             record = directory.get_record(holder.office_id)
             name = get_name_at(record, holder.start) if record else ""
             problems.add(

@@ -11,6 +11,7 @@ import sqlalchemy as sa
 
 from axis.directory.change import DirectoryChange, DirectoryFacts
 from axis.directory.errors import DirectoryRefusedError
+from axis.directory.national_list import ListedOffice
 from axis.directory.snapshot import Directory
 from axis.directory.values import HeldAddress, OfficeState, ResolvedAddress
 from axis.directory.vn2025 import (
@@ -24,6 +25,8 @@ from axis.directory.vn2025 import (
 from axis.directory.vn2025_export import iter_source_rows
 from axis.directory.vn2025_facts import iter_reform_facts
 from axis.formats.problems import TableErrorCollector
+from axis.services.peers.links import PeerRecord, add_peer
+from axis.services.peers.office_list import apply_office_list
 from axis.store.directory import load_directory
 from axis.store.directory_source import export_vn2025_files, import_vn2025_files
 from axis.store.engine import transaction
@@ -257,3 +260,24 @@ def test_codes_that_another_office_has_are_refused(sqlite_engine, contents):
     with pytest.raises(DirectoryRefusedError) as caught:
         import_vn2025_files(sqlite_engine, contents, by="test", at=TODAY, dry_run=False)
     assert {problem.code for problem in caught.value.problems} == {"directory.code-taken"}
+
+
+@pytest.mark.slow
+def test_provinces_from_the_national_list_keep_their_ids(sqlite_engine: sa.Engine, contents):
+    values = {"url": "http://vdxp.invalid", "token_file": "secret", "ca_file": None}
+    link = PeerRecord(system_id="vdxp", added_at=TODAY, vxp_system_id="h41", **values)
+    add_peer(sqlite_engine, link, name="VDXP", by="test")
+    listed = [
+        ListedOffice("000.00.00.H41", "UBND tỉnh Nghệ An"),
+        ListedOffice("H49", "UBND tỉnh Quảng Ninh"),
+        ListedOffice("H41.11", "UBND xã Một", "H41"),
+    ]
+    apply_office_list(sqlite_engine, "vdxp", listed, by="test", clock=lambda: TODAY)
+    import_vn2025_files(sqlite_engine, contents, by="test", at=TODAY, dry_run=False)
+    with transaction(sqlite_engine) as connection:
+        directory = load_directory(connection)
+        assert export_vn2025_files(connection) == contents
+    province_id = directory.find("H41.11", TODAY).parent_id
+    assert directory.find("H41", TODAY).office_id == province_id
+    assert directory.get_office_system(province_id, TODAY).system_id == "vdxp"
+    assert len(list(directory.iter_children(province_id, TODAY))) == 130 + 1

@@ -110,6 +110,8 @@ def _list_added_offices(
     name = make_visible_office_lookup(request, after, request.now)
     added, closed = [], []
     for record in filter(None, map(after.get_record, change.list_office_ids())):
+        if before.get_record(record.office_id):
+            continue
         office, last = get_office_at(record, t), record.standings[-1]
         parent = name(record.parents[0].parent_id) if record.parents else "–"
         row = (office.code, office.name, get_label(office.level, request.lang), parent)
