@@ -45,7 +45,7 @@ from axis.directory.values import (
 from axis.formats.spelling import is_same_name
 
 _PROVINCE_CODE: Final = re.compile(r"(?:^|\.)H\d\d(?:\.|$)")
-_COMMUNE_NAME: Final = re.compile(r"(?i)(?:ubnd|(?:ủy|uỷ) ban nhân dân) (?:xã|phường|đặc khu) ")
+_COMMUNE_NAME: Final = re.compile(r"(?i)(?:ubnd |(?:ủy|uỷ) ban nhân dân )?(?:xã|phường|đặc khu) ")
 _ALWAYS: Final = (MIN_TIMESTAMP, MAX_TIMESTAMP)
 _Fact = TypeVar("_Fact", NameFact, ParentFact, StandingFact)
 

@@ -219,3 +219,9 @@ def test_a_second_run_changes_nothing_in_any_order(engine, seed, monkeypatch):
             while parent := directory.get_office(lineage[-1], now).parent_id:
                 assert parent not in lineage
                 lineage.append(parent)
+
+
+@pytest.mark.parametrize("name", ["UBND xã Ba Chẽ", "Xã Ba Chẽ", "Phường Hạ Long"])
+def test_a_commune_is_recognised_with_or_without_its_committee(engine, name):
+    synchronise(engine, [ListedOffice("H49.11", name)])
+    assert describe(engine, "H49.11")[2] == "commune"
