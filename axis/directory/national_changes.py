@@ -46,6 +46,7 @@ from axis.formats.spelling import is_same_name
 
 _PROVINCE_CODE: Final = re.compile(r"(?:^|\.)H\d\d(?:\.|$)")
 _COMMUNE_NAME: Final = re.compile(r"(?i)(?:ubnd |(?:ủy|uỷ) ban nhân dân )?(?:xã|phường|đặc khu) ")
+_COMMUNE_WORD: Final = re.compile(r"(?i)\b(?:xã|phường|đặc khu) ")
 _ALWAYS: Final = (MIN_TIMESTAMP, MAX_TIMESTAMP)
 _Fact = TypeVar("_Fact", NameFact, ParentFact, StandingFact)
 
@@ -197,6 +198,8 @@ class _OfficeUpdate:
             _guess_level(row.code, row.name),
         )
         if standing is None or standing.level == level:
+            return
+        if standing.level == OfficeLevel.COMMUNE and _COMMUNE_WORD.search(row.name):
             return
         codes = [*row.codes, *(fact.code for fact in record.codes)]
         names = row.name, get_name_at(record, self._t)
