@@ -179,7 +179,7 @@ def check_local_copies(
 
     returned = list_returned_codes(connection, upload) if local else None
     absent = set() if returned is None else set(local) - select(returned)
-    absent &= select(rows) if rows else {delivery for delivery in absent if is_moving(delivery)}
+    absent &= select(rows) if rows else absent
     certain = select([code for code, cause in rows.items() if cause is LinkCause.REPORTED])
     certain |= {delivery for delivery in absent if age >= LISTING_DELAY and is_moving(delivery)}
     if absent - certain and age < _RETURN_PATIENCE:
