@@ -37,7 +37,7 @@ from axis.delivery.references import (
     list_request_targets,
     select_deliveries,
 )
-from axis.delivery.status_rules import STOPPING_CHANGE_KINDS, ChangeKind
+from axis.delivery.status_rules import REFUSED_STATUS, STOPPING_CHANGE_KINDS, ChangeKind
 from axis.delivery.submission import PackageSubmission
 from axis.delivery.values import Delivery, Package
 from axis.delivery.versions import list_current_packages
@@ -228,7 +228,9 @@ def _plan_additions(
 
 def _is_returned(documents: DocumentSet, delivery: Delivery) -> bool:
     carrier = documents.get_carrier(delivery)
-    return carrier.ended_at is None and documents.is_missing(carrier)
+    if carrier.ended_at is None:
+        return documents.is_missing(carrier)
+    return carrier.status_code == REFUSED_STATUS or documents.is_given_back(carrier)
 
 
 def _plan_routes(plan: ChangePlan, documents: DocumentSet, submission: PackageSubmission) -> None:

@@ -152,7 +152,9 @@ def _close_obsolete_requests(documents: DocumentSet) -> None:
         if delivery.state is DeliveryState.RECALLED or delivery.held_reason == LinkCause.RETURNED
     ]
     targets = {delivery.id for delivery in stopped}
-    changes = {(delivery.package_id, delivery.office_id) for delivery in stopped}
+    # A change that was stopped earlier may reach the office under another address by now.
+    ended = (d for d in stopped if documents.get_stored_state(d.id) is not DeliveryState.RECALLED)
+    changes = {(delivery.package_id, delivery.office_id) for delivery in ended}
     for request in list(documents.iter_requests()):
         is_obsolete = (
             request.delivery_id in targets or (request.package_id, request.office_id) in changes

@@ -183,6 +183,26 @@ def test_a_circular_arrives_whichever_step_of_the_relay_fails(running, fault):
             "send the replacement",
             "the operator redirects to another office what the town's system has not taken",
         ],
+        [
+            "the operator blocks the attachment of the circular",
+            "send the circular",
+            "send the update that adds the far office",
+            "send the replacement",
+        ],
+        [
+            "send the circular",
+            "send status 02 of the town",
+            "the operator redirects to another office what the town's system has not taken",
+            "send the bare update that adds the town",
+        ],
+        [
+            "send the circular",
+            "send the update that lists the town as removed and as added",
+            "send status 13 to the city",
+            "the town is merged into the city",
+            "the clock works",
+            "send the update that adds the town",
+        ],
     ],
     ids=[
         "clock behind",
@@ -207,6 +227,9 @@ def test_a_circular_arrives_whichever_step_of_the_relay_fails(running, fault):
         "clean version after a quarantined one",
         "cancelled replacement",
         "redirected replacement",
+        "replacement before a quarantined original reaches the peer",
+        "office that returned a redirected document is added",
+        "update that was stopped for one of two merged offices",
     ],
 )
 def test_rare_histories_keep_all_promises(running, history):

@@ -163,5 +163,5 @@ def _sort_mailbox(axis: ReferenceAxis, chain: Chain, copy: OfficeCopy) -> None:
     if not copy.is_urgent and any(other.is_urgent for other in waiting[place:]):
         copy.is_urgent, copy.since = True, axis.now
     for other in waiting[place + 1 :]:
-        if other.since < copy.since:
+        if other.since < copy.since and other.package != copy.package:
             other.since = axis.now

@@ -80,6 +80,9 @@ def _apply(axis: ReferenceAxis, package: str, forwarded_to: Sequence[str] | None
             axis.originals[package] = versions[0]
     elif message.business.doc_type is BusinessType.REPLACE:
         versions = changes.find_target(axis, package)
+        named = [code for code in forwarded_to or () if code in message.addresses]
+        if forwarded_to and not (named or versions):
+            raise ExpectedRefusalError("recipient.not-here")
         changes.ask(axis, package, axis.list_copies(*versions))
     _deliver_to_addressees(axis, package, forwarded_to)
     changes.deliver_to_asked(axis, package)
