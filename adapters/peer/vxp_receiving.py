@@ -124,6 +124,7 @@ class VxpReceiver:
         """Return the packages that are due. A held one stays so if it is no longer listed."""
         engine, system_id, now = self.engine, self.system_id, self.clock()
         ids = {item.doc_id for item in listed}
+        vxp_receiving.record_departures(engine, self.settings, system_id, listed, now)
         found = vxp_held.follow_moves(engine, system_id, ids, now)
         held = {each.doc_id: each for each in found}
         waiting = {each.doc_id: each.refusal for each in found if each.state is HeldState.HELD}

@@ -15,6 +15,7 @@ from typing import Final
 from uuid import UUID
 
 from axis.delivery.admission.admit import AdmissionResult
+from axis.delivery.causes import LinkCause
 from axis.delivery.change_requests import request_change
 from axis.delivery.changes import add_recipient
 from axis.delivery.document import Document, is_change, is_recall, is_update
@@ -104,7 +105,11 @@ def _list_due_deliveries(documents: DocumentSet, resent: Resubmission) -> list[D
         and _is_wanted(documents, delivery)
         and not _was_given_back(documents, delivery)
         and resent.received_at > _get_failure_time(documents, documents.get_carrier(delivery))
-        and (resent.routed_at is None or resent.routed_at > delivery.routed_at)
+        and (
+            resent.routed_at is None
+            or resent.routed_at > delivery.routed_at
+            or delivery.held_reason == LinkCause.RETURNED  # its office has moved here again
+        )
     ]
 
 

@@ -44,7 +44,7 @@ class ReceivedItem:
     refusal: Refusal | None = None
     is_settled: bool = False  #: its effect is durable, so it may be confirmed
     reported_at: datetime | None = None  #: when it was last confirmed
-    is_watched: bool = False  #: one of its deliveries may still fail
+    is_watched: bool = False  #: it must still be confirmed, or one of its deliveries may fail
 
 
 def save_received_items(connection: sa.Connection, items: Sequence[ReceivedItem]) -> None:
@@ -94,15 +94,29 @@ def has_received_for(
 def select_watched_items(connection: sa.Connection, system_id: str) -> list[ReceivedItem]:
     """Return the watched items whose packages have a failed delivery, oldest first.
 
-    An item is no longer watched once its package has neither a failed nor an unfinished delivery.
+    A confirmed item is watched only while its package has a failed or an unfinished delivery.
     """
     failed = [state.value for state in _FAILED_STATES]
     watched = sa.text("is_watched"), _C.system_id == system_id
-    is_done = ~_has_delivery([*failed, *UNFINISHED_STATE_VALUES])
+    is_done = _C.reported_at.is_not(None) & ~_has_delivery([*failed, *UNFINISHED_STATE_VALUES])
     connection.execute(
         sa.update(PEER_RECEIVED_ITEM).where(*watched, is_done).values(is_watched=False)
     )
     return _select(connection, *watched, _has_delivery(failed))
+
+
+def select_watched_copies(
+    connection: sa.Connection, system_id: str, package_id: UUID
+) -> list[ReceivedItem]:
+    """Return the watched items of a package, oldest first."""
+    watched = sa.text("is_watched"), _C.system_id == system_id
+    return _select(connection, *watched, _C.package_id == package_id)
+
+
+def select_unconfirmed_items(connection: sa.Connection, system_id: str) -> list[ReceivedItem]:
+    """Return the items whose confirmation is not recorded, oldest first."""
+    watched = sa.text("is_watched"), _C.system_id == system_id
+    return _select(connection, *watched, _C.reported_at.is_(None))
 
 
 def update_received_items(

@@ -185,7 +185,7 @@ def record_hand_back(engine: sa.Engine, item: HeldItem, now: datetime) -> None:
     """Record that the other axis was asked to offer a package again. Only its list proves that."""
     with transaction(engine) as connection:
         save_held_item(connection, replace(item, tries=1))
-        again = {"is_settled": False, "is_new_copy": False, "seen_at": now}
+        again = {"is_settled": False, "is_new_copy": False, "seen_at": now, "reported_at": now}
         update_received_items(connection, item.system_id, [item.doc_id], **again)
 
 
@@ -229,8 +229,13 @@ def hold_undelivered_items(engine: sa.Engine, system_id: str, now: datetime) -> 
     """Hold each confirmed package whose delivery has failed since, until that no longer matters."""
     with transaction(engine) as connection:
         copies: dict[UUID, list[ReceivedItem]] = defaultdict(list)
+        own = []  # their local senders see the failures
         for record in select_watched_items(connection, system_id):
-            copies[record.package_id].append(record)
+            if record.package_id != derive_package_id(system_id, record.digest):
+                own += [record.doc_id] if record.reported_at else []
+            elif record.is_settled or record.refusal or record.reported_at:
+                copies[record.package_id].append(record)
+        update_received_items(connection, system_id, own, is_watched=False)
         held = {i.doc_id: i for i in select_held_items(connection, system_id, with_refused=True)}
         obsolete = {key for key, item in held.items() if item.state is HeldState.UNDELIVERED}
         for package_id, records in copies.items():
@@ -249,7 +254,7 @@ def hold_undelivered_items(engine: sa.Engine, system_id: str, now: datetime) -> 
                     save_held_item(connection, item)
             deliveries = list_package_deliveries(connection, [package_id])
             if not failures and all(delivery.state in FINAL_STATES for delivery in deliveries):
-                ids = [record.doc_id for record in records]
+                ids = [record.doc_id for record in records if record.reported_at]
                 update_received_items(connection, system_id, ids, is_watched=False)
         delete_held_items(connection, system_id, sorted(obsolete))
 

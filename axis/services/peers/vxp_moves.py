@@ -6,6 +6,7 @@ either order. Only the lists of that axis show which system it gives a package t
 
 from __future__ import annotations
 
+import json
 from collections.abc import Collection, Mapping, Sequence
 from datetime import datetime, timedelta
 from typing import Final
@@ -30,6 +31,8 @@ from axis.ledger.entry import EntrySealer
 from axis.services.documents.events import load_documents, save_event
 from axis.store.deliveries import list_package_deliveries
 from axis.store.directory import load_latest_directory
+from axis.store.ledger import list_package_entries
+from axis.store.packages import find_packages
 from axis.store.peers import select_peers
 from axis.store.routing import load_routing_facts
 from axis.store.vxp_links import SendRecord, find_first_upload_time, mark_upload_checked
@@ -127,15 +130,26 @@ def record_second_copies(
     for item in items:
         outside = list_code_keys(directory, item.recipients, now)
         outside = {key for key in outside if is_outside_office(directory, key, now)}
-        if not (outside or item.doc_id in doubtful):
+        is_known = find_packages(connection, [item.package_id]) if outside else None
+        if not (is_known or item.doc_id in doubtful):
             continue
         documents = load_documents(connection, sealer, [item.package_id])
         deliveries = documents.list_deliveries([documents.packages[item.package_id]])
         for delivery in select_listed(directory, deliveries, item.recipients, now):
-            is_at_risk = item.doc_id in doubtful or delivery.office_id in outside
-            if is_at_risk and delivery.system_id != item.system_id:
+            has_left = delivery.office_id in outside and delivery.fetched_at is not None
+            is_local = delivery.system_id != item.system_id
+            is_at_risk = is_local and (has_left or item.doc_id in doubtful)
+            if is_at_risk and not _has_duplicate_note(connection, delivery):
                 record_link_note(documents, delivery, DUPLICATE_CAUSE, now)
         save_event(connection, documents, now)
+
+
+def _has_duplicate_note(connection: sa.Connection, delivery: Delivery) -> bool:
+    return any(
+        json.loads(entry.leaf).get("reason") == DUPLICATE_CAUSE
+        for entry in list_package_entries(connection, [delivery.package_id])
+        if entry.entry_id == delivery.last_entry
+    )
 
 
 def list_returned_codes(connection: sa.Connection, upload: SendRecord) -> list[str] | None:

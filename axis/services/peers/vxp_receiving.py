@@ -24,7 +24,7 @@ from axis.delivery.states import FINAL_STATES
 from axis.delivery.status_rules import SENDER_STATUSES
 from axis.delivery.values import Delivery, Package
 from axis.directory.codes import list_code_spellings
-from axis.directory.moves import is_outside_code, is_outside_office
+from axis.directory.moves import REGISTRATION_PERIOD, is_outside_code, is_outside_office
 from axis.directory.snapshot import Directory
 from axis.envelope.limits import PackageLimits
 from axis.envelope.meaning import list_differences
@@ -53,6 +53,7 @@ from axis.store.vxp_received import (
     find_received_items,
     save_received_items,
     select_items_by_meaning,
+    select_unconfirmed_items,
     update_received_items,
 )
 from axis.trust.registry import SignaturePolicy
@@ -115,6 +116,27 @@ def find_settled_items(
     }
 
 
+def record_departures(
+    engine: sa.Engine,
+    settings: Settings,
+    system_id: str,
+    listed: Sequence[ListedItem],
+    now: datetime,
+) -> None:
+    """Record the second copies of offices that have moved back before a download was confirmed."""
+    places = {(item.doc_id, code) for item in listed for code in item.recipients}
+    with transaction(engine) as connection:
+        departed = [
+            replace(record, recipients=codes)
+            for record in select_unconfirmed_items(connection, system_id)
+            if (codes := tuple(c for c in record.recipients if (record.doc_id, c) not in places))
+        ]
+        if departed:
+            record_second_copies(connection, open_sealer(settings), departed, (), now)
+        old = [record.doc_id for record in departed if now - record.seen_at > REGISTRATION_PERIOD]
+        update_received_items(connection, system_id, old, reported_at=now)
+
+
 def record_confirmations(
     engine: sa.Engine,
     settings: Settings,
@@ -165,7 +187,7 @@ def accept_downloads(
         ]
     # 2. Submit each package once for all its copies. The relay marks the first of them.
     firsts = [group[0] for group in groups.values()]
-    by_digest = {each.digests[0]: each for each in downloads}
+    by_digest = {each.digests[0]: each for each in downloads[: len(records)]}
     submissions: list[tuple[AsyncIterable[bytes], PeerHeaders, str | None]] = []
     for record, header in zip(firsts, headers, strict=True):
         each = by_digest.get(record.digest)
@@ -230,13 +252,17 @@ def _plan_submissions(
             together[0].digest if together else next(filter(bodies.has, usable), each.digests[0])
         )
         is_new_copy = bool(copies) and not any(_shares_recipient(r, item) for r in copies)
+        # An outside office for which an id is no longer listed gets it from the other axis.
+        former = [
+            code
+            for code in (before.recipients if before else ())
+            if not (item.recipients and is_outside_code(directory, code, now))
+        ]
         record = ReceivedItem(
             system_id=system_id,
             doc_id=item.doc_id,
             sender=item.sender,
-            recipients=tuple(
-                dict.fromkeys((*(before.recipients if before else ()), *item.recipients))
-            ),
+            recipients=tuple(dict.fromkeys((*former, *item.recipients))),
             created_at=item.created_at or (before.created_at if before else None),
             meaning=each.identity,
             digest=digest,
@@ -244,7 +270,7 @@ def _plan_submissions(
             seen_at=before.seen_at if before else now,
             is_new_copy=before.is_new_copy if before else is_new_copy or each.is_repeated,
             submitted_at=now,
-            is_watched=before is not None and before.is_watched,
+            is_watched=True,
         )
         # A second copy for an office may have been sent after a recall, so it keeps its place.
         if any(_shares_recipient(r, item) or r.is_new_copy != record.is_new_copy for r in together):
@@ -326,11 +352,10 @@ def _settle(
         if own is None:
             return replace(record, refusal=package.refusal)
         package, record = own, replace(record, package_id=own.id, refusal=None)
-    is_national = package.system_id == record.system_id
-    if not is_national:
+    if package.system_id != record.system_id:
         take_over_returned_package(connection, open_sealer(settings), record, now)
     why = record.refusal or _find_missed_recipient(connection, directory, package, record, now)
-    return replace(record, refusal=why, is_settled=why is None, is_watched=is_national)
+    return replace(record, refusal=why, is_settled=why is None)
 
 
 def _find_own_package(

@@ -55,6 +55,7 @@ from axis.store.vxp_links import (
     select_known_doc_ids,
     select_send_records,
 )
+from axis.store.vxp_received import select_watched_copies
 
 #: The tolerated difference between our clock and that of the other axis.
 MAX_CLOCK_SKEW: Final = timedelta(minutes=10)
@@ -249,7 +250,8 @@ def record_outcome(
         for delivery in filter(None, (documents.find_delivery(d.id) for d in bundle.deliveries)):
             if delivery.system_id != system_id:
                 continue
-            if cause is LinkCause.RETURNED and documents.is_added_copy(delivery):
+            is_added = cause is LinkCause.RETURNED and documents.is_added_copy(delivery)
+            if is_added and not _was_listed(connection, system_id, delivery, now):
                 record_link_failure(documents, delivery, LinkCause.MISSED, now, None)
             elif cause is LinkCause.UNKNOWN:
                 record_lost_answer(documents, delivery, now, why)
@@ -259,6 +261,13 @@ def record_outcome(
             else:
                 record_link_failure(documents, delivery, cause, now, why)
         save_event(connection, documents, now)
+
+
+def _was_listed(connection: sa.Connection, link_id: str, delivery: Delivery, now: datetime) -> bool:
+    """Return whether the other axis has had a copy of its package for a delivery's office."""
+    copies = select_watched_copies(connection, link_id, delivery.package_id)
+    codes = [code for copy in copies for code in copy.recipients]
+    return bool(codes and select_listed(load_latest_directory(connection), [delivery], codes, now))
 
 
 def record_doc_id(
