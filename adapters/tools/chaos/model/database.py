@@ -19,7 +19,7 @@ from axis.store.tables import METADATA
 class _SavepointConnection(sqlite3.Connection):
     """The single SQLite connection to a simulated database.
 
-    SQLAlchemy reuses it within one thread.
+    Only one thread runs at a time, so all of them can use it.
     """
 
     injector: FaultInjector
@@ -64,7 +64,7 @@ class UndoableDatabase:
         ``injector`` can inject faults when a transaction begins and ends.
         """
         self._connection = sqlite3.connect(
-            ":memory:", isolation_level=None, factory=_SavepointConnection
+            ":memory:", isolation_level=None, check_same_thread=False, factory=_SavepointConnection
         )
         self._connection.injector = injector
         self._connection.execute("pragma foreign_keys=on")

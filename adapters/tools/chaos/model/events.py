@@ -164,14 +164,10 @@ def make_operator_event(
         chosen = [delivery.id for delivery in world.list_deliveries(axis, system, states)]
         product.run_operator_action(world.axes[axis], act, chosen, now=world.now, to=to)
 
-    def expect(reference: ReferenceCountry) -> None:
-        reference.is_applicable &= act != "redirect" or not reference.has_early_update(axis)
-        apply_operator_action(reference.axes[axis], act, system, to)
-
     return ModelEvent(
         name=f"the operator {_ACTION_LABELS[act]} what {_SYSTEM_LABELS[system]} has not taken",
         do=do,
-        expect=expect,
+        expect=lambda reference: apply_operator_action(reference.axes[axis], act, system, to),
         is_possible=lambda world: bool(world.list_deliveries(axis, system, states)),
     )
 

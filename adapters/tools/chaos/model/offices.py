@@ -77,11 +77,18 @@ def assign_system(axis: SimulatedAxis, system_id: str, code: str, *, now: dateti
         by="model",
         at=now,
     )
+    assign_office(axis, system_id, code, now=now)
+
+
+def assign_office(
+    axis: SimulatedAxis, system_id: str, code: str, *, now: datetime, by: str = "model"
+) -> None:
+    """Assign an office to a known system or link with immediate effect."""
     update_directory(
         axis.engine,
         lambda directory: plan_office_assignment(directory, system_id, [code], start=None, now=now),
         kind="system",
-        by="model",
+        by=by,
         at=now,
     )
 

@@ -5,12 +5,13 @@ from __future__ import annotations
 import logging
 import random
 import time
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Iterator, Sequence
 from contextlib import contextmanager
 from dataclasses import dataclass, field
 from functools import partial
 from typing import Final
 
+from adapters.tools.chaos.model.invariants import ModelViolation
 from adapters.tools.chaos.model.permutations import (
     ExplorationResult,
     ModelScenario,
@@ -19,7 +20,9 @@ from adapters.tools.chaos.model.permutations import (
 )
 from adapters.tools.chaos.model.running import QueuedSimulation
 from adapters.tools.chaos.model.scenarios import SCENARIOS
-from adapters.tools.chaos.model.walks import run_random_walk, shrink_walk
+from adapters.tools.chaos.model.vxp.province import SimulatedProvince, open_province
+from adapters.tools.chaos.model.vxp.walks import replay_link_walk, run_link_walk, shrink_link_walk
+from adapters.tools.chaos.model.walks import replay_walk, run_random_walk, shrink_walk
 from adapters.tools.chaos.model.world import ModelSimulation
 
 #: Maximum number of events in two combined scenarios. Each extra event multiplies the time.
@@ -69,7 +72,12 @@ def run_model_checker(
     """
     until = time.monotonic() + minutes * 60
     result = ModelCheckResult()
-    with _suppress_logging(), ModelSimulation() as world, QueuedSimulation() as running:
+    with (
+        _suppress_logging(),
+        ModelSimulation() as world,
+        QueuedSimulation() as running,
+        open_province() as province,
+    ):
         # 1. All scenarios, as in every test run.
         say("checking {count} scenarios in every event order", count=len(SCENARIOS))
         for scenario in SCENARIOS.values():
@@ -81,7 +89,7 @@ def run_model_checker(
         pairs = _generate_scenario_pairs(seed)
         while time.monotonic() < until:
             for _ in range(20):
-                if _check_random_walk(running, seed, length, result):
+                if _check_seed(running, province, seed, length, result):
                     return result
                 seed += 1
             share = min(until, time.monotonic() + PAIR_TIMEOUT_S)
@@ -90,11 +98,12 @@ def run_model_checker(
     return result
 
 
-def repeat_random_walk(*, seed: int, length: int) -> ModelCheckResult:
-    """Rerun the random event sequence that the given seed generates."""
+def repeat_random_walk(*, seed: int, length: int, count: int = 1) -> ModelCheckResult:
+    """Run the random event sequences of ``count`` consecutive seeds, and report each violation."""
     result = ModelCheckResult()
-    with _suppress_logging(), QueuedSimulation() as world:
-        _check_random_walk(world, seed, length, result)
+    with _suppress_logging(), QueuedSimulation() as world, open_province() as province:
+        for number in range(seed, seed + count):
+            _check_seed(world, province, number, length, result)
     return result
 
 
@@ -128,21 +137,33 @@ def _check_scenario(
     return bool(result.broken)
 
 
-def _check_random_walk(
-    world: QueuedSimulation, seed: int, length: int, result: ModelCheckResult
+def _check_seed(
+    world: QueuedSimulation,
+    province: SimulatedProvince,
+    seed: int,
+    length: int,
+    result: ModelCheckResult,
 ) -> bool:
-    walked = run_random_walk(world, seed, length=length)
-    result.walks += 1
-    result.events += len(walked.steps)
-    result.faults += walked.fault_count
-    if walked.broken:
-        broken = walked.broken[0]
-        steps = shrink_walk(world, walked.steps, broken.promise)
+    """Run a seed's sequences for the two linked axes and for the VXP link."""
+
+    def report(promise: str, history: Sequence[object], broken: Sequence[ModelViolation]) -> None:
+        what = next((item.what for item in broken if item.promise == promise), "not reproduced")
         result.broken.append(
-            ViolationReport(
-                promise=broken.promise, what=broken.what, history=tuple(map(str, steps)), seed=seed
-            )
+            ViolationReport(promise=promise, what=what, history=tuple(map(str, history)), seed=seed)
         )
+
+    walked = run_random_walk(world, seed, length=length)
+    if walked.broken:
+        steps = shrink_walk(world, walked.steps, walked.broken[0].promise)
+        report(walked.broken[0].promise, steps, replay_walk(world, steps))
+    fault_count = province.injector.fault_count
+    link_steps, broken = run_link_walk(province, seed, length=length)
+    result.walks += 2
+    result.events += len(walked.steps) + len(link_steps)
+    result.faults += walked.fault_count + province.injector.fault_count - fault_count
+    if broken:
+        link_steps = shrink_link_walk(province, link_steps, broken[0].promise)
+        report(broken[0].promise, link_steps, replay_link_walk(province, link_steps))
     return bool(result.broken)
 
 

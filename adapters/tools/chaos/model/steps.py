@@ -65,10 +65,7 @@ def execute_event(
     if world.situation.is_fault_free:
         world.reference.set_time(world.now)
         event.expect(world.reference)
-        if world.reference.is_applicable:
-            violations += list(compare_with_reference(world)) or compare_readers(world)
-        else:
-            world.update_state(is_fault_free=False)
+        violations += list(compare_with_reference(world)) or compare_readers(world)
     if event.notifies_webhooks and world.situation.is_clock_right:
         violations += check_webhook_notification(world)
     return violations

@@ -5,6 +5,7 @@ import logging
 import pytest
 
 from adapters.tools.chaos.model.running import QueuedSimulation
+from adapters.tools.chaos.model.vxp.province import open_province
 from adapters.tools.chaos.model.world import ModelSimulation
 
 
@@ -17,6 +18,12 @@ def world():
 @pytest.fixture(scope="package")
 def running():
     with QueuedSimulation() as built:
+        yield built
+
+
+@pytest.fixture
+def province():
+    with open_province() as built:
         yield built
 
 

@@ -19,9 +19,7 @@ from adapters.tools.chaos.model.packages import LARGE_PACKAGE, MESSAGES, get_sen
 from adapters.tools.chaos.model.reference.changes import list_receivers
 from adapters.tools.chaos.model.reference.directory import ReferenceDirectory
 from adapters.tools.chaos.model.reference.documents import (
-    get_document,
     is_update,
-    list_orphans,
     list_parts,
     list_updates,
 )
@@ -58,7 +56,6 @@ class ReferenceCountry:
     intake: list[tuple[str, datetime]] = field(default_factory=list)
     is_proxy_answering: bool = False  #: in place of the provincial axis
     has_size_limit: bool = False  #: the provincial axis refuses the large package
-    is_applicable: bool = True  #: nothing has happened whose result the specification leaves open
 
     @property
     def home(self) -> ReferenceAxis:
@@ -70,11 +67,6 @@ class ReferenceCountry:
         for axis in self.axes.values():
             axis.now = now
 
-    def has_early_update(self, name: str) -> bool:
-        """Return whether an axis has accepted an update whose original has not arrived."""
-        axis = self.axes[name]
-        return any(is_update(key) and key not in axis.originals for key in axis.list_accepted())
-
     def enqueue(self, package: str) -> None:
         """Put a package into the intake queue."""
         self.intake.append((package, self.home.now))
@@ -82,7 +74,6 @@ class ReferenceCountry:
     def run_relay(self) -> None:
         """Validate the queued packages in the order of arrival, which batches must not alter."""
         self.home.batch = {package for package, _ in self.intake}
-        self.is_applicable &= not _has_open_order(self.home, [name for name, _ in self.intake])
         # Within a batch, the revision of a message may arrive before its predecessor.
         for package, at in sorted(
             self.intake, key=lambda e: getattr(MESSAGES[e[0]], "revision", 0)
@@ -138,21 +129,6 @@ class ReferenceCountry:
 
 def _is_original(package: str) -> bool:
     return isinstance(message := MESSAGES[package], DocumentEnvelope) and not message.is_change
-
-
-def _has_open_order(axis: ReferenceAxis, batch: Sequence[str]) -> bool:
-    """Return whether it matters if the relay applies a batch's originals or its changes first.
-
-    This decides whether early updates that have left a mailbox are delivered again, and which of
-    two originals with one DocumentId an earlier change applies to.
-    """
-    late = [get_document(name) for name in batch[1:] if _is_original(name)]
-    early = (list_orphans(axis, d.document_id, d.sender.organ_id) for d in late)
-    return len({document.document_id for document in late}) < len(late) or any(
-        copy.is_fetched or copy.state in FAILED
-        for found in early
-        for copy in axis.list_copies(*found)
-    )
 
 
 def _must_wait(axis: ReferenceAxis, copy: OfficeCopy, unsent: Sequence[OfficeCopy]) -> bool:

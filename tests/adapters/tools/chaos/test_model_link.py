@@ -1,0 +1,117 @@
+"""The model of the VXP link passes with the product, and finds faults that are planted in it."""
+
+from dataclasses import replace
+
+import pytest
+
+from adapters.tools.chaos.model.fault_injection import InjectedFault, ModelFaultKind
+from adapters.tools.chaos.model.vxp.national import NationalSwitch
+from adapters.tools.chaos.model.vxp.oracle import ARRIVAL_PROMISE, ONCE_PROMISE
+from adapters.tools.chaos.model.vxp.province import COMMUNE, DEPARTMENT, MINISTRY, WARD
+from adapters.tools.chaos.model.vxp.walks import (
+    LinkStep,
+    build_fetch_step,
+    build_letter_step,
+    build_link_step,
+    build_move_step,
+    build_switch_step,
+    replay_link_walk,
+    run_link_walk,
+    shrink_link_walk,
+)
+from axis.services.peers import vxp_receiving, vxp_sending
+
+
+def confirm_before_the_effect_is_recorded(patch):
+    real = vxp_receiving.accept_downloads
+
+    def accept(*args, **words):
+        refusals = real(*args, **words)
+        return [None if why and why.code == "peer.not-validated" else why for why in refusals]
+
+    patch.setattr(vxp_receiving, "accept_downloads", accept)
+
+
+def send_again_without_recording_the_duplicate(patch):
+    patch.setattr(vxp_sending, "record_link_note", lambda _documents, delivery, *_: delivery)
+
+
+def ignore_an_own_package_for_an_office_that_has_moved(patch):
+    patch.setattr(vxp_receiving, "take_over_returned_package", lambda *_: None)
+
+
+def route_a_download_to_all_local_addressees(patch):
+    real = vxp_receiving._build_headers
+
+    def build(copies, former):
+        return real([replace(copy, recipients=()) for copy in copies], former)
+
+    patch.setattr(vxp_receiving, "_build_headers", build)
+
+
+#: Each fault with the promise that it breaks, and the first seed that reveals it.
+PLANTED = [
+    (confirm_before_the_effect_is_recorded, ARRIVAL_PROMISE, 14),
+    (send_again_without_recording_the_duplicate, ONCE_PROMISE, 14),
+    (ignore_an_own_package_for_an_office_that_has_moved, ARRIVAL_PROMISE, 5),
+    (route_a_download_to_all_local_addressees, ONCE_PROMISE, 2),
+]
+
+
+@pytest.mark.parametrize(("plant", "promise", "seed"), PLANTED)
+def test_a_random_sequence_finds_a_planted_fault(province, monkeypatch, plant, promise, seed):
+    assert run_link_walk(province, seed, length=30)[1] == []
+    plant(monkeypatch)
+    assert promise in {broken.promise for broken in run_link_walk(province, seed, length=30)[1]}
+
+
+def test_a_sequence_that_fails_is_shortened(province, monkeypatch):
+    confirm_before_the_effect_is_recorded(monkeypatch)
+    steps = [
+        build_letter_step("letter 1", MINISTRY, [WARD]),
+        build_link_step("receives", is_lost=True),
+    ]
+    longer = [steps[0], build_link_step("sends"), steps[1], build_fetch_step(WARD)]
+    assert shrink_link_walk(province, longer, ARRIVAL_PROMISE) == steps
+
+
+LETTER = build_letter_step("letter 1", MINISTRY, [DEPARTMENT, WARD, COMMUNE])
+ASSIGN_WARD = build_move_step(WARD, is_registration=False)
+REGISTER_COMMUNE = build_move_step(COMMUNE, is_registration=True)
+SHARE_IDS = build_switch_step(NationalSwitch.SHARES_IDS)
+RECEIVE = build_link_step("receives")
+SCHEDULE = LinkStep("the scheduler runs", lambda history: history.province.scheduler.run_round())
+
+RARE_HISTORIES = {
+    "unconfirmed behind another package, then moved back": [
+        *(LETTER, build_link_step("receives", ("updateStatus", True))),
+        *(build_fetch_step(WARD), ASSIGN_WARD),
+    ],
+    "one id loses an office that has moved back": [SHARE_IDS, LETTER, ASSIGN_WARD, RECEIVE],
+    "returned, then moved here again": [
+        *(SHARE_IDS, LETTER, REGISTER_COMMUNE, RECEIVE),
+        *(ASSIGN_WARD, SCHEDULE, build_link_step("sends"), ASSIGN_WARD),
+    ],
+    "the same bytes are listed twice": [
+        *(build_switch_step(NationalSwitch.KEEPS_BYTES), LETTER),
+        LinkStep("again", lambda h: (n := h.province.nation).post(n.packages["letter 1"], [WARD])),
+    ],
+    "an added office moves back": [
+        build_letter_step("letter 1", MINISTRY, [DEPARTMENT]),
+        LinkStep("update", lambda history: history.update("update 2", "letter 1", [WARD])),
+        *(build_link_step("receives", ("downloadEdoc", False)), ASSIGN_WARD),
+    ],
+}
+
+
+@pytest.mark.parametrize("steps", RARE_HISTORIES.values(), ids=RARE_HISTORIES)
+def test_rare_histories_keep_all_promises(province, steps):
+    assert replay_link_walk(province, steps) == []
+
+
+def test_a_second_copy_is_recorded_wherever_the_link_crashes_before_a_move_back(province):
+    for at in range(20, 50, 3):
+        crash = build_link_step("receives", InjectedFault(ModelFaultKind.DIES, at))
+        assert (
+            replay_link_walk(province, [LETTER, crash, build_fetch_step(WARD), ASSIGN_WARD]) == []
+        )
