@@ -7,6 +7,7 @@ from datetime import UTC, datetime
 import click
 
 from axis.commands.office.directory import recorded_by_option
+from axis.commands.support.language import translate
 from axis.commands.support.output import (
     add_output_format_options,
     print_json_object,
@@ -51,6 +52,8 @@ def move(
     """
     from axis.services.peers.office_moves import OfficeMove, move_offices, preview_office_move
 
+    if bool(system_id) == back or not (codes or communes):
+        raise click.UsageError(translate("give CODES or --communes, and either --to or --back"))
     order = OfficeMove(link, system_id, back, codes, communes)
     preview = preview_office_move(session.engine, order, datetime.now(UTC), session.lang)
     plan, version = preview.plan, None
@@ -69,7 +72,8 @@ def move(
     groups = (f"  {text}: {count}" for text, count in preview.under_way.values())
     for line in (preview.summary, *groups, *preview.warnings.values()):
         print_line(line, err=True)
-    print_rows(rows, as_json=False, columns=("code", "name"))
+    if rows:
+        print_rows(rows, as_json=False, columns=("code", "name"))
     if not plan.change:
         print_message("no change")
     elif yes:

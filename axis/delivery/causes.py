@@ -106,10 +106,12 @@ LINK_CAUSES: Final[Mapping[str, DeliveryCause]] = {
         owner=ResponsibleParty.OPERATOR,
         en="refused by the national axis",
         vi="bị Trục quốc gia từ chối",
-        next_en="have the reason corrected at the national axis, and the link sends it again; or "
-        "cancel the delivery and give the sender a reason",
-        next_vi="đề nghị Trục quốc gia khắc phục nguyên nhân, sau đó Trục sẽ tự động gửi lại; hoặc "
-        "hủy lượt chuyển phát và nêu rõ lý do cho nơi gửi",
+        next_en="have the reason corrected at the national axis, and the link sends it again; if "
+        "its sender has moved back or it names a local group, cancel the delivery and ask the "
+        "sender for a new package",
+        next_vi="đề nghị Trục quốc gia khắc phục nguyên nhân, sau đó Trục sẽ tự động gửi lại; nếu "
+        "nơi gửi đã quay lại Trục quốc gia hoặc gói tin gửi theo nhóm của tỉnh, hủy lượt chuyển "
+        "phát và đề nghị nơi gửi gửi gói tin mới",
     ),
     LinkCause.UNKNOWN.value: DeliveryCause(
         owner=ResponsibleParty.OPERATOR,

@@ -60,7 +60,7 @@ def plan_office_move(directory: Directory, move: OfficeMove, now: datetime) -> O
 
     def get_system_id(office: Office) -> str:
         current = directory.get_office_system(office.office_id, now)
-        return current.system_id if current else move.link_id
+        return current.system_id if current else "" if move.back else move.link_id
 
     def is_at_origin(office: Office) -> bool:
         key = get_system_id(office)

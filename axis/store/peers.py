@@ -362,14 +362,15 @@ def count_move_traffic(
     is_theirs, is_linked = d.office_id.in_(office_ids), d.system_id == link_id
     uploaded = LinkCause.SENDING.value, LinkCause.UNKNOWN.value, LinkCause.HANDED_OVER.value
     is_uploaded = sa.func.coalesce(d.held_reason, "").in_(uploaded)
-    is_unfetched = is_theirs & d.fetched_at.is_(None)
+    is_unfetched = is_theirs & d.fetched_at.is_(None) & (d.state != DeliveryState.PARKED.value)
     groups = {
         "waiting": is_theirs & (is_linked | d.system_id.is_(None)) & ~is_uploaded,
         "handed_over": is_theirs & is_uploaded,
         "unfetched_local": is_unfetched & (p.system_id != link_id),
         "unfetched_national": is_unfetched & (p.system_id == link_id),
+        "parked": is_theirs & d.fetched_at.is_(None) & ~is_unfetched,
         "fetched": is_theirs & d.fetched_at.is_not(None),
-        "outgoing": p.sender_office.in_(office_ids) & is_linked & ~is_uploaded,
+        "outgoing": p.sender_office.in_(office_ids) & is_linked & ~is_uploaded & ~is_theirs,
     }
     requests = sa.select(count()).where(r.office_id.in_(office_ids), r.outcome == "pending")
     query = (

@@ -9,7 +9,7 @@ from typing import Final
 from adapters.console.admin import forms
 from adapters.console.admin.office_fields import build_office_field
 from adapters.console.admin.system_access import require_visible_system
-from adapters.console.admin.system_fields import SYSTEM_FIELD
+from adapters.console.admin.system_fields import SYSTEM_FIELD, suggest_systems
 from adapters.console.admin.systems import OFFICES_FIELD, SECTION
 from adapters.console.naming import get_current_directory
 from adapters.console.request import ConsoleRequest
@@ -22,6 +22,11 @@ from axis.services.peers.office_moves import OfficeMove, move_offices, preview_o
 
 def _list_links(request: ConsoleRequest) -> list[str]:
     return [p.system_id for p in list_peers(request.installation.engine) if p.vxp_system_id]
+
+
+def _suggest_local_systems(request: ConsoleRequest) -> list[tuple[str, str]]:
+    is_peer = get_current_directory(request).is_peer
+    return [(key, name) for key, name in suggest_systems(request) if not is_peer(key)]
 
 
 def _prepare(request: ConsoleRequest, given: forms.FormInput) -> forms.ActionPlan:
@@ -82,7 +87,7 @@ FORMS: Final = (
                 BilingualText(vi="Tất cả các xã của tỉnh", en="All communes of the province"),
                 required=False,
             ),
-            replace(SYSTEM_FIELD, required=False),
+            replace(SYSTEM_FIELD, required=False, suggest=_suggest_local_systems),
             forms.FormField(
                 "back",
                 BilingualText(vi="Chuyển về VDXP", en="Move back to VDXP"),

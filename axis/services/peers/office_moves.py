@@ -26,7 +26,7 @@ from axis.store.directory_changes import update_directory
 from axis.store.engine import transaction
 from axis.store.peers import count_move_traffic
 from axis.store.trust import select_signature_policies
-from axis.store.vxp_links import select_held_items
+from axis.store.vxp_links import HeldState, select_held_items
 from axis.trust.registry import SignaturePolicy
 
 __all__ = ["OfficeMove", "move_offices", "preview_office_move"]
@@ -38,54 +38,54 @@ _TEXTS: Final = {
         vi="Số cơ quan chuyển sang {system}: {count}. Không cần chờ hay nhận hết văn bản. Hãy đề "
         "nghị VDXP đăng ký các mã trong danh sách cho {owner}, tốt nhất là sau khi chuyển.",
     ),
+    "nothing": BilingualText(en="No office moves.", vi="Không có cơ quan nào được chuyển."),
     "ours": BilingualText(en="the system ID {}", vi="mã hệ thống {}"),
     "theirs": BilingualText(en="each office’s own system", vi="hệ thống riêng của từng cơ quan"),
     "waiting": BilingualText(
-        en="Packages that wait for the link go to the local mailbox",
-        vi="Gói tin đang chờ gửi qua liên kết sẽ vào hộp thư tại trục này",
+        en="Packages that wait for the link, and will go to the local mailbox",
+        vi="Gói tin đang chờ gửi qua liên kết, sẽ vào hộp thư tại trục này",
     ),
     "handed_over": BilingualText(
-        en="Packages that VDXP has not reported as received are delivered here when it lists them "
-        "for the province, unless the office’s former system fetches them first",
-        vi="Gói tin VDXP chưa báo đã nhận sẽ được giao tại đây khi VDXP chuyển về tỉnh, trừ khi hệ "
-        "thống cũ của cơ quan đã tải trước",
+        en="Packages at VDXP, which arrive here unless the former system fetches them first",
+        vi="Gói tin đang ở VDXP, sẽ được giao tại đây nếu hệ thống cũ chưa tải",
     ),
     "held": BilingualText(
-        en="Incoming packages that are held for the offices are delivered at once",
-        vi="Gói tin đến đang tạm giữ cho các cơ quan sẽ được giao ngay",
+        en="Held incoming packages, which will be delivered at once",
+        vi="Gói tin đến đang tạm giữ, sẽ được giao ngay",
     ),
     "requests": BilingualText(
-        en="Open recall and update requests can be answered here",
-        vi="Yêu cầu thu hồi, cập nhật chưa có phản hồi có thể được trả lời tại đây",
+        en="Open recalls and updates, which can be answered here",
+        vi="Yêu cầu thu hồi, cập nhật chưa có phản hồi, có thể trả lời tại đây",
     ),
     "unfetched_local": BilingualText(
-        en="Unfetched packages from local senders are sent through the link, except those "
-        "addressed through a local group, which cannot cross it",
-        vi="Gói tin chưa tải của nơi gửi trong tỉnh sẽ được gửi qua liên kết, trừ gói tin gửi theo "
-        "nhóm của tỉnh vì không thể đi qua liên kết",
+        en="Unfetched local packages, which will go through the link (VDXP refuses those that name "
+        "a local group, or whose sender it has registered elsewhere)",
+        vi="Gói tin trong tỉnh chưa tải, sẽ được gửi qua liên kết (VDXP từ chối gói tin gửi theo "
+        "nhóm của tỉnh hoặc có nơi gửi đã đăng ký cho hệ thống khác)",
     ),
     "unfetched_national": BilingualText(
-        en="Unfetched packages from VDXP are handed back to it, and stay in `axis peer held` until "
-        "that is verified",
-        vi="Gói tin chưa tải đến từ VDXP sẽ được trả lại VDXP và nằm trong `axis peer held` cho "
-        "tới khi xác minh xong",
+        en="Unfetched packages from VDXP, which will be handed back to it",
+        vi="Gói tin chưa tải đến từ VDXP, sẽ được trả lại VDXP",
+    ),
+    "parked": BilingualText(
+        en="Parked packages, which stay here until they are released",
+        vi="Gói tin đang tạm dừng, ở lại Trục cho đến khi được cho chuyển tiếp",
     ),
     "fetched": BilingualText(
-        en="Fetched but unconfirmed packages stay with the local system",
-        vi="Gói tin đã tải nhưng chưa xác nhận vẫn thuộc hệ thống tại trục này",
+        en="Fetched but unconfirmed packages, which stay with the local system",
+        vi="Gói tin đã tải nhưng chưa xác nhận, vẫn thuộc hệ thống tại trục này",
     ),
     "outgoing": BilingualText(
-        en="The offices must resend their own packages that still wait for the link when the "
-        "registration changes, because VDXP then refuses them",
-        vi="Cơ quan phải gửi lại gói tin đi còn chờ liên kết khi đổi đăng ký, vì VDXP sẽ từ chối",
+        en="Outgoing packages, which must be sent again if the registration changes first",
+        vi="Gói tin đi còn chờ liên kết, phải gửi lại nếu VDXP đổi đăng ký trước",
     ),
     "unchanged": BilingualText(
         en="These offices already use {system}, so nothing changes for them: {codes}.",
         vi="Các cơ quan sau đã dùng {system} nên không có gì thay đổi: {codes}.",
     ),
     "skipped": BilingualText(
-        en="Offices of another system are skipped. Use `axis system assign` for them: {codes}.",
-        vi="Bỏ qua các cơ quan của hệ thống khác. Hãy gán bằng `axis system assign`: {codes}.",
+        en="Offices of another system are skipped. Assign them to the new system instead: {codes}.",
+        vi="Bỏ qua các cơ quan của hệ thống khác. Hãy gán trực tiếp cho hệ thống mới: {codes}.",
     ),
     "not_ready": BilingualText(
         en="{system} is suspended or not connected, so it receives nothing until that is changed.",
@@ -101,7 +101,7 @@ _TEXTS: Final = {
     ),
 }
 _GROUPS_HERE: Final = ("waiting", "handed_over", "held", "requests")
-_GROUPS_BACK: Final = ("unfetched_local", "unfetched_national", "fetched", "outgoing")
+_GROUPS_BACK: Final = ("unfetched_local", "unfetched_national", "parked", "fetched", "outgoing")
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -124,7 +124,9 @@ def preview_office_move(
         directory = load_latest_directory(connection)
         plan = plan_office_move(directory, move, now)
         counts = count_move_traffic(connection, link.system_id, [o.office_id for o in plan.moved])
-        held = select_held_items(connection, link.system_id)
+        held = [
+            i for i in select_held_items(connection, link.system_id) if i.state is HeldState.HELD
+        ]
         doubts = _find_doubtful_offices(connection, directory, link, plan, now)
     registrations = list(_iter_registrations(directory, plan.moved or plan.unchanged, now))
     codes = {each for code, _ in registrations if plan.moved for each in list_code_spellings(code)}
@@ -140,7 +142,7 @@ def preview_office_move(
     groups = _GROUPS_BACK if move.back else _GROUPS_HERE
     return OfficeMovePreview(
         plan=plan,
-        summary=say("summary"),
+        summary=say("summary" if registrations else "nothing"),
         under_way={key: (say(key), counts[key]) for key in groups if plan.moved},
         warnings={key: say(key, offices) for key, offices in doubts.items() if offices},
         registrations=registrations,

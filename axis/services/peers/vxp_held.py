@@ -57,10 +57,10 @@ _CONTENT_REMEDY: Final = BilingualText(
     vi="báo lý do này cho nơi gửi và đề nghị gửi gói tin đã sửa, sau đó chạy `axis peer refuse`",
 )
 _SENDER_REMEDY: Final = BilingualText(
-    en="if the sender is an outside office, assign it to the link; if it is a local office, do not "
-    "do so, but ask whether its recipients have the document, then run `axis peer refuse`",
-    vi="nếu nơi gửi là cơ quan bên ngoài, phân công cơ quan đó cho liên kết; nếu là cơ quan trong "
-    "tỉnh thì không phân công, mà xác minh nơi nhận đã có văn bản rồi chạy `axis peer refuse`",
+    en="if the sender uses the national axis directly, run `axis peer move` with `--back`; if it "
+    "uses this axis, ask whether its recipients have the document, then run `axis peer refuse`",
+    vi="nếu nơi gửi kết nối trực tiếp với Trục quốc gia, chạy `axis peer move` kèm `--back`; nếu "
+    "nơi gửi dùng Trục này, xác minh nơi nhận đã có văn bản rồi chạy `axis peer refuse`",
 )
 _SIGNATURE_REMEDY: Final = BilingualText(
     en="allow weak signatures with `axis policy signing {} legacy-unsigned "

@@ -11,6 +11,8 @@ from datetime import UTC, datetime, timedelta
 import pytest
 
 from axis.directory.national_list import ListedOffice
+from axis.directory.office_moves import OfficeMove, plan_office_move
+from axis.errors import AxisError
 from axis.services.accounts.admin_actions import list_admin_actions
 from axis.services.peers.links import PeerRecord, add_peer
 from axis.services.peers.office_list import apply_office_list
@@ -158,14 +160,16 @@ def test_wrong_input_changes_nothing(site):
         (f"{LINK} H41.11 --to {LINK}", "peer.move-system"),
         (f"{LINK} H41.11 --to khac", "peer.move-system"),
         (f"{LINK} H41.11 --to nobody", "system.unknown"),
-        (f"{LINK} H41.11", "peer.move-options"),
-        (f"{LINK} H41.11 --to nghean --back", "peer.move-options"),
-        (f"{LINK} --back", "peer.move-options"),
         (f"{LINK} --communes H41.30 --back", "peer.move-no-communes"),
         (f"{LINK} --communes {G22} --back", "peer.move-no-communes"),
     ):
         result = call(site.console.axis, "peer", "move", *words.split(), "--yes")
         assert result.exception.code == code, words
+    for words in ("H41.11", "H41.11 --to nghean --back", "--back"):
+        assert call(site.console.axis, "peer", "move", LINK, *words.split()).exit_code == 2
+    with pytest.raises(AxisError) as raised:
+        plan_office_move(site.directory, OfficeMove(LINK, back=True), datetime.now(UTC))
+    assert raised.value.code == "peer.move-options"
     assert site.directory.version == version
 
 
