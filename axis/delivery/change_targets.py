@@ -13,7 +13,6 @@ from dataclasses import dataclass
 from datetime import datetime
 from typing import Final
 
-from axis.delivery.admission.admit import VXP_LINK_DOOR
 from axis.delivery.document import is_real_document_number, is_recall, is_update
 from axis.delivery.document_set import DocumentSet
 from axis.delivery.references import (
@@ -142,8 +141,8 @@ class _TargetFinder:
             return self.choose(name, selected)
         # Only the axis that the sender used knows all recipients, and an update can be recalled
         # from an office that it added but did not address.
-        is_national = any(package.door == VXP_LINK_DOOR for package in matches[-1].packages)
-        if self.submission.admission.from_peer or is_national or self._adds_addressee(matches[-1]):
+        is_partial = self.submission.may_lack_recipients(matches[-1].packages)
+        if self.submission.admission.from_peer or is_partial or self._adds_addressee(matches[-1]):
             return matches[-1]
         raise AxisError("change.not-addressed", document_id=name)
 

@@ -10,6 +10,7 @@ from collections.abc import Collection, Mapping, Sequence
 from dataclasses import dataclass, field
 from datetime import datetime
 
+from axis import VIETNAM_TIMEZONE
 from axis.delivery.admission.admit import DeliveryRoute, build_no_local_recipient_error
 from axis.delivery.change_requests import (
     RequestedChange,
@@ -25,6 +26,7 @@ from axis.delivery.document import (
     is_change,
     is_recall,
     is_update,
+    parse_issue_date,
 )
 from axis.delivery.document_set import DocumentSet
 from axis.delivery.document_state import find_due_date
@@ -85,7 +87,8 @@ def plan_change(
 
     Raises:
         AxisError: see :func:`find_change_targets`.
-        AxisError: ``change.content-purged``: an added office could not be given the document.
+        AxisError: ``change.content-purged``, ``change.content-unknown``: an added office could not
+            be given the document.
         AxisError: ``recipient.not-here``: a peer's change concerns no office of this axis.
     """
     plan = ChangePlan(targets=find_change_targets(documents, submission, envelope))
@@ -102,6 +105,8 @@ def plan_change(
             RecipientAddition(route=route, version=None, gets_update=True)
             for route in submission.admission.added
         ]
+    if kind is BusinessType.UPDATE and not submission.admission.from_peer:
+        _plan_earlier_receivers(plan, documents, submission, envelope)
     _plan_routes(plan, documents, submission)
     if not (plan.routes or plan.further_routes):
         raise build_no_local_recipient_error(envelope, submission.system_id)
@@ -168,6 +173,35 @@ def _plan_update(
     asked = {request.target.address for request in plan.requests}
     awaiting = list_awaiting_routes(match.document, admission.unnamed)
     plan.further_routes = [route for route in awaiting if route.address not in asked]
+
+
+def _plan_earlier_receivers(
+    plan: ChangePlan,
+    documents: DocumentSet,
+    submission: PackageSubmission,
+    envelope: DocumentEnvelope,
+) -> None:
+    """Plan the removals and additions of a document that was sent before its sender's move."""
+    admission, moved_at = submission.admission, submission.moved_at
+    packages = [package for match in plan.targets.known for package in match.packages]
+    if not submission.may_lack_recipients(packages):
+        return
+    known = {delivery.office_id for delivery in documents.list_deliveries(packages)}
+    plan.further_routes = [
+        *plan.further_routes,
+        *(r for r in admission.removed if r.office_id not in known),
+    ]
+    issued_on = parse_issue_date(envelope.business.document_id or envelope.document_id)
+    if envelope.attachments or admission.parts or not (issued_on and moved_at):
+        return
+    kept = {
+        r.organ_id for r in envelope.business.receivers if r.receiver_type is ReceiverType.REMOVED
+    }
+    served = {addition.route.address for addition in plan.additions if addition.version}
+    for route in (addition.route for addition in plan.additions):
+        is_earlier = issued_on <= moved_at.astimezone(VIETNAM_TIMEZONE).date()
+        if is_earlier and route.address not in served | kept:
+            raise AxisError("change.content-unknown", address=route.address)
 
 
 def _find_late_original(documents: DocumentSet, document: Document, at: datetime) -> Package | None:
@@ -295,7 +329,9 @@ def apply_change(
         for other in addition.others:
             ensure_delivery(documents, other, addition.route, now)
     for route in plan.further_routes:
-        ensure_delivery(documents, package, route, now)
+        delivery = ensure_delivery(documents, package, route, now)
+        if route in submission.admission.removed:
+            documents.update_address(delivery, removed_by=package.id)
 
 
 def link_change(documents: DocumentSet, own: Document, targets: Sequence[Document]) -> Document:

@@ -1,4 +1,4 @@
-"""Bring packages to offices that have moved to this axis while the packages were under way."""
+"""Adjust deliveries and requests to the copies that the national axis has given an office."""
 
 from __future__ import annotations
 
@@ -9,7 +9,9 @@ from typing import Final
 from axis.delivery.admission.admit import AdmissionResult
 from axis.delivery.causes import LinkCause
 from axis.delivery.change_requests import request_change
+from axis.delivery.document import is_recall
 from axis.delivery.document_set import DocumentSet
+from axis.delivery.link_outcomes import record_unwanted_copy
 from axis.delivery.reconciliation import build_route_to_holder, reopen_delivery
 from axis.delivery.routing import RoutingResult
 from axis.delivery.states import DeliveryEvent, DeliveryState
@@ -20,6 +22,7 @@ from axis.envelope.values import DocumentEnvelope, ReceiverType
 
 #: The ledger's reason for a delivery that passes from the link to a local system.
 MOVED_REASON: Final = "moved-here"
+_SENT_STATES: Final = frozenset({DeliveryState.FETCHED, DeliveryState.CONFIRMED})
 _CANCELLED_STATES: Final = frozenset({DeliveryState.RECALLED, DeliveryState.UNDELIVERABLE})
 
 
@@ -59,6 +62,52 @@ def take_over_delivery(
     recall = DeliveryEvent.RECALL
     stopped = apply_event(local, recall, sealer=documents.sealer, now=now, reason="recalled")
     return documents.changes.record(local, stopped)
+
+
+def follow_unwanted_copy(
+    documents: DocumentSet, delivery: Delivery, link_id: str, sent_at: datetime, now: datetime
+) -> bool:
+    """Repeat the recall for an outside office that has got an upload for the other recipients.
+
+    Return whether the delivery had been stopped, and is now under way.
+    """
+    for request in documents.list_current_withdrawals(delivery):
+        if request.outcome is ChangeOutcome.AGREED and (request.answered_at or now) < sent_at:
+            unanswered = replace(request, answered_at=None, answer_package_id=None)
+            documents.put_request(replace(unanswered, outcome=ChangeOutcome.PENDING, asked_at=now))
+        elif request.outcome is not ChangeOutcome.STOPPED:
+            continue
+        for notice in documents.list_deliveries([documents.packages[request.package_id]]):
+            is_earlier = notice.fetched_at is not None and notice.fetched_at < sent_at
+            if (
+                notice.office_id == request.office_id
+                and is_earlier
+                and notice.state in _SENT_STATES
+            ):
+                route = replace(build_route_to_holder(notice), system_id=link_id, held_reason=None)
+                if notice.package_id not in documents.purged:
+                    reopen_delivery(documents, notice, route, now)
+    linked = replace(delivery, system_id=link_id)
+    return record_unwanted_copy(documents, linked, now) != linked
+
+
+def stop_returned_copies(documents: DocumentSet, original: Package, now: datetime) -> None:
+    """Stop a national document for the offices that have given it back without having it here."""
+    document = documents.get_owner(original.id)
+    recalls = [
+        key
+        for key in (document.change_ids if document else ())
+        if is_recall(documents.packages[key])
+    ]
+    agreed = {
+        request.office_id: request.package_id
+        for request in documents.iter_requests()
+        if request.outcome is ChangeOutcome.AGREED and request.target_package_id in recalls
+    }
+    for delivery in documents.list_deliveries([original]):
+        if delivery.id in documents.changes.added and (key := agreed.get(delivery.office_id)):
+            documents.withdraw_address(delivery, documents.packages[key], "recalled_by")
+            request_change(documents, delivery.id, kind=ChangeKind.RECALL, by_package=key, now=now)
 
 
 def repeat_requests(

@@ -20,7 +20,7 @@ from axis.delivery.change_requests import request_change
 from axis.delivery.changes import add_recipient
 from axis.delivery.document import Document, is_change, is_recall, is_update
 from axis.delivery.document_set import DocumentSet
-from axis.delivery.moves import repeat_requests
+from axis.delivery.moves import repeat_requests, stop_returned_copies
 from axis.delivery.originals import list_awaiting_routes
 from axis.delivery.reconciliation import build_route_to_holder, ensure_delivery, reopen_delivery
 from axis.delivery.references import list_request_targets
@@ -84,6 +84,7 @@ def apply_resubmissions(
         if len(documents.changes.list_opened()) > opened:
             if resent.admission.is_national:
                 repeat_requests(documents, resent.package, resent.admission, now)
+                stop_returned_copies(documents, resent.package, now)
             documents.changes.restored.add(resent.package.id)
             now += TIMESTAMP_STEP  # mailboxes sort by time, and a document precedes its update
     return refused

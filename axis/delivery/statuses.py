@@ -41,6 +41,7 @@ from axis.delivery.status_rules import (
     REGISTERED_STATUSES,
     SENDER_STATUSES,
     ChangeKind,
+    ChangeOutcome,
     ChangeRequestRecord,
     StatusEffect,
     evaluate_status,
@@ -107,6 +108,8 @@ def match_status(
             return None
         if error.code in _NO_HISTORY_ERRORS and _is_from_before_move(submission, matches):
             return None
+        if error.code == "status.never-given" and submission.moved_at is not None:
+            return None  # its former system may have fetched a copy from the national axis
         if submission.admission.is_national and error.code != "status.not-sender":
             return None  # the national axis has accepted it, and its sender cannot be told
         raise
@@ -349,6 +352,12 @@ class _StatusMatcher:
             if error.code == "status.no-request" and not is_recipient:
                 raise self._build_error("status.not-addressed") from None
             raise
+        may_have_copy = (
+            self.submission.moved_at is not None or self.submission.admission.is_national
+        )
+        is_declined = self.status.status_code is StatusCode.CHANGE_REFUSED
+        if may_have_copy and is_declined and request.outcome is ChangeOutcome.STOPPED:
+            effect = StatusEffect.ADVANCE  # it has the document from the other axis
         delivery = documents.get_delivery(request.delivery_id)
         named = [p for match in matches for p in match.named if p.id == request.package_id]
         name = named[0].document_id if named else None

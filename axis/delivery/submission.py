@@ -2,12 +2,14 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable
+from collections.abc import Iterable, Sequence
 from dataclasses import dataclass, field
 from datetime import datetime
 
-from axis.delivery.admission.admit import AdmissionResult
+from axis.delivery.admission.admit import VXP_LINK_DOOR, AdmissionResult
+from axis.delivery.document import is_change
 from axis.delivery.references import AddressedOffices
+from axis.delivery.values import Package
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -27,7 +29,7 @@ class PackageSubmission:
     reports_for: str | None = None
     #: for a status, whether its document was issued before the offices moved to this axis
     is_before_move: bool = False
-    #: for a status about such a document, when its sender last used the national axis directly
+    #: when the sender of a change, or of a status about an earlier document, was last outside
     moved_at: datetime | None = None
     vxp_links: frozenset[str] = frozenset()
 
@@ -35,6 +37,13 @@ class PackageSubmission:
     def senders(self) -> frozenset[str]:
         """The sending office and the closed offices for which it acts."""
         return self.inherited | {self.admission.sender_office}
+
+    def may_lack_recipients(self, packages: Sequence[Package]) -> bool:
+        """Return whether the sender may have sent a document to others without this axis."""
+        if all(map(is_change, packages)):
+            return bool(self.vxp_links)
+        has_moved = self.moved_at is not None and self.moved_at > packages[0].received_at
+        return has_moved or any(package.door == VXP_LINK_DOOR for package in packages)
 
     def resolve(self, addresses: Iterable[str]) -> AddressedOffices:
         """Return addresses of the package with the offices that they stand for."""

@@ -120,6 +120,8 @@ class AdmissionResult:
     unnamed: tuple[DeliveryRoute, ...] = ()
     #: routes to the addressees that get a national package through another download or system
     unlisted: tuple[DeliveryRoute, ...] = ()
+    #: for a local update, routes to the removed receivers that its sender may write to
+    removed: tuple[DeliveryRoute, ...] = ()
     from_peer: bool = False  #: whether another axis forwarded it
     is_national: bool = False  #: whether it came over a VXP link
     #: the code of the error in its signature or certificate, if the link's policy tolerated one
@@ -264,6 +266,9 @@ def admit_package(
         added=added,
         unnamed=unnamed,
         unlisted=unlisted,
+        removed=()
+        if from_peer or not vxp_links
+        else _build_removed_routes(envelope, router, policy),
         attachments=inspection.attachments,
     )
 
@@ -534,3 +539,18 @@ def _build_known_routes(
         with suppress(*_UNKNOWN_ADDRESS_ERRORS):
             known |= {r.address: r for r in _build_routes([address], way=way, groups=groups)}
     return tuple(known.values())
+
+
+def _build_removed_routes(
+    envelope: Envelope, way: _AddressRouter, policy: SendingPolicy
+) -> tuple[DeliveryRoute, ...]:
+    """Return the permitted routes to the receivers that an update removes without naming them."""
+    listed = envelope.business.receivers if isinstance(envelope, DocumentEnvelope) else ()
+    staying, routes = {*envelope.addresses, *envelope.added}, []
+    removed = [receiver.organ_id for receiver in listed if receiver.organ_id not in staying]
+    for route in _build_known_routes(removed, way=way, groups=NO_GROUPS):
+        with suppress(AxisError):
+            parties = way.sender_office, route.office_id
+            enforce_policy(policy, *parties, envelope.does, directory=way.directory, at=way.now)
+            routes.append(route)
+    return tuple(routes)

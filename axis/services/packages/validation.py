@@ -171,10 +171,14 @@ def validate_package(
 def _add_move_history(
     validated: ValidatedPackage, admission: AdmissionResult, reference: ReferenceData, now: datetime
 ) -> ValidatedPackage:
-    """Add whether the parties of a status may have exchanged its document without this axis."""
+    """Add whether the document of a status or change may have been sent without this axis."""
     status, links = admission.envelope, reference.vxp_links
-    if not isinstance(status, StatusEnvelope) or not (links or reference.moved_on):
+    senders = {admission.sender_office, *validated.inherited}
+    if not (links or reference.moved_on):
         return validated
+    if not isinstance(status, StatusEnvelope):
+        at = find_last_time_outside(reference.directory, senders, links, now)
+        return replace(validated, moved_at=at, vxp_links=links)
     issued_on = to_number_reference(status.response_for).issued_on
 
     def find_move(office_ids: Iterable[str]) -> datetime | None:
@@ -182,7 +186,7 @@ def _add_move_history(
         is_earlier = at and (issued_on is None or issued_on <= (at + REGISTRATION_PERIOD).date())
         return at if is_earlier else None
 
-    moved_at = find_move({admission.sender_office, *validated.inherited})
+    moved_at = find_move(senders)
     is_old = bool(issued_on and reference.moved_on and issued_on <= reference.moved_on)
     is_old |= bool(moved_at and find_move(validated.offices[status.addresses[0]]))
     return replace(validated, is_before_move=is_old, moved_at=moved_at, vxp_links=links)

@@ -91,6 +91,18 @@ def select_listed(
     ]
 
 
+def list_outside_deliveries(
+    connection: sa.Connection, deliveries: Sequence[Delivery], link_id: str, at: datetime
+) -> list[Delivery]:
+    """Return the deliveries of a link, and those that its offices got before they moved back."""
+    directory = load_latest_directory(connection)
+    return [
+        delivery
+        for delivery in deliveries
+        if delivery.system_id == link_id or directory.can_act_for(link_id, delivery.office_id, at)
+    ]
+
+
 def take_over_returned_package(
     connection: sa.Connection, sealer: EntrySealer, item: ReceivedItem, now: datetime
 ) -> None:
@@ -158,7 +170,7 @@ def list_returned_codes(connection: sa.Connection, upload: SendRecord) -> list[s
     items = [
         item
         for item in select_items_by_meaning(connection, upload.system_id, keys)
-        if item.refusal is None
+        if item.refusal is None and item.seen_at >= upload.started_at
     ]
     if any(not item.recipients for item in items):
         return None
@@ -182,6 +194,7 @@ def check_local_copies(
         for delivery in documents.list_deliveries([documents.packages[upload.package_id]])
         if not directory.is_peer(delivery.system_id) and documents.may_reach_office(delivery)
         if not delivery.carried_by
+        if not is_outside_office(directory, delivery.office_id, upload.started_at)
     ]
 
     def select(codes: Collection[str]) -> set[Delivery]:

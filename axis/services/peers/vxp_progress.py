@@ -12,14 +12,15 @@ from uuid import UUID
 import sqlalchemy as sa
 
 from axis.delivery.causes import FAILED_LINK_CAUSES, LinkCause
-from axis.delivery.link_outcomes import apply_link_report, is_only_reported, record_unwanted_copy
+from axis.delivery.link_outcomes import apply_link_report, is_only_reported
+from axis.delivery.moves import follow_unwanted_copy
 from axis.delivery.states import OPEN_STATES
 from axis.delivery.values import Delivery, Package
 from axis.directory.codes import list_code_spellings
 from axis.ledger.entry import EntrySealer
 from axis.services.documents.events import load_documents, save_event
 from axis.services.packages.peer_headers import DOC_ID_PREFIX
-from axis.services.peers.vxp_moves import LISTING_DELAY, check_local_copies
+from axis.services.peers.vxp_moves import LISTING_DELAY, check_local_copies, list_outside_deliveries
 from axis.store.deliveries import find_deliveries_with_bodies
 from axis.store.directory import load_latest_directory
 from axis.store.documents import LoadDepth, LoadScope
@@ -75,17 +76,18 @@ def record_reported_states(
         is_complete = bool(states) and all(c in keys or offices.get(c) in keys for c in states)
         is_missed = is_complete and age >= LISTING_DELAY
         absent = states.get("") or (LinkCause.MISSED if is_missed else None, "")
+        uploads = select_send_records(connection, first.system_id, package_ids=[package_id])
+        sent_at = min([first.accepted_at, *(upload.started_at for upload in uploads)])
         copies = [
             replace(first, delivery_id=delivery.id)
-            for delivery in siblings
-            if delivery.system_id == first.system_id
-            and not by_key.keys().isdisjoint(_list_keys(delivery))
-            if record_unwanted_copy(documents, delivery, now) != delivery
+            for delivery in list_outside_deliveries(connection, siblings, first.system_id, sent_at)
+            if not by_key.keys().isdisjoint(_list_keys(delivery))
+            if follow_unwanted_copy(documents, delivery, first.system_id, sent_at, now)
         ]
         rows = {code: cause for code, (cause, _) in states.items() if code}
         awaits_copies = any(
             check_local_copies(connection, documents, upload, rows, now)
-            for upload in select_send_records(connection, first.system_id, package_ids=[package_id])
+            for upload in uploads
             if not upload.is_checked
         )
         changed, polls = 0, defaultdict[datetime | None, list[UUID]](list)

@@ -35,7 +35,11 @@ from axis.services.peers.forwarding import (
     OutgoingPeerPackage,
     save_peer_acceptance,
 )
-from axis.services.peers.vxp_moves import list_returned_codes, select_listed
+from axis.services.peers.vxp_moves import (
+    list_outside_deliveries,
+    list_returned_codes,
+    select_listed,
+)
 from axis.store.deliveries import (
     list_package_deliveries,
     lock_deliveries,
@@ -208,9 +212,11 @@ def begin_attempt(
     )
     with transaction(engine) as connection:
         deliveries = list_package_deliveries(connection, [package_id])
-        outside = [delivery for delivery in deliveries if delivery.system_id == system_id]
+        outside = list_outside_deliveries(connection, deliveries, system_id, now)
         reasons = {
-            d.id: DUPLICATE_CAUSE if is_repeated and d.fetched_at else UNWANTED_COPY_CAUSE
+            d.id: DUPLICATE_CAUSE
+            if d.fetched_at and (is_repeated or d.system_id != system_id)
+            else UNWANTED_COPY_CAUSE
             for d in outside
             if (is_repeated or d.id not in wanted) and not d.carried_by
             if noted_at is None or (d.ended_at or d.routed_at) > noted_at

@@ -21,7 +21,7 @@ from axis.services.deliveries.mailbox import (
 from axis.services.peers.links import list_peers
 from axis.store.engine import transaction
 from axis.store.invariants import INVARIANT_QUERIES, find_invariant_violations
-from tests.adapters.peer.national import G17, LINK, province, with_other_settings
+from tests.adapters.peer.national import A80, G17, LINK, province, with_other_settings
 from tests.adapters.peer.test_vxp_outcomes import change, read_recipient, read_sent_row
 from tests.support.documents import G22, H14, H41, document, package, status
 from tests.support.installation import SYSTEM_OF
@@ -415,3 +415,73 @@ async def test_a_national_recall_needs_no_answer_here_from_an_office_that_has_mo
     await scene.settle()
     assert scene.collect() == {"1": 1, "99": 1}
     assert await scene.province.read_rows("stuck", "--requests") == []
+
+
+@pytest.mark.parametrize("has_agreed", [False, True])
+async def test_an_upload_for_others_is_followed_by_the_recall_again(scene, has_agreed):
+    commune = "28.22.H17"
+    scene.taken[commune] = Counter()
+    sent = await scene.send(package(letter := document(1, sender=H41, to=(H14, commune))), H41)
+    if has_agreed:
+        scene.collect()
+    await scene.send(recall(letter, (H14,)), H41)
+    scene.collect()
+    agreement = status(StatusCode.CHANGE_AGREED, letter, reporter=H14, target=H41)
+    if has_agreed:
+        await scene.send(agreement, H14)
+    scene.nation.unlisted.add(commune)
+    scene.move(H14, commune, here=False)
+    await scene.settle(3)
+    assert scene.collect(commune) == {"1": 1}
+    assert scene.collect() == {"1": 1 + has_agreed, "99": 2}
+    assert scene.province.count_entries("possible-duplicate" if has_agreed else "possible-copy")
+    scene.nation.post(agreement)
+    await scene.settle(3)
+    state = await read_recipient(scene.province, sent, H14)
+    assert (state["reception"], state["requests"][0]["outcome"]) == ("recalled", "agreed")
+    assert scene.collect()["99"] == 2
+    scene.assert_consistent()
+
+
+async def test_an_earlier_letter_is_updated_and_then_recalled_from_another_office(scene):
+    scene.move(H41, here=False)
+    scene.move(H41, here=True)
+    letter = document(1, sender=H41, to=(G22, G17, H14))
+    refused = await scene.province.send(update(letter, (G22,), ReceiverType.ADDED, A80))
+    assert refused.refusal.code == "change.content-unknown"
+    await scene.send(update(letter, (G22,), ReceiverType.REMOVED, G17), H41)
+    await scene.send(recall(letter, (H14,), 98), H41)
+    await scene.settle()
+    scene.province.let_time_pass()
+    await scene.settle(1)
+    assert scene.collect() == {"98": 1}
+    stuck = [(row["to"], row["cause"]) for row in await scene.province.read_rows("stuck")]
+    assert stuck == [(G17, "national-missed")]
+
+
+async def test_an_office_answers_a_stopped_letter_that_its_former_system_has_fetched(scene):
+    scene.move(here=False)
+    scene.assign(here=True)
+    sent = await scene.send(package(letter := document(1, sender=H41, to=(H14, G22))), H41)
+    await scene.settle(1)
+    await scene.send(recall(letter, (H14,)), H41)
+    assert scene.collect() == {"1": 1, "99": 1}
+    for code in (StatusCode.REGISTERED, StatusCode.CHANGE_REFUSED):
+        await scene.send(status(code, letter, reporter=H14, target=H41), H14)
+    assert (await read_recipient(scene.province, sent, H14))["requests"][0]["outcome"] == "refused"
+    scene.assert_consistent()
+
+
+async def test_a_circular_is_not_resent_to_an_office_that_gave_it_back_after_its_move(scene):
+    scene.move(here=False)
+    scene.nation.post(package(letter := document(1, to=(H41, H14))))
+    await scene.settle(1)
+    scene.collect()
+    scene.move(here=True)
+    scene.nation.post(recall(letter, (H14,)))
+    await scene.settle(1)
+    scene.collect()
+    await scene.send(status(StatusCode.CHANGE_AGREED, letter, reporter=H14, target=G22), H14)
+    scene.nation.post(package(letter))
+    await scene.settle()
+    assert (scene.collect(), scene.province.list_held()) == ({"1": 1, "99": 1}, [])
