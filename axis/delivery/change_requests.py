@@ -8,7 +8,7 @@ from datetime import datetime
 from typing import NamedTuple
 from uuid import UUID
 
-from axis.delivery.admission.admit import DeliveryRoute
+from axis.delivery.admission.routes import DeliveryRoute
 from axis.delivery.document_set import DocumentSet
 from axis.delivery.reconciliation import build_route_to_holder
 from axis.delivery.states import DeliveryEvent, DeliveryState

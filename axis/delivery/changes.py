@@ -11,7 +11,7 @@ from dataclasses import dataclass, field
 from datetime import datetime
 
 from axis import VIETNAM_TIMEZONE
-from axis.delivery.admission.admit import DeliveryRoute, build_no_local_recipient_error
+from axis.delivery.admission.routes import DeliveryRoute, build_no_local_recipient_error
 from axis.delivery.change_requests import (
     RequestedChange,
     omit_outside_requests,

@@ -12,7 +12,7 @@ from datetime import datetime
 
 from msgspec import structs
 
-from axis.delivery.admission.admit import NO_SYSTEM, DeliveryRoute, build_no_local_recipient_error
+from axis.delivery.admission.routes import NO_SYSTEM, DeliveryRoute, build_no_local_recipient_error
 from axis.delivery.change_requests import request_change
 from axis.delivery.document import (
     Document,

@@ -14,7 +14,7 @@ from uuid import UUID
 
 from msgspec import structs
 
-from axis.delivery.admission.admit import NO_SYSTEM, DeliveryRoute
+from axis.delivery.admission.routes import NO_SYSTEM, DeliveryRoute
 from axis.delivery.causes import LinkCause
 from axis.delivery.document import is_change
 from axis.delivery.document_set import DocumentSet

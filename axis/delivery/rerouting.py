@@ -6,7 +6,7 @@ from dataclasses import replace
 from datetime import datetime
 from typing import Final
 
-from axis.delivery.admission.admit import NO_SYSTEM
+from axis.delivery.admission.routes import NO_SYSTEM
 from axis.delivery.causes import (
     EARLIER_VERSION_CAUSE,
     EXPIRED_PARKED_CAUSE,

@@ -7,7 +7,7 @@ from dataclasses import dataclass, field, replace
 from datetime import datetime
 from typing import Final
 
-from axis.delivery.admission.admit import NO_SYSTEM
+from axis.delivery.admission.routes import NO_SYSTEM
 from axis.delivery.values import Delivery
 from axis.directory.errors import RecipientNotYetError, RecipientUnknownError
 from axis.directory.snapshot import Directory

@@ -4,16 +4,13 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Sequence
 from datetime import datetime
-from typing import TYPE_CHECKING
 
+from axis.delivery.admission.routes import DeliveryRoute
 from axis.directory.groups import OfficeGroups, is_group_address
 from axis.directory.moves import list_code_keys
 from axis.directory.snapshot import Directory
 from axis.envelope.values import BusinessType, DocumentEnvelope, Envelope, StatusEnvelope
 from axis.errors import AxisError
-
-if TYPE_CHECKING:
-    from axis.delivery.admission.admit import DeliveryRoute
 
 
 def check_national_transport(

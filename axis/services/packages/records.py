@@ -7,12 +7,8 @@ from collections.abc import Sequence
 from datetime import datetime
 from uuid import UUID
 
-from axis.delivery.admission.admit import (
-    AdmissionResult,
-    DeliveryRoute,
-    describe_addressees,
-    get_document_type,
-)
+from axis.delivery.admission.admit import AdmissionResult, describe_addressees, get_document_type
+from axis.delivery.admission.routes import DeliveryRoute
 from axis.delivery.causes import NATIONAL_SENDER_CAUSE, LinkCause
 from axis.delivery.document import (
     MAX_NAME_LENGTH,

@@ -12,11 +12,11 @@ import tomli_w
 from axis.delivery.admission.admit import (
     AdmissionResult,
     AdmittedAttachment,
-    DeliveryRoute,
     UploadedAttachmentInfo,
     admit_package,
 )
 from axis.delivery.admission.policy import parse_policy
+from axis.delivery.admission.routes import DeliveryRoute
 from axis.delivery.admission.types import require_status_used
 from axis.delivery.lanes import PriorityLane
 from axis.envelope.types.folder import get_bundled_type_folder, read_type_files
