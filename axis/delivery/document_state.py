@@ -489,7 +489,7 @@ def _determine_outcome(
         for key in set[UUID]().union(*replacements)
         if key in documents.packages
         and not all(
-            documents.is_withdrawn(delivery) or _is_cancelled(delivery)
+            documents.is_withdrawn(delivery) or _is_cancelled(documents.get_carrier(delivery))
             for delivery in documents.list_deliveries([documents.packages[key]])
         )
     }

@@ -18,7 +18,7 @@ from uuid import UUID
 from axis.delivery.admission.admit import VXP_LINK_DOOR
 from axis.delivery.answers import apply_answer, match_answer
 from axis.delivery.change_requests import RequestedChange, request_change, route_requests
-from axis.delivery.document import is_change, is_real_document_number, is_recall
+from axis.delivery.document import is_change, is_real_document_number, is_recall, is_update
 from axis.delivery.document_set import DocumentSet
 from axis.delivery.link_outcomes import confirm_by_status
 from axis.delivery.references import (
@@ -335,6 +335,12 @@ class _StatusMatcher:
         """Return whether an office's other statuses may have gone through the national axis."""
         submission, package = self.submission, self.documents.packages[delivery.package_id]
         has_moved = submission.moved_at is not None and submission.moved_at > package.received_at
+        if (
+            submission.moved_at
+            and is_update(package)
+            and delivery.state not in NOT_HANDED_OVER_STATES
+        ):
+            return True  # it may have reported on the document itself before its move
         is_given = delivery.fetched_at is not None or _is_over_link(submission, delivery)
         is_national = submission.admission.is_national or _is_over_link(submission, delivery)
         return is_given and (is_national or has_moved)

@@ -13,7 +13,7 @@ from typing import Final
 
 import sqlalchemy as sa
 
-from axis.delivery.causes import DUPLICATE_CAUSE, LinkCause
+from axis.delivery.causes import DUPLICATE_CAUSE, UNWANTED_COPY_CAUSE, LinkCause
 from axis.delivery.document_set import DocumentSet
 from axis.delivery.link_outcomes import record_link_note
 from axis.delivery.moves import take_over_delivery
@@ -151,14 +151,15 @@ def record_second_copies(
             has_left = delivery.office_id in outside and delivery.fetched_at is not None
             is_local = delivery.system_id != item.system_id
             is_at_risk = is_local and (has_left or item.doc_id in doubtful)
-            if is_at_risk and not _has_duplicate_note(connection, delivery):
+            if is_at_risk and not has_copy_note(connection, delivery):
                 record_link_note(documents, delivery, DUPLICATE_CAUSE, now)
         save_event(connection, documents, now)
 
 
-def _has_duplicate_note(connection: sa.Connection, delivery: Delivery) -> bool:
+def has_copy_note(connection: sa.Connection, delivery: Delivery) -> bool:
+    """Return whether a delivery's last ledger entry records a possible extra copy."""
     return any(
-        json.loads(entry.leaf).get("reason") == DUPLICATE_CAUSE
+        json.loads(entry.leaf).get("reason") in {DUPLICATE_CAUSE, UNWANTED_COPY_CAUSE}
         for entry in list_package_entries(connection, [delivery.package_id])
         if entry.entry_id == delivery.last_entry
     )

@@ -36,6 +36,7 @@ from axis.services.peers.forwarding import (
     save_peer_acceptance,
 )
 from axis.services.peers.vxp_moves import (
+    has_copy_note,
     list_outside_deliveries,
     list_returned_codes,
     select_listed,
@@ -219,7 +220,9 @@ def begin_attempt(
             else UNWANTED_COPY_CAUSE
             for d in outside
             if (is_repeated or d.id not in wanted) and not d.carried_by
-            if noted_at is None or (d.ended_at or d.routed_at) > noted_at
+            if noted_at is None
+            or (d.ended_at or d.routed_at) > noted_at
+            or (d.system_id != system_id and not has_copy_note(connection, d))  # it has moved back
         }
         documents = DocumentSet(sealer)
         for delivery in lock_deliveries(connection, reasons).values() if reasons else ():

@@ -7,7 +7,7 @@ import pytest
 from adapters.tools.chaos.model.fault_injection import InjectedFault, ModelFaultKind
 from adapters.tools.chaos.model.vxp.national import NationalSwitch
 from adapters.tools.chaos.model.vxp.oracle import ARRIVAL_PROMISE, ONCE_PROMISE
-from adapters.tools.chaos.model.vxp.province import COMMUNE, DEPARTMENT, MINISTRY, WARD
+from adapters.tools.chaos.model.vxp.province import AGENCY, COMMUNE, DEPARTMENT, MINISTRY, WARD
 from adapters.tools.chaos.model.vxp.walks import (
     LinkStep,
     build_fetch_step,
@@ -95,6 +95,19 @@ RARE_HISTORIES = {
     "the same bytes are listed twice": [
         *(build_switch_step(NationalSwitch.KEEPS_BYTES), LETTER),
         LinkStep("again", lambda h: (n := h.province.nation).post(n.packages["letter 1"], [WARD])),
+    ],
+    "a status follows an update that came after the move": [
+        *(LETTER, build_fetch_step(COMMUNE)),
+        LinkStep("03", lambda history: history.report("status 2", COMMUNE, "letter 1")),
+        *(REGISTER_COMMUNE, build_move_step(COMMUNE, is_registration=False)),
+        LinkStep("update", lambda history: history.update("update 3", "letter 1", [])),
+        RECEIVE,
+        LinkStep("06", lambda history: history.report("status 4", COMMUNE, "letter 1")),
+    ],
+    "a refused upload is repeated after a recipient has moved back": [
+        build_switch_step(NationalSwitch.FORGETS_OFFICE),
+        build_letter_step("letter 1", DEPARTMENT, [AGENCY, WARD]),
+        *(build_link_step("sends"), build_fetch_step(WARD), ASSIGN_WARD),
     ],
     "an added office moves back": [
         build_letter_step("letter 1", MINISTRY, [DEPARTMENT]),

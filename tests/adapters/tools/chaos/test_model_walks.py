@@ -203,6 +203,12 @@ def test_a_circular_arrives_whichever_step_of_the_relay_fails(running, fault):
             "the clock works",
             "send the update that adds the town",
         ],
+        [
+            "the town is merged into the city",
+            "send the circular",
+            "send the replacement",
+            "the operator gives up what the city's system has not taken",
+        ],
     ],
     ids=[
         "clock behind",
@@ -230,6 +236,7 @@ def test_a_circular_arrives_whichever_step_of_the_relay_fails(running, fault):
         "replacement before a quarantined original reaches the peer",
         "office that returned a redirected document is added",
         "update that was stopped for one of two merged offices",
+        "cancelled replacement for two merged offices",
     ],
 )
 def test_rare_histories_keep_all_promises(running, history):

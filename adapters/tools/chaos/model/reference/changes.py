@@ -132,7 +132,12 @@ def withdraw(
     """Stop the unfetched copies, and ask the offices that have fetched theirs to return them."""
     for copy in copies:
         is_partial = copy.office not in codes and not set(codes).isdisjoint(copy.addresses)
-        if not (is_update(change) or is_recall_of_update(change)):
+        # An office that got an update by a redirection may be a recipient in its own right.
+        parts = list_parts(axis, copy.package)
+        first = next(c for p in parts for c in axis.list_copies(p) if c.office == copy.office)
+        is_kept = set(codes).isdisjoint({copy.office, *copy.addresses, *first.aliases})
+        is_kept &= not copy.aliases.isdisjoint(codes)
+        if not (is_update(change) or is_recall_of_update(change) or is_kept):
             copy.recalled |= {code for code in copy.addresses if code in codes or not is_partial}
         if copy.is_waiting or copy.state is State.RECALLED:
             stopped = axis.split(copy, codes) if is_partial else copy

@@ -73,7 +73,7 @@ class ReferenceCountry:
 
     def run_relay(self) -> None:
         """Validate the queued packages in the order of arrival, which batches must not alter."""
-        self.home.batch = {package for package, _ in self.intake}
+        self.home.batch = {name for name, _ in self.intake}.difference(self.home.list_accepted())
         # Within a batch, the revision of a message may arrive before its predecessor.
         for package, at in sorted(
             self.intake, key=lambda e: getattr(MESSAGES[e[0]], "revision", 0)

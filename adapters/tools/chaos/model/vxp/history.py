@@ -33,7 +33,9 @@ class OfficeHistory:
     #: by package and office, the statuses that the office has reported
     reported: dict[tuple[str, str], list[str]] = field(default_factory=lambda: defaultdict(list))
     left: set[str] = field(default_factory=set)  #: the offices that have begun to move back
-    #: the downloads that were unconfirmed when their office, still assigned here, was deregistered
+    #: the offices whose registration has moved back while they were assigned here
+    unannounced: set[str] = field(default_factory=set)
+    #: the downloads for these offices that were unconfirmed at that time
     vanished: set[tuple[str, str]] = field(default_factory=set)
 
     def change_assignment(self, office: str) -> None:
@@ -46,12 +48,13 @@ class OfficeHistory:
         nation = self.province.nation
         self.left |= {office} & nation.registered
         nation.registered ^= {office}
-        self.vanished |= {
-            (copy.package.name, office)
-            for copy in nation.copies
-            if copy.to == office and copy.is_downloaded and copy.status == "initial"
-            if office in self.province.assigned - nation.registered
-        }
+        if office in self.province.assigned - nation.registered:
+            self.unannounced.add(office)
+            self.vanished |= {
+                (copy.package.name, office)
+                for copy in nation.copies
+                if copy.to == office and copy.is_downloaded and copy.status == "initial"
+            }
 
     def write_letter(self, name: str, sender: str, to: Sequence[str]) -> None:
         """Send a new document."""

@@ -25,6 +25,8 @@ ONCE_PROMISE: Final = "a second or unwanted copy is recorded in the ledger"
 SETTLED_PROMISE: Final = "nothing is left held or stuck"
 
 _COPY_REASONS: Final = frozenset({"possible-duplicate", "possible-copy"})
+#: The refusals of an office that has used the national axis without this axis's knowledge.
+_ORDER_ERRORS: Final = frozenset({"status.before-registration", "status.never-given"})
 _NO_HAND_BACK: Final = frozenset(
     {NationalSwitch.NO_REOPENING, NationalSwitch.SHARES_IDS, NationalSwitch.CHECKS_OWNER}
 )
@@ -46,8 +48,7 @@ def check_link_promises(history: OfficeHistory) -> Iterator[ModelViolation]:
         if package.door == "model" or names[key] not in nation.packages
     }
     for name, code in refused.items():
-        # Status 03 may be on its way through the office's other system. The office is told so.
-        if code != "status.before-registration" or nation.packages[name].sender not in history.left:
+        if code not in _ORDER_ERRORS or nation.packages[name].sender not in history.unannounced:
             yield ModelViolation(promise=ACCEPTANCE_PROMISE, what=f"{name} is refused with {code}")
     places = {key: (names[d.package_id], d.address) for key, d in records.deliveries.items()}
     with transaction(axis.engine) as connection:
@@ -84,10 +85,9 @@ def _find_broken_promise(
     parts = [letter, *(key for key, of in history.letters.items() if of == letter)]
     addressing = [key for key in parts if code in nation.packages[key].to]
     versions = [key for key in parts if not key.startswith("recall")]
-    place_in_order = versions.index(name) if name in versions else None
-    earlier = versions[: place_in_order or 0]
-    later = [] if place_in_order is None else versions[place_in_order + 1 :]
-    # An added office may get packages that do not address it. An update is repeated after an
+    rank = versions.index(name) if name in versions else len(versions)
+    earlier, later = versions[:rank], versions[rank + 1 :]
+    # An added office may get packages that do not address it. A change is repeated after an
     # earlier version that it has overtaken.
     arrivals = [key for key, office in received if office == code]
     repeats = set(earlier).intersection(arrivals[arrivals.index(name) :] if received[place] else ())
@@ -117,7 +117,7 @@ def _may_fail(history: OfficeHistory, place: PackageAtOffice) -> bool:
     copies = [copy for copy in nation.copies if copy.package is package]
     if name not in history.local:
         # The link never sends for a local office that has not come from the national axis.
-        is_forbidden = package.sender in history.left & history.province.assigned
+        is_forbidden = package.sender in history.unannounced & history.province.assigned
         # Only the national axis can offer its package again, and it does not report the result.
         cannot_reopen = switches & _NO_HAND_BACK
         is_open = cannot_reopen or history.received[place] or code not in package.to
@@ -125,5 +125,6 @@ def _may_fail(history: OfficeHistory, place: PackageAtOffice) -> bool:
     is_skipped = code not in package.to or (
         code == AGENCY and NationalSwitch.SKIPS_UNKNOWN in switches
     )
-    has_copy = any(copy.to == code for copy in copies)
-    return package.sender not in nation.registered or (is_skipped and not has_copy)
+    # A later upload for others may reach an office that was reported as missed.
+    is_lost = not history.received[place] and any(copy.to == code for copy in copies)
+    return package.sender not in nation.registered or (is_skipped and not is_lost)
