@@ -107,6 +107,7 @@ def route_requests(
     }
     answering |= {route.office_id: route.office_id for route in addressed}
     unlisted = {route.office_id for route in submission.admission.unlisted}
+    added = {(str(route.address), route.office_id): route for route in submission.admission.added}
     for change in requested:
         target = change.target
         if (
@@ -114,7 +115,9 @@ def route_requests(
             and target.office_id not in unlisted
             and _get_initial_outcome(change) is ChangeOutcome.PENDING
         ):
-            routes[target.address] = build_route_to_holder(target)
+            # A held delivery has no system to follow, but an update may add its office anyway.
+            known = None if target.system_id else added.get((target.address, target.office_id))
+            routes[target.address] = known or build_route_to_holder(target)
             answering[target.office_id] = target.office_id
     # Each address has one delivery. If that delivery follows a document, the office that holds the
     # document answers instead of the office that the address resolves to.

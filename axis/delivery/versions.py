@@ -99,6 +99,8 @@ class VersionChain:
         files = [other for other in originals if other.id != delivery.id]
         if len(files) == len(originals):
             files = []
+        if delivery.state is DeliveryState.RECALLED:  # its office may have another address
+            files = [other for other in files if other.package_id != delivery.package_id]
         coming = (*files, *(later if or_will_be else ()))
         return any(map(self._is_kept, (*later, *files))) or any(map(self._is_coming, coming))
 

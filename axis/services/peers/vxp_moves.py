@@ -193,8 +193,7 @@ def check_local_copies(
     local = [
         delivery
         for delivery in documents.list_deliveries([documents.packages[upload.package_id]])
-        if not directory.is_peer(delivery.system_id) and documents.may_reach_office(delivery)
-        if not delivery.carried_by
+        if not directory.is_peer(delivery.system_id) and not delivery.carried_by
         if not is_outside_office(directory, delivery.office_id, upload.started_at)
     ]
 

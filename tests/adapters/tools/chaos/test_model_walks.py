@@ -209,6 +209,19 @@ def test_a_circular_arrives_whichever_step_of_the_relay_fails(running, fault):
             "send the replacement",
             "the operator gives up what the city's system has not taken",
         ],
+        [
+            "the town is divided, and its Công văn go to the city",
+            "send the circular",
+            "send the recall from the town",
+            "send the circular again",
+        ],
+        [
+            "send the circular",
+            "send the update that lists the town as removed and as added",
+            "send the recall",
+            "send the update that lists the town as removed and as added again",
+            "send the update that adds the town",
+        ],
     ],
     ids=[
         "clock behind",
@@ -237,6 +250,8 @@ def test_a_circular_arrives_whichever_step_of_the_relay_fails(running, fault):
         "office that returned a redirected document is added",
         "update that was stopped for one of two merged offices",
         "cancelled replacement for two merged offices",
+        "recalled address of a divided office is sent again",
+        "office with a held update is added",
     ],
 )
 def test_rare_histories_keep_all_promises(running, history):

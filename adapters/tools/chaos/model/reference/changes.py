@@ -277,10 +277,28 @@ def is_recipient(axis: ReferenceAxis, copies: Sequence[OfficeCopy]) -> bool:
             if code in other.addresses and (other.office == copy.office or not copy.is_waiting)
         )
         and not is_removed(axis, copy.package, [code, *copy.aliases])
+        and not _is_recalled_early(axis, copy.package, code)
         # An address that is added again does not bring back the office to which it was redirected.
         and not (copy.state is State.RECALLED and copy.aliases & _list_readded(axis, copy))
         for copy in first
         for code in copy.addresses
+    )
+
+
+def _is_recalled_early(axis: ReferenceAxis, update: str, code: str) -> bool:
+    """Return whether a recall preceded the updates of a document that has not arrived."""
+    if not is_update(update) or update in axis.originals:
+        return False
+    if any(code in list_receivers(name, ReceiverType.ADDED) for name in list_updates(axis, update)):
+        return False
+    return any(
+        isinstance(message := MESSAGES[name], DocumentEnvelope)
+        and message.business.doc_type is BusinessType.RECALL
+        and message.sender == get_document(update).sender
+        and message.business.document_id == get_document(update).business.document_id
+        and code in message.addresses
+        for name in axis.list_accepted()
+        if axis.received_at[name] < axis.received_at[update]
     )
 
 

@@ -116,22 +116,20 @@ def _run_scheduler(history: OfficeHistory, delay: timedelta = timedelta(0)) -> N
 
 
 def _choose_package_step(rng: random.Random, history: OfficeHistory, number: int) -> LinkStep:
-    codes, kind = (
-        list(OFFICE_LABELS),
-        rng.choice(["letter", "status", "status", "recall", "update"]),
-    )
-    name, letters = f"{kind} {number}", [key for key in history.documents if "letter" in key]
-    if kind == "status" and (seen := [p for p in history.received if p[0] in history.documents]):
+    codes = list(OFFICE_LABELS)
+    action = rng.choice(["letter", "status", "status", "recall", "update"])
+    name, letters = f"{action} {number}", [key for key in history.documents if "letter" in key]
+    if action == "status" and (seen := [p for p in history.received if p[0] in history.documents]):
         about, code = rng.choice(seen)
         text = f"{OFFICE_LABELS[code]} answers {about} with {name}"
         return LinkStep(text, lambda history: history.report(name, code, about))
-    if kind in {"letter", "status"} or not letters:
+    if action in {"letter", "status"} or not letters:
         sender = rng.choice([*codes, *LOCAL_SYSTEMS])
         to = rng.sample([code for code in codes if code != sender], rng.randint(1, 4))
         return build_letter_step(f"letter {number}", sender, to)
     letter = rng.choice(letters)
     document = history.documents[letter]
-    if kind == "recall":
+    if action == "recall":
         to = rng.sample(document.addresses, rng.randint(1, len(document.addresses)))
         text = f"{name} recalls {letter} from {_name_offices(to)}"
         return LinkStep(text, lambda history: history.recall(name, letter, to))
