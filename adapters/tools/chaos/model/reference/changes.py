@@ -205,7 +205,8 @@ def deliver_to_asked(axis: ReferenceAxis, change: str) -> None:
         office = request.office if stays else axis.directory.resolve(request.office)
         if any(copy.office == office for copy in copies):
             continue
-        if is_used or office != request.office:
+        is_added = is_update(change) and address in list_receivers(change, ReceiverType.ADDED)
+        if is_used or office != request.office or (is_added and request.copy.system is None):
             axis.deliver(change, office if is_used else address)
         else:  # it follows the document until the next scheduler round
             axis.deliver(change, address, is_routed=False)
