@@ -222,6 +222,25 @@ def test_a_circular_arrives_whichever_step_of_the_relay_fails(running, fault):
             "send the update that lists the town as removed and as added again",
             "send the update that adds the town",
         ],
+        [
+            "hand over the urgent recall",
+            "send status 15 of the city",
+            "send the urgent recall again",
+        ],
+        [
+            "send the circular",
+            "the operator redirects to another office what the town's system has not taken",
+            "send status 13 to the town",
+            "hand over the revised version",
+        ],
+        [
+            "hand over the urgent extension",
+            "send status 01 of the town",
+            "send the circular",
+            "the operator redirects to another office what the town's system has not taken",
+            "send status 13 to the town",
+            "the operator redirects to another office what the town's system has not taken",
+        ],
     ],
     ids=[
         "clock behind",
@@ -252,6 +271,9 @@ def test_a_circular_arrives_whichever_step_of_the_relay_fails(running, fault):
         "cancelled replacement for two merged offices",
         "recalled address of a divided office is sent again",
         "office with a held update is added",
+        "answered recall of an unknown document is sent again",
+        "update for a redirected address that was recalled",
+        "request that follows a redirected copy with a status",
     ],
 )
 def test_rare_histories_keep_all_promises(running, history):

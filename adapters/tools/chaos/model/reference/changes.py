@@ -271,10 +271,12 @@ def cancel_recalls(axis: ReferenceAxis, packages: Sequence[str], codes: Iterable
 def is_recipient(axis: ReferenceAxis, copies: Sequence[OfficeCopy]) -> bool:
     """Return whether the sender wants a document at any address of one recipient's copies."""
     first = [copy for copy in copies if copy.package == copies[0].package]
+    parts = axis.list_copies(*list_parts(axis, copies[0].package))
+    redirected = [copy for copy in parts if copy.state is State.REDIRECTED]
     return any(
         not any(
             code in other.recalled
-            for other in copies
+            for other in (*copies, *redirected)
             if code in other.addresses and (other.office == copy.office or not copy.is_waiting)
         )
         and not is_removed(axis, copy.package, [code, *copy.aliases])

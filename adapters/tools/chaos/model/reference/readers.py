@@ -141,8 +141,18 @@ def _summarize_recipient(
         status=status,
         due_on=find_due_date(standing),
         requests=[
-            (request.change, request.outcome) for request in axis.requests if request.copy in copies
+            (request.change, request.outcome)
+            for request in axis.requests
+            if request.copy in copies or _is_passed_on(request, copies)
         ],
+    )
+
+
+def _is_passed_on(request: ReferenceRequest, copies: Sequence[OfficeCopy]) -> bool:
+    """Return whether a request about a redirected copy has followed it to a recipient."""
+    is_open = request.copy.state is State.REDIRECTED and request.outcome is Outcome.PENDING
+    return is_open and any(
+        (copy.package, copy.office) == (request.copy.package, request.office) for copy in copies
     )
 
 

@@ -179,7 +179,7 @@ def _repeat_recall(axis: ReferenceAxis, recall: str) -> None:
         versions = changes.find_target(axis, recall)
     except ExpectedRefusalError:
         return
-    targets = [r.copy.package for r in axis.requests if r.change == recall]
+    targets = [r.copy.package for r in axis.requests if r.change == recall != r.copy.package]
     if targets and set(targets).isdisjoint(versions):  # it keeps the document that it chose first
         versions = list(dict.fromkeys(targets))
     codes = MESSAGES[recall].addresses
