@@ -233,14 +233,15 @@ def repeat_withdrawals(
         target = documents.get_delivery(request.delivery_id)
         if (
             request.kind not in STOPPING_CHANGE_KINDS
-            or target.state is DeliveryState.RECALLED
+            or (target.state is DeliveryState.RECALLED and is_update(change.package))
             or target.routed_at <= request.asked_at
             or (change.routed_at is not None and change.routed_at <= request.asked_at)
             or (document is not None and document.received_at > change.received_at)
         ):
             continue
         decision = "removed_by" if is_update(change.package) else "recalled_by"
-        documents.update_address(target, **{decision: change.package.id})
+        if not _recalls_only_updates(documents, change.package, target):
+            documents.update_address(target, **{decision: change.package.id})
         (target,) = list_request_targets(documents, [target], is_stopping=True)
         due[request.package_id, target.id] = request
     # All targets are chosen first, because a carried delivery cannot be stopped after its carrier.
@@ -256,6 +257,21 @@ def repeat_withdrawals(
         )
         if repeated.outcome is ChangeOutcome.PENDING:
             _deliver_request(documents, resent[change_id].package, repeated, target, now)
+
+
+def _recalls_only_updates(documents: DocumentSet, change: Package, target: Delivery) -> bool:
+    """Return whether a recall leaves the earlier packages of a document with an office."""
+    document = documents.get_owner(target.package_id)
+    if document is None or is_update(change):
+        return False
+    copies = (
+        documents.find_delivery_to(p.id, target.address) for p in documents.list_packages(document)
+    )
+    first = next(filter(None, copies), target)
+    requests = documents.list_requests_about(first)
+    return is_update(documents.packages[target.package_id]) and all(
+        r.package_id != change.id for r in requests
+    )
 
 
 def _deliver_request(

@@ -241,6 +241,30 @@ def test_a_circular_arrives_whichever_step_of_the_relay_fails(running, fault):
             "send status 13 to the town",
             "the operator redirects to another office what the town's system has not taken",
         ],
+        [
+            "send the update that adds the town",
+            "send status 02 of the town with another reason",
+            "send status 13 to the town",
+            "send status 16 of the town",
+            "send the circular",
+            "send the urgent recall",
+        ],
+        [
+            "send the circular",
+            "send the recall from the town",
+            "hand over the bare update that adds the town",
+            "hand over the revised version",
+            "send the urgent recall",
+            "send the revised version again",
+            "send the recall from the town again",
+        ],
+        [
+            "send the circular",
+            "send the revised version",
+            "hand over the recall of the revised version",
+            "send the revised version again",
+            "send the recall of the revised version again",
+        ],
     ],
     ids=[
         "clock behind",
@@ -274,6 +298,9 @@ def test_a_circular_arrives_whichever_step_of_the_relay_fails(running, fault):
         "answered recall of an unknown document is sent again",
         "update for a redirected address that was recalled",
         "request that follows a redirected copy with a status",
+        "declined recall of an early update",
+        "recall is repeated after another recall",
+        "recall of an update is repeated",
     ],
 )
 def test_rare_histories_keep_all_promises(running, history):

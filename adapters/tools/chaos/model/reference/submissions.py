@@ -29,6 +29,7 @@ from adapters.tools.chaos.model.reference.transport import (
     ReferenceAxis,
 )
 from axis.delivery.states import DeliveryState as State
+from axis.delivery.status_rules import ChangeOutcome as Outcome
 from axis.envelope.values import BusinessType, DocumentEnvelope, ReceiverType, StatusEnvelope
 
 
@@ -164,6 +165,9 @@ def _adopt_early_updates(axis: ReferenceAxis, original: str, *, is_relayed: bool
             updates = []  # they fit several documents that are validated together
     axis.originals |= dict.fromkeys(updates, original)
     changes.cancel_recalls(axis, updates, document.addresses)
+    for request in axis.requests:  # the original overrides a declined recall of its document
+        is_declined = request.outcome is Outcome.REFUSED and not is_recall_of_update(request.change)
+        request.is_current &= not (is_declined and request.copy.package in updates)
     for update in updates:
         for code in changes.list_receivers(update, ReceiverType.ADDED):
             is_elsewhere = is_relayed and axis.directory.is_remote(code)
