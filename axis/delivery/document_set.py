@@ -177,6 +177,12 @@ class DocumentSet:
                 if later is not None and not self.is_added_copy(later):
                     return
         self.update_address(delivery, **{decision: change.id})
+        # The address may have led to another office before, which the document never reached.
+        for former in filter(
+            None, (self.find_delivery_to(p.id, delivery.address) for p in packages)
+        ):
+            if former.office_id != delivery.office_id and former.state is DeliveryState.RECALLED:
+                self.update_address(former, **{decision: change.id})
 
     def is_added_copy(self, delivery: Delivery) -> bool:
         """Return whether a delivery exists only because an update has added its office."""

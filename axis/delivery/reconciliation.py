@@ -155,9 +155,12 @@ def _close_obsolete_requests(documents: DocumentSet) -> None:
     # A change that was stopped earlier may reach the office under another address by now.
     ended = (d for d in stopped if documents.get_stored_state(d.id) is not DeliveryState.RECALLED)
     changes = {(delivery.package_id, delivery.office_id) for delivery in ended}
+    replaced = {(delivery.redirect_of, delivery.office_id) for delivery in stopped}
     for request in list(documents.iter_requests()):
         is_obsolete = (
-            request.delivery_id in targets or (request.package_id, request.office_id) in changes
+            request.delivery_id in targets
+            or (request.delivery_id, request.office_id) in replaced
+            or (request.package_id, request.office_id) in changes
         )
         if is_obsolete and request.outcome is ChangeOutcome.PENDING:
             documents.put_request(replace(request, outcome=ChangeOutcome.MOOT))
