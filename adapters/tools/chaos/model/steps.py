@@ -44,7 +44,7 @@ def execute_event(
         injected: a fault to inject during the event.
     """
     world.advance_time()
-    fault_count = world.injector.fault_count
+    began, fault_count = world.now, world.injector.fault_count
     try:
         with world.injector.plan_fault(injected):
             event.do(world)
@@ -63,7 +63,7 @@ def execute_event(
         return []
     violations: list[ModelViolation] = []
     if world.situation.is_fault_free:
-        world.reference.set_time(world.now)
+        world.reference.set_time(world.now, began)
         event.expect(world.reference)
         violations += list(compare_with_reference(world)) or compare_readers(world)
     if event.notifies_webhooks and world.situation.is_clock_right:

@@ -56,14 +56,16 @@ class ReferenceCountry:
     intake: list[tuple[str, datetime]] = field(default_factory=list)
     is_proxy_answering: bool = False  #: in place of the provincial axis
     has_size_limit: bool = False  #: the provincial axis refuses the large package
+    began: datetime = START_TIME  #: the start of the current event, when the link forwards
 
     @property
     def home(self) -> ReferenceAxis:
         """The national axis."""
         return self.axes[NATIONAL_AXIS]
 
-    def set_time(self, now: datetime) -> None:
-        """Set the clocks of both axes."""
+    def set_time(self, now: datetime, began: datetime | None = None) -> None:
+        """Set the clocks of both axes to the end of an event."""
+        self.began = began or now
         for axis in self.axes.values():
             axis.now = now
 
@@ -90,6 +92,7 @@ class ReferenceCountry:
 
     def run_link(self) -> None:
         """Forward packages and copy their states back, twice in each direction."""
+        self.set_time(self.began)
         for name in (NATIONAL_AXIS, PROVINCIAL_AXIS) * 2:
             here = self.axes[name]
             there = self.axes[here.directory.peer]
@@ -105,6 +108,9 @@ class ReferenceCountry:
                 for copy in copies:
                     if copy.is_forwarded:
                         _copy_state(here, there, copy)
+                for copy in here.list_system_copies(here.directory.peer, {State.EXPIRED}):
+                    if copy.is_forwarded:  # the office may still confirm it
+                        _copy_late_confirmation(here, there, copy)
                 finish_event(here)
 
     def _forward(self, name: str, package: str, copies: list[OfficeCopy]) -> None:
@@ -153,6 +159,15 @@ def _awaits_addition(axis: ReferenceAxis, copy: OfficeCopy, unsent: Sequence[Off
         if copy.addresses[0] in list_receivers(update, ReceiverType.ADDED)
         and any(other.package == update for other in unsent)
     )
+
+
+def _copy_late_confirmation(here: ReferenceAxis, there: ReferenceAxis, copy: OfficeCopy) -> None:
+    """Follow an expired copy until it has a final state at the peer too."""
+    for remote in there.list_copies(copy.package):
+        if copy.addresses[0] in remote.addresses and remote.state is State.CONFIRMED:
+            copy.end(State.CONFIRMED, here.now)
+        elif copy.addresses[0] in remote.addresses and remote.state in FAILED:
+            copy.is_forwarded = False
 
 
 def _copy_state(here: ReferenceAxis, there: ReferenceAxis, copy: OfficeCopy) -> None:

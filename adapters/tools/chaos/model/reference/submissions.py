@@ -175,6 +175,9 @@ def _adopt_early_updates(axis: ReferenceAxis, original: str, *, is_relayed: bool
                 for copy in changes.select_copies(axis, updates, [code]):  # after redirections
                     address = code if code in copy.addresses else copy.addresses[0]
                     axis.deliver(original, address, is_routed=update in axis.batch)
+                    for own in axis.list_copies(original):  # it is held for the update's office
+                        if own.addresses == [address] and own.state is State.HELD:
+                            own.office = copy.office
 
 
 def _repeat_recall(axis: ReferenceAxis, recall: str) -> None:

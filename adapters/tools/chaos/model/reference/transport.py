@@ -213,7 +213,7 @@ class ReferenceAxis:
         copy.end(State.RECALLED, self.now)
         for request in self.requests:
             if request.copy is copy and request.outcome is Outcome.PENDING:
-                is_stopped = request.is_withdrawal and request.is_current
+                is_stopped = request.is_withdrawal and request.is_current and copy.is_fetched
                 request.outcome = Outcome.STOPPED if is_stopped else Outcome.MOOT
         for request in self.list_pending(copy):
             request.outcome = Outcome.MOOT
