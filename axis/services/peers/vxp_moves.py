@@ -151,6 +151,9 @@ def record_second_copies(
             has_left = delivery.office_id in outside and delivery.fetched_at is not None
             is_local = delivery.system_id != item.system_id
             is_at_risk = is_local and (has_left or item.doc_id in doubtful)
+            # A national package is handed back, although its office may have fetched it there.
+            is_national = documents.packages[item.package_id].system_id == item.system_id
+            is_at_risk |= is_national and delivery.office_id in outside
             if is_at_risk and not has_copy_note(connection, delivery):
                 record_link_note(documents, delivery, DUPLICATE_CAUSE, now)
         save_event(connection, documents, now)

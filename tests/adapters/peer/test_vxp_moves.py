@@ -485,3 +485,14 @@ async def test_a_circular_is_not_resent_to_an_office_that_gave_it_back_after_its
     scene.nation.post(package(letter))
     await scene.settle()
     assert (scene.collect(), scene.province.list_held()) == ({"1": 1, "99": 1}, [])
+
+
+async def test_a_hand_back_after_a_lost_confirmation_is_recorded_as_a_duplicate(scene):
+    scene.nation.post(package(document(1, to=(H14,))))
+    scene.nation.fault = lambda operation: "drop" if operation == "updateStatus" else None
+    await scene.settle(1)
+    scene.move(here=False)
+    scene.nation.fault = lambda _: None
+    assert scene.collect() == {"1": 1}
+    await scene.settle(3)
+    assert scene.list_recorded_duplicates() == {"1"}
