@@ -13,6 +13,7 @@ from axis.delivery.document import is_recall
 from axis.delivery.document_set import DocumentSet
 from axis.delivery.link_outcomes import record_unwanted_copy
 from axis.delivery.reconciliation import build_route_to_holder, reopen_delivery
+from axis.delivery.rerouting import to_delivery_route
 from axis.delivery.routing import RoutingResult
 from axis.delivery.states import DeliveryEvent, DeliveryState
 from axis.delivery.status_rules import REFUSED_STATUS, ChangeKind, ChangeOutcome
@@ -36,21 +37,15 @@ def take_over_delivery(
     is_reported = delivery.held_reason == LinkCause.REPORTED
     if is_reported or delivery.status_code == REFUSED_STATUS or delivery.carried_by:
         return delivery
-    system_id = None if route.held_reason else route.delivery.system_id
+    target = to_delivery_route(route)
     if delivery.state in _CANCELLED_STATES:  # the sent list will show our own confirmation
-        documents.changes.update(replace(delivery, system_id=system_id))
+        documents.changes.update(replace(delivery, system_id=target.system_id))
         return documents.get_delivery(delivery.id)
     withdrawals = [
         request
         for request in documents.list_current_withdrawals(delivery)
         if request.outcome is not ChangeOutcome.REFUSED
     ]
-    target = replace(
-        build_route_to_holder(route.delivery),
-        served=route.served,
-        system_id=system_id,
-        held_reason=route.held_reason,
-    )
     ended = replace(delivery, state=DeliveryState.REFUSED)  # the link's fetch no longer counts
     local = reopen_delivery(documents, ended, target, now, reason=MOVED_REASON)
     if not withdrawals:

@@ -6,7 +6,7 @@ from dataclasses import replace
 from datetime import datetime
 from typing import Final
 
-from axis.delivery.admission.routes import NO_SYSTEM
+from axis.delivery.admission.routes import NO_SYSTEM, DeliveryRoute
 from axis.delivery.causes import (
     EARLIER_VERSION_CAUSE,
     EXPIRED_PARKED_CAUSE,
@@ -246,10 +246,14 @@ def correct_misdelivery(
         is_wanted = documents.get_address(delivery).is_wanted
     if package.id in documents.purged or documents.is_withdrawn(delivery) or not is_wanted:
         return
-    target = replace(
+    reopen_delivery(documents, delivery, to_delivery_route(route), now, reason=MISDELIVERED_REASON)
+
+
+def to_delivery_route(route: RoutingResult) -> DeliveryRoute:
+    """Return the route by which a delivery is reopened for its current office and system."""
+    return replace(
         build_route_to_holder(route.delivery),
         served=route.served,
         system_id=None if route.held_reason else route.delivery.system_id,
         held_reason=route.held_reason,
     )
-    reopen_delivery(documents, delivery, target, now, reason=MISDELIVERED_REASON)

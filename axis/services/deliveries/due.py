@@ -221,7 +221,7 @@ class DeliveryScheduler:
         return count
 
     def _release_from_link(self, directory: Directory) -> int:
-        """Release what the national axis has refused, for the offices that have moved here."""
+        """Release the deliveries that the national axis refused, if their offices moved here."""
 
         def release(delivery: Delivery, facts: RoutingFacts, at: datetime) -> _Transitions:
             if delivery.held_reason != LinkCause.REFUSED or delivery.fetched_at is not None:

@@ -110,7 +110,7 @@ class OfficeMovePreview:
 
     plan: OfficeMovePlan
     summary: str
-    under_way: Mapping[str, tuple[str, int]]  #: what happens to each group, and its size
+    under_way: Mapping[str, tuple[str, int]]  #: the description and size of each group
     warnings: Mapping[str, str]
     registrations: Sequence[tuple[str, str]]  #: the codes and names for VDXP's operator
 

@@ -209,7 +209,7 @@ def follow_moves(
         for item in (item for item in moving if item.doc_id in records):
             record, is_listed = records[item.doc_id], item.doc_id in listed
             package, code = packages.get(record.package_id), str(item.refusal.facts["address"])
-            # The sent list shows what becomes of our own package.
+            # The sent list shows the outcome of our own package.
             is_own = package is not None and package.system_id != system_id
             if item.state is not HeldState.HELD:
                 if is_listed and not record.is_settled:

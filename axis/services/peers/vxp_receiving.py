@@ -147,7 +147,7 @@ def record_confirmations(
     doubtful: Collection[str],
     now: datetime,
 ) -> None:
-    """Record that the other axis has been told ``done``.
+    """Record that ``done`` has been reported to the other axis.
 
     The ``late`` ids were settled in an earlier round, and the ``doubtful`` ones were not listed.
     """

@@ -66,7 +66,7 @@ class Scene:
             self.register(office, here=here)
 
     def collect(self, office=H14):
-        """Let an office fetch what waits for it at both axes, and return all that it has got."""
+        """Fetch an office's pending packages at both axes, and count all that it has received."""
         axis, system, taken = self.axis, SYSTEM_OF[office], self.taken[office]
         for listed in list_pending_deliveries(axis.engine, system):
             if listed.delivery.address == office:

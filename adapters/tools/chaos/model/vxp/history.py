@@ -1,4 +1,4 @@
-"""Let the offices write and fetch packages, and record what each of them has sent and received."""
+"""Let the offices write and fetch packages, and record their sent and received packages."""
 
 from __future__ import annotations
 
@@ -23,7 +23,7 @@ from axis.envelope.writer import encode_package
 
 @dataclass(slots=True)
 class OfficeHistory:
-    """What the offices know. An action whose office cannot take it at the moment does nothing."""
+    """The offices' own records. An action that is impossible at the moment does nothing."""
 
     province: SimulatedProvince
     documents: dict[str, DocumentEnvelope] = field(default_factory=dict)  #: by name

@@ -1,4 +1,4 @@
-"""Check the promises of the VXP link against what the offices have really sent and received."""
+"""Check the promises of the VXP link against the offices' own records."""
 
 from __future__ import annotations
 
