@@ -301,6 +301,27 @@ def test_a_circular_arrives_whichever_step_of_the_relay_fails(running, fault):
             "1 day passes",
             "hand over the letter",
         ],
+        [
+            "send the circular",
+            "the operator redirects to another office what the town's system has not taken",
+            "send the update that removes the town",
+            "send the update that adds the town",
+            "send the bare update that adds the new office and sets a due date",
+        ],
+        [
+            "send the circular",
+            "the operator blocks the attachment of the circular",
+            "the operator redirects to another office what the town's system has not taken",
+            "hand over the bare update that adds the new office",
+            "send status 13 to the town",
+        ],
+        [
+            "send the circular",
+            "hand over the update that removes the town",
+            "hand over the recall from the town",
+            "send the bare update that adds the town",
+            "send the recall from the town again",
+        ],
     ],
     ids=[
         "clock behind",
@@ -342,6 +363,9 @@ def test_a_circular_arrives_whichever_step_of_the_relay_fails(running, fault):
         "confirmed at the peer after it has expired",
         "address that led to two offices is recalled",
         "early update for an office that is merged",
+        "removed office with a redirected copy is added",
+        "parked update outlasts a recall in its batch",
+        "recall is repeated after a version that it never covered",
     ],
 )
 def test_rare_histories_keep_all_promises(running, history):

@@ -242,7 +242,7 @@ def apply_update(
     withdraw(axis, update, select_copies(axis, versions, removed), removed)
     leaving = select_copies(axis, versions, removed)  # shared copies may have been split
     addressed = select_copies(axis, versions, [*envelope.addresses, *(() if is_relayed else kept)])
-    staying = [copy for copy in addressed if copy not in leaving and _has_address(axis, copy)]
+    staying = [c for c in addressed if c not in leaving and _has_address(axis, c, c.addresses)]
     ask(axis, update, staying)
     cancel_recalls(axis, versions, lacking)
     for code in lacking:
@@ -279,10 +279,8 @@ def is_recipient(axis: ReferenceAxis, copies: Sequence[OfficeCopy]) -> bool:
             for other in (*copies, *redirected)
             if code in other.addresses and (other.office == copy.office or not copy.is_waiting)
         )
-        and not is_removed(axis, copy.package, [code, *copy.aliases])
+        and _has_address(axis, copy, [code])
         and not _is_recalled_early(axis, copy.package, code)
-        # An address that is added again does not bring back the office to which it was redirected.
-        and not (copy.state is State.RECALLED and copy.aliases & _list_readded(axis, copy))
         for copy in first
         for code in copy.addresses
     )
@@ -303,11 +301,6 @@ def _is_recalled_early(axis: ReferenceAxis, update: str, code: str) -> bool:
         for name in axis.list_accepted()
         if axis.received_at[name] < axis.received_at[update]
     )
-
-
-def _list_readded(axis: ReferenceAxis, copy: OfficeCopy) -> set[str]:
-    removals = [r.change for r in axis.list_withdrawals(copy) if is_update(r.change)]
-    return {code for name in removals for code in list_receivers(name, ReceiverType.REMOVED)}
 
 
 def list_current(axis: ReferenceAxis, packages: Sequence[str], *, sets_due_date: bool) -> list[str]:
@@ -343,9 +336,17 @@ def _is_supplied(axis: ReferenceAxis, versions: Sequence[str], code: str) -> boo
     )
 
 
-def _has_address(axis: ReferenceAxis, copy: OfficeCopy) -> bool:
-    """Return whether a copy has an address that no update has removed."""
-    return not all(is_removed(axis, copy.package, [code, *copy.aliases]) for code in copy.addresses)
+def _has_address(axis: ReferenceAxis, copy: OfficeCopy, codes: Iterable[str]) -> bool:
+    """Return whether one of a copy's addresses has not been removed by an update."""
+    # An address that is added again does not bring back the office to which it was redirected.
+    is_lost, removals = False, {request.change for request in axis.list_withdrawals(copy)}
+    for update in list_updates(axis, copy.package) if copy.state is State.RECALLED else ():
+        removed = list_receivers(update, ReceiverType.REMOVED) if update in removals else ()
+        is_lost |= not copy.aliases.isdisjoint(removed)
+        is_lost &= copy.office not in list_receivers(update, ReceiverType.ADDED)
+    if is_lost:
+        return False
+    return not all(is_removed(axis, copy.package, [code, *copy.aliases]) for code in codes)
 
 
 def _deliver_again(axis: ReferenceAxis, package: str, code: str) -> None:

@@ -111,7 +111,9 @@ def finish_event(axis: ReferenceAxis) -> None:
             copy.park(EARLIER_VERSION)
         is_behind = copy.state is State.PARKED and copy.cause == EARLIER_VERSION
         if is_behind and copy.package in axis.batch and not must_wait(axis, copy):
-            copy.state, copy.cause = State.ROUTED, None  # its batch brought the earlier one
+            chains = list_chains(axis, copy)
+            if any(other in axis.entered for chain in chains for other in chain):
+                copy.state, copy.cause = State.ROUTED, None  # its batch brought the earlier one
     entered, axis.entered = axis.entered, []
     for copy in sorted(
         entered, key=lambda copy: (is_update(copy.package), axis.received_at[copy.package])

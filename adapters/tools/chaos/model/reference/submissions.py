@@ -181,7 +181,7 @@ def _adopt_early_updates(axis: ReferenceAxis, original: str, *, is_relayed: bool
 
 
 def _repeat_recall(axis: ReferenceAxis, recall: str) -> None:
-    """Apply an accepted recall to the copies that it has not been applied to."""
+    """Apply an accepted recall again to the copies that were sent again since."""
     try:
         versions = changes.find_target(axis, recall)
     except ExpectedRefusalError:
@@ -195,7 +195,13 @@ def _repeat_recall(axis: ReferenceAxis, recall: str) -> None:
         for r in axis.requests
         if r.change == recall and r.is_current and r.copy.since <= r.asked_at
     ]
-    copies = [copy for copy in changes.select_copies(axis, versions, codes) if copy not in done]
+    asked = {(r.copy.package, c) for r in axis.requests if r.change == recall for c in r.addresses}
+    copies = [
+        copy
+        for copy in changes.select_copies(axis, versions, codes)
+        if copy not in done
+        and any((copy.package, code) in asked for code in (*copy.addresses, *copy.aliases))
+    ]
     _withdraw_again(axis, recall, copies, codes)
 
 
