@@ -32,7 +32,7 @@ from adapters.vxp.kinds import VXP_MESSAGE_TYPES
 from axis.directory.national_list import ListedOffice
 from axis.errors import AxisError, Refusal
 from axis.services.installation.resources import open_body_store, open_sealer
-from axis.services.peers import office_list, vxp_held, vxp_receiving
+from axis.services.peers import office_list, vxp_confirmations, vxp_held, vxp_receiving
 from axis.services.peers.office_list import OfficeListState
 from axis.services.peers.vxp_held import HeldItem, HeldState
 from axis.services.peers.vxp_identity import convert_file, read_meaning
@@ -124,7 +124,7 @@ class VxpReceiver:
         """Return the packages that are due. A held one stays so if it is no longer listed."""
         engine, system_id, now = self.engine, self.system_id, self.clock()
         ids = {item.doc_id for item in listed}
-        vxp_receiving.record_departures(engine, self.settings, system_id, listed, now)
+        vxp_confirmations.record_departures(engine, self.settings, system_id, listed, now)
         found = vxp_held.follow_moves(engine, system_id, ids, now)
         held = {each.doc_id: each for each in found}
         waiting = {each.doc_id: each.refusal for each in found if each.state is HeldState.HELD}
@@ -184,7 +184,7 @@ class VxpReceiver:
         await run_limited(answer_in_order, [[i for i in items if i.sender == s] for s in senders])
         moved = {key for key in held if held[key].refusal.code in _MOVE_CODES}
         confirm = partial(
-            vxp_receiving.record_confirmations,
+            vxp_confirmations.record_confirmations,
             late=state.settled,
             doubtful=moved.difference(state.listed),
             now=self.clock(),

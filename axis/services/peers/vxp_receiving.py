@@ -24,7 +24,7 @@ from axis.delivery.states import FINAL_STATES
 from axis.delivery.status_rules import SENDER_STATUSES
 from axis.delivery.values import Delivery, Package
 from axis.directory.codes import list_code_spellings
-from axis.directory.moves import REGISTRATION_PERIOD, is_outside_code, is_outside_office
+from axis.directory.moves import is_outside_code, is_outside_office
 from axis.directory.snapshot import Directory
 from axis.envelope.limits import PackageLimits
 from axis.envelope.meaning import list_differences
@@ -36,7 +36,6 @@ from axis.services.packages.peer_headers import PeerHeaders, format_download_nam
 from axis.services.packages.sending import send_packages
 from axis.services.peers.vxp_moves import (
     find_former_office,
-    record_second_copies,
     select_listed,
     take_over_returned_package,
 )
@@ -53,8 +52,6 @@ from axis.store.vxp_received import (
     find_received_items,
     save_received_items,
     select_items_by_meaning,
-    select_unconfirmed_items,
-    update_received_items,
 )
 from axis.trust.registry import SignaturePolicy
 
@@ -114,48 +111,6 @@ def find_settled_items(
         if record.sender == item.sender and item.created_at in {None, record.created_at}
         if set(item.recipients) <= set(record.recipients)
     }
-
-
-def record_departures(
-    engine: sa.Engine,
-    settings: Settings,
-    system_id: str,
-    listed: Sequence[ListedItem],
-    now: datetime,
-) -> None:
-    """Record the second copies of offices that have moved back before a download was confirmed."""
-    places = {(item.doc_id, code) for item in listed for code in item.recipients}
-    with transaction(engine) as connection:
-        departed = [
-            replace(record, recipients=codes)
-            for record in select_unconfirmed_items(connection, system_id)
-            if (codes := tuple(c for c in record.recipients if (record.doc_id, c) not in places))
-        ]
-        if departed:
-            record_second_copies(connection, open_sealer(settings), departed, (), now)
-        old = [record.doc_id for record in departed if now - record.seen_at > REGISTRATION_PERIOD]
-        update_received_items(connection, system_id, old, reported_at=now)
-
-
-def record_confirmations(
-    engine: sa.Engine,
-    settings: Settings,
-    system_id: str,
-    doc_ids: Collection[str],
-    *,
-    late: Collection[str],
-    doubtful: Collection[str],
-    now: datetime,
-) -> None:
-    """Record that ``done`` has been reported to the other axis.
-
-    The ``late`` ids were settled in an earlier round, and the ``doubtful`` ones were not listed.
-    """
-    with transaction(engine) as connection:
-        known = find_received_items(connection, system_id, {*late, *doubtful} & set(doc_ids))
-        if first := [r for r in known.values() if r.reported_at is None or r.doc_id in doubtful]:
-            record_second_copies(connection, open_sealer(settings), first, doubtful, now)
-        update_received_items(connection, system_id, doc_ids, reported_at=now)
 
 
 def accept_downloads(
