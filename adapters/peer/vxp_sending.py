@@ -181,6 +181,9 @@ class VxpSender:
         if record is not None and record.is_uncertain:
             find = vxp_sending.find_lost_doc_id
             doc_id = await asyncio.to_thread(find, engine, package, record, rows)
+            if not (rows or record.is_checked):  # no sent list shows who has received it
+                note = vxp_sending.record_unreturned_copies
+                await asyncio.to_thread(note, engine, sealer, record, self.clock())
         elif record is not None and await self._is_still_waiting(client, item, outgoing.bundle):
             doc_id = record.doc_id
         if record is None or doc_id is None:

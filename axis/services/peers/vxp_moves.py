@@ -187,10 +187,13 @@ def check_local_copies(
     upload: SendRecord,
     rows: Mapping[str, LinkCause],
     now: datetime,
+    *,
+    is_final: bool = False,
 ) -> bool:
     """Record the local offices that get an upload through another system as well.
 
-    ``rows`` is the upload's sent list, by code. Return whether that must be read again.
+    ``rows`` is the upload's sent list, by code. Return whether that must be read again. With
+    ``is_final``, every copy that has not come back is recorded now.
     """
     directory, age = load_latest_directory(connection), now - upload.started_at
     local = [
@@ -212,7 +215,7 @@ def check_local_copies(
     absent &= select(rows) if rows else absent
     certain = select([code for code, cause in rows.items() if cause is LinkCause.REPORTED])
     certain |= {delivery for delivery in absent if age >= LISTING_DELAY and is_moving(delivery)}
-    if absent - certain and age < _RETURN_PATIENCE:
+    if absent - certain and age < _RETURN_PATIENCE and not is_final:
         return True
     for delivery in (delivery for delivery in local if delivery in absent):
         record_link_note(documents, delivery, DUPLICATE_CAUSE, now)

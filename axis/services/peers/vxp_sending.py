@@ -29,13 +29,14 @@ from axis.directory.codes import list_code_spellings
 from axis.directory.moves import has_moved_back
 from axis.envelope.values import STATUS_MESSAGE_TYPE
 from axis.ledger.entry import EntrySealer
-from axis.services.documents.events import load_documents_for_offices, save_event
+from axis.services.documents.events import load_documents, load_documents_for_offices, save_event
 from axis.services.packages.peer_headers import DOC_ID_PREFIX
 from axis.services.peers.forwarding import (
     OutgoingPeerPackage,
     save_peer_acceptance,
 )
 from axis.services.peers.vxp_moves import (
+    check_local_copies,
     has_copy_note,
     list_outside_deliveries,
     list_returned_codes,
@@ -156,6 +157,19 @@ def find_lost_doc_id(
         ),
         None,
     )
+
+
+def record_unreturned_copies(
+    engine: sa.Engine, sealer: EntrySealer, last: SendRecord, now: datetime
+) -> None:
+    """Record the local offices whose copy of an unanswered upload may be at another system.
+
+    This must precede the next upload, because a copy that comes back later may belong to either.
+    """
+    with transaction(engine) as connection:
+        documents = load_documents(connection, sealer, [last.package_id])
+        check_local_copies(connection, documents, last, {}, now, is_final=True)
+        save_event(connection, documents, now)
 
 
 def has_waiting_copies(

@@ -99,4 +99,11 @@ async def test_every_document_arrives_and_no_local_office_gets_one_twice(provinc
     recorded = dict(province.query("select digest, duplicates from peer_send"))
     assert copies.keys() == count_digests(outgoing).keys()
     assert all(number <= 1 + recorded[key] for key, number in copies.items())
-    assert province.count_entries("possible-duplicate") == sum(recorded.values())
+    entries = province.query(
+        "select address, digest, leaf from ledger_inbox e join delivery d on d.id = e.delivery_id"
+        " left join peer_send s on s.package_id = d.package_id"
+    )
+    noted = Counter((code, key) for code, key, leaf in entries if b"possible-duplicate" in leaf)
+    assert all(noted[G22, key] == number for key, number in recorded.items())
+    # While the sent list is empty, an unanswered upload may have reached a local office as well.
+    assert all(number <= recorded.get(key, 0) for (_, key), number in noted.items())

@@ -109,6 +109,12 @@ RARE_HISTORIES = {
         build_letter_step("letter 1", DEPARTMENT, [AGENCY, WARD]),
         *(build_link_step("sends"), build_fetch_step(WARD), ASSIGN_WARD),
     ],
+    "an unanswered upload is fetched by a local office's other system": [
+        build_switch_step(NationalSwitch.NO_SENT_LIST),
+        build_move_step(WARD, is_registration=True),
+        build_letter_step("letter 1", DEPARTMENT, [MINISTRY, WARD]),
+        *(build_link_step("sends", ("sendEdoc", True)), build_fetch_step(WARD)),
+    ],
     "an added office moves back": [
         build_letter_step("letter 1", MINISTRY, [DEPARTMENT]),
         LinkStep("update", lambda history: history.update("update 2", "letter 1", [WARD])),
