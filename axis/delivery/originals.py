@@ -114,10 +114,18 @@ def place_document(documents: DocumentSet, new: Document) -> Document:
 
 
 def add_addresses(documents: DocumentSet, document: Document, new: Document) -> None:
-    """Add the addresses of ``new`` to a document that does not have them."""
+    """Add the addresses of ``new`` to a document that does not have them.
+
+    An update does not cancel the withdrawal of an address that now leads to another office.
+    """
+    stored = {(key, a.code): a for key, item in document.recipients.items() for a in item.addresses}
+    wanted = {code for (_, code), address in stored.items() if address.is_wanted}
+    withdrawn = {code: address for (_, code), address in stored.items() if code not in wanted}
     for office_id, recipient in new.recipients.items():
         for address in recipient.addresses:
             known = document.get_address(office_id, address.code)
+            if (office_id, address.code) not in stored and is_update(documents.packages[new.id]):
+                known = withdrawn.get(address.code, known)
             merged = structs.replace(known, group=known.group or address.group)
             documents.put_address(document, office_id, merged)
 

@@ -24,7 +24,7 @@ from axis.delivery.states import DeliveryEvent, DeliveryState
 from axis.delivery.status_rules import ChangeOutcome, ChangeRequestRecord
 from axis.delivery.transitions import apply_event
 from axis.delivery.values import Delivery, Package
-from axis.envelope.values import OrganId
+from axis.envelope.values import DOCUMENT_MESSAGE_TYPE, OrganId
 from axis.ledger.entry import LedgerEntry
 from axis.ledger.events import RECEIVER_ADDED, RECEIVER_FACT, RECEIVER_HOLDER, LedgerEvent
 
@@ -111,6 +111,8 @@ def _add_delivery(
     role = RECEIVER_HOLDER if route.is_holder else RECEIVER_ADDED
     group = {"group": route.group} if route.group else None
     delivery_id = derive_delivery_id(package.id, route.address)
+    # A document may have followed an urgent update into the express lane of another office.
+    lane = None if package.kind == DOCUMENT_MESSAGE_TYPE else documents.get_lane(package.id)
     entry = sealer.seal(
         LedgerEntry(
             event=LedgerEvent.CONSIGNMENT_HELD if is_held else LedgerEvent.CONTENT_CONSIGNMENT,
@@ -132,7 +134,7 @@ def _add_delivery(
         address=route.address,
         office_id=route.office_id,
         system_id=route.system_id,
-        lane=documents.get_lane(package.id) or get_priority_lane(package.priority or 0),
+        lane=lane or get_priority_lane(package.priority or 0),
         state=DeliveryState.HELD if is_held else DeliveryState.ROUTED,
         held_reason=route.held_reason,
         routed_at=now,
