@@ -322,6 +322,34 @@ def test_a_circular_arrives_whichever_step_of_the_relay_fails(running, fault):
             "send the bare update that adds the town",
             "send the recall from the town again",
         ],
+        [
+            "hand over the urgent extension",
+            "send the circular",
+            "send the recall from the city",
+            "hand over the update that adds the ward",
+            "send the recall from the city again",
+            "59 days pass",
+        ],
+        [
+            "send the update that adds the far office",
+            "send the replacement",
+            "the link works",
+            "the far office's system refuses",
+            "the link works",
+            "send the replacement again",
+        ],
+        [
+            "the town is merged into the city",
+            "send the urgent extension",
+            "send the update that adds the town",
+        ],
+        [
+            "the town is merged into the city",
+            "send the circular",
+            "the merger is revoked",
+            "send the urgent recall",
+            "hand over the revised version",
+        ],
     ],
     ids=[
         "clock behind",
@@ -366,6 +394,10 @@ def test_a_circular_arrives_whichever_step_of_the_relay_fails(running, fault):
         "removed office with a redirected copy is added",
         "parked update outlasts a recall in its batch",
         "recall is repeated after a version that it never covered",
+        "added office gets a document that is urgent elsewhere",
+        "replacement is sent again to a peer's added office",
+        "early update adds a merged addressee",
+        "update after a recall and a revoked merger",
     ],
 )
 def test_rare_histories_keep_all_promises(running, history):

@@ -247,7 +247,11 @@ def apply_update(
     cancel_recalls(axis, versions, lacking)
     for code in lacking:
         # An office that is asked gets the update where its earlier packages are.
-        is_asked = any(code in copy.addresses and copy.is_waiting for copy in staying)
+        is_asked = any(
+            code in copy.addresses and copy.is_waiting
+            for copy in staying
+            if copy.addresses == [code] or copy.office != directory.resolve(code)
+        )
         former = axis.list_copies(*list_full_versions(versions))
         was_recipient = any(code in copy.addresses for copy in former)
         if latest and latest not in axis.purged and not (was_recipient and envelope.manifest):

@@ -248,6 +248,8 @@ def _resubmit(
 ) -> None:
     """Deliver an accepted package to the offices that have missed or returned it."""
     addressed = set(axis.directory.expand(MESSAGES[package].addresses))
+    listed = changes.list_receivers(package, ReceiverType.ADDED) if is_update(package) else ()
+    addressed |= set(forwarded_to or ()).difference(listed)
     for copy in axis.list_copies(package):
         is_returned = copy.state in IN_MAILBOX | {State.CONFIRMED} and axis.is_returned(copy)
         is_due = (copy.state in FAILED or is_returned) and (
