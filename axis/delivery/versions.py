@@ -13,7 +13,7 @@ from axis.delivery.document import Document, get_due_date, is_update
 from axis.delivery.document_set import DocumentSet
 from axis.delivery.document_state import RecipientState, derive_document_state, find_due_date
 from axis.delivery.lanes import PriorityLane
-from axis.delivery.reconciliation import build_route_to_holder, reopen_delivery
+from axis.delivery.reconciliation import build_route_to_holder, ensure_delivery, reopen_delivery
 from axis.delivery.states import OPEN_STATES, DeliveryEvent, DeliveryState
 from axis.delivery.status_rules import REFUSED_STATUS, ChangeKind
 from axis.delivery.transitions import TIMESTAMP_STEP, apply_event
@@ -156,12 +156,22 @@ class VersionChain:
             return
         for other in overtaking:
             is_repeatable = other.state in {DeliveryState.FETCHED, DeliveryState.CONFIRMED}
-            if (is_repeatable or other.state in _LOST_STATES) and (
-                other.package_id not in documents.purged
+            is_repeatable |= other.state in _LOST_STATES
+            if not is_repeatable or other.package_id in documents.purged:
+                continue
+            route, is_same_office = (
+                build_route_to_holder(delivery),
+                other.office_id == delivery.office_id,
+            )
+            if not (
+                is_same_office or other.address in (delivery.address, *self.recipient.addresses)
             ):
-                reopened = reopen_delivery(documents, other, build_route_to_holder(delivery), now)
-                if other.status_code != REFUSED_STATUS and other.office_id == delivery.office_id:
-                    documents.changes.update(replace(reopened, status_code=other.status_code))
+                # The two offices shared this copy until their merger was revoked.
+                ensure_delivery(documents, self._get_package(other), route, now)
+                continue
+            reopened = reopen_delivery(documents, other, route, now)
+            if other.status_code != REFUSED_STATUS and is_same_office:
+                documents.changes.update(replace(reopened, status_code=other.status_code))
 
     def _sort_mailbox(self, now: datetime) -> None:
         """Give the unfetched deliveries lanes and times by which a mailbox lists them in order."""
