@@ -49,6 +49,7 @@ if TYPE_CHECKING:
 
     from axis.store.bodies import BodyStore
     from axis.store.peers import ForwardedDelivery, ForwardingBundle
+    from axis.store.vxp_links import SendRecord
 
 log = logging.getLogger(__name__)
 
@@ -184,6 +185,8 @@ class VxpSender:
             if not (rows or record.is_checked):  # no sent list shows who has received it
                 note = vxp_sending.record_unreturned_copies
                 await asyncio.to_thread(note, engine, sealer, record, self.clock())
+            elif doc_id and await asyncio.to_thread(self._has_taken_copy, record, outgoing.bundle):
+                doc_id = None
         elif record is not None and await self._is_still_waiting(client, item, outgoing.bundle):
             doc_id = record.doc_id
         if record is None or doc_id is None:
@@ -213,6 +216,11 @@ class VxpSender:
         await asyncio.to_thread(
             vxp_sending.record_doc_id, engine, sealer, outgoing, record, doc_id, now=self.clock()
         )
+
+    def _has_taken_copy(self, last: SendRecord, bundle: ForwardingBundle) -> bool:
+        """Return whether the link has downloaded an upload for an office that has moved back."""
+        moved = vxp_sending.list_moved_back(self.engine, bundle.deliveries, self.clock())
+        return bool(moved) and not vxp_sending.has_waiting_copies(self.engine, last, moved, None)
 
     async def _is_still_waiting(
         self, client: VxpClient, item: PackageToSend, bundle: ForwardingBundle

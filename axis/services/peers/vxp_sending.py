@@ -173,17 +173,22 @@ def record_unreturned_copies(
 
 
 def has_waiting_copies(
-    engine: sa.Engine, last: SendRecord, deliveries: Sequence[Delivery], waiting: Collection[str]
+    engine: sa.Engine,
+    last: SendRecord,
+    deliveries: Sequence[Delivery],
+    waiting: Collection[str] | None,
 ) -> bool:
     """Return whether an earlier upload still waits for offices that have moved back since.
 
-    ``waiting`` has the codes whose copies no system has confirmed.
+    ``waiting`` has the codes whose copies no system has confirmed. None stands for all codes.
     """
     with transaction(engine) as connection:
         directory, at = load_latest_directory(connection), last.started_at
         returned = list_returned_codes(connection, last)
     if returned is None or (returned and select_listed(directory, deliveries, returned, at)):
         return False  # the link has confirmed a copy, or is about to
+    if waiting is None:
+        return True
     return bool(waiting) and select_listed(directory, deliveries, waiting, at) == list(deliveries)
 
 

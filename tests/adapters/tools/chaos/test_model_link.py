@@ -115,6 +115,11 @@ RARE_HISTORIES = {
         build_letter_step("letter 1", DEPARTMENT, [MINISTRY, WARD]),
         *(build_link_step("sends", ("sendEdoc", True)), build_fetch_step(WARD)),
     ],
+    "an unanswered upload comes back for an office that then moves back": [
+        build_letter_step("letter 1", DEPARTMENT, [WARD, MINISTRY, COMMUNE]),
+        *(build_move_step(COMMUNE, is_registration=False), REGISTER_COMMUNE),
+        *(build_link_step("sends", ("sendEdoc", True)), RECEIVE, REGISTER_COMMUNE),
+    ],
     "an added office moves back": [
         build_letter_step("letter 1", MINISTRY, [DEPARTMENT]),
         LinkStep("update", lambda history: history.update("update 2", "letter 1", [WARD])),
