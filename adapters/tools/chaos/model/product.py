@@ -374,6 +374,8 @@ def send_webhooks(
         courier = _InMemoryWebhookSender(axis.engine, settings, _WEBHOOK_KEY, clock=lambda: now)
         courier.answers = answers
         await courier.run_round(wait=True)
+        if answers:  # an open circuit breaker lets only one notification through at first
+            await courier.run_round(wait=True)
         await courier.close()
 
     run(rounds())

@@ -140,11 +140,9 @@ def _undo_merger(axis: ReferenceAxis, copy: OfficeCopy, addresses: set[str]) -> 
             if part is copy or request.copy.office == part.office:
                 request.office = part.office
         for request in axis.requests:
-            if (
-                request.copy is part
-                and request.office == former
-                and request.outcome is Outcome.PENDING
-            ):
+            sent = {code for other in axis.list_copies(request.change) for code in other.addresses}
+            is_open = request.office == former and request.outcome is Outcome.PENDING
+            if request.copy is part and is_open and not sent.isdisjoint(addresses):
                 request.office = part.office
         axis.reopen(part)
 

@@ -162,7 +162,8 @@ def _adopt_early_updates(axis: ReferenceAxis, original: str, *, is_relayed: bool
     updates = list_orphans(axis, document.document_id, document.sender.organ_id)
     for other in (MESSAGES[name] for name in axis.batch - {original}):
         if isinstance(other, DocumentEnvelope) and other.document_id == document.document_id:
-            updates = []  # they fit several documents that are validated together
+            # An update of an earlier batch fits several documents that are validated together.
+            updates = [update for update in updates if update in axis.batch]
     axis.originals |= dict.fromkeys(updates, original)
     changes.cancel_recalls(axis, updates, document.addresses)
     for request in axis.requests:  # the original overrides a declined recall of its document
