@@ -148,10 +148,14 @@ def schedule_retry(engine: sa.Engine, items: Sequence[HeldItem], now: datetime) 
     """Make the link submit packages again in its next round, as if their senders had done so."""
     with transaction(engine) as connection:
         for item in items:
-            save_held_item(connection, replace(item, state=HeldState.HELD, tries=0, again_at=now))
-            if item.state is not HeldState.HELD:
-                again = {"is_settled": False, "is_new_copy": False, "seen_at": now}
-                update_received_items(connection, item.system_id, [item.doc_id], **again)
+            _make_due(connection, item, now)
+
+
+def _make_due(connection: sa.Connection, item: HeldItem, now: datetime) -> None:
+    save_held_item(connection, replace(item, state=HeldState.HELD, tries=0, again_at=now))
+    if item.state is not HeldState.HELD:
+        again = {"is_settled": False, "is_new_copy": False, "seen_at": now}
+        update_received_items(connection, item.system_id, [item.doc_id], **again)
 
 
 def record_refusal(engine: sa.Engine, item: HeldItem, now: datetime) -> None:
@@ -214,6 +218,10 @@ def follow_moves(
             if item.state is not HeldState.HELD:
                 if is_listed and not record.is_settled:
                     save_held_item(connection, replace(item, state=HeldState.HELD, again_at=now))
+                elif (item.state, item.tries) == (HeldState.UNDELIVERED, 0) and not any(
+                    is_outside_code(directory, each, now) for each in item.recipients.split(", ")
+                ):
+                    _make_due(connection, item, now)  # it has moved here again before a hand-back
             elif item.refusal.code == LEFT_CODE:
                 continue
             elif not is_listed and (is_own or has_moved_back(directory, code, now)):

@@ -20,7 +20,13 @@ from axis.directory.codes import list_code_spellings
 from axis.ledger.entry import EntrySealer
 from axis.services.documents.events import load_documents, save_event
 from axis.services.packages.peer_headers import DOC_ID_PREFIX
-from axis.services.peers.vxp_moves import LISTING_DELAY, check_local_copies, list_outside_deliveries
+from axis.services.peers.vxp_moves import (
+    LISTING_DELAY,
+    check_local_copies,
+    list_outside_deliveries,
+    list_returned_codes,
+    select_listed,
+)
 from axis.store.deliveries import find_deliveries_with_bodies
 from axis.store.directory import load_latest_directory
 from axis.store.documents import LoadDepth, LoadScope
@@ -78,10 +84,13 @@ def record_reported_states(
         absent = states.get("") or (LinkCause.MISSED if is_missed else None, "")
         uploads = select_send_records(connection, first.system_id, package_ids=[package_id])
         sent_at = min([first.accepted_at, *(upload.started_at for upload in uploads)])
+        # The sent list also shows the link's own confirmation of a copy that has come back.
+        returned = [c for upload in uploads for c in list_returned_codes(connection, upload) or ()]
+        taken = {d.id for d in select_listed(directory, siblings, returned, now) if returned}
         copies = [
             replace(first, delivery_id=delivery.id)
             for delivery in list_outside_deliveries(connection, siblings, first.system_id, sent_at)
-            if not by_key.keys().isdisjoint(_list_keys(delivery))
+            if delivery.id not in taken and not by_key.keys().isdisjoint(_list_keys(delivery))
             if follow_unwanted_copy(documents, delivery, first.system_id, sent_at, now)
         ]
         rows = {code: cause for code, (cause, _) in states.items() if code}

@@ -315,6 +315,9 @@ def record_doc_id(
         own = [
             record_handover(documents, d, now) for d in locked if d.system_id == record.system_id
         ]
+        for place, delivery in enumerate(own if record.duplicates else ()):
+            if delivery.routed_at > record.started_at:  # it has moved back to several uploads
+                own[place] = record_link_note(documents, delivery, DUPLICATE_CAUSE, now)
         remote = uuid5(record.package_id, doc_id), DOC_ID_PREFIX + doc_id
         reason = LinkCause.HANDED_OVER.value
         save_peer_acceptance(

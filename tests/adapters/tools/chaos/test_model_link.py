@@ -120,6 +120,27 @@ RARE_HISTORIES = {
         *(build_move_step(COMMUNE, is_registration=False), REGISTER_COMMUNE),
         *(build_link_step("sends", ("sendEdoc", True)), RECEIVE, REGISTER_COMMUNE),
     ],
+    "moved back and here again before the hand-back": [
+        *(LETTER, RECEIVE, ASSIGN_WARD, SCHEDULE, build_link_step("sends"), ASSIGN_WARD),
+    ],
+    "moved back and here again after an unanswered confirmation": [
+        *(LETTER, build_link_step("receives", ("updateStatus", True))),
+        *(ASSIGN_WARD, SCHEDULE, build_link_step("sends"), ASSIGN_WARD),
+    ],
+    "the link confirms the unwanted copy of an office that is here again": [
+        build_letter_step("letter 1", DEPARTMENT, [MINISTRY, WARD]),
+        LinkStep("recall", lambda history: history.recall("recall 2", "letter 1", [WARD])),
+        *(build_fetch_step(WARD), ASSIGN_WARD, build_link_step("sends"), ASSIGN_WARD),
+    ],
+    "an office moves back to two uploads": [
+        build_letter_step("letter 1", DEPARTMENT, [MINISTRY, WARD]),
+        LinkStep(
+            "recall", lambda history: history.recall("recall 2", "letter 1", [MINISTRY, WARD])
+        ),
+        LinkStep("update", lambda history: history.update("update 3", "letter 1", [COMMUNE])),
+        *(build_link_step("sends"), build_move_step(COMMUNE, is_registration=False), RECEIVE),
+        *(ASSIGN_WARD, SCHEDULE, build_link_step("sends")),
+    ],
     "an added office moves back": [
         build_letter_step("letter 1", MINISTRY, [DEPARTMENT]),
         LinkStep("update", lambda history: history.update("update 2", "letter 1", [WARD])),

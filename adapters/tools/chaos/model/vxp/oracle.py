@@ -91,8 +91,10 @@ def _find_broken_promise(
     # earlier version that it has overtaken.
     arrivals = [key for key, office in received if office == code]
     repeats = set(earlier).intersection(arrivals[arrivals.index(name) :] if received[place] else ())
+    allowed = bool(addressing) + len(repeats)
+    allowed += sum(max(received[key, code] - 1, 0) for key in earlier)
     # The link cannot tell a vanished package from one whose confirmation lost its response.
-    allowed = bool(addressing) + len(repeats) + (place in history.vanished)
+    allowed += place in history.vanished
     if received[place] > allowed and not is_noted:
         return ONCE_PROMISE
     # A recall can stop the other packages, and must arrive itself only if one of them has.
