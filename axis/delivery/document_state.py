@@ -288,12 +288,19 @@ class _RecipientDeriver:
                 requests = [*requests, *documents.list_requests_about(final)]
             for request in requests:
                 is_moved = request.office_id == final.office_id
-                if not is_redirected or (is_moved and request.outcome is not ChangeOutcome.MOOT):
-                    self._requests[office_id].append(request)
-                    kinds = self._asked[request.package_id, request.office_id]
-                    # An office that loses one address and keeps another needs the update.
-                    if request.kind is not ChangeKind.REMOVAL or office_id not in kinds:
-                        kinds[office_id] = request.kind
+                if is_redirected and not (is_moved and request.outcome is not ChangeOutcome.MOOT):
+                    continue
+                # A request stays with the new recipient if the former one is added again.
+                has_left = delivery.id in replacements and not (is_redirected or is_moved)
+                has_left = has_left and replacements[delivery.id].office_id == request.office_id
+                self._add_request(request.office_id if has_left else office_id, request)
+
+    def _add_request(self, office_id: str, request: ChangeRequestRecord) -> None:
+        self._requests[office_id].append(request)
+        kinds = self._asked[request.package_id, request.office_id]
+        # An office that loses one address and keeps another needs the update.
+        if request.kind is not ChangeKind.REMOVAL or office_id not in kinds:
+            kinds[office_id] = request.kind
 
     def _assign_change(self, delivery: Delivery) -> None:
         """Assign what an office has reported about its copy of a recall or replacement."""

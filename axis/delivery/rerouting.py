@@ -199,14 +199,19 @@ def is_still_carried(
     return delivery.office_id in offices
 
 
-def separate_delivery(documents: DocumentSet, delivery: Delivery, now: datetime) -> None:
+def separate_delivery(
+    documents: DocumentSet, delivery: Delivery, now: datetime, route: RoutingResult | None = None
+) -> None:
     """Reopen a carried delivery whose address no longer leads to the office of its carrier.
 
     This happens if a merger is revoked. The sender must still want the document delivered.
     """
     is_available = delivery.package_id not in documents.purged
     if is_available and documents.get_address(delivery).is_wanted:
-        reopen_delivery(documents, delivery, None, now)
+        # A quarantine parks it before the scheduler can route it to its own office.
+        is_parked = delivery.package_id in documents.quarantined
+        target = to_delivery_route(route) if route and is_parked else None
+        reopen_delivery(documents, delivery, target, now)
 
 
 def is_misdelivered(

@@ -175,7 +175,13 @@ class VersionChain:
 
     def _sort_mailbox(self, now: datetime) -> None:
         """Give the unfetched deliveries lanes and times by which a mailbox lists them in order."""
-        waiting = [delivery for delivery in self if delivery.state in _UNFETCHED_STATES]
+        # A withdrawn delivery keeps its time, because a later one would count as sent again.
+        waiting = [
+            delivery
+            for delivery in self
+            if delivery.state in _UNFETCHED_STATES
+            and not self._documents.is_withdrawn(delivery, unless_declined=True)
+        ]
         previous: Delivery | None = None
         for index, delivery in enumerate(waiting):
             is_urgent = any(other.lane is PriorityLane.EXPRESS for other in waiting[index:])

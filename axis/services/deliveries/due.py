@@ -307,7 +307,8 @@ class DeliveryScheduler:
                 )
                 for delivery in due:
                     if documents.find_delivery(delivery.id) == delivery:
-                        separate_delivery(documents, delivery, now)
+                        route = route_delivery(delivery, directory, now, facts[delivery.package_id])
+                        separate_delivery(documents, delivery, now, route)
                 save_event(connection, documents, now)
 
     def _begin_round(self) -> SchedulerRun:
