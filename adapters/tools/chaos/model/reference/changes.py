@@ -127,7 +127,7 @@ def select_copies(
 
 
 def withdraw(
-    axis: ReferenceAxis, change: str, copies: Iterable[OfficeCopy], codes: Collection[str]
+    axis: ReferenceAxis, change: str, copies: Sequence[OfficeCopy], codes: Collection[str]
 ) -> None:
     """Stop the unfetched copies, and ask the offices that have fetched theirs to return them."""
     for copy in copies:
@@ -138,7 +138,12 @@ def withdraw(
         is_kept = set(codes).isdisjoint({copy.office, *copy.addresses, *first.aliases})
         is_kept &= not copy.aliases.isdisjoint(codes)
         if not (is_update(change) or is_recall_of_update(change) or is_kept):
-            copy.recalled |= {code for code in copy.addresses if code in codes or not is_partial}
+            # An address that is not named stays wanted while it leads to a version elsewhere.
+            others = axis.list_copies(*list_full_versions(parts[parts.index(copy.package) :]))
+            left = {c for o in others if o not in copies and axis.is_alive(o) for c in o.addresses}
+            copy.recalled |= {
+                code for code in copy.addresses if code in codes or not (is_partial or code in left)
+            }
         if copy.is_waiting or copy.state is State.RECALLED:
             stopped = axis.split(copy, codes) if is_partial else copy
             axis.recall(stopped)
@@ -242,7 +247,13 @@ def apply_update(
     withdraw(axis, update, select_copies(axis, versions, removed), removed)
     leaving = select_copies(axis, versions, removed)  # shared copies may have been split
     addressed = select_copies(axis, versions, [*envelope.addresses, *(() if is_relayed else kept)])
-    staying = [c for c in addressed if c not in leaving and _has_address(axis, c, c.addresses)]
+    first = {(copy.office, *copy.addresses): copy for copy in reversed(addressed)}
+    staying = [
+        copy
+        for copy in addressed
+        if copy not in leaving
+        and _has_address(axis, first[copy.office, *copy.addresses], copy.addresses)
+    ]
     ask(axis, update, staying)
     cancel_recalls(axis, versions, lacking)
     for code in lacking:

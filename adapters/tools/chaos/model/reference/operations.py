@@ -37,8 +37,10 @@ def apply_operator_action(axis: ReferenceAxis, act: str, system: str, to: str | 
             is_waiting = copy.cause == EARLIER_VERSION and must_wait(axis, copy)
             if copy.cause != QUARANTINED and not is_waiting:
                 _release(axis, copy)
-        elif act == "redirect" and to is not None and _can_redirect(axis, copy, to):
-            _redirect_document(axis, copy, to)
+        elif act == "redirect" and to is not None:
+            is_unfetched = not copy.is_fetched or copy.state is State.PARKED
+            if is_unfetched and _can_redirect(axis, copy, to):
+                _redirect_document(axis, copy, to)
     finish_event(axis)
 
 
@@ -51,16 +53,17 @@ def _release(axis: ReferenceAxis, copy: OfficeCopy) -> None:
 
 def _can_redirect(axis: ReferenceAxis, copy: OfficeCopy, to: str) -> bool:
     offices = {other.office for other in axis.list_copies(copy.package)}
-    return copy.state in UNFINISHED and not copy.is_fetched and to not in offices
+    return copy.state in UNFINISHED and to not in offices
 
 
 def _redirect_document(axis: ReferenceAxis, copy: OfficeCopy, to: str) -> None:
     """Redirect a copy together with the office's other packages of the document."""
     chain = next(iter(list_chains(axis, copy)), [copy])
     later = list_later(axis, chain, copy)
+    asked = [(request, request.copy) for request in axis.requests if request.copy in chain]
     new = axis.redirect(copy, to)
     for other in chain:
-        if _can_redirect(axis, other, to):
+        if not other.is_fetched and _can_redirect(axis, other, to):
             axis.redirect(other, to)
         elif other in later and other.is_fetched and other.package not in axis.purged:
             axis.deliver(other.package, to)
@@ -68,6 +71,11 @@ def _redirect_document(axis: ReferenceAxis, copy: OfficeCopy, to: str) -> None:
                 is_asked = request.change == other.package and request.copy is new
                 if is_asked and request.outcome is Outcome.PENDING:
                     request.office = to
+    for request, target in asked:
+        if (
+            request.office != to and not request.is_withdrawal
+        ):  # its change has stayed with the office
+            request.copy = target
 
 
 def block_attachment(axis: ReferenceAxis, package: str) -> None:
@@ -99,7 +107,7 @@ def run_scheduler(axis: ReferenceAxis) -> None:
         has_failed = copy.state in FAILED - {State.RECALLED} and copy.package not in axis.purged
         if moved and moved != copy.addresses and (axis.is_alive(copy) or has_failed):
             _undo_merger(axis, copy, set(moved) - copy.withdrawn)
-        elif copy.state in {State.HELD, State.ROUTED} and not copy.is_fetched:
+        elif copy.state is State.HELD or (copy.state is State.ROUTED and not copy.is_fetched):
             axis.route(copy)
         elif moved and _is_misdelivered(axis, copy):
             _undo_merger(axis, copy, set(moved))
@@ -120,7 +128,7 @@ def _is_misdelivered(axis: ReferenceAxis, copy: OfficeCopy) -> bool:
         code not in axis.directory.successors for code in copy.addresses
     )
     # A request about a copy that stays with the false successor stays there as well.
-    asked = [request.copy for request in axis.requests if request.change == copy.package]
+    asked = [r.copy for r in axis.requests if r.change == copy.package and r.is_withdrawal]
     return (
         is_revoked
         and copy.state in {State.FETCHED, State.CONFIRMED}
@@ -131,7 +139,8 @@ def _is_misdelivered(axis: ReferenceAxis, copy: OfficeCopy) -> bool:
 
 
 def _undo_merger(axis: ReferenceAxis, copy: OfficeCopy, addresses: set[str]) -> None:
-    if addresses and axis.now - copy.since <= timedelta(days=60):
+    since = copy.shared_at if copy.shared_at and copy.office in copy.addresses else copy.since
+    if addresses and axis.now - since <= timedelta(days=60):
         part = axis.split(copy, addresses)
         pending = axis.list_pending(copy)
         part.is_fetched, former = False, part.office

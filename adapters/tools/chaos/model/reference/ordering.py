@@ -20,6 +20,7 @@ from adapters.tools.chaos.model.reference.transport import (
     ReferenceAxis,
 )
 from axis.delivery.states import DeliveryState as State
+from axis.delivery.status_rules import ChangeOutcome as Outcome
 from axis.envelope.values import BusinessType, DocumentEnvelope
 
 QUARANTINED: Final = "quarantined"
@@ -163,7 +164,14 @@ def _repair_overtaking(axis: ReferenceAxis, chain: Chain, copy: OfficeCopy) -> N
 
 def _sort_mailbox(axis: ReferenceAxis, chain: Chain, copy: OfficeCopy) -> None:
     """Restart the time limits of a copy that must change its lane or its place."""
-    waiting = [other for other in chain if other.state is State.ROUTED]
+    waiting = [
+        other
+        for other in chain
+        if other.state is State.ROUTED
+        and all(request.outcome is Outcome.REFUSED for request in axis.list_withdrawals(other))
+    ]
+    if copy not in waiting:
+        return
     place = waiting.index(copy)
     if not copy.is_urgent and any(other.is_urgent for other in waiting[place:]):
         copy.is_urgent, copy.since = True, axis.now

@@ -66,7 +66,8 @@ def apply_progress(axis: ReferenceAxis, status: StatusEnvelope) -> None:
     ]
     for copy in (main, *further):
         copy.status = max(copy.status or "", code)
-        copy.refused_at = axis.now if code == "02" else copy.refused_at
+        if code == "02":  # it has arrived before the versions of its batch were routed
+            copy.refused_at = axis.now - axis.now.resolution
 
 
 def _find_named(axis: ReferenceAxis, status: StatusEnvelope) -> list[str]:

@@ -38,6 +38,7 @@ class OfficeCopy:
     is_urgent: bool = False  #: it is in the express lane
     cause: str | None = None  #: why it is parked or has failed, if the state does not say that
     ended_at: datetime | None = None
+    shared_at: datetime | None = None  #: when it last took over another address
     refused_at: datetime | None = None  #: when the office last answered it with status 02
 
     def end(self, state: State, now: datetime, cause: str | None = None) -> None:
@@ -47,6 +48,11 @@ class OfficeCopy:
     def park(self, cause: str) -> None:
         """Take the copy out of its mailbox."""
         self.state, self.cause = State.PARKED, cause
+
+    @property
+    def main_address(self) -> str:
+        """The address by which the copy is routed."""
+        return self.office if self.office in self.addresses else self.addresses[0]
 
     @property
     def is_cancelled(self) -> bool:
@@ -183,7 +189,7 @@ class ReferenceAxis:
 
     def route(self, copy: OfficeCopy) -> None:
         """Put an unfetched copy into its office's mailbox, unless the office has another one."""
-        office, system = self._resolve(copy, copy.addresses[0]), self._find_system(copy)
+        office, system = self._resolve(copy, copy.main_address), self._find_system(copy)
         if copy.state is State.HELD or (office, system) != (copy.office, copy.system):
             self.entered.append(copy)
         if system is not None and (copy.state is State.HELD or system != copy.system):
@@ -201,6 +207,7 @@ class ReferenceAxis:
                     continue
                 other.status = other.status or copy.status
                 other.addresses += copy.addresses
+                other.shared_at = self.now
                 other.aliases |= copy.aliases
                 other.recalled |= copy.recalled
                 self.copies.remove(copy)
@@ -220,11 +227,13 @@ class ReferenceAxis:
 
     def list_pending(self, change: OfficeCopy) -> list[ReferenceRequest]:
         """Return the requests that a copy of a change asks its office to answer."""
+        others = {copy.office for copy in self.list_copies(change.package)} - {change.office}
         return [
             request
             for request in self.requests
             if request.change == change.package
             and self.directory.answers_for(change.office, request.office)
+            and request.office not in others
             and request.outcome is Outcome.PENDING
         ]
 
@@ -253,7 +262,7 @@ class ReferenceAxis:
         return self.directory.resolve(address, is_document=is_document)
 
     def _find_system(self, copy: OfficeCopy) -> str | None:
-        return self.directory.systems.get(self._resolve(copy, copy.addresses[0]))
+        return self.directory.systems.get(self._resolve(copy, copy.main_address))
 
     # --- the recipients' systems ---
 
@@ -280,7 +289,8 @@ class ReferenceAxis:
 
     def redirect(self, copy: OfficeCopy, to: str) -> OfficeCopy:
         """Replace a copy with one for another office, which then answers in its place."""
-        copy.state, copy.is_fetched, copy.cause = State.REDIRECTED, False, None
+        copy.is_fetched &= copy.state is State.PARKED  # its system can still confirm it
+        copy.state, copy.cause = State.REDIRECTED, None
         self.deliver(copy.package, to, {*copy.addresses, *copy.aliases})
         for request in self.list_pending(copy):
             request.office = to
