@@ -138,6 +138,9 @@ _CHANGE_EVENTS: Final = frozenset(
     for event in _list_submissions(name)
 )
 
+_MIN_RECOVERY_ROUNDS: Final = 4
+_MAX_RECOVERY_ROUNDS: Final = 5
+
 #: Events of the days without faults, after which everything must have arrived.
 _RECOVERY_EVENTS: Final = (
     _RELAY_EVENT,
@@ -241,7 +244,10 @@ def _run_recovery_period(world: QueuedSimulation) -> Sequence[ModelViolation]:
     """
     world.update_state(is_lost=False)
     world.reference.is_proxy_answering = False
-    for _ in range(4):
+    for number in range(_MAX_RECOVERY_ROUNDS):
+        # A package that expires in the last round can release another one.
+        if number >= _MIN_RECOVERY_ROUNDS and not _list_pending_addresses(world):
+            break
         world.advance_time(timedelta(hours=7))
         for name, _ in () if world.situation.is_fault_free else world.situation.intake:
             world.advance_time()
@@ -251,7 +257,6 @@ def _run_recovery_period(world: QueuedSimulation) -> Sequence[ModelViolation]:
             broken = execute_event(world, event) if event.is_possible(world) else ()
             if broken:
                 return broken
-    served = {CITY_SYSTEM, TOWN_SYSTEM, REMOTE_SYSTEM, NEW_SYSTEM}
     return [
         *(
             ModelViolation(promise=VERDICT_INVARIANT, what=f"{name} has no validation result")
@@ -260,12 +265,20 @@ def _run_recovery_period(world: QueuedSimulation) -> Sequence[ModelViolation]:
         *(
             ModelViolation(
                 promise=DELIVERY_INVARIANT,
-                what=f"{delivery.address} still has a pending delivery after recovery",
+                what=f"{address} still has a pending delivery after recovery",
             )
-            for name in (NATIONAL_AXIS, PROVINCIAL_AXIS)
-            for delivery in world.get_records(name).deliveries.values()
-            if delivery.system_id in served and delivery.state in OPEN_STATES
+            for address in _list_pending_addresses(world)
         ),
+    ]
+
+
+def _list_pending_addresses(world: QueuedSimulation) -> list[str]:
+    served = {CITY_SYSTEM, TOWN_SYSTEM, REMOTE_SYSTEM, NEW_SYSTEM}
+    return [
+        delivery.address
+        for name in (NATIONAL_AXIS, PROVINCIAL_AXIS)
+        for delivery in world.get_records(name).deliveries.values()
+        if delivery.system_id in served and delivery.state in OPEN_STATES
     ]
 
 

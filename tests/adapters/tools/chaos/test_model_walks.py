@@ -475,6 +475,31 @@ def test_a_circular_arrives_whichever_step_of_the_relay_fails(running, fault):
             "hand over the circular",
             "send status 02 of the town",
         ],
+        [
+            "hand over the revised version",
+            "send status 15 of the town",
+            "the town is merged into the city",
+            "the operator redirects to another office what the town's system has not taken",
+            "send the circular",
+            "hand over the update that adds the far office",
+            "send the recall from the city",
+        ],
+        [
+            "hand over the update that adds the far office",
+            "the relay works",
+            "31 days pass, and bodies that are over are purged",
+            "31 days pass, and bodies that are over are purged",
+            "the clock works",
+            "31 days pass, and bodies that are over are purged",
+            "send the circular",
+        ],
+        [
+            "send its corrected copy",
+            "send status 03 of the town by number",
+            "31 days pass, and bodies that are over are purged",
+            "31 days pass, and bodies that are over are purged",
+            "the town is merged into the city",
+        ],
     ],
     ids=[
         "clock behind",
@@ -540,6 +565,9 @@ def test_a_circular_arrives_whichever_step_of_the_relay_fails(running, fault):
         "shared update outlasts a revoked merger",
         "early updates at a false successor",
         "status 02 in the batch of an update",
+        "recall follows a redirected address to a successor",
+        "update that adds a peer's office is purged first",
+        "overdue copy meets a reported one in a merger",
     ],
 )
 def test_rare_histories_keep_all_promises(running, history):

@@ -140,6 +140,7 @@ def withdraw(
         if not (is_update(change) or is_recall_of_update(change) or is_kept):
             # An address that is not named stays wanted while it leads to a version elsewhere.
             others = axis.list_copies(*list_full_versions(parts[parts.index(copy.package) :]))
+            others = [other for other in others if other.office != copy.office]
             left = {c for o in others if o not in copies and axis.is_alive(o) for c in o.addresses}
             copy.recalled |= {
                 code for code in copy.addresses if code in codes or not (is_partial or code in left)

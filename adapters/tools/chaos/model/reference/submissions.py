@@ -85,10 +85,18 @@ def _apply(axis: ReferenceAxis, package: str, forwarded_to: Sequence[str] | None
         if forwarded_to and not (named or versions):
             raise ExpectedRefusalError("recipient.not-here")
         changes.ask(axis, package, axis.list_copies(*versions))
+    elif forwarded_to and not _is_proven(axis, message, forwarded_to):
+        raise ExpectedRefusalError("recipient.not-here")
     _deliver_to_addressees(axis, package, forwarded_to)
     changes.deliver_to_asked(axis, package)
     if forwarded_to is not None:
         _withhold_change(axis, package)
+
+
+def _is_proven(axis: ReferenceAxis, document: DocumentEnvelope, codes: Sequence[str]) -> bool:
+    """Return whether a forwarded original names one of the offices, or an update has arrived."""
+    is_named = not set(codes).isdisjoint(axis.directory.expand(document.addresses))
+    return is_named or bool(list_orphans(axis, document.document_id, document.sender.organ_id))
 
 
 def _withhold_change(axis: ReferenceAxis, change: str) -> None:

@@ -205,6 +205,8 @@ class ReferenceAxis:
                 is_unrouted = other.state is State.HELD and copy.state is not State.HELD
                 if other.state is State.PARKED or is_reported or is_unrouted:
                     continue
+                if copy.is_received and not other.is_received:
+                    other.since = copy.since
                 other.status = other.status or copy.status
                 other.addresses += copy.addresses
                 other.shared_at = self.now

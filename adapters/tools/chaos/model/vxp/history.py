@@ -33,6 +33,8 @@ class OfficeHistory:
     #: by package and office, the statuses that the office has reported
     reported: dict[tuple[str, str], list[str]] = field(default_factory=lambda: defaultdict(list))
     left: set[str] = field(default_factory=set)  #: the offices that have begun to move back
+    #: the statuses that an office has sent through the national axis while it was assigned here
+    bypassing: list[OfficePackage] = field(default_factory=list)
     #: the offices whose registration has moved back while they were assigned here
     unannounced: set[str] = field(default_factory=set)
     #: the downloads for these offices that were unconfirmed at that time
@@ -50,10 +52,11 @@ class OfficeHistory:
         nation.registered ^= {office}
         if office in self.province.assigned - nation.registered:
             self.unannounced.add(office)
+            downloaded = {copy.doc_id for copy in nation.copies if copy.is_downloaded}
             self.vanished |= {
                 (copy.package.name, office)
                 for copy in nation.copies
-                if copy.to == office and copy.is_downloaded and copy.status == "initial"
+                if copy.to == office and copy.doc_id in downloaded and copy.status == "initial"
             }
 
     def write_letter(self, name: str, sender: str, to: Sequence[str]) -> None:
@@ -150,6 +153,8 @@ class OfficeHistory:
             province.submit(package.sender, package.body)
         elif is_outside:
             nation.post(package, package.to)
+            if package.is_status and package.sender in province.assigned:
+                self.bypassing.append(package)
         else:
             return False
         nation.packages[package.name] = package

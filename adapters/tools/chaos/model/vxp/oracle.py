@@ -48,7 +48,9 @@ def check_link_promises(history: OfficeHistory) -> Iterator[ModelViolation]:
         if package.door == "model" or names[key] not in nation.packages
     }
     for name, code in refused.items():
-        if code not in _ORDER_ERRORS or nation.packages[name].sender not in history.unannounced:
+        sender, sign = nation.packages[name].sender, nation.packages[name].sign
+        is_overtaking = any((p.sender, p.sign) == (sender, sign) for p in history.bypassing)
+        if code not in _ORDER_ERRORS or not (is_overtaking or sender in history.unannounced):
             yield ModelViolation(promise=ACCEPTANCE_PROMISE, what=f"{name} is refused with {code}")
     places = {key: (names[d.package_id], d.address) for key, d in records.deliveries.items()}
     with transaction(axis.engine) as connection:
