@@ -185,7 +185,7 @@ class VxpSender:
             if not (rows or record.is_checked):  # no sent list shows who has received it
                 note = vxp_sending.record_unreturned_copies
                 await asyncio.to_thread(note, engine, sealer, record, self.clock())
-            elif doc_id and await asyncio.to_thread(self._has_taken_copy, record, outgoing.bundle):
+            elif await asyncio.to_thread(self._has_taken_copy, record, outgoing.bundle):
                 doc_id = None
         elif record is not None and await self._is_still_waiting(client, item, outgoing.bundle):
             doc_id = record.doc_id

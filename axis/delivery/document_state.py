@@ -343,7 +343,7 @@ class _RecipientDeriver:
         current = [
             delivery
             for delivery in versions
-            if (refused_at is None or delivery.routed_at > refused_at)
+            if (refused_at is None or delivery.routed_at >= refused_at)
             and delivery.status_code != REFUSED_STATUS
         ]
         reception, decisive = self._determine_reception(

@@ -24,7 +24,7 @@ from axis.delivery.states import DeliveryEvent, DeliveryState
 from axis.delivery.status_rules import ChangeOutcome, ChangeRequestRecord
 from axis.delivery.transitions import apply_event
 from axis.delivery.values import Delivery, Package
-from axis.envelope.values import DOCUMENT_MESSAGE_TYPE, OrganId
+from axis.envelope.values import OrganId
 from axis.ledger.entry import LedgerEntry
 from axis.ledger.events import RECEIVER_ADDED, RECEIVER_FACT, RECEIVER_HOLDER, LedgerEvent
 
@@ -112,7 +112,7 @@ def _add_delivery(
     group = {"group": route.group} if route.group else None
     delivery_id = derive_delivery_id(package.id, route.address)
     # A document may have followed an urgent update into the express lane of another office.
-    lane = None if package.kind == DOCUMENT_MESSAGE_TYPE else documents.get_lane(package.id)
+    lane = documents.get_lane(package.id) if package.priority or package.status_code else None
     entry = sealer.seal(
         LedgerEntry(
             event=LedgerEvent.CONSIGNMENT_HELD if is_held else LedgerEvent.CONTENT_CONSIGNMENT,

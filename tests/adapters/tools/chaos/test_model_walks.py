@@ -500,6 +500,11 @@ def test_a_circular_arrives_whichever_step_of_the_relay_fails(running, fault):
             "31 days pass, and bodies that are over are purged",
             "the town is merged into the city",
         ],
+        [
+            "send the circular",
+            "hand over the update that lists the town as removed and as added",
+            "send status 02 of the town with another reason",
+        ],
     ],
     ids=[
         "clock behind",
@@ -568,6 +573,7 @@ def test_a_circular_arrives_whichever_step_of_the_relay_fails(running, fault):
         "recall follows a redirected address to a successor",
         "update that adds a peer's office is purged first",
         "overdue copy meets a reported one in a merger",
+        "status 02 arrives as an update is routed",
     ],
 )
 def test_rare_histories_keep_all_promises(running, history):
