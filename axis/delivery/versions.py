@@ -159,13 +159,10 @@ class VersionChain:
             is_repeatable |= other.state in _LOST_STATES
             if not is_repeatable or other.package_id in documents.purged:
                 continue
-            route, is_same_office = (
-                build_route_to_holder(delivery),
-                other.office_id == delivery.office_id,
-            )
-            if not (
-                is_same_office or other.address in (delivery.address, *self.recipient.addresses)
-            ):
+            route = build_route_to_holder(delivery)
+            is_same_office = other.office_id == delivery.office_id
+            is_own_address = other.address in (delivery.address, *self.recipient.addresses)
+            if not (is_same_office or is_own_address):
                 # The two offices shared this copy until their merger was revoked.
                 ensure_delivery(documents, self._get_package(other), route, now)
                 continue

@@ -13,9 +13,7 @@ import sqlalchemy as sa
 
 from axis.directory.moves import REGISTRATION_PERIOD
 from axis.services.installation.resources import open_sealer
-from axis.services.peers.vxp_moves import (
-    record_second_copies,
-)
+from axis.services.peers.vxp_moves import record_second_copies
 from axis.services.peers.vxp_receiving import ListedItem
 from axis.settings import Settings
 from axis.store.engine import transaction
