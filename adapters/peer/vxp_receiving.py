@@ -1,4 +1,4 @@
-"""Receive packages and the office list over a VXP link.
+"""Receive packages over a VXP link.
 
 The other axis lists a package until it is confirmed, so a crash at any step only repeats work. The
 link never answers ``fail``. It keeps what it cannot accept, and only an operator gives that up.
@@ -10,10 +10,10 @@ import asyncio
 import hashlib
 import logging
 import re
-from collections.abc import AsyncIterator, Callable, Collection, Mapping, Sequence
+from collections.abc import AsyncIterator, Collection, Mapping, Sequence
 from contextlib import ExitStack, suppress
 from dataclasses import dataclass, field, replace
-from datetime import UTC, datetime, timedelta
+from datetime import UTC, datetime
 from functools import partial
 from tempfile import SpooledTemporaryFile
 from typing import IO, TYPE_CHECKING, Final
@@ -25,37 +25,29 @@ from adapters.peer.check.packages import (
     read_check_mark,
 )
 from adapters.peer.tasks import run_limited
+from adapters.peer.vxp_office_list import VxpOfficeListReceiver
 from adapters.peer.vxp_sending import SPOOLED_BYTES
 from adapters.peer.vxp_words import CONFIRMED_WORDS, WAITING_WORD
 from adapters.vxp.client import VxpClient, VxpRefusedError, parse_vxp_time
 from adapters.vxp.kinds import VXP_MESSAGE_TYPES
-from axis.directory.national_list import ListedOffice
 from axis.errors import AxisError, Refusal
 from axis.services.installation.resources import open_body_store, open_sealer
-from axis.services.peers import office_list, vxp_confirmations, vxp_held, vxp_receiving
-from axis.services.peers.office_list import OfficeListState
+from axis.services.peers import vxp_confirmations, vxp_held, vxp_receiving
 from axis.services.peers.vxp_held import HeldItem, HeldState
 from axis.services.peers.vxp_identity import convert_file, read_meaning
 from axis.services.peers.vxp_receiving import DownloadedItem, ListedItem
-from axis.settings import Settings
 
 if TYPE_CHECKING:
-    import sqlalchemy as sa
-
     from axis.store.bodies import BodyStore
 
 log = logging.getLogger(__name__)
 
 #: Packages that are downloaded and then validated together.
 WINDOW_SIZE: Final = 50
-#: The office list is read at most this often for unknown senders, and after a failure.
-MIN_SYNC_INTERVAL: Final = timedelta(minutes=5)
 _DOC_ID: Final = re.compile(r"[!-~]{1,128}")
 _CODE: Final = re.compile(r"[0-9A-Za-z][0-9A-Za-z._-]{0,63}")
 _UNUSABLE_ID_PREFIX: Final = "unusable-"
 _MOVE_CODES: Final = frozenset({vxp_receiving.NOT_SERVED_CODE, vxp_held.LEFT_CODE})
-#: Refusals after which a newer office list may help.
-_DIRECTORY_CODES: Final = frozenset({"sender.unknown-office", "sender.not-of-system"})
 
 
 @dataclass(slots=True, kw_only=True)
@@ -82,13 +74,9 @@ class _Round:
 
 
 @dataclass(slots=True, kw_only=True)
-class VxpReceiver:
-    """A worker that receives one link's packages and office list."""
+class VxpReceiver(VxpOfficeListReceiver):
+    """A worker that receives one link's packages as well as its office list."""
 
-    engine: sa.Engine
-    settings: Settings
-    system_id: str
-    clock: Callable[[], datetime]
     _fetching: asyncio.Lock = field(default_factory=asyncio.Lock)
 
     async def receive_pending(self, client: VxpClient) -> int:
@@ -322,48 +310,6 @@ class VxpReceiver:
             file.truncate()
             await asyncio.to_thread(file.write, body)
 
-    async def sync_offices_if_due(self, client: VxpClient) -> int:
-        """Synchronise the office list if it is old, or if a package needs a newer one."""
-        engine, system_id, now = self.engine, self.system_id, self.clock()
-        last = await asyncio.to_thread(office_list.load_office_list_state, engine, system_id)
-        if last.tried_at is not None:
-            held = await asyncio.to_thread(vxp_held.list_held_items, engine, system_id)
-            waiting = [item.since for item in held if item.refusal.code in _DIRECTORY_CODES]
-            interval = timedelta(hours=self.settings.peer.offices_every_h)
-            if last.failure or waiting:  # the longer a package waits, the less a new list will help
-                age = min((now - since for since in waiting), default=timedelta(0))
-                interval = min(interval, max(MIN_SYNC_INTERVAL, age / 2))
-            if now - last.tried_at < interval:
-                return 0
-        with suppress(AxisError):  # it is recorded, and documents keep flowing
-            await self.sync_offices(client, by=system_id)
-        return 0
-
-    async def sync_offices(
-        self, client: VxpClient, *, by: str, accept_short: bool = False
-    ) -> OfficeListState:
-        """Bring the other axis's office list into the directory.
-
-        Raises:
-            AxisError: the list could not be read or is too short; this has been recorded.
-        """
-        engine, system_id = self.engine, self.system_id
-        try:
-            listed = await asyncio.to_thread(_to_listed_offices, await client.list_offices())
-            return await asyncio.to_thread(
-                office_list.apply_office_list,
-                engine,
-                system_id,
-                listed,
-                by=by,
-                clock=self.clock,
-                accept_short=accept_short,
-            )
-        except AxisError as error:
-            record = office_list.record_office_list_failure
-            await asyncio.to_thread(record, engine, system_id, str(error), self.clock())
-            raise
-
 
 def _merge_rows(rows: Sequence[Mapping[str, str]]) -> list[ListedItem]:
     items: dict[str, ListedItem] = {}
@@ -386,19 +332,6 @@ def _merge_rows(rows: Sequence[Mapping[str, str]]) -> list[ListedItem]:
     for item in found:  # a row without a usable time stays behind its predecessor
         times[item.doc_id] = last = item.created_at or last
     return sorted(found, key=lambda item: times[item.doc_id])
-
-
-def _to_listed_offices(rows: Sequence[Mapping[str, str]]) -> list[ListedOffice]:
-    codes = {row["id"]: row.get("code", "") for row in rows if row.get("id")}
-    return [
-        ListedOffice(
-            row.get("code", ""),
-            row.get("name", ""),
-            codes.get(row.get("pid", ""), row.get("pid", "")),
-            row.get("oldCode", ""),
-        )
-        for row in rows
-    ]
 
 
 def _to_listed_item(held: HeldItem) -> ListedItem:
