@@ -38,8 +38,8 @@ def apply_operator_action(axis: ReferenceAxis, act: str, system: str, to: str | 
             if copy.cause != QUARANTINED and not is_waiting:
                 _release(axis, copy)
         elif act == "redirect" and to is not None:
-            is_unfetched = not copy.is_fetched or copy.state is State.PARKED
-            if is_unfetched and _can_redirect(axis, copy, to):
+            is_movable = not copy.is_fetched or copy.state is State.PARKED
+            if is_movable and _can_redirect(axis, copy, to):
                 _redirect_document(axis, copy, to)
     finish_event(axis)
 
@@ -72,10 +72,8 @@ def _redirect_document(axis: ReferenceAxis, copy: OfficeCopy, to: str) -> None:
                 if is_asked and request.outcome is Outcome.PENDING:
                     request.office = to
     for request, target in asked:
-        if (
-            request.office != to and not request.is_withdrawal
-        ):  # its change has stayed with the office
-            request.copy = target
+        if request.office != to and not request.is_withdrawal:
+            request.copy = target  # its change has stayed with the office
 
 
 def block_attachment(axis: ReferenceAxis, package: str) -> None:

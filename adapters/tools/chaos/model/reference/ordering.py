@@ -153,9 +153,11 @@ def _repair_overtaking(axis: ReferenceAxis, chain: Chain, copy: OfficeCopy) -> N
     for other in later:
         is_gone = other.state in {State.FETCHED, State.CONFIRMED, State.EXPIRED, State.REFUSED}
         is_foreign = other.office != copy.office and set(other.addresses).isdisjoint(copy.addresses)
-        if is_gone and other.package not in axis.purged and is_foreign:
+        if not is_gone or other.package in axis.purged:
+            continue
+        if is_foreign:
             axis.deliver(other.package, copy.addresses[0])
-        elif is_gone and other.package not in axis.purged:
+        else:
             status = other.status if other.status != "02" and other.office == copy.office else None
             other.is_fetched &= other.state is State.EXPIRED
             axis.reopen(other)

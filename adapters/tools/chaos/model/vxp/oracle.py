@@ -50,7 +50,8 @@ def check_link_promises(history: OfficeHistory) -> Iterator[ModelViolation]:
     for name, code in refused.items():
         sender, sign = nation.packages[name].sender, nation.packages[name].sign
         is_overtaking = any((p.sender, p.sign) == (sender, sign) for p in history.bypassing)
-        if code not in _ORDER_ERRORS or not (is_overtaking or sender in history.unannounced):
+        is_excused = is_overtaking and code == "status.before-registration"
+        if not (is_excused or (code in _ORDER_ERRORS and sender in history.unannounced)):
             yield ModelViolation(promise=ACCEPTANCE_PROMISE, what=f"{name} is refused with {code}")
     places = {key: (names[d.package_id], d.address) for key, d in records.deliveries.items()}
     with transaction(axis.engine) as connection:
