@@ -19,13 +19,16 @@ from adapters.agent.run import OfficeAgent
 from adapters.agent.web.routes import build_mailbox_routes
 from adapters.agent.web.server import serve_mailbox
 from adapters.agent.web.sessions import create_signin_link
+from adapters.tools.signed_pdfs import create_pdf
 from axis.errors import AxisError
 from axis.trust.keys import write_key
 from axis.trust.pki import KeyKind, init_authority, issue_certificate
 
 #: Settings with which an agent reacts and stops quickly.
 QUICK = {"poll_s": 0.5, "look_s": 0.1, "track_s": 0.3}
-PDF = b"%PDF-1.4\n%%EOF\n"
+#: It must be readable. Otherwise Chromium's viewer opens an error dialog about a second after the
+#: page has loaded, which takes the focus from the field that a test is filling.
+PDF = create_pdf("Công văn")
 
 
 def wait_for(find, timeout_s: float = 60):
