@@ -6,8 +6,8 @@ import asyncio
 import logging
 import socket
 import ssl
-from collections.abc import AsyncIterator, Callable, Iterator, Mapping
-from contextlib import asynccontextmanager, contextmanager, suppress
+from collections.abc import AsyncIterator, Callable, Mapping
+from contextlib import asynccontextmanager, suppress
 from typing import Final
 
 import uvicorn
@@ -15,6 +15,7 @@ from starlette.types import ASGIApp
 
 from adapters.gateway.protocol import create_protocol_class
 from adapters.gateway.router import GatewayRouter
+from adapters.http_server import EmbeddedHttpServer
 from axis.errors import AxisError, describe_io_error
 from axis.settings import GatewaySettings, Settings
 from axis.sockets import open_listener
@@ -86,11 +87,8 @@ def _create_listen_socket(settings: GatewaySettings) -> socket.socket:
         ) from error
 
 
-class _GatewayServer(uvicorn.Server):
-    """A Uvicorn server that does not install signal handlers.
-
-    It also wakes up less often while idle.
-    """
+class _GatewayServer(EmbeddedHttpServer):
+    """A server that wakes up less often while idle."""
 
     def __init__(self, config: uvicorn.Config) -> None:
         super().__init__(config)
@@ -110,11 +108,6 @@ class _GatewayServer(uvicorn.Server):
             with suppress(TimeoutError):
                 async with asyncio.timeout(1):
                     await self._ends.wait()
-
-    @contextmanager
-    def capture_signals(self) -> Iterator[None]:
-        """Skip installing signal handlers, because the process handles signals itself."""
-        yield
 
 
 def _build_uvicorn_config(settings: Settings, app: ASGIApp) -> uvicorn.Config:

@@ -10,6 +10,7 @@ import httpx
 import uvicorn
 from cryptography.hazmat.primitives.asymmetric.ed25519 import Ed25519PrivateKey
 
+from adapters.http_server import EmbeddedHttpServer
 from axis.ledger.note import COSIGNATURE, NoteSigner
 from axis.services.ledger.witness.app import create_witness_app
 from axis.services.ledger.witness.records import open_witness_database
@@ -30,7 +31,7 @@ class Served:
         config = uvicorn.Config(
             create_witness_app(witness, SIGNER.verifier), port=0, log_level="error", ws="none"
         )
-        self.server = uvicorn.Server(config)
+        self.server = EmbeddedHttpServer(config)
         self.thread = threading.Thread(target=self.server.run)
         self.thread.start()
         patience = threading.Event()

@@ -16,6 +16,7 @@ from adapters.agent.folders import AgentFolders
 from adapters.agent.web.app import create_app
 from adapters.agent.web.request import MailboxSite
 from adapters.agent.web.sessions import LOOPBACK_ADDRESS, SessionStore, read_address, write_address
+from adapters.http_server import EmbeddedHttpServer
 from axis.errors import AxisError
 from axis.sockets import open_listener
 
@@ -48,7 +49,7 @@ def serve_mailbox(
             server_header=False,
             timeout_graceful_shutdown=2,
         )
-        server = uvicorn.Server(config)
+        server = EmbeddedHttpServer(config)
         write_address(places, port, instance)
         thread = threading.Thread(target=server.run, args=([listening],), name="web mailbox")
         thread.start()

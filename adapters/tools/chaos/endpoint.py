@@ -6,8 +6,6 @@ This system learns of deliveries only from webhook notifications. It never polls
 from __future__ import annotations
 
 import asyncio
-from collections.abc import Iterator
-from contextlib import contextmanager
 from datetime import UTC, datetime, timedelta
 from ipaddress import ip_address
 from pathlib import Path
@@ -26,6 +24,7 @@ from starlette.requests import Request
 from starlette.responses import Response
 from starlette.routing import Route
 
+from adapters.http_server import EmbeddedHttpServer
 from axis.services.systems.webhooks.notice import WebhookNotification
 from axis.structs import prepare_struct_type
 
@@ -63,7 +62,7 @@ class SimulatedWebhookEndpoint:
             lifespan="off",
             ws="none",
         )
-        self._server = _WebhookTestServer(config)
+        self._server = EmbeddedHttpServer(config)
 
     async def serve(self, stop: asyncio.Event) -> None:
         """Accept webhook notifications until ``stop`` is set."""
@@ -79,15 +78,6 @@ class SimulatedWebhookEndpoint:
         self.notices += 1
         self.pushed.update(delivery.delivery_id for delivery in notice.deliveries)
         return Response(status_code=204)
-
-
-class _WebhookTestServer(uvicorn.Server):
-    """A uvicorn server that installs no signal handlers."""
-
-    @contextmanager
-    def capture_signals(self) -> Iterator[None]:
-        """Install no signal handlers."""
-        yield
 
 
 def create_endpoint_certificate(folder: Path, host: str) -> tuple[Path, Path]:
