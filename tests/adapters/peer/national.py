@@ -34,10 +34,6 @@ from tests.support.national_axis import SECRET, SETTINGS, SYSTEM, Behaviour, Nat
 G17, A80, LINK = "000.00.00.G17", "000.00.00.A80", "vdxp"
 
 
-#: Runs a test with every setting of the stand-in.
-with_every_setting = pytest.mark.parametrize(
-    "province", SETTINGS.values(), ids=SETTINGS, indirect=True
-)
 #: Runs a test with the default setting, and with all others among the slow tests.
 with_other_settings = pytest.mark.parametrize(
     "province",

@@ -38,7 +38,6 @@ from tests.adapters.peer.national import (
     LINK,
     SYSTEM_OF,
     province,
-    with_every_setting,
     with_other_settings,
 )
 from tests.adapters.peer.test_unsigned_marks import verify_evidence
@@ -88,7 +87,7 @@ async def assert_outcome(province, sent, address, cause, *, word, stuck_on=None)
         ]
 
 
-@with_every_setting
+@with_other_settings
 async def test_a_letter_passes_an_outage_and_a_refusal_and_arrives_once(province):
     nation, letter = province.nation, document(1, sender=H41, to=(G22, H14))
     sent = await province.send(package(letter))

@@ -21,6 +21,7 @@ from urllib.parse import urlsplit
 import httpx
 import msgspec
 import psycopg
+import pytest
 from msgspec.structs import replace
 
 from adapters.tools.chaos.proxy import FaultInjectingProxy, ProxyMode
@@ -224,6 +225,7 @@ class Province:
         proxy.reset_connections()
 
 
+@pytest.mark.slow
 def test_resources_stay_bounded_while_queries_and_servers_hang(axis_on_postgresql, rabbitmq):
     with ExitStack() as stack:
         province = Province(axis_on_postgresql, rabbitmq, stack)

@@ -5,7 +5,7 @@ import random
 import threading
 import zipfile
 from datetime import date, datetime, timedelta
-from http.server import BaseHTTPRequestHandler, HTTPServer
+from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 from uuid import uuid4
 
 import httpx
@@ -245,6 +245,7 @@ def test_a_draft_survives_reloading_back_and_a_second_tab(page, clerk):
 
 
 @pytest.mark.system
+@pytest.mark.parametrize("page", ["en-US"], indirect=True)
 def test_a_mistyped_number_is_questioned_and_corrected(page, agent, clerk):
     last_year = receive(agent, at=datetime(now().year - 1, 12, 31, 23, 59, tzinfo=VIETNAM_TIMEZONE))
     clerk.post(f"{last_year}/status", code="03", number="1287")
@@ -297,7 +298,8 @@ def test_another_port_never_gets_the_session(page):
             self.send_error(404)
 
     mailbox = httpx.URL(page.url)
-    with HTTPServer(("127.0.0.1", 0), OtherProgram) as server:
+    # Chromium opens a spare connection, which would block a single thread for a minute.
+    with ThreadingHTTPServer(("127.0.0.1", 0), OtherProgram) as server:
         threading.Thread(target=server.serve_forever, daemon=True).start()
         page.goto(f"http://127.0.0.1:{server.server_port}/s/")
         page.goto(str(mailbox.join("/outgoing")), wait_until="commit")  # an old bookmark

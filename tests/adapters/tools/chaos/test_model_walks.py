@@ -44,6 +44,7 @@ def test_a_circular_arrives_whichever_step_of_the_relay_fails(running, fault):
         assert replay_walk(running, steps) == [], f"{fault} at step {at}"
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "history",
     [
