@@ -86,7 +86,8 @@ def record_reported_states(
         sent_at = min([first.accepted_at, *(upload.started_at for upload in uploads)])
         # The sent list also shows the link's own confirmation of a copy that has come back.
         returned = [c for upload in uploads for c in list_returned_codes(connection, upload) or ()]
-        taken = {d.id for d in select_listed(directory, siblings, returned, now) if returned}
+        confirmed = select_listed(directory, siblings, returned, now) if returned else ()
+        taken = {delivery.id for delivery in confirmed}
         copies = [
             replace(first, delivery_id=delivery.id)
             for delivery in list_outside_deliveries(connection, siblings, first.system_id, sent_at)
