@@ -23,6 +23,7 @@ class EmbeddedHttpServer(uvicorn.Server):
 
         asyncio hands an accepted connection to Uvicorn two loop iterations later. If the server
         closed in between, that connection would leak or last for the whole grace period.
+        A TLS handshake in progress, or a new connection on Windows, can still use up that period.
         """
         loop = asyncio.get_running_loop()
         with suppress(NotImplementedError):  # the default loop on Windows has no readers
