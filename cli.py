@@ -5,14 +5,17 @@ from __future__ import annotations
 import atexit
 import gc
 import io
+import os
 import sys
 from collections.abc import Mapping
+from contextlib import suppress
 from typing import Final
 
 import click
 
 from adapters import processes as adapter_processes
 from axis import __version__
+from axis.commands.support.files import convert_file_error, print_service_account_hint
 from axis.commands.support.language import (
     activate_language,
     detect_locale_language,
@@ -391,6 +394,9 @@ def _open_session(context: click.Context, lang: str | None, config: str | None) 
     session = CommandSession(lang=lang, config=config, adapters=adapter_processes)
     context.obj = session
     context.call_on_close(session.close)
+    if "SUDO_UID" in os.environ and os.name == "posix" and os.getuid() != 0:
+        with suppress(AxisError):  # the settings tell whether sudo's caller is to be believed
+            session.load_configured_settings()
 
 
 axis = LazyCommandGroup(
@@ -444,6 +450,8 @@ def _run(lang: str) -> int:
         code = axis.main(prog_name="axis", standalone_mode=False)
     except click.ClickException as error:
         error.show()
+        if isinstance(getattr(getattr(error, "param", None), "type", None), click.Path):
+            print_service_account_hint()
         return error.exit_code
     except click.Abort:
         click.echo(translate("aborted; no further changes were made"), err=True)
@@ -452,17 +460,19 @@ def _run(lang: str) -> int:
         from axis.commands.support.output import print_refusal
 
         print_refusal(error.refusal, lang)
+        if isinstance(error.__context__, PermissionError):
+            print_service_account_hint()
         return EXIT_BY_FAULT[error.fault]
     except BrokenPipeError:
         return 0
     except OSError as error:
-        from axis.commands.support.files import convert_file_error
         from axis.commands.support.output import print_refusal
 
         refused = convert_file_error(error, sys.argv[1:])
         if refused is None:
             return _show_bug(lang)
         print_refusal(refused.refusal, lang)
+        print_service_account_hint()
         return EXIT_BY_FAULT[refused.fault]
     except Exception:
         return _show_bug(lang)

@@ -25,23 +25,34 @@ _ERROR_CODES_BY_ERRNO: Final = {
 
 
 def convert_file_error(error: OSError, words: Sequence[str]) -> AxisError | None:
-    """Convert an OSError about a user-supplied file to a user-facing error.
-
-    Return None if no command-line argument names the file and the disk is not full.
+    """Convert an OSError about a user-supplied file to a user-facing error, or return None.
 
     Args:
         error: the error from the operating system.
         words: the command-line arguments. A failure with any other file is a bug, unless the disk
-            is full.
+            is full or the current folder is inaccessible.
     """
     file = str(error.filename or "")
     named = [word.partition("=")[2] or word for word in words]
     reason, exact = error.strerror or "–", _ERROR_CODES_BY_ERRNO.get(error.errno or 0)
+    is_denied = file == "." and error.errno == errno.EACCES
     if exact == "file.no-room":  # a failed write does not name its file
         exact = exact if file else "file.disk-full"
-    elif not any(word and file.startswith(word) for word in named):
+    elif not is_denied and not any(word and file.startswith(word) for word in named):
         return None
     return AxisError("file.unreadable", file=file, reason=reason, problem=exact)
+
+
+def print_service_account_hint() -> None:
+    """Explain a file error if the command ran as another account than its caller."""
+    from axis.commands.support.output import print_message
+    from axis.services.accounts.os_account import is_acting_for_caller
+
+    if is_acting_for_caller():
+        print_message(
+            "the command ran as the service account, which cannot use your private files; "
+            "work in a folder that you share with it, such as /srv/axis"
+        )
 
 
 def normalize_path_argument(word: str) -> str:

@@ -30,9 +30,7 @@ class CommandSession:
         Raises:
             AxisError: ``settings.invalid``: a key is unknown or a value has the wrong type.
         """
-        from axis.settings import load_settings
-
-        return load_settings(self._config)
+        return self._load_settings(anew=False)
 
     def load_configured_settings(self) -> Settings:
         """Load the configured settings, ignoring values that a running server has added.
@@ -40,9 +38,15 @@ class CommandSession:
         Raises:
             AxisError: ``settings.invalid``: a key is unknown or a value has the wrong type.
         """
+        return self._load_settings(anew=True)
+
+    def _load_settings(self, *, anew: bool) -> Settings:
+        from axis.services.accounts.os_account import assume_service_account
         from axis.settings import load_settings
 
-        return load_settings(self._config, anew=True)
+        settings = load_settings(self._config, anew=anew)
+        assume_service_account(settings.home)  # no command finds the home without its settings
+        return settings
 
     @cached_property
     def engine(self) -> Engine:

@@ -1,0 +1,107 @@
+"""The caller's name under sudo, and the owner of the files. These tests create no accounts."""
+
+from __future__ import annotations
+
+import os
+import pwd
+import shutil
+import subprocess
+import sys
+import tempfile
+from collections.abc import Iterator
+from pathlib import Path
+
+import pytest
+
+from tests.support.paths import CHECKOUT
+
+pytestmark = pytest.mark.skipif(os.geteuid() != 0, reason="only root can change its account")
+
+SERVICE, CALLER = pwd.getpwnam("nobody"), pwd.getpwnam("daemon")
+PERSON = 54321  #: an account with a login shell, which only the test's process knows
+IDENTIFY = f"""
+import os, pwd, sys
+from axis.services.accounts.os_account import assume_service_account, get_os_account
+person, find = pwd.struct_passwd(("lan", "", {PERSON}, 1, "", "/", "/bin/sh")), pwd.getpwuid
+pwd.getpwuid = lambda uid: person if uid == {PERSON} else find(uid)
+os.setuid(int(sys.argv[1]))
+assume_service_account(sys.argv[2])
+print(get_os_account(), os.getuid())
+"""
+
+
+@pytest.fixture
+def home() -> Iterator[Path]:
+    with tempfile.TemporaryDirectory() as folder:
+        os.chown(folder, SERVICE.pw_uid, SERVICE.pw_gid)
+        yield Path(folder)
+
+
+@pytest.mark.parametrize(
+    ("uid", "owner", "sudo_uid", "expected"),
+    [
+        (SERVICE.pw_uid, SERVICE.pw_uid, CALLER.pw_uid, f"daemon {SERVICE.pw_uid}"),
+        (SERVICE.pw_uid, SERVICE.pw_uid, None, f"nobody {SERVICE.pw_uid}"),
+        (SERVICE.pw_uid, SERVICE.pw_uid, "x", f"nobody {SERVICE.pw_uid}"),
+        (SERVICE.pw_uid, SERVICE.pw_uid, 54322, f"hoa {SERVICE.pw_uid}"),  # in a container
+        (0, SERVICE.pw_uid, CALLER.pw_uid, f"daemon {SERVICE.pw_uid}"),
+        (0, SERVICE.pw_uid, None, f"root {SERVICE.pw_uid}"),
+        (0, 54323, None, "root 54323"),
+        (0, 0, None, "root 0"),
+        (CALLER.pw_uid, SERVICE.pw_uid, 0, f"daemon {CALLER.pw_uid}"),
+        (PERSON, SERVICE.pw_uid, 0, f"lan {PERSON}"),
+        (PERSON, PERSON, 0, f"lan {PERSON}"),
+    ],
+)
+def test_only_root_and_the_service_can_name_a_caller(home, uid, owner, sudo_uid, expected):
+    os.chown(home, owner, -1)
+    variables = {"SUDO_USER": "hoa"} | ({} if sudo_uid is None else {"SUDO_UID": str(sudo_uid)})
+    words = [sys.executable, "-c", IDENTIFY, str(uid), home]
+    assert subprocess.check_output(words, env=variables, text=True).strip() == expected
+
+
+@pytest.fixture
+def run_as_root(home):
+    """Run the program as root. It continues as the service, which must be able to read it."""
+    probe = [sys.executable, "-c", "import cli"]
+    try:
+        subprocess.run(probe, user=SERVICE.pw_uid, cwd="/", check=True, capture_output=True)
+    except (OSError, subprocess.CalledProcessError):
+        pytest.skip("other accounts cannot read this checkout")
+
+    def run(*words, cwd=home, **variables):
+        return subprocess.run(
+            [sys.executable, "-m", "cli", *words],
+            env={"AXIS_HOME": str(home), **variables},
+            cwd=cwd,
+            capture_output=True,
+            text=True,
+            check=False,
+        )
+
+    return run
+
+
+def test_the_files_that_root_creates_belong_to_the_service(home, run_as_root, tmp_path):
+    assert run_as_root("db", "upgrade").returncode == run_as_root("notary", "init").returncode == 0
+    assert (home / "notary.key").exists()
+    assert {path.stat().st_uid for path in home.rglob("*")} == {SERVICE.pw_uid}
+    tmp_path.chmod(0o700)
+    refused = run_as_root("office", "export", "offices.csv", cwd=tmp_path)
+    assert (refused.returncode, "/srv/axis" in refused.stderr) == (1, True)
+
+
+@pytest.mark.skipif(not shutil.which("sudo"), reason="sudo is not installed")
+@pytest.mark.parametrize(("variables", "caller"), [({}, "0"), ({"SUDO_UID": "1"}, "1")])
+def test_the_wrapper_keeps_the_caller_of_an_outer_sudo(variables, caller):
+    wrapper = (CHECKOUT / "deploy" / "systemd" / "axis.sh").read_text()
+    wrapper = wrapper.replace("/opt/axis/bin/axis", "printenv").replace("-u axis", "-u nobody")
+    words = ["sh", "-c", wrapper, "axis", "USER", "SUDO_UID"]
+    printed = subprocess.check_output(words, env={"PATH": os.defpath, **variables}, text=True)
+    assert printed.split() == ["nobody", caller]
+
+
+@pytest.mark.skipif(not shutil.which("visudo"), reason="sudo is not installed")
+def test_the_sudoers_rule_is_valid():
+    rule = CHECKOUT / "deploy" / "systemd" / "axis.sudoers"
+    assert subprocess.run(["visudo", "-cqf", rule], check=False).returncode == 0
