@@ -11,7 +11,7 @@ from typing import Final
 
 from adapters.agent.context import AgentContext
 from adapters.agent.vxp_endpoint import load_or_create_secret
-from adapters.agent.vxp_spooled import SpoolVxpBackend
+from adapters.agent.vxp_spooled import MAX_CONCURRENT_UPLOADS, SpoolVxpBackend
 from adapters.gateway.limits import GatewayRateLimiter
 from adapters.gateway.serve import serve_asgi_apps
 from adapters.vxp.app import VxpApp
@@ -35,7 +35,11 @@ def serve_vxp_api(agent: AgentContext) -> Iterator[str]:
     host, port = agent.listening
     load_or_create_secret(agent.settings, agent.places.home)
     gateway = GatewaySettings(
-        host=host, port=port, head_bytes=MAX_HEADER_BYTES, connections=MAX_CONNECTIONS, submitting=8
+        host=host,
+        port=port,
+        head_bytes=MAX_HEADER_BYTES,
+        connections=MAX_CONNECTIONS,
+        submitting=MAX_CONCURRENT_UPLOADS,
     )
     ready = threading.Event()
     found: list[str] = []

@@ -72,7 +72,7 @@ P = ParamSpec("P")
 R = TypeVar("R")
 
 THREAD_POOL_SIZE: Final = 4
-MAX_CONCURRENT_UPLOADS: Final = 4
+MAX_CONCURRENT_UPLOADS: Final = 5  #: the local system may use four of them
 BODY_READ_TIMEOUT_S: Final = 30.0
 #: Refused packages up to this size are diagnosed for all their errors.
 MAX_DIAGNOSED_BYTES: Final = 1024 * 1024
@@ -99,7 +99,6 @@ class SpoolVxpBackend:
         self.bounds = VxpBackendOptions(
             short_ids=vxp.short_ids,
             sent_days=vxp.sent_days,
-            at_once=MAX_CONCURRENT_UPLOADS,
             package_bytes=vxp.package_bytes,
             body_s=BODY_READ_TIMEOUT_S,
         )
@@ -141,7 +140,9 @@ class SpoolVxpBackend:
         if free < self._own.free_bytes + 3 * size_bytes:
             raise AxisError("agent.no-room", got=free, expected=self._own.free_bytes)
 
-    async def submit(self, system_id: str, pieces: AsyncIterator[bytes]) -> VxpSubmissionResult:
+    async def submit(
+        self, system_id: str, pieces: AsyncIterator[bytes], scope: Scope
+    ) -> VxpSubmissionResult:
         """Save a package to the spool, or refuse it immediately if it cannot be parsed."""
         data = b"".join([piece async for piece in pieces])
         return await self.in_thread(self._spool_package, data)

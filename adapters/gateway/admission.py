@@ -1,16 +1,17 @@
 """Admit only as much work as the gateway can finish, and refuse the rest at once.
 
-Each kind of request has its own share of places, so that no kind can crowd out another. A request
-has a place only while the gateway works on it, and not while it waits for its client or an event.
+Each kind of request has its own share of places, so that no kind can crowd out another. A system
+may use only a part of each share, so that its requests queue behind each other. A request has a
+place only while the gateway works on it, and not while it waits for its client or an event.
 """
 
 from __future__ import annotations
 
 import asyncio
 import math
-from collections import deque
+from collections import defaultdict, deque
 from collections.abc import AsyncIterator, Callable
-from contextlib import nullcontext
+from contextlib import asynccontextmanager, nullcontext
 from enum import StrEnum
 from typing import Final
 
@@ -23,6 +24,10 @@ from axis.settings import GatewaySettings
 #: A share queues this many requests for each of its places, for at most ``MAX_QUEUED_S``.
 QUEUED_PER_PLACE: Final = 8
 MAX_QUEUED_S: Final = 5.0
+#: Packages that are worked on at once, one for each system. Each is in memory meanwhile.
+MAX_OPEN_PACKAGES: Final = 4
+#: This work is slow, so its queue holds this many requests for this long (s).
+_PACKAGE_QUEUE: Final = (256, 60.0)
 #: A share wakes this many long polls in each tick, unless requests are queued or the tick is late.
 WAKES_PER_TICK: Final = 12
 _WAKE_TICK_S: Final = 0.03
@@ -44,15 +49,19 @@ class WorkKind(StrEnum):
     SUBMISSION = "submission"
     URGENT = "urgent"  #: requests about deliveries in the express lane
     CONSOLE = "console"
+    PACKAGE = "package"  #: the step of a request that works on a whole package
     OTHER = "other"
 
 
 class WorkShare:
-    """The places and the queue for one kind of request."""
+    """The places and the queue for one kind of request, or one system's part of them."""
 
-    def __init__(self, kind: WorkKind, places: int, downloads: int) -> None:
-        self.kind, self.free, self.free_downloads = kind, places, downloads
-        self._max_queued = places * QUEUED_PER_PLACE
+    def __init__(self, kind: WorkKind, places: int, transfers: int) -> None:
+        self.kind, self.free, self.free_transfers = kind, places, transfers
+        is_slow, queue = kind is WorkKind.PACKAGE, (places * QUEUED_PER_PLACE, MAX_QUEUED_S)
+        self._max_queued, self._max_queued_s = _PACKAGE_QUEUE if is_slow else queue
+        own = 1 if is_slow else places - places // 4, transfers - transfers // 4
+        self.by_system = defaultdict[str, WorkShare](lambda: WorkShare(kind, *own))
         self._queue: deque[asyncio.Future[bool]] = deque()
         self._sleepers: dict[asyncio.Future[None], None] = {}
         self._waker: asyncio.Task[None] | None = None
@@ -74,7 +83,7 @@ class WorkShare:
         loop = asyncio.get_running_loop()
         self._queue.append(turn := loop.create_future())
         timer = loop.call_later(
-            MAX_QUEUED_S, lambda: None if turn.done() else turn.set_result(False)
+            self._max_queued_s, lambda: None if turn.done() else turn.set_result(False)
         )
         try:
             if not await turn:
@@ -147,21 +156,26 @@ class WorkShare:
 
 def create_shares(settings: GatewaySettings) -> dict[WorkKind, WorkShare]:
     """Divide a gateway's places among the kinds of requests."""
-    divisors = {WorkKind.OTHER: 1, WorkKind.SUBMISSION: 1, WorkKind.URGENT: 2, WorkKind.CONSOLE: 4}
-    return {
-        kind: WorkShare(kind, max(1, settings.working // part), max(1, settings.downloads // part))
-        for kind, part in divisors.items()
+    working, downloads = settings.working, settings.downloads
+    sizes = {
+        WorkKind.OTHER: (working, downloads),
+        WorkKind.SUBMISSION: (working, settings.submitting),
+        WorkKind.URGENT: (working // 2, downloads // 2),
+        WorkKind.CONSOLE: (working // 4, downloads // 4),
+        WorkKind.PACKAGE: (MAX_OPEN_PACKAGES, 0),
     }
+    return {kind: WorkShare(kind, max(1, n), max(1, m)) for kind, (n, m) in sizes.items()}
 
 
 class AdmissionTicket:
-    """The place and the download that one request holds. The router ends it."""
+    """The place and the transfer that one request holds. The router ends it."""
 
     def __init__(self, shares: dict[WorkKind, WorkShare], is_gone: Callable[[], bool]) -> None:
         self._shares, self._is_gone = shares, is_gone
         self._kind = WorkKind.OTHER
-        self._place: WorkShare | None = None
-        self._download: WorkShare | None = None
+        self._places: list[WorkShare] = []
+        self._transfers: list[WorkShare] = []
+        self.system_id: str | None = None  #: set as soon as the caller is authenticated
 
     async def enter(self, kind: WorkKind) -> None:
         """Wait for a place in a share.
@@ -171,11 +185,21 @@ class AdmissionTicket:
             AxisError: ``http.cut-off``: the client has gone meanwhile, so there is nothing to do.
         """
         self.leave()
-        if share := self._shares.get(kind):
+        for share in self._list_shares(kind):
             await share.take_place()
-            self._kind, self._place = kind, share
+            self._places.append(share)
+        self._kind = self._kind if kind is WorkKind.PACKAGE else kind
         if self._is_gone():
             raise AxisError("http.cut-off")
+
+    @asynccontextmanager
+    async def work_on_package(self) -> AsyncIterator[None]:
+        """Give up the place, and wait for the system's turn to work on a whole package."""
+        try:
+            await self.enter(WorkKind.PACKAGE)
+            yield
+        finally:
+            self.leave()
 
     async def wait_until_spare(self, kind: WorkKind) -> None:
         """Wait for the turn of a long poll that has a delivery."""
@@ -184,31 +208,31 @@ class AdmissionTicket:
 
     def is_busy(self, kind: WorkKind) -> bool:
         """Return whether a share has more work than it can start now."""
-        return kind in self._shares and self._shares[kind].is_busy
+        return any(share.is_busy for share in self._list_shares(kind))
 
     def leave(self) -> None:
         """Give up the place, if the request has one."""
-        if self._place is not None:
-            self._place.return_place()
-            self._place = None
+        while self._places:
+            self._places.pop().return_place()
 
-    def start_download(self) -> None:
-        """Reserve the buffers for a streamed response until the request ends.
+    def start_transfer(self) -> None:
+        """Reserve the buffers for an upload or a streamed response until the request ends.
 
         Raises:
-            AxisError: ``http.too-many``: too many downloads are in progress.
+            AxisError: ``http.too-many``: too many transfers are in progress.
         """
-        if self._download is None and (share := self._shares.get(self._kind)):
-            if not share.free_downloads:
+        for share in () if self._transfers else self._list_shares(self._kind):
+            if not share.free_transfers:
                 raise share.build_refusal()
-            share.free_downloads -= 1
-            self._download = share
+            share.free_transfers -= 1
+            self._transfers.append(share)
 
     async def pace(self, pieces: AsyncIterator[bytes]) -> AsyncIterator[bytes]:
         """Produce a streamed response in turns with the others, while its client is there."""
-        share = self._shares.get(self._kind)
+        turns = [share.streaming for share in self._list_shares(self._kind)]
+        first, second, *_ = *turns, nullcontext(), nullcontext()
         while not self._is_gone():
-            async with share.streaming if share else nullcontext():
+            async with first, second:
                 piece = await anext(pieces, None)
             if piece is None:
                 return
@@ -217,9 +241,14 @@ class AdmissionTicket:
     def end(self) -> None:
         """Give up everything that the request holds."""
         self.leave()
-        if self._download is not None:
-            self._download.free_downloads += 1
-            self._download = None
+        while self._transfers:
+            self._transfers.pop().free_transfers += 1
+
+    def _list_shares(self, kind: WorkKind) -> list[WorkShare]:
+        """Return the system's part of a share, and then the share. Both must admit a request."""
+        if (share := self._shares.get(kind)) is None:
+            return []
+        return [share.by_system[self.system_id], share] if self.system_id else [share]
 
 
 def get_ticket(scope: Scope) -> AdmissionTicket:

@@ -9,6 +9,7 @@ import asyncio
 import base64
 import re
 from collections.abc import AsyncIterator, Mapping
+from contextlib import nullcontext
 from dataclasses import dataclass, field
 from typing import Final
 
@@ -43,7 +44,7 @@ class ApiResponse:
             AxisError: ``http.too-many``: too many downloads are in progress.
         """
         if not isinstance(self.body, bytes):
-            get_ticket(scope).start_download()
+            get_ticket(scope).start_transfer()
             self.body = get_ticket(scope).pace(self.body)
 
     async def send(self, send: Send, *, patience_s: float, with_body: bool = True) -> None:
@@ -157,16 +158,15 @@ async def make_body_response(
     status = 206 if span is not None else 200
     if source is not None:
         content, offset = source
-        get_ticket(call.scope).start_download()
+        get_ticket(call.scope).start_transfer()
         pieces = content.stream(installation.in_thread, offset + first, offset + end)
         return ApiResponse(status=status, body=pieces, length=end - first, headers=fields)
     if size <= MAX_BUFFERED_BYTES:
         body = await installation.read_body(digest)
         return ApiResponse(status=status, body=body[first:end], headers=fields)
-    get_ticket(call.scope).start_download()
-    if size > MAX_CACHED_FILE_BYTES:
-        get_ticket(call.scope).leave()  # all of its downloads wait for one long verification
-    await installation.content.verify(digest, size)
+    (ticket := get_ticket(call.scope)).start_transfer()
+    async with ticket.work_on_package() if size > MAX_CACHED_FILE_BYTES else nullcontext():
+        await installation.content.verify(digest, size)
     pieces = installation.content.stream(digest, first, end)
     return ApiResponse(status=status, body=pieces, length=end - first, headers=fields)
 

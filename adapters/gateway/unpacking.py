@@ -4,16 +4,22 @@ from __future__ import annotations
 
 import asyncio
 import hashlib
+import math
 import threading
 import weakref
 from collections import OrderedDict
 from collections.abc import AsyncIterator, Awaitable, Callable, Iterable, Iterator, Sequence
+from contextlib import nullcontext
 from dataclasses import dataclass, replace
 from tempfile import SpooledTemporaryFile
 from typing import TYPE_CHECKING, Any, Final, TypeVar
 from uuid import UUID
 
+from starlette.types import Scope
+
+from adapters.gateway.admission import get_ticket
 from adapters.gateway.content import MAX_BUFFERED_BYTES
+from axis.envelope.errors import EnvelopeError
 from axis.envelope.executables import FILE_HEAD_BYTES
 from axis.envelope.filenames import make_safe_filenames
 from axis.envelope.limits import DEFAULT_LIMITS
@@ -32,20 +38,23 @@ MAX_CACHED_PACKAGES: Final = 64
 MAX_CACHED_BYTES: Final = 256 * 1024 * 1024
 #: An unpacked package is discarded after this time (s), so that no copy outlives a purge for long.
 CACHED_FOR_S: Final = 300.0
-#: Packages that are unpacked or composed at once. Each is in memory meanwhile.
-MAX_OPEN_PACKAGES: Final = 2
+#: For a header, files are kept only up to this multiple of the package's size.
+_MAX_KEPT_RATIO: Final = 2
 _PIECE_BYTES: Final = 64 * 1024
 
 T = TypeVar("T")
 
 
 class TemporaryContent:
-    """Bytes that are written once and then streamed by any number of requests."""
+    """Bytes that are written once and then streamed by any number of requests.
 
-    def __init__(self) -> None:
+    Bytes beyond ``limit`` are counted and hashed, but not kept.
+    """
+
+    def __init__(self, limit: float = math.inf) -> None:
         self._file = SpooledTemporaryFile(MAX_BUFFERED_BYTES)  # noqa: SIM115  closed with its last user
         self._lock = threading.Lock()
-        self.size = 0
+        self.size, self.limit = 0, limit
         weakref.finalize(self, self._file.close)
 
     def append(self, pieces: Iterable[bytes]) -> bytes:
@@ -53,8 +62,24 @@ class TemporaryContent:
         hasher = hashlib.sha256()
         for piece in pieces:
             hasher.update(piece)
-            self.size += self._file.write(piece)
+            self.size += len(piece)
+            if self.size <= self.limit:
+                self._file.write(piece)
         return hasher.digest()
+
+    def append_unwrapped(self, unwrapper: AttachmentUnwrapper, pieces: Iterable[bytes]) -> bytes:
+        """Add the file in a ZIP wrapper, or the wrapper itself if it cannot be opened."""
+        size, position = self.size, self._file.tell()
+        with SpooledTemporaryFile(MAX_BUFFERED_BYTES) as wrapper:
+            for piece in pieces:
+                wrapper.write(piece)
+            try:
+                return self.append(unwrapper.unwrap(wrapper))
+            except EnvelopeError:
+                self.size = size
+                self._file.truncate(self._file.seek(position))
+                wrapper.seek(0)
+                return self.append(iter(lambda: wrapper.read(_PIECE_BYTES), b""))
 
     def read(self, first: int, end: int) -> bytes:
         """Return a range of the bytes."""
@@ -99,49 +124,64 @@ class PackageUnpacker:
 
     def __init__(self, installation: GatewayServices) -> None:
         self._installation = installation
-        self._places = asyncio.Semaphore(MAX_OPEN_PACKAGES)
-        self._cached: OrderedDict[UUID, UnpackedPackage] = OrderedDict()
-        self._loading: dict[UUID, asyncio.Future[UnpackedPackage]] = {}
+        #: by the package's id, and by whether its files can be read
+        self._cached: OrderedDict[tuple[UUID, bool], UnpackedPackage] = OrderedDict()
+        self._loading: dict[tuple[UUID, bool], asyncio.Future[UnpackedPackage]] = {}
 
-    async def run(self, function: Callable[..., T], *args: object) -> T:
-        """Call, in a thread, a function that holds a whole package in memory.
+    async def run(self, scope: Scope, function: Callable[..., T], *args: object) -> T:
+        """Call, in a thread and in the system's turn, a function that holds a whole package.
 
         Raises:
-            AxisError: ``http.no-temporary-space``: the temporary folder cannot be written.
+            AxisError: ``http.no-temporary-space`` or ``http.too-many``.
         """
-        async with self._places:
-            try:
-                return await self._installation.in_thread(function, *args)
-            except OSError as error:
-                raise AxisError("http.no-temporary-space") from error
+        async with get_ticket(scope).work_on_package():
+            return await self._call(function, *args)
 
-    async def unpack(self, package_id: UUID, digest: bytes) -> UnpackedPackage:
-        """Return a stored package in its unpacked form.
+    async def unpack(
+        self, scope: Scope, package_id: UUID, digest: bytes, *, with_files: bool
+    ) -> UnpackedPackage:
+        """Return a stored package in its unpacked form. Only ``with_files`` assures their content.
 
         Raises:
             AxisError: the content is missing or damaged, or it was refused as malformed.
         """
-        if package_id in self._cached:
-            self._cached.move_to_end(package_id)
-            return self._cached[package_id]
-        if package_id not in self._loading:
-            self._loading[package_id] = asyncio.ensure_future(self._load(package_id, digest))
-        return await asyncio.shield(self._loading[package_id])
+        keys, ticket = ((package_id, True), (package_id, with_files)), get_ticket(scope)
+        # Unpacking starts only in a turn, so joining it never means waiting in another's queue.
+        is_begun = any(key in self._cached or key in self._loading for key in keys)
+        async with nullcontext() if is_begun else ticket.work_on_package():
+            if key := next(filter(self._cached.__contains__, keys), None):
+                self._cached.move_to_end(key)
+                return self._cached[key]
+            if key := next(filter(self._loading.__contains__, keys), None):
+                ticket.leave()
+            else:
+                key = keys[1]
+                self._loading[key] = asyncio.ensure_future(self._load(key, digest))
+            return await asyncio.shield(self._loading[key])
 
-    async def _load(self, package_id: UUID, digest: bytes) -> UnpackedPackage:
-        cached = self._cached
+    async def _call(self, function: Callable[..., T], *args: object) -> T:
         try:
-            cached[package_id] = package = await self.run(self._unpack, package_id, digest)
+            return await self._installation.in_thread(function, *args)
+        except OSError as error:
+            raise AxisError("http.no-temporary-space") from error
+
+    async def _load(self, key: tuple[UUID, bool], digest: bytes) -> UnpackedPackage:
+        cached, (package_id, with_files) = self._cached, key
+        try:
+            package = await self._call(self._unpack, package_id, digest, with_files)
         finally:
-            del self._loading[package_id]
-        asyncio.get_running_loop().call_later(CACHED_FOR_S, cached.pop, package_id, None)
+            del self._loading[key]
+        cached[key := (package_id, package.content.size <= package.content.limit)] = package
+        asyncio.get_running_loop().call_later(CACHED_FOR_S, cached.pop, key, None)
         while len(cached) > MAX_CACHED_PACKAGES or (
-            len(cached) > 1 and sum(p.content.size for p in cached.values()) > MAX_CACHED_BYTES
+            len(cached) > 1
+            and sum(min(p.content.size, p.content.limit) for p in cached.values())
+            > MAX_CACHED_BYTES
         ):
             cached.popitem(last=False)
         return package
 
-    def _unpack(self, package_id: UUID, digest: bytes) -> UnpackedPackage:
+    def _unpack(self, package_id: UUID, digest: bytes, with_files: bool) -> UnpackedPackage:
         installation = self._installation
         body = installation.bodies.read(digest)
         parsed = parse_package(
@@ -151,7 +191,8 @@ class PackageUnpacker:
             lean=True,
             types=installation.types.get_value().including_inactive(),
         )
-        envelope, content, unwrapper = parsed.envelope, TemporaryContent(), AttachmentUnwrapper()
+        envelope, unwrapper = parsed.envelope, AttachmentUnwrapper()
+        content = TemporaryContent(math.inf if with_files else _MAX_KEPT_RATIO * len(body))
         contents = iter_inline_contents(envelope.attachments, parsed.tree, parsed.skeleton)
         inline = dict(zip((a.content_id for a in envelope.attachments), contents, strict=True))
         digests = {each.content_id: each.sha256 for each in envelope.attachments}
@@ -168,7 +209,7 @@ class PackageUnpacker:
             head, read = self._open_part(part) if part else inline[entry.content_id]
             written = part.digest if part else digests[entry.content_id]
             if is_zip_wrapped(head, name) and not is_attached_unchanged(entry.content_id, written):
-                sha256, part = content.append(_iter_unwrapped(unwrapper, read())), None
+                sha256, part = content.append_unwrapped(unwrapper, read()), None
             else:
                 sha256 = part.digest if part else content.append(read())
             files.append(
@@ -194,15 +235,3 @@ class PackageUnpacker:
         bodies = self._installation.bodies
         head = next(bodies.stream(part.digest, verify=False), b"")[:FILE_HEAD_BYTES]
         return head, lambda: bodies.stream(part.digest)
-
-
-def _iter_unwrapped(unwrapper: AttachmentUnwrapper, pieces: Iterable[bytes]) -> Iterator[bytes]:
-    with (
-        SpooledTemporaryFile(MAX_BUFFERED_BYTES) as wrapper,
-        SpooledTemporaryFile(MAX_BUFFERED_BYTES) as plain,
-    ):
-        for piece in pieces:
-            wrapper.write(piece)
-        unwrapper.write(wrapper, plain)
-        plain.seek(0)
-        yield from iter(lambda: plain.read(_PIECE_BYTES), b"")

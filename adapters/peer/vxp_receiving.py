@@ -78,6 +78,8 @@ class VxpReceiver(VxpOfficeListReceiver):
     """A worker that receives one link's packages as well as its office list."""
 
     _fetching: asyncio.Lock = field(default_factory=asyncio.Lock)
+    #: All links share the threads and one lock for reading, so each queues only one package there.
+    _reading: asyncio.Lock = field(default_factory=asyncio.Lock)
 
     async def receive_pending(self, client: VxpClient) -> int:
         """Receive the listed packages, oldest first, and return how many were settled.
@@ -272,12 +274,17 @@ class VxpReceiver(VxpOfficeListReceiver):
     ) -> bytes | None:
         """Fill a file with a package, from the store if it was kept, and return its meaning."""
         before = state.held.get(item.doc_id)
-        read = partial(read_meaning, file, self.settings.limits.package_bytes)
+
+        async def read() -> bytes | None:
+            async with self._reading:
+                limit = self.settings.limits.package_bytes
+                return await asyncio.to_thread(read_meaning, file, limit)
+
         is_kept = before is not None and await asyncio.to_thread(
             _load_file, state.bodies, before, file
         )
         is_package = is_kept or await self._stream(client, item, file)
-        meaning = await asyncio.to_thread(read) if is_package else None
+        meaning = await read() if is_package else None
         if meaning:
             return meaning
         try:  # a stream may be an error page or be cut short, which JSON cannot
@@ -285,7 +292,7 @@ class VxpReceiver(VxpOfficeListReceiver):
         except AxisError:
             if not is_package:
                 raise
-        meaning = await asyncio.to_thread(read)
+        meaning = await read()
         if before is not None and is_kept and meaning is None:  # one unreadable copy is enough
             await asyncio.to_thread(_load_file, state.bodies, before, file)
         return meaning

@@ -85,10 +85,10 @@ class PortalApp:
                     return await self._log_in(scope, body)
                 session = find_session(body)
                 system_id = await self._sessions.authenticate(session, address)
-                scope["state"]["portal_system"] = system_id
+                scope["state"]["portal_system"] = get_ticket(scope).system_id = system_id
                 _require_post(scope)
                 await get_ticket(scope).enter(WorkKind.SUBMISSION)
-                request = await self._compute(body, lambda: requests.parse_request(body))
+                request = await self._compute(scope, body, lambda: requests.parse_request(body))
                 if request.get("session") != session:
                     raise AxisError(
                         "portal.session-invalid", minutes=self._settings.session_minutes
@@ -148,7 +148,7 @@ class PortalApp:
             code = requests.read_code(request, "mahoso")
             result = await self._dossiers.look_up(system_id, destination, code)
             return responses.make_success_response(result=result)
-        call = await self._compute(body, lambda: requests.read_sync_request(request))
+        call = await self._compute(scope, body, lambda: requests.read_sync_request(request))
         package_id = await self._dossiers.synchronize(
             system_id, destination, call, body, get_ticket(scope).leave
         )
@@ -170,10 +170,10 @@ class PortalApp:
             raise AxisError("portal.field-repeated", field="dstcode")
         return parse_destination(next(iter(values), None), self._settings)
 
-    async def _compute(self, body: bytes, work: Callable[[], T]) -> T:
+    async def _compute(self, scope: Scope, body: bytes, work: Callable[[], T]) -> T:
         if len(body) <= _MAX_INLINE_BYTES:
             return work()
-        return await self._installation.in_thread(work)
+        return await self._installation.unpacker.run(scope, work)
 
 
 def _require_post(scope: Scope) -> None:

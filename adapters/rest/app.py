@@ -59,11 +59,11 @@ def build_operation_table(*, submitting: int = 1, prefix: str = "") -> tuple[Api
     """Build the list of all REST API operations.
 
     Args:
-        submitting: how many packages are read at once.
+        submitting: no longer used; the gateway's shares limit uploads.
         prefix: the path under which the axis is published.
     """
     table = (
-        *sending_table.build_sending_operations(RestSubmissionHandler(submitting)),
+        *sending_table.build_sending_operations(RestSubmissionHandler()),
         *composing.OPERATIONS,
         *reading.OPERATIONS,
         *detached_attachments.OPERATIONS,
@@ -127,7 +127,7 @@ class RestApp:
         self._installation = installation
         self._limits = limits
         gateway = installation.settings.gateway
-        table = build_operation_table(submitting=gateway.submitting, prefix=gateway.prefix)
+        table = build_operation_table(prefix=gateway.prefix)
         self._public = [compile_path(operation.path)[0] for operation in table if operation.public]
         self._router = Router(
             routes=[
@@ -147,9 +147,8 @@ class RestApp:
         if _is_public(self._public, path):
             self._limits.enforce_rate_limit(f"address {get_client_address(scope)}")
         else:
-            scope["axis.caller"] = await authenticate_request(
-                scope, self._installation, self._limits
-            )
+            caller = await authenticate_request(scope, self._installation, self._limits)
+            scope["axis.caller"], get_ticket(scope).system_id = caller, caller.system_id
         await self._router(scope, receive, send)
 
 

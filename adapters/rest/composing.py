@@ -53,7 +53,7 @@ async def compose(call: RestRequest) -> ApiResponse:
             await asyncio.to_thread(request.append, [piece])
         except OSError as error:
             raise AxisError("http.no-temporary-space") from error
-    package = await installation.unpacker.run(_compose, call, request)
+    package = await installation.unpacker.run(call.scope, _compose, call, request)
     body = package.stream(installation.in_thread, 0, package.size)
     return ApiResponse(body=body, length=package.size, headers={"content-type": EDXML_MEDIA_TYPE})
 

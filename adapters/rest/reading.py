@@ -150,7 +150,8 @@ async def _record_fetch(call: RestRequest, found: _ReadablePackage) -> None:
 async def _get_header(find: _Finder, call: RestRequest) -> ApiResponse:
     wait = timedelta(seconds=call.get_wait_s(call.installation.settings.gateway.wait_s))
     found = await find(call)
-    package = await call.installation.unpacker.unpack(found.package_id, found.digest)
+    unpack = call.installation.unpacker.unpack
+    package = await unpack(call.scope, found.package_id, found.digest, with_files=False)
     until = min(call.now + wait, found.since + _REPORTS_EXPECTED_WITHIN)
     while True:
         reports = await call.installation.attachment_reports.submit(found.package_id)
@@ -165,7 +166,8 @@ async def _get_header(find: _Finder, call: RestRequest) -> ApiResponse:
 
 async def _download_file(find: _Finder, call: RestRequest) -> ApiResponse:
     number, found = call.get_path_text("number"), await find(call)
-    package = await call.installation.unpacker.unpack(found.package_id, found.digest)
+    unpack = call.installation.unpacker.unpack
+    package = await unpack(call.scope, found.package_id, found.digest, with_files=True)
     file = {str(n): file for n, file in enumerate(package.files, 1)}.get(number)
     if file is None:
         raise AxisError("attachment.no-such-number", got=number, count=len(package.files))

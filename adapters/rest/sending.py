@@ -66,13 +66,7 @@ MAX_RECEIPTS_WAIT_S: Final = 5.0
 
 
 class RestSubmissionHandler:
-    """The REST handler for package submissions.
-
-    It limits the number of concurrent uploads in one process.
-    """
-
-    def __init__(self, most: int) -> None:
-        self._upload_slots = asyncio.Semaphore(most)
+    """The REST handler for package submissions."""
 
     async def submit(self, call: RestRequest) -> ApiResponse:
         """Submit a package and respond with its verdict if one is ready in time."""
@@ -86,8 +80,7 @@ class RestSubmissionHandler:
         key = get_idempotency_key(call)
         relayed = get_relayed_entry(call)
         # 1. Check capacity first, so that a sender who must retry does not upload the body in vain.
-        if self._upload_slots.locked():
-            raise AxisError("http.too-many", retry_after_s=1)
+        get_ticket(call.scope).start_transfer()
         await installation.check_capacity()
         call.limits.enforce_quota(caller.system_id, call.length or 0)
 
@@ -104,18 +97,17 @@ class RestSubmissionHandler:
         began, wants_receipts = call.now, call.get_preference("receipts") is not None
         published = await installation.get_checkpoint_marker() if wants_receipts else None
         # 2. Store the bytes, publish the notice. Crashes: see axis/services/packages/intake.py.
-        async with self._upload_slots:
-            submitted = await installation.submit(
-                pieces(),
-                system_id=caller.system_id,
-                door=API_NAME,
-                admit=admit,
-                relayed=relayed,
-                peer=parse_peer_headers(call.get_header),
-                will_wait=wait_s > 0,
-            )
+        submitted = await installation.submit(
+            pieces(),
+            system_id=caller.system_id,
+            door=API_NAME,
+            admit=admit,
+            relayed=relayed,
+            peer=parse_peer_headers(call.get_header),
+            will_wait=wait_s > 0,
+        )
         # 3. Return the verdict if it is ready in time, otherwise the URL to poll.
-        get_ticket(call.scope).leave()
+        get_ticket(call.scope).end()
         clock = asyncio.get_running_loop().time
         until = clock() + wait_s
         verdict = await installation.wait_for_verdict(submitted, timeout_s=wait_s)
@@ -295,7 +287,9 @@ async def _make_verdict_response(
             accepted = msgspec.structs.replace(accepted, receipts=receipts)
             headers["preference-applied"] = "receipts"
         return make_json_response(accepted, 201, headers)
-    faults = await call.installation.in_thread(call.installation.list_all_errors, package)
+    faults = await call.installation.unpacker.run(
+        call.scope, call.installation.list_all_errors, package
+    )
     content = encode_problem(
         package.refusal,
         call.lang,

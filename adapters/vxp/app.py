@@ -42,7 +42,7 @@ class VxpApp:
 
     def __init__(self, backend: VxpBackend) -> None:
         self._backend = backend
-        sender = sending.VxpSubmissionHandler(backend.bounds.at_once)
+        sender = sending.VxpSubmissionHandler()
         self._operations: Mapping[str, tuple[VxpHandler, frozenset[str]]] = {
             "sendEdoc": (sender.send, _POST_ONLY),
             "getSentEdocList": (sending.list_sent_documents, _GET_OR_POST),
@@ -87,6 +87,7 @@ class VxpApp:
 
     async def _dispatch(self, scope: Scope, receive: Receive, name: str) -> ApiResponse:
         request = VxpRequest(scope, receive, self._backend, await self._backend.identify(scope))
+        get_ticket(scope).system_id = request.system_id
         found = self._operations.get(name)
         if found is None:
             raise AxisError("http.not-found")

@@ -84,7 +84,6 @@ class AxisVxpBackend:
         self.bounds = VxpBackendOptions(
             short_ids=settings.vxp.short_ids,
             sent_days=settings.vxp.sent_days,
-            at_once=settings.gateway.submitting,
             package_bytes=settings.limits.package_bytes,
             body_s=settings.gateway.body_s,
         )
@@ -134,7 +133,9 @@ class AxisVxpBackend:
         await self._installation.check_capacity()
         self._limits.enforce_quota(system_id, size_bytes)
 
-    async def submit(self, system_id: str, pieces: AsyncIterator[bytes]) -> VxpSubmissionResult:
+    async def submit(
+        self, system_id: str, pieces: AsyncIterator[bytes], scope: Scope
+    ) -> VxpSubmissionResult:
         """Submit a package and wait a limited time for its verdict."""
         installation = self._installation
         # 1. Store the bytes, publish the notice. Crashes: see axis/services/packages/intake.py.
@@ -152,7 +153,7 @@ class AxisVxpBackend:
         if refusal is None:
             again = verdict.package.earlier_package_id is not None
             return VxpSubmissionResult(package_id=package_id, again=again)
-        also = await self.in_thread(installation.list_all_errors, verdict.package)
+        also = await installation.unpacker.run(scope, installation.list_all_errors, verdict.package)
         return VxpSubmissionResult(package_id=package_id, refused=to_vxp_error(refusal, also))
 
     async def find_package_ids(self, system_id: str, first: UUID, last: UUID) -> Collection[UUID]:

@@ -100,7 +100,6 @@ class VxpBackendOptions:
 
     short_ids: bool  #: docIds of 24 hex digits instead of UUIDs
     sent_days: int  #: period of getSentEdocList without dates
-    at_once: int  #: maximum number of packages read concurrently
     package_bytes: int  #: the largest package
     body_s: float  #: the longest pause (s) within a body
 
@@ -137,7 +136,9 @@ class VxpBackend(Protocol):
             IntakeBusyError, AxisError: not now; the sender must retry.
         """
 
-    async def submit(self, system_id: str, pieces: AsyncIterator[bytes]) -> VxpSubmissionResult:
+    async def submit(
+        self, system_id: str, pieces: AsyncIterator[bytes], scope: Scope
+    ) -> VxpSubmissionResult:
         """Submit a package.
 
         The package has been stored durably by the time this method returns.

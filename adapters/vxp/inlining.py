@@ -70,12 +70,13 @@ async def make_inlined_response(
         BodyMissingError, BodyCorruptError: the store is damaged.
     """
     installation = call.installation
-    get_ticket(call.scope).start_download()
-    for part in parts:
-        await installation.content.verify(part.digest, part.size_bytes)
-    segments = await installation.in_thread(
-        _build_segments, installation.bodies, digest, size_bytes, parts
-    )
+    (ticket := get_ticket(call.scope)).start_transfer()
+    async with ticket.work_on_package():
+        for part in parts:
+            await installation.content.verify(part.digest, part.size_bytes)
+        segments = await installation.in_thread(
+            _build_segments, installation.bodies, digest, size_bytes, parts
+        )
     size = sum(segment.size_bytes for segment in segments)
     etag = f'"{digest.hex()}-whole"'
     fields = {"etag": etag, "accept-ranges": "bytes"} | dict(headers)

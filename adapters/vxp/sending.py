@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import asyncio
 from collections.abc import AsyncIterator, Mapping, Sequence
 from datetime import UTC, datetime, timedelta
 from typing import Any, Final
@@ -67,13 +66,7 @@ _STATUS_CODE_TEXTS: Final[Mapping[str, str]] = {
 
 
 class VxpSubmissionHandler:
-    """The handler for packages that are submitted through the VXP API.
-
-    It limits the number of concurrent uploads in each process.
-    """
-
-    def __init__(self, most: int) -> None:
-        self._upload_slots = asyncio.Semaphore(most)
+    """The handler for packages that are submitted through the VXP API."""
 
     async def send(self, request: VxpRequest) -> ApiResponse:
         """Submit a package and respond with the validation result.
@@ -92,8 +85,7 @@ class VxpSubmissionHandler:
         backend = request.backend
         request.get_message_type()
         # 1. Check capacity first, so that a sender who must retry does not upload the body in vain.
-        if self._upload_slots.locked():
-            raise AxisError("http.too-many", retry_after_s=1)
+        get_ticket(request.scope).start_transfer()
         await backend.check_capacity(request.system_id, request.length or 0)
         file = UploadBodyDecoder(request.signed.get_optional("hash-file"))
         limit = backend.bounds.package_bytes
@@ -108,8 +100,7 @@ class VxpSubmissionHandler:
 
         # 2. Store the bytes, and return the verdict if it is ready in time; otherwise the sender
         #    finds it in getSentEdocList.
-        async with self._upload_slots:
-            result = await backend.submit(request.system_id, pieces())
+        result = await backend.submit(request.system_id, pieces(), request.scope)
         if result.refused is not None:
             return make_failure_response(result.refused, DocId="")
         doc_id = request.format_id(result.package_id)

@@ -28,13 +28,14 @@ async def test_places_are_never_exceeded_or_lost(seed):
 
     async def serve(number):
         ticket = AdmissionTicket(shares, lambda: number % 7 == 0)
+        ticket.system_id = chance.choice((None, "a", "b"))
         try:
             await ticket.enter(WorkKind.OTHER)
             working.add(number)
             assert len(working) <= 3
             assert number % 7
             if number % 3 == 0:
-                ticket.start_download()
+                ticket.start_transfer()
             for _ in range(chance.randrange(12)):
                 await asyncio.sleep(0)
             outcomes.add("served")
@@ -53,7 +54,8 @@ async def test_places_are_never_exceeded_or_lost(seed):
     results = await asyncio.gather(*tasks, return_exceptions=True)
     assert not [result for result in results if isinstance(result, Exception)]
     assert outcomes == {"served", "http.too-many", "http.cut-off"}
-    assert (share.free, share.free_downloads) == (3, 2)
+    assert (share.free, share.free_transfers) == (3, 2)
+    assert {(own.free, own.free_transfers) for own in share.by_system.values()} == {(3, 2)}
 
 
 async def test_a_full_share_delays_neither_submissions_nor_urgent_deliveries(axis_on_postgresql):

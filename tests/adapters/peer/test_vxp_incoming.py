@@ -5,12 +5,14 @@ from __future__ import annotations
 import asyncio
 import itertools
 import re
+import threading
 from datetime import UTC, datetime, timedelta
 from hashlib import sha256
 
 import pytest
 from msgspec import structs
 
+from adapters.peer import vxp_receiving as receiver
 from axis.envelope.values import BusinessInfo, BusinessType, StatusCode
 from axis.operations.doctor.peers import check_peers
 from axis.operations.doctor.values import CheckContext, CheckFindings, get_problem_subject
@@ -312,3 +314,32 @@ async def test_each_further_trouble_has_an_alert_of_its_own(province):
     assert new == [
         {("doctor.peer-further-failure", copy.id)} for copy in province.nation.select()[1:]
     ]
+
+
+async def test_a_link_occupies_one_thread_with_reading_packages(province, monkeypatch):
+    read, reading, counts = receiver.read_meaning, [], []
+    downloaded = threading.Event()
+
+    def read_after_all_downloads(*args):
+        reading.append(1)
+        counts.append(len(reading))
+        downloaded.wait(60)
+        try:
+            return read(*args)
+        finally:
+            reading.pop()
+
+    stream, streamed = receiver.VxpReceiver._stream, []
+
+    async def count_download(*args):
+        streamed.append(await stream(*args))
+        if len(streamed) == 4:
+            downloaded.set()
+        return streamed[-1]
+
+    monkeypatch.setattr(receiver, "read_meaning", read_after_all_downloads)
+    monkeypatch.setattr(receiver.VxpReceiver, "_stream", count_download)
+    for number in range(1, 5):
+        province.nation.post(package(document(number, to=(H41,))))
+    await province.run_link()
+    assert (counts, take(province)) == ([1] * 4, 4)
