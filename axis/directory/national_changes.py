@@ -8,7 +8,7 @@ never changes a local office, and never closes an office, because it names no su
 from __future__ import annotations
 
 import re
-from collections.abc import Callable, Iterator, Mapping, Sequence
+from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass
 from datetime import datetime
 from enum import StrEnum
@@ -17,7 +17,8 @@ from typing import Final, NamedTuple, Self, TypeVar
 from msgspec import structs
 
 from axis.directory.change import DirectoryChange
-from axis.directory.codes import guess_code_scheme
+from axis.directory.codes import guess_code_scheme, list_code_corrections
+from axis.directory.groups import OfficeGroups
 from axis.directory.national_list import (
     ListedOffice,
     get_code_key,
@@ -89,7 +90,7 @@ class OfficeListContext:
 
     system_id: str
     now: datetime
-    is_group: Callable[[str], bool]
+    group_keys: frozenset[str]  #: the keys of the codes that would take a group's address
     listed: Mapping[str, ListedOffice]  #: the rows of the cleaned list, by the key of each code
     local: Sequence[OfficeRecord]  #: the offices that a system of this installation serves
     above_local_ids: frozenset[str]
@@ -101,7 +102,7 @@ class OfficeListContext:
         rows: Sequence[ListedOffice],
         *,
         system_id: str,
-        is_group: Callable[[str], bool],
+        groups: OfficeGroups,
         now: datetime,
     ) -> Self:
         """Return the context for a cleaned list and the directory before its first change."""
@@ -109,7 +110,11 @@ class OfficeListContext:
         return cls(
             system_id=system_id,
             now=now,
-            is_group=is_group,
+            group_keys=frozenset(
+                get_code_key(code)
+                for group in groups.groups
+                for code in (group.group_id, *list_code_corrections(group.group_id))
+            ),
             listed=index_by_code(rows),
             local=local,
             above_local_ids=frozenset(
@@ -134,7 +139,7 @@ def plan_listed_offices(
         if record and not context.is_outside(record, t):
             continue
         is_taken = not record and any(map(draft.get_code_holders, row.codes))
-        if is_taken or any(map(context.is_group, row.codes)):  # only an operator may reuse a code
+        if is_taken or not context.group_keys.isdisjoint(map(get_code_key, row.codes)):
             differences[row] = [OfficeDifference(row.code, DifferenceReason.CODE_IN_USE)]
         elif not record:
             facts = _iter_new_facts(draft, row, context.system_id, t)

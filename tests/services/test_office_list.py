@@ -6,6 +6,7 @@ from functools import partial
 
 import pytest
 
+from axis.directory.groups import NO_GROUPS, plan_group_change
 from axis.directory.importing import plan_office_import
 from axis.directory.national_list import ListedOffice, clean_office_list
 from axis.directory.systems import NewSystem, plan_new_system, plan_office_assignment
@@ -225,3 +226,21 @@ def test_a_second_run_changes_nothing_in_any_order(engine, seed, monkeypatch):
 def test_a_commune_is_recognised_with_or_without_its_committee(engine, name):
     synchronise(engine, [ListedOffice("H49.11", name)])
     assert describe(engine, "H49.11")[2] == "commune"
+
+
+@pytest.mark.parametrize(
+    ("group_id", "code"),
+    [
+        *(("cac-xa", "CAC-XA"), ("Cac-Xa", "cac-xa"), ("h77", "H77"), ("123", "00123")),
+        *(("h77", "000.00.00.H77"), ("000.00.00.H77", "h77")),
+    ],
+)
+def test_a_row_never_takes_the_address_of_a_group(engine, group_id, code):
+    now = datetime.now(UTC)
+    group = {"group_id": group_id, "name": "Nhóm", "rule": "", "members": ["H41.3"], "start": 0}
+    plan = partial(plan_group_change, groups=NO_GROUPS, at=now, **group)
+    update_directory(engine, plan, kind="group", by="test", at=now)
+    for row in (ListedOffice(code, "Ngoài"), ListedOffice("G30", "Ngoài", "", code)):
+        state = synchronise(engine, [row])
+        assert (state.added, list(list_unapplied(state))) == (0, ["code-in-use"])
+        assert not load(engine).get_code_holders(group_id)

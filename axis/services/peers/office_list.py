@@ -99,9 +99,7 @@ def apply_office_list(
         )
     with transaction(engine) as connection:
         directory, groups = load_latest_directory(connection), load_office_groups(connection)
-    context = OfficeListContext.build(
-        directory, rows, system_id=system_id, is_group=groups.has_group, now=now
-    )
+    context = OfficeListContext.build(directory, rows, system_id=system_id, groups=groups, now=now)
     added, changed, differences = _apply_rows(engine, rows, context, by=by, clock=clock)
     t = to_micros(now)
     linked = (r for r in directory.iter_records() if r.actings and context.is_outside(r, t))
