@@ -6,7 +6,7 @@ import asyncio
 import logging
 from collections.abc import Callable
 from typing import Final, TypeVar
-from urllib.parse import parse_qsl
+from urllib.parse import parse_qs, parse_qsl
 
 from starlette.types import ASGIApp, Receive, Scope, Send
 
@@ -99,7 +99,8 @@ class PortalApp:
                 if path == SERVICE_PATH and service in requests.DOSSIER_SERVICES:
                     return await self._call_service(scope, system_id, request, body)
                 destination, path = self._read_destination(scope), path.removeprefix(_PREFIX)
-                call = ServiceCall(system_id, path, service, destination, request, body)
+                query = parse_qs(scope["query_string"].decode("latin-1"), keep_blank_values=True)
+                call = ServiceCall(system_id, path, service, destination, request, body, query)
                 return await self._pass_on(scope, call, until)
         except TimeoutError as error:
             raise AxisError("portal.pending") from error
@@ -108,8 +109,7 @@ class PortalApp:
         system_id, path, service = call.system_id, call.path, call.service
         if not self._services.is_permitted(system_id, path, service):
             raise _build_unsupported_error(service if _PREFIX + path == SERVICE_PATH else path)
-        query = parse_qsl(scope["query_string"].decode("latin-1"), keep_blank_values=True)
-        names = [name for name, _ in query] + [n.decode("latin-1") for n, _ in scope["headers"]]
+        names = [*call.query, *(name.decode("latin-1") for name, _ in scope["headers"])]
         if _TARGET_FIELD in map(str.lower, names):
             raise AxisError("portal.target-given")
         get_ticket(scope).leave()  # the rest depends on the Portal's speed

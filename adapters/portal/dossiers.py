@@ -134,9 +134,14 @@ class DossierService:
         return [{"MaHoSo": code, "TrangThaiHoSo": state}]
 
     async def authorize(
-        self, system_id: str, sender: str | None, codes: Collection[str], destination: Destination
+        self,
+        system_id: str,
+        sender: str | None,
+        offices: Collection[str],
+        codes: Collection[str],
+        destination: Destination,
     ) -> None:
-        """Check the office, the dossiers and the destination of a call that is passed through.
+        """Check the offices, the dossiers and the destination of a call that is passed through.
 
         Raises:
             AxisError: ``portal.foreign-office``, ``portal.foreign-dossier`` or
@@ -147,7 +152,7 @@ class DossierService:
         receiver = directory.resolve(destination.office_code, rights.at)
         if not directory.can_act_for(portal.forward_system, receiver.office_id, rights.at):
             raise AxisError("portal.destination-unknown", dstcode=destination.dstcode)
-        sender_id = rights.require_sender(sender) if sender else ""
+        sender_id = {code: rights.require_sender(code) for code in offices}.get(sender or "", "")
         portal_code = destination.dstcode.split(":")[-2:][0]
         for code, history in histories.items():
             # The Portal issues codes of its own, for example for promotion notices.

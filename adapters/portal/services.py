@@ -19,6 +19,7 @@ from adapters.portal.dossiers import Destination, DossierService
 from adapters.portal.endpoint import EndpointUnavailableError, PortalEndpoint, RawAnswer
 from adapters.portal.requests import DOSSIER_SERVICES, JsonObject, read_code
 from axis.errors import AxisError
+from axis.formats.spelling import fold_diacritics
 from axis.metrics import increment_counter
 from axis.services.accounts.access_log import DocumentAccess, record_access
 
@@ -51,6 +52,7 @@ class ServiceCall(NamedTuple):
     destination: Destination
     request: JsonObject
     body: bytes
+    query: JsonObject  #: the values of each query parameter, which are not passed on
 
 
 class PortalServices:
@@ -98,8 +100,9 @@ class PortalServices:
         installation, fields = self._installation, {k.lower(): v for k, v in call.request.items()}
         sender = read_code(fields, "madonvi") if fields.get("madonvi") else None
         is_write = call.service not in CATALOGUES | READS
-        codes = set(_iter_dossier_codes(call.request))
-        await self._dossiers.authorize(call.system_id, sender, codes, call.destination)
+        found = await installation.in_thread(set, _iter_codes([call.request, call.query]))
+        offices, codes = ({c for kind, c in found if kind is wanted} for wanted in (True, False))
+        await self._dossiers.authorize(call.system_id, sender, offices, codes, call.destination)
         content = [call.path, call.destination.dstcode, {**call.request, "session": ""}]
         digest = installation.sealer.digest(json.dumps(content, sort_keys=True).encode())
         if call.service in CATALOGUES:
@@ -177,11 +180,18 @@ def _build_timeout_error() -> AxisError:
     return EndpointUnavailableError(cause="timeout")
 
 
-def _iter_dossier_codes(value: object) -> Iterator[str]:
-    """Yield the dossier codes at any depth of a request."""
-    for name, child in value.items() if isinstance(value, dict) else ():
-        if name.lower() in {"mahoso", "mahosodonvi"} and isinstance(child, str) and child.strip():
-            yield read_code({name: child}, name)
-        yield from _iter_dossier_codes(child)
-    for child in value if isinstance(value, list) else ():
-        yield from _iter_dossier_codes(child)
+def _iter_codes(value: object, key: str = "") -> Iterator[tuple[bool, str]]:
+    """Yield each office or dossier code at any depth, and whether it is an office's code.
+
+    Raises:
+        AxisError: ``portal.field-invalid``: a field for a code holds an object.
+    """
+    for child in filter(None, value if isinstance(value, list) else [value]):
+        if isinstance(child, list):
+            yield from _iter_codes(child, key)
+        elif key.endswith(("madonvi", "mahoso", "mahosodonvi")) and str(child).strip():
+            yield key.endswith("madonvi"), read_code({key[-30:]: child}, key[-30:])
+        elif isinstance(child, dict):
+            for name, field in child.items():
+                letters = filter(str.isalpha, fold_diacritics(name.upper()))
+                yield from _iter_codes(field, "".join(letters))

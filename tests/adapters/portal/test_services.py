@@ -54,6 +54,38 @@ async def test_a_refused_call_causes_no_request(axis, portal, connect):
     assert (portal.logins, portal.other_calls) == (0, [])
 
 
+async def test_a_foreign_code_is_refused_wherever_it_stands(axis, portal, connect):
+    cases = [
+        (code, key, value)
+        for code, value, keys in (
+            ("office", "000.00.00.H14", ("MaDonVi", "ma_don_vi", "MãĐơnVị", "madonv\u0131")),
+            ("dossier", code_of(1, "khac"), ("MaHoSo[0]", "dsMaHoSo", "MAHOSO ", "mahosodonvi")),
+        )
+        for key in keys
+    ]
+    async with connect(axis) as (_, province, _):
+        body, headers = province.encode("DongBoDanhGia"), {"dstcode": DSTCODE}
+        for code, key, value in cases:
+            for data in (
+                {key: value},
+                [{key: ["", None, [value]]}],
+                {"a": [[{"b": {key: value}}]]},
+            ):
+                answer = await province.call("DongBoDanhGia", data=data)
+                assert answer["code"] == f"portal.foreign-{code}", data
+            query = [(key, ""), (key, value)]
+            sent = await province.http.post(
+                f"{PATH}/g", content=body, headers=headers, params=query
+            )
+            assert sent.json()["code"] == f"portal.foreign-{code}"
+            answer = await province.call("DongBoDanhGia", data={key: {value: 1}})
+            assert answer["code"] == "portal.field-invalid"
+        assert portal.other_calls == []
+        own = {"MaHoSo": [code_of(1)], "MaDonVi": ["000.00.00.H41"], "ma_ho_so": " "}
+        await province.call("DongBoDanhGia", data=[own])
+        assert len(portal.other_calls) == 1
+
+
 async def test_a_call_that_takes_too_long_is_answered(axis, portal, connect, monkeypatch):
     async with connect(axis) as (_, province, _):
         assert (await province.call("LayThuTuc", maTTHC="1"))["result"]
