@@ -19,6 +19,7 @@ from axis.commands.support.renamed_options import RenamedOption
 from axis.commands.support.selection import ENROLLMENT_ID_TYPE
 from axis.commands.support.session import CommandSession
 from axis.commands.system.credentials import get_utc_now
+from axis.envelope.filenames import make_safe_filenames
 from axis.errors import AxisError
 from axis.formats.bounded import read_file
 
@@ -99,6 +100,7 @@ def new(
     from axis.services.systems.enrollment.steps import offer_enrollment, offer_enrollments
     from axis.trust.certificates import parse_certificates
 
+    path = out or Path(*make_safe_filenames([f"{office}.{'zip' if communes else 'toml'}"]))
     system = system_id or derive_agent_system_id(office)
     authorities = parse_certificates(read_file(ca), source=str(ca)) if ca else []
     bundle = prepare_enrollment_bundle(
@@ -107,7 +109,7 @@ def new(
     if communes:
         if system_id:
             raise AxisError("enrollment.one-system")
-        now, path = get_utc_now(), out or Path(f"{office}.zip")
+        now = get_utc_now()
         systems = plan_commune_systems(load_current_directory(session.engine), office, now)
         codes = offer_enrollments(session.engine, systems, by=recorded_by, now=now, days=days)
         replace_private_file(path, bundle.encode_archive({k: v.text for k, v in codes.items()}))
@@ -126,7 +128,6 @@ def new(
         now=get_utc_now(),
         days=days,
     )
-    path = out or Path(f"{office}.toml")
     replace_private_file(path, bundle.encode(code.text))
     if as_json:
         print_json_object({"id": code.id, "office": office, "system_id": system, "file": str(path)})

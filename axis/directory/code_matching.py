@@ -10,6 +10,7 @@ from axis.directory.codes import (
     get_equivalent_code,
     guess_code_scheme,
     list_code_corrections,
+    normalize_new_code,
     restore_leading_zeros,
 )
 from axis.directory.office_rows import OfficeRow
@@ -17,19 +18,28 @@ from axis.directory.records import get_code_at, get_name_at, get_status_at
 from axis.directory.snapshot import Directory
 from axis.directory.values import CodeScheme, OfficeLevel, OfficeState, to_micros
 from axis.errors import AxisError, Refusal
+from axis.formats.problems import TableErrorCollector
 from axis.formats.spelling import to_comparison_key
 
 
 def normalize_codes(
-    rows: Sequence[OfficeRow], directory: Directory
+    rows: Sequence[OfficeRow], directory: Directory, problems: TableErrorCollector
 ) -> tuple[list[OfficeRow], list[Refusal]]:
-    """Normalise the office codes in imported rows.
+    """Normalise the office codes in imported rows, and add the invalid ones to ``problems``.
 
     Return the rows, and a warning for each code whose leading zeros were restored.
 
     A numeric code without a named scheme is padded for the level of its office. ``6172`` of a
     commune is ``06172``, unless the directory has such an office under the short code.
     """
+
+    def check(row: OfficeRow, column: str, code: str) -> str:
+        try:
+            return normalize_new_code(code, directory.get_code_holders(code))
+        except AxisError as error:
+            problems.add_cell_error(row.line, column, error.code, got=code[:80])
+            return code
+
     settled, remarks = [], []
     for row in rows:
         code = "".join(row.code.split())
@@ -45,8 +55,10 @@ def normalize_codes(
             place = row.line.place("code")
             remark = AxisError("table.restored-zeros", place=place, got=row.code, code=code)
             remarks.append(remark.refusal)
+        scheme = row.scheme if code == row.code else guess_code_scheme(code)
+        others = tuple((kind, check(row, "other_codes", c)) for kind, c in row.other_codes)
         settled.append(
-            row if code == row.code else replace(row, code=code, scheme=guess_code_scheme(code))
+            replace(row, code=check(row, "code", code), scheme=scheme, other_codes=others)
         )
     return settled, remarks
 

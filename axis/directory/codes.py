@@ -3,10 +3,11 @@
 from __future__ import annotations
 
 import re
+from collections.abc import Iterable
 from functools import lru_cache
 from typing import Final
 
-from axis.directory.values import CodeScheme, OfficeLevel
+from axis.directory.values import CodeFact, CodeScheme, OfficeLevel
 from axis.errors import AxisError
 from axis.formats.spelling import clean_up_text
 
@@ -40,12 +41,16 @@ def guess_code_scheme(code: str) -> CodeScheme:
     return CodeScheme.OTHER
 
 
-def normalize_new_code(text: str) -> str:
+def normalize_new_code(text: str, holders: Iterable[CodeFact] = ()) -> str:
     """Return the code for a new office or group, in upper case if it has a standard format.
+
+    A code that one of ``holders`` has is kept, because earlier releases accepted any text.
 
     Raises:
         AxisError: ``directory.bad-code``: it is too long, or has other characters.
     """
+    if any(fact.code == text for fact in holders):
+        return text
     if not _NEW_CODE_PATTERN.fullmatch(text):
         raise AxisError("directory.bad-code", got=text[:80])
     return text if guess_code_scheme(text.upper()) == CodeScheme.OTHER else text.upper()

@@ -145,7 +145,7 @@ def _plan_rows(
     *,
     source: str,
 ) -> OfficeImportPlan:
-    rows, remarks = normalize_codes(rows, directory)
+    rows, remarks = normalize_codes(rows, directory, problems)
     rows, folded = merge_duplicate_code_forms(resolve_parent_codes(rows, directory, now))
     check_duplicate_codes(rows, problems)
     planner = _ImportPlanner(directory, rows, problems, to_micros(now))

@@ -56,7 +56,6 @@ OPTIONAL_OFFICE_COLUMNS: Final = (
 
 #: A telephone number whose leading zero was removed by a spreadsheet.
 _PHONE_WITHOUT_ZERO: Final = re.compile(r"[2-9]\d{8,9}")
-_MAX_CODE_LENGTH: Final = 64  # width of the database column; QĐ 20/2020 allows 35
 #: The number of offices in one list that may have the same code, one after the other.
 MAX_HOLDERS: Final = 50
 
@@ -135,14 +134,6 @@ def _parse_row(line: TableLine, problems: TableErrorCollector) -> OfficeRow | No
     if (phone := cells.get("phone")) and _PHONE_WITHOUT_ZERO.fullmatch(phone):
         cells["phone"] = f"0{phone}"
     others = _parse_other_codes(line, problems)
-    if len(cells["code"]) > _MAX_CODE_LENGTH:
-        problems.add_cell_error(
-            line,
-            "code",
-            "directory.unknown-value",
-            got=cells["code"],
-            expected=f"at most {_MAX_CODE_LENGTH} characters",
-        )
     if len(problems) > before or not (level and kind and state and scheme):
         return None
     return OfficeRow(

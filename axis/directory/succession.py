@@ -100,8 +100,7 @@ def _normalize_codes(draft: DirectoryDraft, act: OfficeReorganisation) -> Office
     def check(successor: SuccessorOffice) -> SuccessorOffice:
         if not successor.name and act.kind is not SuccessionKind.RECODE:
             return SuccessorOffice(code=settle(successor.code))
-        is_known = any(f.code == successor.code for f in draft.get_code_holders(successor.code))
-        code = successor.code if is_known else normalize_new_code(successor.code)
+        code = normalize_new_code(successor.code, draft.get_code_holders(successor.code))
         return SuccessorOffice(
             code=code, name=successor.name and normalize_new_name(successor.name)
         )

@@ -23,6 +23,7 @@ from datetime import datetime
 from typing import Final
 
 from axis import VIETNAM_TIMEZONE
+from axis.directory.codes import normalize_new_code
 from axis.directory.values import to_micros
 from axis.errors import AxisError
 from axis.formats.problems import TableErrorCollector, TableLine
@@ -120,6 +121,9 @@ def read_reform_files(
     if problems:
         return ReformDataFiles((), (), ())
     files = ReformDataFiles(lines[PROVINCES_FILE], lines[COMMUNES_FILE], lines[SUCCESSION_FILE])
+    for line in (*files.provinces, *files.communes, *files.succession):
+        for code in (code for name, code in line.cells.items() if code and name.endswith("_code")):
+            normalize_new_code(code)
     _check_provinces(files, problems)
     _check_communes(files, problems)
     _check_succession(files, problems)

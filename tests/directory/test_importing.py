@@ -5,11 +5,13 @@ from __future__ import annotations
 from datetime import datetime
 
 import pytest
+from msgspec import structs
 
-from axis.directory.change import DirectoryFacts
+from axis.directory.change import DirectoryChange, DirectoryFacts
 from axis.directory.errors import DirectoryRefusedError
 from axis.directory.importing import plan_office_import
 from axis.directory.snapshot import Directory
+from axis.directory.values import CodeFact
 from tests.support.directory import COUNTRY
 
 EMPTY = Directory.build(0, DirectoryFacts())
@@ -158,3 +160,30 @@ def test_an_odd_code_is_a_warning_and_works(before):
     plan = plan_office_import(EMPTY, text.encode(), before, source="x")
     assert [warning.code for warning in plan.warnings] == ["directory.odd-code"]
     assert EMPTY.advance(plan.change, 1).find("vxp.saas.03", before) is not None
+
+
+@pytest.mark.parametrize("code", ["../../agent", "a/b", "a\\b", ".x", "Hà", "a\x1bb", "x" * 65])
+def test_an_import_refuses_the_codes_that_a_form_refuses(code, before):
+    rows = f"{code},A,central,,,,,,,\nG1,B,central,,,,other:{code}2,,,\n"
+    expected = [("directory.bad-code", 2, 1), ("directory.bad-code", 3, 7)]
+    assert problems_of(HEADER + rows, before) == expected
+
+
+def test_other_codes_are_stored_in_the_spelling_of_a_form(before):
+    data = f"{HEADER}G1,B,central,,,,qd20:h14.1 other:abc,,,\n".encode()
+    plan = plan_office_import(EMPTY, data, before, source="offices.csv")
+    codes = [fact.code for fact in plan.change.added if isinstance(fact, CodeFact)]
+    assert codes == ["G1", "H14.1", "abc"]
+
+
+def test_codes_that_an_earlier_release_has_stored_can_be_imported_again(before):
+    data = f"{HEADER}a-1,A,central,,,,other:a-2,,,\n".encode()
+    change = plan_office_import(EMPTY, data, before, source="offices.csv").change
+    facts = tuple(
+        structs.replace(fact, code=fact.code.replace("-", "/")) if hasattr(fact, "code") else fact
+        for fact in change.added
+    )
+    old = EMPTY.advance(DirectoryChange(added=facts), 1)
+    data = data.replace(b"a-", b"a/") + b"G2,B,central,a/1,,,,,,\n"
+    plan = plan_office_import(old, data, before, source="offices.csv")
+    assert (plan.added, plan.unchanged) == (1, 1)

@@ -24,6 +24,7 @@ from axis.directory.vn2025 import (
 )
 from axis.directory.vn2025_export import iter_source_rows
 from axis.directory.vn2025_facts import iter_reform_facts
+from axis.errors import AxisError
 from axis.formats.problems import TableErrorCollector
 from axis.services.peers.links import PeerRecord, add_peer
 from axis.services.peers.office_list import apply_office_list
@@ -78,6 +79,13 @@ def test_every_difference_between_the_files_is_explained(files):
         "island district without communes": 5,
         "one commune under two codes, both kept": 1,
     }
+
+
+def test_a_code_that_a_form_refuses_is_refused(contents):
+    changed = {name: data.replace(b"H02", b"../H02") for name, data in contents.items()}
+    with pytest.raises(AxisError) as raised:
+        read_reform_files(changed, TableErrorCollector())
+    assert raised.value.code == "directory.bad-code"
 
 
 def test_a_letter_to_every_old_commune_is_accounted_for(directory, files, capsys):

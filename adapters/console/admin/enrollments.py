@@ -38,6 +38,7 @@ from adapters.web.response import ConsoleResponse, build_download_response
 from adapters.web.uploads import UploadedFile
 from axis.bilingual import BilingualText, VietnameseFirstText
 from axis.directory.values import Office
+from axis.envelope.filenames import make_safe_filenames
 from axis.errors import AxisError
 from axis.services.systems.enrollment import checks, steps
 from axis.services.systems.enrollment.bundle import (
@@ -132,9 +133,10 @@ def _prepare_new(request: ConsoleRequest, given: FormInput) -> ActionPlan:
                 "The enrollment bundle was created. Send it to the office, which chooses it in its "
                 "mailbox and calls you with its fingerprint. You then approve its request.",
             ),
-            download=UploadedFile(f"{office.code}.zip", bundle.encode_archive(codes))
-            if is_many
-            else UploadedFile(f"{office.code}.toml", bundle.encode(codes[code])),
+            download=UploadedFile(
+                make_safe_filenames([f"{office.code}.{'zip' if is_many else 'toml'}"])[0],
+                bundle.encode_archive(codes) if is_many else bundle.encode(codes[code]),
+            ),
             links=[_build_list_link(request)],
         )
 

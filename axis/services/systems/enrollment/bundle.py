@@ -17,6 +17,7 @@ from cryptography.hazmat.primitives.serialization import Encoding
 
 from axis.directory.snapshot import Directory
 from axis.directory.values import OfficeLevel, OfficeState
+from axis.envelope.filenames import make_safe_filenames
 from axis.errors import AxisError
 from axis.services.certificates.trust_source import open_trust_folder
 from axis.services.ledger.checkpoints import get_latest_log
@@ -44,8 +45,9 @@ class EnrollmentBundle:
     def encode_archive(self, codes: Mapping[str, str]) -> bytes:
         """Return a ZIP archive with a bundle for each office, given their one-time codes."""
         with zipfile.ZipFile(written := io.BytesIO(), "w", zipfile.ZIP_DEFLATED) as archive:
-            for office, code in codes.items():
-                archive.writestr(f"{office}.toml", replace(self, office=office).encode(code))
+            names = make_safe_filenames([f"{office}.toml" for office in codes])
+            for name, (office, code) in zip(names, codes.items(), strict=True):
+                archive.writestr(name, replace(self, office=office).encode(code))
         return written.getvalue()
 
 
