@@ -16,6 +16,7 @@ from pathvalidate import sanitize_filename
 
 from axis import VIETNAM_TIMEZONE
 from axis.envelope.executables import EXECUTABLE_EXTENSIONS, find_extension
+from axis.formats.unicode import normalize_unicode
 
 MAX_NAME_LENGTH: Final = 100
 MAX_NAME_BYTES: Final = 180  #: file systems allow 255; leaves room for additions
@@ -87,7 +88,7 @@ def normalize_file_name(name: str) -> str:
     """Normalize a name to NFC, remove invisible characters and collapse whitespace."""
     seen = "".join(
         " " if letter.isspace() else letter
-        for letter in unicodedata.normalize("NFC", name)
+        for letter in normalize_unicode("NFC", name)
         if letter.isspace() or _is_visible(letter)
     )
     return _SPACES.sub(" ", seen).strip()
@@ -113,4 +114,4 @@ def _is_visible(letter: str) -> bool:
 
 def _casefold_name(name: str) -> str:
     """Return a case-folded, Unicode-normalized file name for collision checks."""
-    return unicodedata.normalize("NFKC", name).casefold()
+    return normalize_unicode("NFKC", name).casefold()

@@ -22,10 +22,10 @@ NOTE_SUFFIX: Final = ".chua-gui.txt"
 #: File systems allow 255 bytes for a name. The temporary name adds six bytes.
 _MAX_STEM_BYTES: Final = 249 - len(NOTE_SUFFIX)
 #: A line of a form that has not been filled in.
-_EMPTY_FIELD: Final = re.compile(rb'^\s*(\w+) *= *\[? *"\s*"', re.MULTILINE)
+_EMPTY_FIELD: Final = re.compile(rb'^[ \t]*(\w+) *= *\[? *"\s*"', re.MULTILINE)
 #: Number and notation in one field, as printed on the document. The other field may be empty.
 _COMBINED_NUMBER_FIELD: Final = re.compile(
-    rb'^\s*(?:number|notation) *= *"[^"\n]*\d[^"\n]*/', re.MULTILINE
+    rb'^[ \t]*(?:number|notation) *= *"[^"\n\d]*\d[^"\n]*/', re.MULTILINE
 )
 #: The line that makes a note a form. It may be the first one, after a byte order mark.
 _RECIPIENTS_FIELD: Final = re.compile(

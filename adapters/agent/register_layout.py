@@ -3,13 +3,13 @@
 from __future__ import annotations
 
 import textwrap
-import unicodedata
 from dataclasses import dataclass
 from datetime import date
 from typing import Final, NamedTuple
 
 from axis.errors import Lang
 from axis.formats.sanitizing import to_single_line
+from axis.formats.unicode import normalize_unicode
 
 #: The value of a cell. None leaves the cell blank for handwriting.
 RegisterCell = str | int | date | None
@@ -150,7 +150,7 @@ def format_cell(value: RegisterCell) -> str:
         return f"{value.day:02}/{value.month:02}/{value.year:04}"
     if isinstance(value, int):
         return f"{value:02}"
-    return unicodedata.normalize("NFC", to_single_line(value)).strip()
+    return normalize_unicode("NFC", to_single_line(value)).strip()
 
 
 def _shorten(text: str, limit: int) -> str:

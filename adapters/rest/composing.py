@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import asyncio
+import re
 from typing import Annotated, Any, Final
 
 import msgspec
@@ -19,8 +20,9 @@ from axis.formats.forms import MAX_FORM_BYTES
 from axis.structs import describe_json_error, prepare_struct_type
 from axis.trust.access.values import AccessScope
 
-#: Base64 has no braces, so this bounds the objects that decoding a request can create.
-_MAX_JSON_OBJECTS: Final = 20_000
+#: The maximum size of a request apart from large files. It is checked before the JSON is decoded.
+_MAX_TEXT_BYTES: Final = 2 * MAX_FORM_BYTES
+_LARGE_CONTENT: Final = re.compile(rb'"content"\s{0,99}:\s{0,99}"[^"]{1024,}')
 
 
 class FileToCompose(msgspec.Struct, frozen=True, kw_only=True, forbid_unknown_fields=True):
@@ -71,12 +73,15 @@ def _compose(call: RestRequest, request: TemporaryContent) -> TemporaryContent:
 
 
 def _decode_request(text: bytes) -> tuple[PackageForm, list[FileToAttach]]:
-    if text.count(b"{") > _MAX_JSON_OBJECTS:
-        raise AxisError("http.parameter", name="body", reason="the value is too long")
+    files_bytes = sum(found.end() - found.start() for found in _LARGE_CONTENT.finditer(text))
+    if len(text) - files_bytes > _MAX_TEXT_BYTES:
+        reason = f"expected at most {_MAX_TEXT_BYTES} bytes apart from the content of files"
+        raise AxisError("http.parameter", name="body", reason=reason)
     try:
         request = msgspec.json.decode(text, type=prepare_struct_type(_RawComposing))
         if len(request.form) > MAX_FORM_BYTES:
-            raise AxisError("http.parameter", name="form", reason="the value is too long")
+            reason = f"expected at most {MAX_FORM_BYTES} bytes"
+            raise AxisError("http.parameter", name="form", reason=reason)
         fields = msgspec.json.decode(request.form, type=dict[str, Any])
     except (msgspec.MsgspecError, UnicodeDecodeError, RecursionError) as error:
         raise AxisError("http.parameter", name="body", reason=describe_json_error(error)) from error

@@ -41,7 +41,7 @@ async def read_form_with_files(
     """Read a submitted form and return its text fields and its files.
 
     Raises:
-        AxisError: the form is malformed, or a file is too large.
+        AxisError: the form is malformed, or its text or a file is too large.
     """
     headers = Headers(scope=scope)
     if not headers.get("content-type", "").startswith("multipart/form-data"):
@@ -72,6 +72,9 @@ async def read_form_with_files(
                 files[name] = _build_file(value.filename, await value.read(MAX_UPLOAD_BYTES + 1))
     finally:
         await form.close()
+    typed = (text for name in fields if not name.endswith(".carried") for text in fields[name])
+    if sum(map(len, typed)) > MAX_FORM_BYTES:
+        raise AxisError("http.body-too-large", limit=MAX_FORM_BYTES)
     return fields, files
 
 

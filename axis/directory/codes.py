@@ -17,7 +17,7 @@ _SCHEME_PATTERNS: Final = {
     CodeScheme.STATISTICS: re.compile(r"\d{2}|\d{3}|\d{5}|\d{2}\.\d{3}(\.\d{5})?", re.ASCII),
 }
 #: Patterns for the separators between codes, and for a single code.
-_SEPARATOR_PATTERN: Final = re.compile(r"\s*[,;+&\n]\s*|\s+(?:và|and)\s+")
+_SEPARATOR_PATTERN: Final = re.compile(r"(?:(?<!\s)\s+)?[,;+&\n]\s*|(?<!\s)\s+(?:và|and)\s+")
 _CODE_PATTERN: Final = re.compile(r"\S*\d\S*")
 _NEW_CODE_PATTERN: Final = re.compile(r"[0-9A-Za-z][0-9A-Za-z._-]{0,63}")
 #: The prefix that QCVN 102 adds to the QĐ 20 code of a ministry or province.

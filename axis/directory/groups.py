@@ -82,7 +82,7 @@ def parse_group_rule(rule: str) -> dict[str, str]:
         AxisError: ``group.bad-rule``: a word is not a condition.
     """
     conditions: dict[str, str] = {}
-    for word in re.sub(r"\s*=\s*", "=", rule).split():
+    for word in re.sub(r"(?:(?<!\s)\s+)?=\s*", "=", rule).split():
         name, _, value = word.partition("=")
         if name not in _CONDITIONS or not value or name in conditions:
             raise AxisError(

@@ -37,8 +37,13 @@ def compose_package(
     Raises:
         AxisError: a file is empty, the form is incomplete, or the package breaks a rule or limit.
     """
+    if len(files) > limits.attachments:
+        raise AxisError("attachment.too-many", got=len(files), expected=f"≤ {limits.attachments}")
     listed = []
     for name, content, digest in files:
+        if len(name) > limits.line_characters:  # the exact limit applies after normalisation
+            most = f"≤ {limits.attachment_name_bytes}"
+            raise AxisError("attachment.name-too-long", got=f"≈ {len(name)}", expected=most)
         if content == b"":
             raise AxisError("attachment.empty", file=name)
         sha256 = digest or hashlib.sha256(content or b"").digest()

@@ -10,7 +10,6 @@ from __future__ import annotations
 import copy
 import hashlib
 import re
-import unicodedata
 from contextlib import suppress
 from typing import Final
 from uuid import UUID
@@ -36,6 +35,7 @@ from axis.envelope.tree import (
 )
 from axis.envelope.vocabulary import PackageKind, SchemaType, SchemaVocabulary, load_vocabulary
 from axis.errors import AxisError
+from axis.formats.unicode import normalize_unicode
 
 #: Unclosed markup extends to the end, so that no byte is searched twice.
 _CDATA_OR_IGNORED_MARKUP: Final = re.compile(
@@ -267,11 +267,11 @@ def _get_content_id(entry: etree._Element) -> str:
 
 def _convert_file_name(name: str, limits: PackageLimits) -> str:
     """Replace control characters and look-alikes, and shorten a name but keep its extension."""
-    composed, most = unicodedata.normalize("NFC", name), limits.attachment_name_bytes
+    composed, most = normalize_unicode("NFC", name), limits.attachment_name_bytes
     clean = replace_confusable_letters(UNSAFE_NAME_CHARACTERS.sub("_", name))
     if clean == name and len(composed.encode()) <= most:
         return name
-    clean = unicodedata.normalize("NFC", clean)
+    clean = normalize_unicode("NFC", clean)
     clean = replace_confusable_letters(clean)  # composition can join two words
     stem, dot, extension = clean.rpartition(".")
     if not dot or len(extension) > 10:

@@ -6,6 +6,8 @@ import re
 import unicodedata
 from typing import Final
 
+from axis.formats.unicode import normalize_unicode
+
 FILE_HEAD_BYTES: Final = 1024  #: number of leading bytes needed to recognise a file's format
 
 EXECUTABLE_EXTENSIONS: Final = frozenset(
@@ -56,7 +58,7 @@ def find_extension(name: str) -> str:
     characters are removed because programs that save attachments may remove them too.
     """
     if not (name.isascii() and name.isprintable()):
-        normal = unicodedata.normalize("NFKC", name.partition("\x00")[0])
+        normal = normalize_unicode("NFKC", name.partition("\x00")[0])
         name = "".join(letter for letter in normal if unicodedata.category(letter)[0] != "C")
     _, dot, extension = name.lower().removesuffix("::$data").rstrip(". ").rpartition(".")
     return extension if dot else ""

@@ -7,9 +7,10 @@ files, use the result of :func:`make_safe_filename` in a folder of your own choi
 from __future__ import annotations
 
 import re
-import unicodedata
 from collections.abc import Sequence
 from typing import Final
+
+from axis.formats.unicode import normalize_unicode
 
 MAX_FILENAME_BYTES: Final = 150  #: maximum length of the name in UTF-8, including its extension
 
@@ -27,7 +28,7 @@ def make_safe_filename(name: str | None, number: int) -> str:
     The result is a single path component that never begins with a dot. Separators, control
     characters and direction characters become ``_``.
     """
-    plain = unicodedata.normalize("NFC", name or "").encode("utf-8", "replace").decode()
+    plain = normalize_unicode("NFC", name or "").encode("utf-8", "replace").decode()
     plain = _UNSAFE_CHARACTERS.sub("_", plain).strip(" .")
     if _WINDOWS_DEVICE_NAMES.match(plain):
         plain = f"_{plain}"
@@ -44,5 +45,5 @@ def make_safe_filenames(names: Sequence[str | None]) -> list[str]:
     numbered = [make_safe_filename(name, number) for number, name in enumerate(names, 1)]
     plain = [name.partition("-")[2] for name in numbered]
     # A download in progress has the name of its file and ".part".
-    keys = {unicodedata.normalize("NFKC", name).casefold().removesuffix(".part") for name in plain}
+    keys = {normalize_unicode("NFKC", name).casefold().removesuffix(".part") for name in plain}
     return plain if len(keys) == len(plain) else numbered

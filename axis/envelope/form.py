@@ -17,6 +17,7 @@ from axis.directory.codes import guess_code_scheme, split_codes
 from axis.directory.values import CodeScheme
 from axis.envelope.dates import EdxmlDate, format_edxml_date, format_edxml_time, parse_date
 from axis.envelope.errors import EnvelopeError
+from axis.envelope.limits import DEFAULT_LIMITS
 from axis.envelope.unzip import is_taken_for_wrapper
 from axis.envelope.values import (
     PRIORITY_LABELS,
@@ -145,11 +146,11 @@ class PackageForm(_FormSection, frozen=True):
 
 #: Keys whose values are office codes. One string may contain several codes.
 _OFFICE_CODE_KEYS: Final = ("recipients", "added", "removed")
-#: Text that users type around a code: ``- H41.``, ``UBND xã Mẫu (H41.2)``.
-_DECORATED_CODE: Final = re.compile(r"[-–•*\s]*(?:[^()]*\((?=\S*\d)(\S+)\)|(.*?))[\s.]*")
+#: A code after the office's name: ``UBND xã Mẫu (H41.2)``.
+_NAMED_CODE: Final = re.compile(r"[^()]*\((?=\S*\d)(\S+)\)")
 #: Patterns for the prefix ``Số:``, for ``12 / BC - UBND`` and for ``12/2025/NQ-HĐND``.
 _NUMBER_PREFIX: Final = re.compile(r"\s*(?:số\s*:?)?\s*", re.IGNORECASE)
-_SPACED_SEPARATOR: Final = re.compile(r"\s*([-/–])\s*")
+_SPACED_SEPARATOR: Final = re.compile(r"(?:(?<!\s)\s+)?([-/–])\s*")
 _NUMBER_WITH_NOTATION: Final = re.compile(r"(\w[-–.\w]*(?:/\d{4})?)/(\D.*)")
 #: A question mark inside a word, left by a program that could not encode a character.
 _LOST_CHARACTER: Final = re.compile(r"[^\W\d_]\?+[^\W\d_]")
@@ -205,18 +206,20 @@ def parse_form(
 
 def _split_codes(offices: Sequence[OfficeForm | str]) -> list[OfficeForm | str]:
     """Split strings that contain several office codes, and remove duplicate codes."""
-    found: list[OfficeForm | str] = []
-    for office in offices:
+    found: dict[object, OfficeForm | str] = {}
+    for place, office in enumerate(offices):
         if isinstance(office, OfficeForm):
-            found.append(office)
-            continue
-        for part in split_codes(office):
-            inner = _DECORATED_CODE.fullmatch(clean_up_text(part))
-            code = (inner[1] or inner[2]) if inner else part
+            found[place] = office
+        for part in dict.fromkeys(split_codes(office)) if isinstance(office, str) else ():
+            code = clean_up_text(part).lstrip("-–•* ").rstrip(" .")  # as in a list: ``- H41.``
+            code = named[1] if (named := _NAMED_CODE.fullmatch(code)) else code
             code = code if guess_code_scheme(code.upper()) == CodeScheme.OTHER else code.upper()
-            if code and code not in found:
-                found.append(code)
-    return found
+            if code:
+                found[code] = code
+        if len(found) > (most := DEFAULT_LIMITS.recipients):
+            facts = {"got": f"≥ {len(found)}", "expected": f"≤ {most}"}
+            raise EnvelopeError("envelope.too-many-recipients", place=None, **facts)
+    return list(found.values())
 
 
 def _split_document_number(form: PackageForm) -> tuple[str | None, str | None]:

@@ -8,7 +8,6 @@ must be signed again.
 from __future__ import annotations
 
 import re
-import unicodedata
 from collections.abc import Callable, Iterator
 from dataclasses import dataclass
 from datetime import datetime
@@ -26,6 +25,7 @@ from axis.envelope.rules import UNSAFE_NAME_CHARACTERS
 from axis.envelope.tree import EDXML_NAMESPACE, get_element_position, get_local_name, parse_tree
 from axis.errors import ErrorLocation
 from axis.formats.decoding import decode_text
+from axis.formats.unicode import normalize_unicode
 
 #: Returns an office's current code, given a code and whether it is the sender's.
 OfficeCodeResolver = Callable[[str, bool], str]
@@ -166,7 +166,7 @@ def _decode(body: bytes) -> str | None:
     declared = _DECLARED_ENCODING.match(body)
     try:
         if declared and declared[1].upper() not in {b"UTF-8", b"UTF-16"}:
-            return unicodedata.normalize("NFC", body.decode(declared[1].decode()))
+            return normalize_unicode("NFC", body.decode(declared[1].decode()))
         decoded = decode_text(body)
     except (LookupError, ValueError):
         return None
@@ -200,7 +200,7 @@ def _repair_text(
         return current_code(text, name == "From") if name in {"From", "To"} else text
     if element.tag == EDXML_PREFIX + "StatusCode" and re.fullmatch(r"\s*[1-6]\s*", text, re.ASCII):
         return f"0{text.strip()}"
-    composed = unicodedata.normalize("NFC", text)
+    composed = normalize_unicode("NFC", text)
     return (
         UNSAFE_NAME_CHARACTERS.sub("", composed)
         if element.tag == EDXML_PREFIX + "AttachmentName"

@@ -7,7 +7,6 @@ positions of errors. Offices, authorisation and signatures are checked elsewhere
 from __future__ import annotations
 
 import re
-import unicodedata
 from collections.abc import Callable, Iterator
 from dataclasses import dataclass
 from typing import Final
@@ -21,6 +20,7 @@ from axis.envelope.quoting import quote_untrusted
 from axis.envelope.tree import XMLDSIG_NAMESPACE, get_element_position
 from axis.envelope.values import BusinessType, CustomMessage, DocumentEnvelope, Envelope
 from axis.errors import ErrorLocation
+from axis.formats.unicode import normalize_unicode
 
 #: Control characters, line and paragraph separators, embeddings, overrides, isolates, surrogates.
 UNSAFE_NAME_CHARACTERS: Final = re.compile(
@@ -272,7 +272,7 @@ def _iter_name_errors(
             "attachment.name-deceptive", place=place, expected="–", got=quote_untrusted(deceptive)
         )
     limit = case.limits.attachment_name_bytes
-    size = len(unicodedata.normalize("NFC", name).encode("utf-8", "surrogatepass"))
+    size = len(normalize_unicode("NFC", name).encode("utf-8", "surrogatepass"))
     if size > limit:
         place = case.place(path, index)
         yield EnvelopeError(

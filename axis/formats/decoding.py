@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import codecs
 import re
-import unicodedata
 from contextlib import suppress
 from dataclasses import dataclass
 from pathlib import Path
@@ -13,6 +12,7 @@ from typing import Final
 from axis.formats.bounded import read_file
 from axis.formats.old_fonts import LEGACY_CONVERSIONS, has_foreign_letters, has_unicode_letters
 from axis.formats.syllables import compute_syllable_ratio
+from axis.formats.unicode import normalize_unicode
 
 #: Longer byte order marks come first, because the UTF-32 mark begins like the UTF-16 mark.
 _BYTE_ORDER_MARKS: Final = (
@@ -123,7 +123,7 @@ def _decode_code_page(data: bytes, offset: int) -> DecodedText:
             text = data.decode("latin-1")
         if _STACKED_MARKS.search(text):  # sorting them takes quadratic time
             raise UndecodableError(offset)
-        candidates[encoding] = unicodedata.normalize("NFC", text)
+        candidates[encoding] = normalize_unicode("NFC", text)
     western = candidates["cp1252"]
     if western == candidates["cp1258"]:
         return DecodedText(western, "Windows-1252")

@@ -26,12 +26,16 @@ from axis.structs import prepare_struct_type
 T = TypeVar("T")
 
 MAX_FORM_BYTES: Final = 1024 * 1024  #: the maximum size of a form or settings file
+#: One value may list thousands of offices, so the limits of single fields apply only later.
+MAX_VALUE_CHARS: Final = 128 * 1024
+_MAX_VALUES: Final = 50_000
+_MAX_DEPTH: Final = 16
 #: A quoted Windows path, whose backslashes TOML and JSON would treat as escapes.
 _WINDOWS_PATH: Final = re.compile(r'([=:\[{,]\s*)"((?:[A-Za-z]:|\\\\[\w.\-]+)\\(?!\\)[^"\n]*)"')
 #: The magic bytes of Word and Excel files.
 _MS_OFFICE_MAGIC: Final = (b"PK\x03\x04", b"\xd0\xcf\x11\xe0")
 #: Two e-mail addresses in one string.
-_MULTIPLE_EMAILS: Final = re.compile(r'@[^"\s,;]+[,;]\s*[^"\s,;]+@')
+_MULTIPLE_EMAILS: Final = re.compile(r'@[^"\s,;@]+[,;]\s*[^"\s,;]+@')
 
 
 def read_form(
@@ -67,23 +71,23 @@ def read_form(
         text = _WINDOWS_PATH.sub(lambda found: found[1] + json.dumps(found[2]), text)
     is_plain = not (DOTTED_THOUSANDS.search(text) or _MULTIPLE_EMAILS.search(text))
 
+    def parse(text: str) -> dict[str, Any]:
+        _check_sizes(values := _parse_toml_or_json(text), refuse)
+        return values
+
     def merged(values: Mapping[str, Any]) -> dict[str, Any]:
         return _merge_values(_merge_values(defaults or {}, values), overrides or {})
 
     # 1. Parse strictly. This is enough for most files, and most commands read a file.
     if text.isascii() and is_plain:
         with suppress(ValueError, RecursionError):
-            return msgspec.convert(
-                merged(_parse_toml_or_json(text)), prepare_struct_type(kind), strict=False
-            )
+            return msgspec.convert(merged(parse(text)), prepare_struct_type(kind), strict=False)
     # 2. Parse leniently, repairing typing mistakes.
     from axis.formats import mistakes
 
     if tidy:
         text = mistakes.remove_invisible_chars(text)
-    values = merged(
-        mistakes.convert_legacy_text(mistakes.parse_with_repairs(text, _parse_toml_or_json, refuse))
-    )
+    values = merged(mistakes.convert_legacy_text(mistakes.parse_with_repairs(text, parse, refuse)))
     if is_plain:
         with suppress(msgspec.ValidationError):
             return msgspec.convert(values, prepare_struct_type(kind), strict=False)
@@ -157,6 +161,20 @@ def _parse_toml_or_json(text: str) -> dict[str, Any]:
         values: dict[str, Any] = json.loads(text, parse_float=str)
         return values
     return tomllib.loads(text, parse_float=str)
+
+
+def _check_sizes(values: Mapping[str, Any], refuse: _FormErrorBuilder) -> None:
+    """Limit the length, number and nesting of a form's values before any of them is interpreted."""
+    pending = [(key, value, 1) for key, value in values.items()]
+    for key, value, depth in pending:
+        if isinstance(value, dict | list):
+            items = value.values() if isinstance(value, dict) else value
+            pending += [(key, item, depth + 1) for item in items]
+        length = len(value) if isinstance(value, str) else 0
+        sizes = (length, MAX_VALUE_CHARS), (len(pending), _MAX_VALUES), (depth, _MAX_DEPTH)
+        for got, most in sizes:
+            if got > most:
+                raise refuse("form.value-too-large", key=key[:80], got=got, expected=f"≤ {most}")
 
 
 def _merge_values(base: Mapping[str, Any], overrides: Mapping[str, Any]) -> dict[str, Any]:

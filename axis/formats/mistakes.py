@@ -7,7 +7,6 @@ from __future__ import annotations
 
 import json
 import re
-import unicodedata
 from collections.abc import Callable, Iterator, Mapping, Set
 from contextlib import suppress
 from dataclasses import dataclass
@@ -27,6 +26,7 @@ from axis.formats.old_fonts import (
     has_unicode_letters,
 )
 from axis.formats.spelling import to_comparison_key
+from axis.formats.unicode import normalize_unicode
 from axis.structs import get_type_info
 
 #: The maximum number of characters to parse again. More faulty lines are not typing mistakes.
@@ -63,12 +63,14 @@ _KEY_VALUE_PAIR: Final = re.compile(
     rf"\s*([{_DOUBLE_QUOTES}{_SINGLE_QUOTES}]?)([\w.\-]+)[{_DOUBLE_QUOTES}{_SINGLE_QUOTES}]?\s*[=:]\s*(\S.*)"
 )
 #: JSON strings, which are kept, and comments and trailing commas, which JSON does not allow.
-_JSON_EXTENSIONS: Final = re.compile(r'("(?:[^"\\\n]|\\.)*")|(?<!\S)//[^\n]*|,(?=\s*[}\]])')
+_JSON_EXTENSIONS: Final = re.compile(r'("(?:[^"\\\n]|\\.)*"?)|(?<!\S)//[^\n]*|,(?=\s*[}\]])')
 
 #: Addresses contain no comma or space, so one string may safely list several.
 _ADDRESS: Final = re.compile(r"[^\s@]+@[^\s@]+|https?://\S+")
 #: A date range.
-_DATE_RANGE: Final = re.compile(r"(?:từ\s+)?(\S.*?)\s+(?:-|–|→|đến|to)\s+(\S.*)", re.IGNORECASE)
+_DATE_RANGE: Final = re.compile(
+    r"(?:từ\s+)?(\S.*?)(?<!\s)\s+(?:-|–|→|đến|to)\s+(\S.*)", re.IGNORECASE
+)
 _MAX_RANGE_DAYS: Final = 60
 #: Invisible spaces and marks that come with text copied from a web page or a chat.
 _INVISIBLE_CHARS: Final = str.maketrans(
@@ -200,7 +202,7 @@ def _quote_string(text: str) -> str:
 
 def remove_invisible_chars(text: str) -> str:
     """Remove invisible characters and normalise spaces and Unicode composition."""
-    return unicodedata.normalize("NFC", _CONTROL_CHARS.sub(" ", text.translate(_INVISIBLE_CHARS)))
+    return normalize_unicode("NFC", _CONTROL_CHARS.sub(" ", text.translate(_INVISIBLE_CHARS)))
 
 
 def convert_legacy_text(values: Any) -> Any:
@@ -256,9 +258,9 @@ def _coerce_value(value: Any, kind: inspect.Type) -> Any:
             return _coerce_value(value, _select_union_member(value, kind))
         case inspect.StructType() if isinstance(value, dict):
             fields = {field.encode_name: field.type for field in kind.fields}
-            shaped = {}
+            shaped, unused = {}, fields.keys() - value.keys()
             for written, item in value.items():
-                key = _match_field_name(written, fields.keys() - value.keys())
+                key = _match_field_name(written, unused)
                 if item is None or (item == "" and _is_number_or_bool(fields.get(key))):
                     continue  # treat the key as absent
                 shaped[key] = _coerce_value(item, fields[key]) if key in fields else item
@@ -447,7 +449,7 @@ def _find_key_line(text: str, path: list[str]) -> int:
     for name in path:
         if name.isdecimal():
             continue
-        form = rf"(?im)(?:^|[\[{{,.])[\s\[]*[\"']?{re.escape(name)}[\"']?\s*[\].:=]"
+        form = rf"(?im)(?:^|[\[{{,.])[\s\[]{{0,99}}[\"']?{re.escape(name)}[\"']?\s*[\].:=]"
         found = re.compile(form).search(text, at)
         if found is None:
             break

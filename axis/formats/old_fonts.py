@@ -8,11 +8,11 @@ UTF-8 as Western text writes ``Cá»™ng hÃ²a``.
 from __future__ import annotations
 
 import re
-import unicodedata
 from collections.abc import Callable, Mapping
 from typing import Final
 
 from axis.formats.syllables import compute_syllable_ratio
+from axis.formats.unicode import normalize_unicode
 
 #: Characters from 0xA1 upwards. The capitals with tones follow TCVN 5712 (VN2).
 _TCVN3_TO_UNICODE: Final = dict(
@@ -65,13 +65,13 @@ _GARBLED_SEQUENCE: Final = re.compile("[^\\W\\d_][\u0080-\u009f¡-©«-¯±-¶¸
 
 def from_tcvn3(text: str) -> str:
     """Convert text from the TCVN3 encoding (fonts such as .VnTime) to Unicode."""
-    return unicodedata.normalize("NFC", text.translate(_TCVN3_TO_UNICODE))
+    return normalize_unicode("NFC", text.translate(_TCVN3_TO_UNICODE))
 
 
 def from_vni(text: str) -> str:
     """Convert text from the VNI encoding (fonts such as VNI-Times) to Unicode."""
     marked = _VNI_MARKED_VOWEL.sub(_convert_vni_diacritic, text)
-    return unicodedata.normalize("NFC", _VNI_LETTER.sub(_convert_vni_letter, marked))
+    return normalize_unicode("NFC", _VNI_LETTER.sub(_convert_vni_letter, marked))
 
 
 def from_misread_utf8(text: str) -> str:

@@ -9,6 +9,7 @@ from itertools import product
 from typing import Final
 
 from axis.formats.syllables import TONE_MARKS
+from axis.formats.unicode import normalize_unicode
 
 #: The maximum number of words in a query; further words are ignored.
 MAX_QUERY_WORDS: Final = 12
@@ -45,7 +46,7 @@ def clean_up_text(text: str) -> str:
     """Normalise Unicode composition, whitespace, invisible characters and homoglyphs."""
     if not text.isascii():
         is_odd = _SPECIAL_CHARS.search(text) is not None
-        text = unicodedata.normalize("NFC", _INVISIBLE_CHARS.sub("", text) if is_odd else text)
+        text = normalize_unicode("NFC", _INVISIBLE_CHARS.sub("", text) if is_odd else text)
         if is_odd:
             text = _FULLWIDTH_CHARS.sub(lambda match: chr(ord(match[0]) - 0xFEE0), text)
             latin = text.translate(_HOMOGLYPHS)
@@ -58,7 +59,7 @@ def fold_diacritics(text: str) -> str:
 
     For example, ``Xã Hòa Tiến`` becomes ``xa hoa tien``.
     """
-    decomposed = unicodedata.normalize(
+    decomposed = normalize_unicode(
         "NFD", text.translate(_ETH_TO_D_WITH_STROKE).casefold().replace("đ", "d")
     )
     bare = "".join(
@@ -115,10 +116,10 @@ def _split_syllables(text: str) -> list[tuple[str, str]]:
     """
     syllables = []
     for word in text.translate(_ETH_TO_D_WITH_STROKE).casefold().split():
-        decomposed = unicodedata.normalize("NFD", word)
+        decomposed = normalize_unicode("NFD", word)
         letters = "".join(char for char in decomposed if char not in TONE_MARKS)
         tones = "".join(sorted(char for char in decomposed if char in TONE_MARKS))
-        syllables.append((unicodedata.normalize("NFC", letters), tones))
+        syllables.append((normalize_unicode("NFC", letters), tones))
     return syllables
 
 

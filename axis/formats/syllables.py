@@ -3,9 +3,10 @@
 from __future__ import annotations
 
 import re
-import unicodedata
 from functools import lru_cache
 from typing import Final
+
+from axis.formats.unicode import normalize_unicode
 
 #: The tone marks: grave, acute, tilde, hook above, dot below. Other marks change the letter.
 TONE_MARKS: Final = frozenset("\u0300\u0301\u0303\u0309\u0323")
@@ -50,11 +51,9 @@ def compute_syllable_ratio(text: str) -> float:
 def is_syllable(word: str) -> bool:
     """Return whether a word is spelled like a Vietnamese syllable."""
     plain, tone, toned = "", "", 0
-    for char in unicodedata.normalize("NFC", word.lower()):
-        parts = unicodedata.normalize("NFD", char)
-        plain += unicodedata.normalize(
-            "NFC", "".join(part for part in parts if part not in TONE_MARKS)
-        )
+    for char in normalize_unicode("NFC", word.lower()):
+        parts = normalize_unicode("NFD", char)
+        plain += normalize_unicode("NFC", "".join(part for part in parts if part not in TONE_MARKS))
         if marks := [part for part in parts if part in TONE_MARKS]:
             tone, toned = tone + marks[0], len(plain)
     if len(tone) > 1 or _FINAL_GLIDE.search(plain[:toned]):
@@ -71,4 +70,4 @@ def is_syllable(word: str) -> bool:
 
 
 def _is_abbreviation(word: str) -> bool:
-    return word.isupper() and not set(unicodedata.normalize("NFD", word)) & set("AEIOUY")
+    return word.isupper() and not set(normalize_unicode("NFD", word)) & set("AEIOUY")

@@ -6,12 +6,13 @@ By RFC 5280 §7.1, case, white space and string type do not matter in a comparis
 from __future__ import annotations
 
 import re
-import unicodedata
 import warnings
 from functools import lru_cache
 from typing import Final, TypeAlias
 
 from cryptography import x509
+
+from axis.formats.unicode import normalize_unicode
 
 # Vietnamese names often exceed the 64 bytes that X.520 allows, and cryptography warns of each.
 warnings.filterwarnings("ignore", "Attribute's length must be", UserWarning)
@@ -79,4 +80,4 @@ def is_within_subtree(name: NormalizedName, base: NormalizedName) -> bool:
 def _normalize_attribute(value: str | bytes) -> str | bytes:
     if isinstance(value, bytes):
         return value
-    return " ".join(unicodedata.normalize("NFKC", value).casefold().split())
+    return " ".join(normalize_unicode("NFKC", value).casefold().split())

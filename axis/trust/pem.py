@@ -15,7 +15,9 @@ from typing import Final
 from axis.formats.decoding import UndecodableError, decode_text
 from axis.formats.file_types import detect_file_type
 
-_PEM_MARKER: Final = re.compile(r"[-–—]{2,}[ \t]*(BEGIN|END) ([A-Z0-9 ]{1,40}?)[ \t]*[-–—]{2,}")
+_PEM_MARKER: Final = re.compile(
+    r"(?<![-–—])[-–—]{2,}[ \t]*(BEGIN|END) ([A-Z0-9 ]{1,40}?)[ \t]*[-–—]{2,}"
+)
 _NON_BASE64_CHARS: Final = re.compile(r"[^A-Za-z0-9+/=]+")
 #: Unlabelled base64. DER that is longer than 127 bytes always starts with these characters.
 _UNLABELLED_BASE64: Final = re.compile(r"MI[IGH][A-Za-z0-9+/=\s]{100,}")

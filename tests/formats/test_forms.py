@@ -234,3 +234,15 @@ LARGE_FAULTY_FILES = {
 def test_a_large_file_of_faulty_lines_is_refused_quickly(name):
     text = LARGE_FAULTY_FILES[name]()
     assert_bounded_cost(lambda: refused(text), max_ratio=3 * QUICK)
+
+
+@pytest.mark.parametrize(
+    "value",
+    ['"' + "đ" * (128 * 1024 + 1) + '"', "[" + "1, " * 50_000 + "]", "[" * 17 + "]" * 17],
+    ids=["characters", "items", "levels"],
+)
+def test_an_oversized_value_is_refused_with_its_key(value):
+    with pytest.raises(AxisError) as refused:
+        read_form(dict, f"subject = {value}", code="envelope.form-invalid", source="form.toml")
+    facts = refused.value.refusal.facts
+    assert (facts["problem"], facts["key"]) == ("form.value-too-large", "subject")

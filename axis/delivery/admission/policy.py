@@ -208,7 +208,7 @@ def _matches_condition(
 
 def _parse_rule(number: int, line: str) -> PolicyRule:
     words, _, reason = line.partition(" because ")
-    parts = re.sub(r"\s*=\s*", "=", words).split()
+    parts = re.sub(r"(?:(?<!\s)\s+)?=\s*", "=", words).split()
     try:
         effect, types, start = parts[0], parts[1], parts.index("from")
         to = parts.index("to", start)

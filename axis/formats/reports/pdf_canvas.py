@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import unicodedata
 from collections.abc import Sequence
 from typing import Final, Literal, NamedTuple, cast
 
@@ -11,6 +10,7 @@ from fpdf.fonts import TTFFont
 from axis.formats.pdf import FONT, ReportPdf
 from axis.formats.reports.document import ReportDocument
 from axis.formats.reports.layout import Strip
+from axis.formats.unicode import normalize_unicode
 
 PdfStrip = Strip[float]
 Alignment = Literal["left", "centre", "right"]
@@ -50,7 +50,7 @@ class TextCanvas(ReportPdf):
 
         Characters that the font lacks are replaced with U+FFFD, so that the reader sees the gap.
         """
-        text = " ".join(unicodedata.normalize("NFC", text).split())
+        text = " ".join(normalize_unicode("NFC", text).split())
         if not text.isascii():
             known = self._find_font(style).cmap
             text = "".join([letter if ord(letter) in known else "\ufffd" for letter in text])

@@ -33,7 +33,7 @@ _MAX_SHIFT: Final = 1.0
 _TOKEN: Final = re.compile(
     rb"%[^\r\n]*|\((?:\\.|[^\\()])*+\)|<[0-9A-Fa-f\s]*+>|/?[^\s\0/%()<>\[\]]++|[^\s\0]", re.DOTALL
 )
-_NUMBER: Final = re.compile(rb"[+-]?(?:\d+\.?\d*|\.\d+)")
+_NUMBER: Final = re.compile(rb"[+-]?(?:\d+(?:\.\d*)?|\.\d+)")
 _OPERATOR: Final = re.compile(rb"[A-Za-z'\"][A-Za-z01*]{0,2}")
 #: Operators without any effect on the page, with which programs wrap the existing content.
 _WRAPPERS: Final = frozenset({b"BMC", b"BDC", b"EMC", b"MP", b"DP", b"BT", b"ET"})

@@ -14,6 +14,7 @@ import pytest
 from adapters.client import AsyncClient, documents
 from adapters.client.exchange import ClientResponse, advance_flow
 from adapters.gateway import unpacking
+from axis.envelope import composing
 from axis.envelope.filenames import make_safe_filenames
 from axis.errors import AxisError
 from tests.support.documents import G22, H14, H41
@@ -132,6 +133,36 @@ async def test_composing_names_the_wrong_field_and_stores_nothing(gateway, monke
     assert gateway.axis.count("package") == 0
     monkeypatch.setattr("tempfile.tempdir", "/nonexistent")
     assert (await compose(gateway, a=bytes(300_000))).json()["code"] == "http.no-temporary-space"
+
+
+async def test_composing_refuses_oversized_input_before_it_writes_anything(quiet, monkeypatch):
+    client, file = quiet.of("vpcp"), {"name": "a", "content": "QUJD"}
+    codes = [f"UBND xã Mẫu (H41.{number})" for number in range(3321)]
+    for change in (
+        {"recipients": codes},
+        {"recipients": ["; ".join(codes)]},
+        {"recipients": [{"organ_id": f"H41.{n}", "organ_name": "Xã Mẫu"} for n in range(3321)]},
+        {"number": "1" + " " * 30_000 + "/BC", "content": "e\u0323\u0302" * 10_000},
+    ):
+        body = {"form": FORM | change, "attachments": [file] * 500}
+        composed = await client.post("/v1/compose", json=body)
+        assert composed.status_code == 200, composed.text
+    monkeypatch.setattr(composing, "encode_package", None)
+    for change, files, code in (
+        ({"recipients": list(map(str, range(5001)))}, [], "envelope.too-many-recipients"),
+        ({"added": [",".join(map(str, range(20_000)))]}, [], "envelope.too-many-recipients"),
+        ({"to_places": ["a"] * 50_001}, [], "envelope.form-invalid"),
+        ({"number": " " * (128 * 1024 + 1)}, [], "envelope.form-invalid"),
+        ({"content": "a" * 2**20}, [], "http.parameter"),
+        ({}, [file] * 501, "attachment.too-many"),
+        ({}, [file | {"name": "&" * 2001}], "attachment.name-too-long"),
+        ({}, [file | {"name": "&" * 2**21}], "http.parameter"),
+        ({}, [file | {"name": '"content":"' + "a" * 2**21}], "http.parameter"),
+    ):
+        body = {"form": FORM | change, "attachments": files}
+        refused = await client.post("/v1/compose", json=body)
+        assert refused.json()["code"] == code
+        assert len(refused.content) < 2000
 
 
 async def test_the_real_packages_can_be_read(gateway, shared):

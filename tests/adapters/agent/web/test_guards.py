@@ -185,3 +185,11 @@ def test_a_large_attachment_is_never_held_in_memory(clerk):
 def test_a_register_needs_a_period(clerk):
     period = {"from": "2026-02-01", "until": "2026-01-01"}
     assert get_error(clerk.http.get("/registers/file", params=period)) == "agent.period"
+
+
+def test_the_text_of_a_form_is_limited_in_either_encoding(clerk):
+    path, fields = f"/drafts/{uuid4().hex}/save", {"form": clerk.token, "subject": "a" * 131_072}
+    for files in (None, {"a": ("a", b"a")}):
+        assert get_error(clerk.http.post(path, data=fields, files=files)) == "http.body-too-large"
+        short = fields | {"subject": "a" * 100_000}
+        assert clerk.http.post(path, data=short, files=files).status_code == 204

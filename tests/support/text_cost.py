@@ -1,0 +1,71 @@
+"""Find text fields whose cost grows faster than their length, by comparing CPU times."""
+
+from __future__ import annotations
+
+import math
+import random
+import time
+from collections.abc import Callable, Iterable, Iterator, Sequence
+from dataclasses import dataclass
+from functools import partial
+from typing import Final
+
+#: Patterns and Unicode normalisation most often fail on these, so every sample has a run of each.
+COMMON_UNITS: Final = (" ", "\u0301\u0323")
+OTHER_UNITS: Final = (
+    *"a1./-,;:=@?\"'\\([{<&%_*#\n\tđ\u00a0\u200b",
+    *("a ", "1 ", "1.", "1,", "1/", "- ", "(1", "()", "[]", '\\"', "a@", "a=", "\r\n", "số ", "aù"),
+)
+#: What surrounds the repetitions. Many patterns fail only at the end of an almost valid text.
+FRAMES: Final = (("1", "2/A"), ("", "!"), ('a="', '"'))
+#: The small input is a quarter of the large one. Linear work grows 4 times, and quadratic 16 times.
+_MAX_GROWTH: Final = 8
+#: Less additional work than this (s) cannot be told from noise.
+_MIN_EXTRA_S: Final = 0.02
+#: Noise only adds time, so the lowest of this many measurements counts.
+_ROUNDS: Final = 5
+_SHORT: Final = 16
+
+
+@dataclass(frozen=True)
+class TextField:
+    """A field, and a function that submits an otherwise valid request with a text in it."""
+
+    name: str
+    submit: Callable[[str], object]
+    size: int = 8_000  #: of the large input, in characters
+
+
+def list_costly_fields(fields: Iterable[TextField], *, is_sample: bool) -> list[str]:
+    """Return a line for each costly field. A sample has two texts for each, seeded by its name."""
+    return [line for field in fields for line in _check_field(field, is_sample)]
+
+
+def _check_field(field: TextField, is_sample: bool) -> Iterator[str]:
+    chance = random.Random(field.name)
+    texts = [((unit,), chance.choice(FRAMES)) for unit in COMMON_UNITS + OTHER_UNITS]
+    texts = [(COMMON_UNITS, FRAMES[0]), *(chance.sample(texts, 1) if is_sample else texts)]
+    usual_s = 0.0  # the cost of a short text, which is measured only when it is needed
+    for units, frame in texts:
+        measure, small_s = partial(_measure, field, units, frame), math.inf
+        large_s, short_s = measure(field.size), math.inf
+        for _ in range(_ROUNDS):
+            if large_s - usual_s < _MIN_EXTRA_S:
+                break
+            usual_s = short_s = min(short_s, measure(_SHORT))
+            if large_s - short_s < _MIN_EXTRA_S:
+                break
+            small_s = min(small_s, measure(field.size // 4))
+            large_s = min(large_s, measure(field.size))
+        else:
+            if large_s - short_s > max(_MIN_EXTRA_S, _MAX_GROWTH * (small_s - short_s), small_s):
+                yield f"{field.name}: {units!a} in {frame}: {small_s:.3f} s, then {large_s:.3f} s"
+                return
+
+
+def _measure(field: TextField, units: Sequence[str], frame: tuple[str, str], size: int) -> float:
+    length = (size - len("".join(frame))) // len(units)
+    text = "".join([frame[0], *(unit * (length // len(unit)) for unit in units), frame[1]])
+    started = time.process_time()
+    field.submit(text)
+    return time.process_time() - started
