@@ -17,6 +17,7 @@ from uuid import UUID
 
 from axis.directory.borders import find_province
 from axis.directory.errors import RecipientNotYetError, RecipientUnknownError
+from axis.directory.inheritance import find_direct_heirs
 from axis.directory.records import get_code_at
 from axis.directory.snapshot import Directory
 from axis.directory.values import HeldAddress, SystemState, to_micros
@@ -116,7 +117,7 @@ class DossierRights:
     at: datetime
 
     def covers(self, office_id: str) -> bool:
-        """Return whether the system serves an office or its successor, or has a grant for it."""
+        """Return whether the system serves an office or its heir, or has a grant for it."""
         system = self.directory.get_system(self.system_id)
         granted = {
             heir
@@ -173,9 +174,8 @@ class DossierRights:
         own = {part for c in (record.codes if record else ()) for part in c.code.split(".")}
         above, t = self._iter_ancestors(office_id), to_micros(self.at)
         has_parent = find_province(self.directory, office_id, t, as_of=t) not in {"", office_id}
-        return (not has_parent and not own.isdisjoint(parts)) or not self._find_heirs(
-            top_id
-        ).isdisjoint(above)
+        tops = {top_id, *self._find_heirs(top_id)}
+        return (not has_parent and not own.isdisjoint(parts)) or not tops.isdisjoint(above)
 
     def _find_office(self, code: str) -> str | None:
         try:
@@ -184,14 +184,23 @@ class DossierRights:
             return None
 
     def _find_heirs(self, office_id: str) -> set[str]:
-        """Return an office and its successors. Its code may have passed to another office."""
-        heirs, pending, t = set[str](), [office_id], to_micros(self.at)
-        while pending:
-            if (key := pending.pop()) not in heirs and (record := self.directory.get_record(key)):
-                heirs.add(key)
-                facts = (fact for fact in record.successions if fact.effective <= t)
-                pending += filter(None, (fact.successor_id for fact in facts))
-        return heirs
+        """Return the office itself, or if it is closed, the offices that get its documents.
+
+        Until a rule chooses among successors in several provinces, only its own province counts.
+        """
+        directory, t = self.directory, to_micros(self.at)
+        heirs, pending = set[str](), [office_id]
+        for key in pending:  # the list grows while it is iterated over
+            if record := directory.get_record(key):
+                onward = find_direct_heirs(record, t, undecided=True)
+                pending += onward.difference(pending)
+                heirs.update(() if onward else (key,))
+        if len(heirs) < 2:
+            return heirs
+        provinces = {key: find_province(directory, key, t, as_of=t) for key in (office_id, *heirs)}
+        if len({provinces[key] for key in heirs}) == 1:
+            return heirs
+        return {key for key in heirs if provinces[key] == provinces[office_id]}
 
     def _iter_ancestors(self, office_id: str) -> Iterator[str]:
         """Yield an office and those above it. A closed office stays below its last parent."""
