@@ -1,17 +1,16 @@
 """Define and expand groups, which are named lists of offices with validity periods.
 
 Members are selected by a rule or added manually. A rule is a line of conditions that must all hold:
-``level=commune below=H44 kind=committee``. ``below`` matches every office under the named office at
-the given time. Manually added members come after the rule's matches, and manually excluded offices
-are removed. The expanded list is recorded with each package, so that the group may change
-afterwards.
+``level=commune below=H44 kind=committee``. ``below`` matches every office under the office that
+had the code when the group was defined, or under its successors. Manually added members come after
+the rule's matches, and manually excluded offices are removed. The expanded list is recorded with
+each package, so that the group may change afterwards.
 """
 
 from __future__ import annotations
 
 import re
 from collections.abc import Iterable, Mapping, Sequence
-from contextlib import suppress
 from dataclasses import dataclass
 from datetime import datetime
 from typing import Final
@@ -20,7 +19,8 @@ from axis.directory.change import DirectoryChange
 from axis.directory.codes import list_code_corrections, normalize_new_code, normalize_new_name
 from axis.directory.column_names import find_enum_value, format_allowed_values
 from axis.directory.errors import GroupUnknownError, OfficeUnknownError
-from axis.directory.records import find_valid_fact, get_office_at
+from axis.directory.records import find_valid_fact, get_office_at, get_status_at
+from axis.directory.resolution import list_successions
 from axis.directory.snapshot import Directory
 from axis.directory.values import (
     MAX_TIMESTAMP,
@@ -110,7 +110,6 @@ def expand_group(
 
     Raises:
         GroupUnknownError: the group does not exist at that time.
-        OfficeUnknownError: the rule names an office that is unknown at that time.
     """
     t = to_micros(at)
     group = find_valid_fact([g for g in groups.groups if g.group_id == group_id], t)
@@ -118,7 +117,7 @@ def expand_group(
         raise GroupUnknownError(group_id=group_id, at=at.isoformat())
     manual = [m for m in groups.members if m.group_id == group_id and m.start <= t < m.end]
     excluded = {member.office_id for member in manual if not member.included}
-    chosen = dict.fromkeys(_select_by_rule(directory, group.rule, at) if group.rule else ())
+    chosen = dict.fromkeys(_select_by_rule(directory, group, at) if group.rule else ())
     chosen.update(dict.fromkeys(m.office_id for m in manual if m.included))
     offices = (directory.get_office(key, at) for key in chosen if key not in excluded)
     return [office for office in offices if office and office.state == OfficeState.ACTIVE]
@@ -129,17 +128,16 @@ def expand_all_groups(
 ) -> list[ExpandedGroup]:
     """Return the groups that can be addressed at the given time, ordered by id.
 
-    A group is omitted if its id is also an office code, or if its rule names an unknown office.
+    A group is omitted if its id is also an office code.
     """
     t, expanded = to_micros(at), []
     for group in sorted(groups.groups, key=lambda group: group.group_id):
         if group.start <= t < group.end and not directory.get_code_holders(group.group_id):
-            with suppress(OfficeUnknownError):
-                offices = expand_group(directory, groups, group.group_id, at)
-                members = tuple(office.office_id for office in offices)
-                expanded.append(
-                    ExpandedGroup(group_id=group.group_id, name=group.name, members=members)
-                )
+            offices = expand_group(directory, groups, group.group_id, at)
+            members = tuple(office.office_id for office in offices)
+            expanded.append(
+                ExpandedGroup(group_id=group.group_id, name=group.name, members=members)
+            )
     return expanded
 
 
@@ -157,7 +155,8 @@ def list_office_groups(
         manual = [m.included for m in own if m.group_id == group.group_id and m.start <= t < m.end]
         if manual:
             return all(manual)
-        return matches_group_rule(directory, group.rule, office_id, from_micros(t) or now)
+        at = from_micros(t) or now
+        return matches_group_rule(directory, group.rule, office_id, at, since=group.start)
 
     current = to_micros(now)
     return sorted(
@@ -231,13 +230,23 @@ def _end_group_facts(
     return retired, added
 
 
-def _select_by_rule(directory: Directory, rule: str, at: datetime) -> list[str]:
-    conditions = parse_group_rule(rule)
+def list_rule_tops(directory: Directory, code: str, since: int, t: int) -> list[str]:
+    """Return the ids of the offices that ``below=CODE``, written at ``since``, means at ``t``."""
+    holders = directory.get_code_holders(code)
+    tops = [f.office_id for f in [f for f in holders if f.end > since][:1] or holders[-1:]]
+    for record in filter(None, map(directory.get_record, tops)):  # the list grows meanwhile
+        if (status := get_status_at(record, t)) and status.state == OfficeState.CLOSED:
+            successors = (fact.successor_id for fact in list_successions(record, t))
+            tops += [key for key in successors if key and key not in tops]
+    return tops
+
+
+def _select_by_rule(directory: Directory, group: GroupFact, at: datetime) -> list[str]:
+    conditions = parse_group_rule(group.rule)
     t = to_micros(at)
     if "below" in conditions:
-        candidates = _list_descendants(
-            directory, _resolve_office_id(directory, conditions["below"], at), at
-        )
+        tops = list_rule_tops(directory, conditions["below"], group.start, t)
+        candidates = [key for top in tops for key in _list_descendants(directory, top, at)]
     else:
         candidates = [record.office_id for record in directory.iter_records()]
     records = filter(None, map(directory.get_record, candidates))
@@ -252,18 +261,18 @@ def _has_level_and_kind(office: Office, conditions: Mapping[str, str]) -> bool:
     )
 
 
-def matches_group_rule(directory: Directory, rule: str, office_id: str, at: datetime) -> bool:
-    """Return whether a group's rule selects an office, whatever the office's state."""
+def matches_group_rule(
+    directory: Directory, rule: str, office_id: str, at: datetime, *, since: int | None = None
+) -> bool:
+    """Return whether a rule, in force from ``since``, selects an office, whatever its state."""
     conditions, office = parse_group_rule(rule), directory.get_office(office_id, at)
     if not rule or office is None or not _has_level_and_kind(office, conditions):
         return False
     if "below" not in conditions:
         return True
-    try:
-        top_id = _resolve_office_id(directory, conditions["below"], at)
-    except OfficeUnknownError:
-        return False
-    return top_id in list_with_ancestors(office_id, directory, at)[1:]
+    t = to_micros(at)
+    tops = list_rule_tops(directory, conditions["below"], t if since is None else since, t)
+    return any(key in tops for key in list_with_ancestors(office_id, directory, at)[1:])
 
 
 def list_with_ancestors(office_id: str, directory: Directory, at: datetime) -> list[str]:

@@ -83,7 +83,7 @@ class _Country:
         members = {
             key
             for key in scope.office_ids - listed - {scope.province.office_id}
-            if matches_group_rule(self.directory, group.rule, key, self.now)
+            if matches_group_rule(self.directory, group.rule, key, self.now, since=group.start)
         }
         return members if members <= added else set()
 

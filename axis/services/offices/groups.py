@@ -74,7 +74,6 @@ def list_group_members(engine: sa.Engine, group_id: str, at: datetime) -> list[O
 
     Raises:
         GroupUnknownError: the group does not exist then.
-        OfficeUnknownError: its rule names an office that is unknown then.
         DatabaseUnavailableError: the database cannot be reached.
     """
     with transaction(engine) as connection:
