@@ -7,21 +7,28 @@ therefore covers every kind of change, and side effects such as offices that mov
 from __future__ import annotations
 
 import re
-from collections import defaultdict
 from collections.abc import Collection, Iterable, Iterator
 from datetime import UTC, datetime
+from functools import cache
 from itertools import product
 from typing import Final
 
 from axis.directory.change import DirectoryChange, FactDifference, list_differences
 from axis.directory.codes import list_code_corrections
-from axis.directory.groups import OfficeGroups, matches_group_rule, parse_group_rule
+from axis.directory.group_changes import (
+    find_affected_offices,
+    iter_membership_changes,
+    select_members,
+)
+from axis.directory.groups import OfficeGroups, list_rule_tops, parse_group_rule
 from axis.directory.records import OfficeRecord
 from axis.directory.scope import ProvinceScope, build_province_scope
 from axis.directory.snapshot import Directory
 from axis.directory.values import (
+    MAX_TIMESTAMP,
     ActingFact,
     CodeFact,
+    ContactFact,
     GroupFact,
     MemberFact,
     OfficeLevel,
@@ -31,7 +38,6 @@ from axis.directory.values import (
     StandingFact,
     SuccessionFact,
     SystemFact,
-    from_micros,
     to_micros,
 )
 from axis.errors import Refusal
@@ -62,7 +68,7 @@ def find_scope_violations(
     now = now or scope.at or datetime.fromtimestamp(0, UTC)
     checker = _ScopeChecker(scope, directory, groups, change, now)
     checker.permitted.update(product(scope.office_ids, link_ids))
-    return {*checker.iter_refused_subjects(), *checker.iter_joining_offices()}
+    return {*checker.iter_refused_subjects(), *checker.iter_group_intruders(now)}
 
 
 def is_foreign_code(scope: ProvinceScope, directory: Directory, code: str) -> bool:
@@ -81,10 +87,11 @@ def is_group_in_scope(
     """Return whether a group has a rule or members, and can contain only a province's offices."""
     named = [member.office_id for member in members if member.group_id == group.group_id]
     if group.rule:
-        holders = directory.get_code_holders(parse_group_rule(group.rule).get("below", ""))
-        if not holders:
+        code = parse_group_rule(group.rule).get("below", "")
+        tops = list_rule_tops(directory, code, group.start, to_micros(scope.at) if scope.at else 0)
+        if not tops:
             return False
-        named += [fact.office_id for fact in holders]
+        named += tops
     return bool(named) and scope.office_ids.issuperset(named)
 
 
@@ -159,55 +166,43 @@ class _ScopeChecker:
             if is_kept and next(periods) != next(periods):
                 yield office_id
 
-    def iter_joining_offices(self) -> Iterator[str]:
-        """Yield the offices through which the province would enter a group that it cannot edit.
+    def iter_group_intruders(self, now: datetime) -> Iterator[str]:
+        """Yield the offices whose membership of others' groups the province may not change.
 
         A province may add a commune to the national group of communes if its communes are in it.
         """
-        changed: dict[int, set[str]] = defaultdict(set)
-        for each in self.differences:
-            if each.is_gained and isinstance(each.fact, (StandingFact, ParentFact, CodeFact)):
-                is_new = self.before.get_record(each.fact.office_id) is None
-                moved = {each.fact.office_id} if is_new else self.new_scope.office_ids
-                changed[max(each.period[0], self.now)] |= moved
-        for group in self.groups.groups if changed else ():
-            if not group.rule or is_group_in_scope(self.scope, self.before, group, ()):
-                continue
-            for start, office_ids in changed.items():
-                t = max(start, group.start)
-                if t >= group.end or not (joined := self._select(self.after, group, office_ids, t)):
-                    continue
-                members = self._select(self.before, group, self.scope.office_ids, t)
-                if members <= {self.scope.province.office_id}:
-                    yield from joined - members
+        before, scope, groups = self.before, self.scope, self.groups
+        affected = find_affected_offices(before, self.after, self.differences, now)
+        below = scope.office_ids - {scope.province.office_id}
 
-    def _select(
-        self, directory: Directory, group: GroupFact, office_ids: Iterable[str], t: int
-    ) -> set[str]:
-        excluded = {
-            member.office_id
-            for member in self.groups.members
-            if member.group_id == group.group_id and member.start <= t < member.end
-            if not member.included
-        }
-        at = from_micros(t)
-        return {
-            key
-            for key in office_ids
-            if at and key not in excluded and (office := directory.get_office(key, at))
-            if office.state != OfficeState.CLOSED
-            and matches_group_rule(directory, group.rule, key, at)
-        }
+        @cache
+        def may_join(group: GroupFact, at: datetime) -> bool:
+            is_own = is_group_in_scope(scope, before, group, ())
+            return is_own or bool(select_members(before, groups, group, below, at))
+
+        for each in iter_membership_changes(before, self.after, groups, affected):
+            is_own = each.office_id in scope or each.office_id in self.new_scope
+            if not is_own or (each.is_gained and not may_join(each.group, each.at)):
+                yield each.office_id
 
     def _is_own(self, office_id: str, difference: FactDifference) -> bool:
         """Return whether an office is the province's alone for as long as something differs."""
         return all(
             office_id in scope
             and scope.holds(office_id, *difference.period)
-            and scope.office_ids.issuperset(_list_successors(record))
+            and scope.office_ids.issuperset(self._list_successors(record, difference))
             for scope, directory in ((self.scope, self.before), (self.new_scope, self.after))
             if (record := directory.get_record(office_id))
         )
+
+    def _list_successors(self, record: OfficeRecord, difference: FactDifference) -> list[str]:
+        """Return the successors that inherit a difference. A temporary one ends before they do."""
+        ends = (fact.start for fact in record.standings if fact.state == OfficeState.CLOSED)
+        end, (start, until) = min(ends, default=MAX_TIMESTAMP), difference.period
+        is_routine = isinstance(difference.fact, StandingFact | ContactFact)
+        if end == MAX_TIMESTAMP or (is_routine and max(start, self.now) < until <= end):
+            return []
+        return [fact.successor_id for fact in record.successions if fact.successor_id]
 
     def _may_state(self, difference: FactDifference) -> bool:
         """Return whether everything that a fact about an office refers to is the province's."""
@@ -249,11 +244,6 @@ class _ScopeChecker:
 
     def _get_record(self, office_id: str) -> OfficeRecord:
         return self.before.get_record(office_id) or OfficeRecord(office_id, "")
-
-
-def _list_successors(record: OfficeRecord) -> list[str]:
-    is_closed = any(fact.state == OfficeState.CLOSED for fact in record.standings)
-    return [fact.successor_id for fact in record.successions if fact.successor_id and is_closed]
 
 
 def _hides_group(code: str, group_ids: Collection[str]) -> bool:

@@ -225,7 +225,7 @@ def _end_use_in_province(
         vi=f"Các cơ quan và hệ thống của {scope.province.name} thôi dùng chứng thư số {{}}.",
         en=f"The offices and systems of {scope.province.name} stop using the certificate {{}}.",
     )
-    users = {"office_ids": offices, "system_ids": systems, "period": (now, certificate.not_after)}
+    users = {"office_ids": offices, "system_ids": systems}
     review_change(connection, _build_right("revoke", certificate, text, **users))
     for system_id in systems:
         mark_client_certificate_revoked(connection, certificate.sha256, system_id, at=now)

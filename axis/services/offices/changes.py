@@ -39,6 +39,7 @@ from axis.store.directory_changes import (
 )
 from axis.store.directory_source import import_vn2025_files
 from axis.store.engine import transaction
+from axis.store.review import get_acting_scope
 
 __all__ = [
     "ChangeGuard",
@@ -123,7 +124,9 @@ def set_office_state(
     """
     return update_directory(
         engine,
-        lambda directory: plan_state_change(directory, code, state, start=to_micros(start)),
+        lambda directory: plan_state_change(
+            directory, code, state, start=to_micros(start), is_provincial=bool(get_acting_scope())
+        ),
         kind="suspend" if state is OfficeState.SUSPENDED else "resume",
         by=by,
         at=now,
@@ -150,7 +153,13 @@ def set_office_contact(
     return update_directory(
         engine,
         lambda directory: plan_contact_change(
-            directory, code, start=to_micros(start), email=email, phone=phone, address=address
+            directory,
+            code,
+            start=to_micros(start),
+            email=email,
+            phone=phone,
+            address=address,
+            is_provincial=bool(get_acting_scope()),
         ),
         kind="contact",
         by=by,
