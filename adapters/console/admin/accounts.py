@@ -97,6 +97,7 @@ def _prepare_add(request: ConsoleRequest, given: FormInput) -> ActionPlan:
             (say("Loại tài khoản", "Account type"), get_label(kind, request.lang)),
             (say("Phạm vi", "Scope"), office.name if office else say("toàn quốc", "national")),
         ],
+        warnings=_warn_about_issuer(request),
     )
 
 
@@ -129,7 +130,17 @@ def _prepare_reset(request: ConsoleRequest, given: FormInput) -> ActionPlan:
         f"Mật khẩu, mã xác thực và các phiên hiện tại của {name} sẽ hết hiệu lực.",
         f"The current password, authenticator and sessions of {name} will stop working.",
     )
-    return ActionPlan(apply=apply, summary=summary)
+    return ActionPlan(apply=apply, summary=summary, warnings=_warn_about_issuer(request))
+
+
+def _warn_about_issuer(request: ConsoleRequest) -> list[str]:
+    text = request.say(
+        "Vì bạn cấp mật khẩu, bạn và tài khoản này không phê duyệt được yêu cầu của nhau. Hai tài "
+        "khoản của tỉnh phê duyệt được cho nhau khi do quản trị viên cấp quốc gia cấp.",
+        "Because you issue its password, you and this account cannot approve each other’s "
+        "requests. Two accounts of a province can if a national administrator issues both.",
+    )
+    return [text] if request.installation.settings.people.two_persons else []
 
 
 def _prepare_remove(request: ConsoleRequest, given: FormInput) -> ActionPlan:

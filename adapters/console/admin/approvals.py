@@ -13,7 +13,7 @@ from adapters.console.request import ConsoleRequest
 from adapters.web.response import ConsoleResponse, redirect
 from axis.errors import AxisError
 from axis.services.accounts.admin_actions import (
-    authorize_command,
+    authorize_approver,
     decide_approval_request,
     list_admin_actions,
     list_recent_approval_requests,
@@ -60,7 +60,8 @@ def handle_approval_decision(request: ConsoleRequest) -> ConsoleResponse:
         raise AxisError("console.field-required", field=request.say("Lý do", "Reason"))
     path = (pending.form or {}).get("path") if is_approved else None
     form = next((form for form in ADMIN_FORMS if form.path == path), None)
-    authorize_command(request.installation.engine, build_command(request, pending.command, {}))
+    decision = build_command(request, pending.command, {})
+    authorize_approver(request.installation.engine, pending, decision)
     action = plan_requested_action(request, form, pending) if form else None
     decide_approval_request(
         request.installation.engine,

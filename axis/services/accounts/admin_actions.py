@@ -9,6 +9,7 @@ from __future__ import annotations
 
 import hashlib
 from collections.abc import Collection, Iterator, Mapping, Sequence
+from contextlib import contextmanager
 from dataclasses import dataclass
 from datetime import datetime, timedelta
 from typing import Any, Final
@@ -39,7 +40,8 @@ from axis.store.administrators import (
     save_approval_decision,
     select_admin_actions,
 )
-from axis.store.console import find_account
+from axis.store.console import find_account, select_accounts
+from axis.store.directory_changes import lock_directory
 from axis.store.engine import transaction
 from axis.store.ledger import append_ledger_entries, list_package_entries
 from axis.store.review import get_acting_console_account, review_change
@@ -223,12 +225,18 @@ def decide_approval_request(
             why=why,
             is_console=is_console,
         )
-        require_role(connection, invocation)
+        _require_approver_role(connection, request, invocation)
         if approved and _are_related(connection, request, invocation.account):
             raise AxisError("admin.related-approver", account=who, requester=request.who)
         save_approval_decision(connection, request_id, approved=approved, by=who, now=now)
         _record_admin_action(connection, sealer, invocation, None, now)
     return request
+
+
+def authorize_approver(engine: sa.Engine, request: ApprovalRequest, order: AdminCommand) -> None:
+    """Check that the account of ``order`` has the role that is needed to decide a request."""
+    with transaction(engine) as connection:
+        _require_approver_role(connection, request, order)
 
 
 def list_issuers(connection: sa.Connection, account: str) -> list[str]:
@@ -249,14 +257,57 @@ def list_issuers(connection: sa.Connection, account: str) -> list[str]:
 def _are_related(connection: sa.Connection, request: ApprovalRequest, approver: str) -> bool:
     """Return whether one person may hold the credentials of both the requester and the approver.
 
-    A server administrator creates the accounts of many people, and is trusted not to keep them.
+    A server administrator creates the accounts of many people, and is trusted not to keep them. So
+    is a national administrator who creates the accounts of a province.
     """
     is_console = request.form is not None
     requester = f"{CONSOLE_PREFIX}{request.who}" if is_console else request.who
     theirs = list_issuers(connection, approver)
     shared = set(theirs).intersection(list_issuers(connection, requester))
+    if all(_is_limited(connection, key) for key in (requester, approver)):
+        shared = {key for key in shared if _is_limited(connection, key)}
     is_issuer = any(key.removeprefix(CONSOLE_PREFIX) == request.who for key in theirs)
     return is_issuer or any(key.startswith(CONSOLE_PREFIX) for key in shared)
+
+
+def _is_limited(connection: sa.Connection, account: str) -> bool:
+    """Return whether an account is, or was, a console account of a province."""
+    name = account.removeprefix(CONSOLE_PREFIX)
+    record = find_account(connection, name) if name != account else None
+    return record is not None and record.office_id is not None
+
+
+def _require_approver_role(
+    connection: sa.Connection, request: ApprovalRequest, order: AdminCommand
+) -> None:
+    """Check an approver's role. If no administrator could decide, a nominee needs none."""
+    nominee = str(request.arguments.get("account", "")).removeprefix(CONSOLE_PREFIX)
+    is_nominee = request.command in ("admin add", "admin role") and nominee == order.who
+    others = list_national_administrators(connection) if is_nominee else ()
+    if not is_nominee or not all(_are_related(connection, request, key) for key in others):
+        require_role(connection, order)
+
+
+def list_national_administrators(connection: sa.Connection) -> list[str]:
+    """Return the accounts with which somebody can grant roles, on the server or in the console."""
+    roles = list_account_roles(connection)
+    in_console = [
+        f"{CONSOLE_PREFIX}{record.name}"
+        for record in select_accounts(connection)
+        if record.office_id is None and record.kind == "registrar"
+    ]
+    accounts = (*filter(has_os_account, roles), *in_console)
+    return [key for key in accounts if roles and has_role(roles, key, AdminRole.ADMINISTRATOR)]
+
+
+@contextmanager
+def keep_an_administrator(connection: sa.Connection, name: str) -> Iterator[None]:
+    """Raise ``admin.last`` if a block changes an account so that nobody can grant roles."""
+    lock_directory(connection)  # two administrators must not remove each other at the same time
+    had_any = bool(list_national_administrators(connection))
+    yield
+    if had_any and not list_national_administrators(connection):
+        raise AxisError("admin.last", account=name)
 
 
 def list_admin_actions(
@@ -313,7 +364,7 @@ def set_roles(
         AxisError: ``admin.last``: no national administrator would be left.
         AxisError: ``admin.ambiguous-name``: an operating system account has the name too.
     """
-    with transaction(engine) as connection:
+    with transaction(engine) as connection, keep_an_administrator(connection, account):
         before = list_account_roles(connection)
         name = account.removeprefix(CONSOLE_PREFIX)
         console_key, old = f"{CONSOLE_PREFIX}{name}", list_console_roles(before, name)

@@ -241,3 +241,18 @@ def test_no_secret_is_recorded(with_roles: CommandLine, tmp_path: Path) -> None:
     for said in (b"mat-khau-2026", b"mat-khau-2026\n"):
         assert hashlib.sha256(said).hexdigest() not in recorded
     assert str(tmp_path / "secret") in recorded
+
+
+def test_only_the_nominee_of_a_sole_administrator_approves_without_a_role(
+    command_line: CommandLine, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr("axis.services.accounts.admin_actions.has_os_account", lambda _: True)
+    command_line.done("hoa", "admin", "add", "hoa", "--all")
+    command_line.env["AXIS_PEOPLE_TWO_PERSONS"] = '["admin"]'
+    for nominee, approver, refused in (("nam", "nam", "lan"), ("lan", "nam", "lan")):
+        words = "admin", "add", nominee, "--all"
+        request = command_line.refusal("hoa", *words).facts["request"]
+        error = command_line.refusal(refused, "admin", "approve", request)
+        assert error.code == "admin.not-permitted"
+        command_line.done(approver, "admin", "approve", request)
+        command_line.done("hoa", *words)
