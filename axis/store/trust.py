@@ -211,6 +211,13 @@ def insert_certificate_binding(
     return True
 
 
+def find_first_holder(connection: sa.Connection, sha256: bytes, now: datetime) -> str | None:
+    """Return the office that registered a certificate first, among those that still use it."""
+    c = CERTIFICATE_BINDING.c
+    in_use = c.certificate_sha256 == sha256, c.valid_to.is_(None) | (c.valid_to > now)
+    return connection.scalar(sa.select(c.office_id).where(*in_use).order_by(c.id).limit(1))
+
+
 def end_certificate_bindings(
     connection: sa.Connection, certificate_sha256: bytes, office_ids: Sequence[str], *, at: datetime
 ) -> None:

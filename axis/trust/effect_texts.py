@@ -94,7 +94,7 @@ def describe_effect(effect: ChangeEffect, lang: Lang) -> list[str]:
 
 
 def _iter_sentences(effect: ChangeEffect, lang: Lang) -> Iterator[str]:
-    yield from (right.text.in_language(lang) for right in effect.rights)
+    yield from (right.text.in_language(lang) for right in (*effect.rights, *effect.side_effects))
     for difference in effect.differences:
         fact = difference.fact
         is_new = getattr(fact, "office_id", "") in effect.new_office_ids

@@ -10,7 +10,7 @@ from __future__ import annotations
 import hashlib
 import re
 from collections.abc import Iterator, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from datetime import datetime
 from functools import cached_property
 from typing import Final
@@ -42,6 +42,7 @@ from axis.directory.values import (
     to_micros,
 )
 from axis.errors import AxisError
+from axis.trust.roles import REQUIRED_ROLES, AdminRole
 
 _CODE_IN_SUBJECT: Final = re.compile(r"(?<![\w.])(?:\d{3}\.\d\d\.\d\d\.)?[A-Z]\d\d(?:\.\w+)*(?!\w)")
 _COMMAND_BY_FACT: Final = {
@@ -68,6 +69,8 @@ class RightChange:
     other_system_ids: tuple[str, ...] = ()  #: the systems that lose the right
     #: the subject of a certificate that is in use; it may not name only outside offices
     subject: str = ""
+    #: the office that registered the certificate first; it decides if the subject names none
+    first_holder_id: str = ""
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -79,6 +82,8 @@ class ChangeEffect:
     groups: OfficeGroups = NO_GROUPS
     change: DirectoryChange = DirectoryChange()  # noqa: RUF009  it is immutable
     rights: Sequence[RightChange] = ()
+    #: the rights that change with the directory: membership of groups, and access to dossiers
+    side_effects: list[RightChange] = field(default_factory=list)
 
     @cached_property
     def after(self) -> Directory:
@@ -101,13 +106,20 @@ class ChangeEffect:
     def commands(self) -> frozenset[str]:
         """The commands that have a part of this effect, and whose approval rules apply to it."""
         own = (command for each in self.differences for command in self._iter_commands(each))
-        return frozenset((*own, *(command for right in self.rights for command in right.commands)))
+        rights = (*self.rights, *self.side_effects)
+        return frozenset((*own, *(command for right in rights for command in right.commands)))
+
+    @property
+    def roles(self) -> set[AdminRole]:
+        """The roles that this effect needs, whichever command or form has it."""
+        roles = {REQUIRED_ROLES[command] for right in self.rights for command in right.commands}
+        return roles | {AdminRole.REGISTRAR} if self.change else roles
 
     @cached_property
     def digest(self) -> bytes:
         """A digest that is the same for equal effects, whenever they are planned."""
         lines = [repr((each.is_gained, self._list_values(each))) for each in self.differences]
-        for right in self.rights:
+        for right in (*self.rights, *self.side_effects):
             served = map(self.directory.list_all_system_offices, right.system_ids)
             offices = sorted(record.office_id for records in served for record in records)
             lines.append(repr((right.commands, right.key, right.office_ids, offices)))
@@ -130,6 +142,7 @@ class ChangeEffect:
         start, end = right.period or (self.now, self.now)
         period = to_micros(start), MAX_TIMESTAMP if end is None else to_micros(end)
         named = list_named_offices(self.directory, right.subject)
+        named = named or ([right.first_holder_id] if right.first_holder_id else [])
         systems = (*right.system_ids, *right.other_system_ids)
         # A system that the same change creates is checked with the directory.
         known = [key for key in systems if self.directory.get_system(key)]

@@ -20,11 +20,14 @@ from msgspec import structs
 from adapters.console.pages import PAGE_ROUTES
 from adapters.console.signin import get_session_timeouts
 from axis import VIETNAM_TIMEZONE
+from axis.delivery.dossiers import DossierRights
 from axis.errors import AxisError
 from axis.services.accounts.sessions import begin_session
 from axis.services.certificates.registry import register_certificate
+from axis.services.peers.links import PeerRecord, add_peer
 from axis.services.retention.hold import place_legal_hold
 from axis.services.search.indexing import SearchIndexer
+from axis.store.dossiers import select_dossier_grants
 from axis.trust.pki import KeyKind, issue_certificate
 from axis.trust.sign import Signer, create_signer, sign_package
 from axis.workers.notary.process import sequence_pending_entries
@@ -33,28 +36,32 @@ from tests.support.batch_axis import World, build_country
 from tests.support.documents import G22, H14, H41, document, package
 from tests.support.installation import certify
 from tests.support.installation_template import read_rows
-from tests.support.system_admin import request_enrollment, start_ledger
+from tests.support.system_admin import as_upload, read_directory, request_enrollment, start_ledger
 
 SECRET = "BIMAT77"
+BIND = "/admin/client-certificate/bind"
 #: Offices of Nghệ An (A) and of Cao Bằng (B).
 A_OFFICES = ("H41.1", "H41.2", "H41.3", "000.09.09.H41")
 B_OFFICES = ("H14.1", "H14.2")
 MOVED, LEAVING, DIVIDED = "H41.7", "H41.8", "H14.9"  # to B: last week, in 20 days, by default
-MINISTRY = "G30"
-FOREIGN_OFFICES = (G22, MINISTRY, H14, *B_OFFICES, MOVED, DIVIDED)
+MERGING = "H41.6"  # into B's commune in 25 days
+MINISTRY, LINKED = "G30", "G31"  # the latter is served by the link to the national axis
+BORDER_GROUP = "BIEN-GIOI"  # the offices below H41.3, and one of B
+FOREIGN_OFFICES = (G22, MINISTRY, LINKED, H14, *B_OFFICES, MOVED, DIVIDED)
 UNUSED_FOREIGN_CODES = ("H14.5", "000.05.05.H14", "G22.1")
-FOREIGN_GROUPS = ("BO", "SO", "XA", "NHOM-B")
-FOREIGN_SYSTEMS = ("vpcp", "khac", "sys-b", "chua-gan")
+FOREIGN_GROUPS = ("BO", "SO", "XA", "NHOM-B", BORDER_GROUP)
+FOREIGN_SYSTEMS = ("vpcp", "khac", "sys-b", "chua-gan", "vdxp")
 FOREIGN_ACCOUNTS = ("quoc-gia", "op-quoc-gia", "reg-b", "xem-b")
 A_ACCOUNTS = {"reg-a": "registrar", "op-a": "operator", "aud-a": "auditor"}
 
 _OFFICES = f"""\
 code,name,level,kind,parent_code
 {MINISTRY},Bộ Thử nghiệm,central,ministry,
+{LINKED},Cục Thử nghiệm,central,other,
 H14.8,Sở Thử nghiệm,provincial,department,{H14}
 """ + "".join(
     f"{code},Xã {code},commune,committee,{H41 if 'H41' in code else H14}\n"
-    for code in (*A_OFFICES[:3], *B_OFFICES, MOVED, LEAVING, DIVIDED)
+    for code in (*A_OFFICES[:3], *B_OFFICES, MOVED, LEAVING, MERGING, DIVIDED)
 )
 
 
@@ -72,6 +79,7 @@ class TwoProvinces:
         if original is not None:
             self.signers, self.unregistered = original.signers, original.unregistered
             self.secret_ids, self.held_id = original.secret_ids, original.held_id
+            self.client = original.client
 
     def copy(self, home: Path) -> TwoProvinces:
         return TwoProvinces(World(self.world.axis, home), self)
@@ -83,6 +91,10 @@ class TwoProvinces:
         terms = get_session_timeouts(self.world.axis.settings)
         session = begin_session(self.engine, name, terms=terms, now=datetime.now(UTC))
         return Client(self.console.app, session)
+
+    def require_approval(self, *commands: str) -> None:
+        self.console.require_approval(*commands)
+        self.world.axis.settings = self.console.services.settings
 
     def query(self, sql: str) -> list:
         with self.engine.connect() as connection:
@@ -109,7 +121,7 @@ def build_two_provinces(home: Path) -> TwoProvinces:
     nation, authority = console.sign_in("quoc-gia"), world.axis.settings.path("certs")
     nation.carry_out("/admin/office/import", files={"source": ("list.csv", _OFFICES.encode())})
     for system, offices in (
-        ("sys-a", (*A_OFFICES[:2], MOVED, LEAVING)),
+        ("sys-a", (*A_OFFICES[:2], MOVED, LEAVING, MERGING)),
         ("sys-b", (*B_OFFICES, DIVIDED, "H14.8")),
         ("chua-gan", ()),
     ):
@@ -117,15 +129,24 @@ def build_two_provinces(home: Path) -> TwoProvinces:
     nation.carry_out("/admin/system/assign", system_id="vpcp", office=MINISTRY)
     for group, rule in zip(
         FOREIGN_GROUPS,
-        ("kind=ministry", "kind=department", "level=commune", f"below={H14}"),
+        ("kind=ministry", "kind=department", "level=commune", f"below={H14}", "below=H41.3"),
         strict=True,
     ):
-        nation.carry_out("/admin/group/set", group_id=group, name=group, rule=rule, on=day(-90))
+        values = {"rule": rule, "member": "H14.1" * (group == BORDER_GROUP), "on": day(-90)}
+        nation.carry_out("/admin/group/set", group_id=group, name=group, **values)
+    link = {"url": "https://vdxp.invalid", "token_file": "", "ca_file": None, "vxp_system_id": "a"}
+    add_peer(world.engine, PeerRecord(system_id="vdxp", added_at=now, **link), name="", by="test")
+    nation.carry_out("/admin/system/assign", system_id="vdxp", office=LINKED)
+    for system, office in (("sys-a", H41), ("vpcp", "H41.3")):
+        nation.carry_out("/admin/system/dossiers/grant", system_id=system, office=office)
     country.signers = dict(world.axis.signers)
     for code in ("H41.1", "H14.1", DIVIDED):
         country.signers[code] = certify(world.engine, authority, code, now=now)
     issue = partial(issue_certificate, authority, name="Mới", now=now, kind=KeyKind.P256)
     country.unregistered = [create_signer(*issue(code=code)) for code in ("H14.2", "H41.2", None)]
+    country.client = create_signer(*issue(code=None))  # B will log in with it
+    files = as_upload(country.client.certificate)
+    nation.carry_out("/admin/certificate/register", office="H14.1", files=files)
     country.secret_ids = [
         country.send(sender, to, system=system, subject=SECRET)
         for sender, to, system in (
@@ -139,6 +160,7 @@ def build_two_provinces(home: Path) -> TwoProvinces:
     place_legal_hold(world.engine, world.axis.sealer, str(country.held_id), **hold)
     for code, on in ((MOVED, day(-7)), (LEAVING, day(20))):
         nation.carry_out("/admin/office/move", codes=code, parent=H14, on=on, basis="NQ")
+    nation.carry_out("/admin/office/merge", codes=MERGING, into="H14.2", on=day(25), basis="NQ")
     nation.carry_out("/admin/system/assign", system_id="sys-b", office=MOVED)
     world.reorganise("split", DIVIDED, "H14.1", "H41.1", default="H14.1")
     console.services.offices.expire()
@@ -167,7 +189,7 @@ def _make(folder: Path) -> Path:
 
 
 def observe(country: TwoProvinces) -> dict[object, object]:
-    """Return what others receive, sign and own, now and in 50 days. It changes the installation."""
+    """Return what others receive, sign, read and own, now and in 50 days. It changes data."""
     world = country.world
     seen: dict[object, object] = {"rows": _list_foreign_rows(country)}
     world.now = max(world.now, datetime.now(UTC)) + timedelta(minutes=1)
@@ -181,11 +203,16 @@ def observe(country: TwoProvinces) -> dict[object, object]:
         register_certificate(world.engine, renewal.certificate, office="H14.2", **period)
     except AxisError as error:
         seen["renewal"] = error.code
+    login = {"system_id": "sys-b", "digest": country.client.certificate.sha256.hex()}
+    seen["logs in"] = country.sign_in("reg-b").preview(BIND, **login).status
     for days in (0, 50):
         world.now += timedelta(days=days)
-        leaving = (LEAVING,) if days else ()
+        leaving = (LEAVING, MERGING) if days else ()
         for address in (*FOREIGN_OFFICES, *leaving, *UNUSED_FOREIGN_CODES, *FOREIGN_GROUPS):
             seen["receives", days, address] = _describe_routing(country, address, leaving)
+        for code, systems in list_dossier_systems(country, world.now).items():
+            if code in (*FOREIGN_OFFICES, *leaving):
+                seen["dossiers", days, code] = systems
         seen["sends", days] = [
             world.answer(_send_as(country, signer, code, "sys-b"))
             for code, signer in (("H14.1", country.signers["H14.1"]), ("H14.2", renewal))
@@ -198,6 +225,18 @@ def observe(country: TwoProvinces) -> dict[object, object]:
     return seen
 
 
+def list_dossier_systems(country: TwoProvinces, at: datetime) -> dict[str, list[str]]:
+    """Return the systems that the Portal's API lets at the dossiers of each office's first code."""
+    directory = read_directory(country.console)
+    with country.engine.connect() as connection:
+        grants = select_dossier_grants(connection)
+    rights = [DossierRights(directory, key, grants, at) for key in sorted(directory.get_systems())]
+    return {
+        record.codes[0].code: [each.system_id for each in rights if each.covers(record.office_id)]
+        for record in directory.iter_records()
+    }
+
+
 def _send_as(country: TwoProvinces, signer: Signer, code: str, system: str):
     return country.send(code, G22, system=system, signer=signer)
 
@@ -208,15 +247,15 @@ def _describe_routing(country: TwoProvinces, address: str, leaving: tuple[str, .
         code: (delivery.system_id, delivery.state.value)
         for code, delivery in country.world.deliveries(sent).items()
     }
-    if address == "XA":  # A's communes are members, and A decides which communes it has
-        routes = {code: routes.get(code) for code in (*FOREIGN_OFFICES, *leaving)}
+    if address in ("XA", BORDER_GROUP):  # A decides which of its own offices are members
+        routes = {code: routes[code] for code in (*FOREIGN_OFFICES, *leaving) if code in routes}
     return country.world.answer(sent), routes
 
 
 def _list_foreign_rows(country: TwoProvinces) -> list[str]:
     """Return the rows about others' systems, credentials, enrollments, accounts and roles."""
     owners = {*FOREIGN_SYSTEMS, *FOREIGN_ACCOUNTS, "moi-b"}
-    tables = re.compile("system|access_.*|enrollment|console_account|administrator")
+    tables = re.compile("system|peer|access_.*|enrollment|console_account|administrator")
     return sorted(
         f"{table} {row | {'must_change': None}}"
         for table, rows in read_rows(country.engine).items()

@@ -79,7 +79,7 @@ class PlannedAction:
 
     def apply(self) -> ActionResult:
         """Make the change, unless its effect is no longer the planned one."""
-        with _create_guard(self.request).expect(self.digest):
+        with create_guard(self.request, self.form.command).expect(self.digest):
             result = self.plan.apply()
         self.request.installation.offices.expire()  # the next page must show the change
         return result
@@ -121,7 +121,7 @@ def plan_action(request: ConsoleRequest, form: AdminForm, given: FormInput) -> P
     plan = form.prepare(request, given)
     effect = plan.effect
     if effect is None and (request.scope is not None or is_reviewed(form.command)):
-        effect = _create_guard(request).rehearse(plan.apply)
+        effect = create_guard(request, form.command).rehearse(plan.apply)
     return PlannedAction(request, form, given, plan, effect)
 
 
@@ -180,11 +180,13 @@ def build_command(
     )
 
 
-def _create_guard(request: ConsoleRequest) -> EffectGuard:
+def create_guard(request: ConsoleRequest, command: str) -> EffectGuard:
+    """Return the guard for an action of the signed-in user."""
     return EffectGuard(
         scope=request.scope,
         snapshot=get_current_directory(request),
         console_account=request.person.name,
+        command=build_command(request, command, {}),
         now=request.now,
     )
 

@@ -1,4 +1,4 @@
-"""Authorize an action by its effect: within the account's province, and approved if necessary.
+"""Authorize an action by its effect: within the account's province and roles, and approved.
 
 The services submit each planned change in the transaction that writes it. The guard computes the
 effect on the locked directory, so nothing can change between the check and the write.
@@ -23,21 +23,27 @@ from axis.services.accounts.admin_actions import (
     AdminCommand,
     authorize_command,
     begin_admin_action,
+    list_roles,
     record_if_approved,
+    require_role,
 )
+from axis.services.accounts.side_effects import iter_side_effects
 from axis.store.directory import load_latest_directory, refresh_directory
 from axis.store.directory_changes import lock_directory
 from axis.store.directory_groups import load_office_groups
-from axis.store.peers import select_peers
+from axis.store.dossiers import select_dossier_grants
+from axis.store.engine import transaction
+from axis.store.peers import select_vxp_link_ids
 from axis.store.review import ACTIVE_GUARD
 from axis.trust.effect_texts import describe_effect
 from axis.trust.effects import ChangeEffect, RightChange
-from axis.trust.roles import requires_approval, requires_second_approval
+from axis.trust.roles import AdminRole, has_role, requires_approval, requires_second_approval
 
 #: The commands and command groups that submit all of their changes to the guard.
 REVIEWED_COMMANDS: Final = (
     *("office", "group", "cert", "enrollment", "console account", "admin"),
-    *("system add", "system assign", "system set", "system dossiers", "peer move"),
+    *("system add", "system assign", "system set", "system dossiers"),
+    *("peer add", "peer move", "policy signing"),
     *("system token", "system secret", "system certificate"),
 )
 
@@ -52,11 +58,12 @@ class _InterruptedError(Exception):
 
 @dataclass(slots=True, kw_only=True)
 class EffectGuard:
-    """Computes the effect of each change, and refuses it if it leaves the account's province."""
+    """Computes the effect of each change, and refuses it beyond the account's province or roles."""
 
     scope: ProvinceScope | None = None
     snapshot: Directory | None = None
     console_account: str | None = None
+    command: AdminCommand | None = None  #: its account must have the roles that each effect needs
     now: datetime | None = None
     may_commit: bool = False
     #: called with each effect that is within the scope; it raises to refuse the change
@@ -70,21 +77,48 @@ class EffectGuard:
     ) -> None:
         """Return if a change may be written, and raise otherwise."""
         lock_directory(connection)
-        now = self.now or datetime.now(UTC)
         directory = self.snapshot = (
             refresh_directory(connection, self.snapshot)
             if self.snapshot
             else load_latest_directory(connection)
         )
-        effect = ChangeEffect(
-            directory=directory, now=now, change=change or DirectoryChange(), rights=rights
-        )
-        if self.scope is not None:
-            scope = build_province_scope(directory, self.scope.province.office_id, now)
-            links = [peer.system_id for peer in select_peers(connection) if peer.vxp_system_id]
-            replace(effect, groups=load_office_groups(connection)).require_within(scope, links)
-        self.accept(connection, effect)
+        check = self._prepare_check(connection, directory, change or DirectoryChange(), rights)
+        self.accept(connection, check())
         self.may_commit = True
+
+    def preview(
+        self, engine: sa.Engine, directory: Directory, change: DirectoryChange
+    ) -> ChangeEffect:
+        """Return the effect of a planned change, or raise as :meth:`review` would."""
+        with transaction(engine) as connection:
+            check = self._prepare_check(connection, directory, change, ())
+        return check()  # after the transaction, which would block other requests on SQLite
+
+    def _prepare_check(
+        self,
+        connection: sa.Connection,
+        directory: Directory,
+        change: DirectoryChange,
+        rights: Sequence[RightChange],
+    ) -> Callable[[], ChangeEffect]:
+        """Check the roles, and return the rest of the check, which needs no database."""
+        now, groups = self.now or datetime.now(UTC), load_office_groups(connection)
+        effect = ChangeEffect(
+            directory=directory, now=now, groups=groups, change=change, rights=rights
+        )
+        for role in sorted(effect.roles):
+            if self.command is not None:
+                require_role(connection, replace(self.command, role=role))
+        links, grants = select_vxp_link_ids(connection), select_dossier_grants(connection)
+
+        def check() -> ChangeEffect:
+            if self.scope is not None:
+                scope = build_province_scope(directory, self.scope.province.office_id, now)
+                effect.require_within(scope, sorted(links))
+            effect.side_effects.extend(dict.fromkeys(iter_side_effects(effect, grants)))
+            return effect
+
+        return check
 
     def rehearse(self, action: Callable[[], object]) -> ChangeEffect | None:
         """Return the effect of an action without changing anything, or None if it has none."""
@@ -148,12 +182,13 @@ def guard_command(
     else:
         begin_admin_action(engine, sealer, command, two_persons=is_named, now=datetime.now(UTC))
         recorded.append(is_named)
-    if not rules:
+    roles = list_roles(engine)
+    if not rules and all(has_role(roles, command.account, role) for role in AdminRole):
         yield
         return
 
     def accept(connection: sa.Connection, effect: ChangeEffect) -> None:
-        is_protected = is_named or requires_approval(effect.commands, rules)
+        is_protected = is_named or (bool(rules) and requires_approval(effect.commands, rules))
         if not recorded or (is_protected and not any(recorded)):
             bound = replace(command, effect=effect.digest)
             if not record_if_approved(connection, sealer, bound, is_protected, effect.now):
@@ -161,7 +196,7 @@ def guard_command(
             recorded.append(is_protected)
 
     try:
-        with EffectGuard(may_commit=True, accept=accept).activate():
+        with EffectGuard(command=command, may_commit=True, accept=accept).activate():
             yield
     except _InterruptedError as interruption:
         effect = interruption.effect

@@ -26,7 +26,7 @@ from axis.store.enrollment import lock_enrollment_by_token
 from axis.store.errors import DatabaseUnavailableError
 from axis.store.review import review_change
 from axis.store.systems import has_system, list_system_states
-from axis.store.trust import find_certificate_by_prefix, select_registry_version
+from axis.store.trust import find_certificate_by_prefix, find_first_holder, select_registry_version
 from axis.trust.access.credentials import CredentialSnapshot
 from axis.trust.access.sealing import encrypt_secret, require_strong_secret
 from axis.trust.access.tokens import generate_token
@@ -259,13 +259,15 @@ def bind_client_certificate(
         require_unrevoked(certificate)
         _, systems = list_certificate_users(connection, certificate, now)
         right = describe_credential("certificate bind", system_id, certificate.subject, scopes)
+        holder = find_first_holder(connection, certificate.sha256, now)
         review_change(
             connection,
             replace(
                 right,
                 key=f"{right.key} {certificate.sha256.hex()} {systems}",
                 # Only a national account registers a certificate without an office.
-                is_national=right.is_national or not certificate.bindings,
+                is_national=right.is_national or holder is None,
+                first_holder_id=holder or "",
                 other_system_ids=systems,
                 subject=certificate.subject,
             ),

@@ -8,6 +8,7 @@ from datetime import datetime
 
 import sqlalchemy as sa
 
+from axis.bilingual import BilingualText
 from axis.delivery.admission.policy import (
     PolicyAction,
     PolicyDecision,
@@ -19,7 +20,9 @@ from axis.errors import AxisError
 from axis.store import trust
 from axis.store.directory import load_latest_directory
 from axis.store.engine import transaction
+from axis.store.review import review_change
 from axis.store.systems import has_system
+from axis.trust.effects import RightChange
 from axis.trust.registry import SignaturePolicy, SystemSignaturePolicy
 
 
@@ -81,6 +84,13 @@ def set_signature_policy(
     with transaction(engine) as connection:
         if not has_system(connection, system_id):
             raise AxisError("system.unknown", system_id=system_id)
+        text = BilingualText(
+            vi=f"Hệ thống {system_id} áp dụng chính sách chữ ký {policy}.",
+            en=f"The system {system_id} gets the signature policy {policy}.",
+        )
+        # A weak policy admits signers that no registered certificate identifies.
+        commands = ("policy signing" if policy is SignaturePolicy.STRICT else "cert register",)
+        review_change(connection, RightChange(commands=commands, text=text, key=text.en))
         trust.save_signature_policy(
             connection, system_id, policy, until=until, reason=reason, at=now
         )

@@ -6,6 +6,7 @@ from collections.abc import Callable, Iterable, Sequence
 from dataclasses import dataclass
 from typing import Final, Generic, Protocol, TypeVar
 
+from adapters.console.admin.actions import create_guard
 from adapters.console.admin.forms import ActionPlan, ActionResult, SummaryTable
 from adapters.console.naming import get_current_directory
 from adapters.console.request import ConsoleRequest
@@ -17,7 +18,6 @@ from axis.directory.change_scope import (
 )
 from axis.directory.codes import split_codes
 from axis.directory.errors import DirectoryRefusedError
-from axis.directory.groups import NO_GROUPS
 from axis.directory.scope import ProvinceScope, build_province_scope
 from axis.directory.snapshot import Directory
 from axis.directory.values import CodeFact, Office, to_micros
@@ -49,6 +49,7 @@ class PreviewedChange(Generic[P]):
     service: Callable[..., tuple[P, int]]
     plan: P
     before: Directory
+    effect: ChangeEffect | None = None
 
     def build_plan(
         self,
@@ -80,7 +81,7 @@ class PreviewedChange(Generic[P]):
             facts=facts,
             tables=tables,
             warnings=warnings,
-            effect=ChangeEffect(directory=self.before, now=request.now, change=self.plan.change),
+            effect=self.effect,
         )
 
     def _require_same_directory(self, directory: Directory, _change: DirectoryChange) -> None:
@@ -96,7 +97,7 @@ def preview_change(
     get_table: Callable[[P], ParsedTable | None] | None = None,
     source: str = "",
 ) -> PreviewedChange[P]:
-    """Plan a change without recording it, and refuse it if it leaves the user's province.
+    """Plan a change without recording it, and refuse it if the guard would.
 
     Args:
         request: the request of the user who makes the change.
@@ -108,22 +109,24 @@ def preview_change(
     directory, scope = get_current_directory(request), request.scope
     if scope is not None:  # the directory may be newer than the request's scope
         scope = build_province_scope(directory, scope.province.office_id, request.now)
-    groups = load_groups(request.installation.engine) if scope else NO_GROUPS
-
-    def check(_directory: Directory, change: DirectoryChange) -> None:
-        if scope and get_table is None:
-            effect = ChangeEffect(
-                directory=directory, now=request.now, groups=groups, change=change
-            )
-            effect.require_within(scope)
-
-    plan, _ = _call_service(
-        request, service, ChangeGuard(snapshot=directory, check=check), dry_run=True
+    engine, guard = request.installation.engine, create_guard(request, "office import")
+    with guard.activate():
+        unchecked = ChangeGuard(snapshot=directory, check=lambda *_: None)
+        plan, _ = _call_service(request, service, unchecked, dry_run=True)
+    table = get_table(plan) if get_table else None
+    try:
+        effect = guard.preview(engine, directory, plan.change)
+    except AxisError as error:
+        if scope and table and error.code == "signin.other-province":  # name the rows
+            groups, change = load_groups(engine), plan.change
+            violations = find_scope_violations(scope, directory, groups, change, now=request.now)
+            _require_rows_in_scope(scope, directory, violations, change, table, source)
+        raise
+    if scope and table:
+        _require_rows_in_scope(scope, directory, set(), plan.change, table, source)
+    return PreviewedChange(
+        request=request, service=service, plan=plan, before=directory, effect=effect
     )
-    if scope is not None and get_table is not None:
-        violations = find_scope_violations(scope, directory, groups, plan.change, now=request.now)
-        _require_rows_in_scope(scope, directory, violations, plan.change, get_table(plan), source)
-    return PreviewedChange(request=request, service=service, plan=plan, before=directory)
 
 
 def find_visible_office(request: ConsoleRequest, code: str) -> Office:
@@ -187,7 +190,7 @@ def _require_rows_in_scope(
     directory: Directory,
     violations: set[str],
     change: DirectoryChange,
-    table: ParsedTable | None,
+    table: ParsedTable,
     source: str,
 ) -> None:
     """Refuse the rows that leave the province or name another's office, even without a change."""
@@ -195,7 +198,7 @@ def _require_rows_in_scope(
     facts += [f for r in filter(None, map(directory.get_record, violations)) for f in r.codes]
     refused = {_simplify_code(fact.code) for fact in facts if fact.office_id in violations}
     problems = []
-    for line in table.lines if table else ():
+    for line in table.lines:
         text = ",".join(line.cells.get(column, "") for column in _SUBJECT_COLUMNS)
         codes = split_codes(text.replace("=", ","))
         if refused.intersection(map(_simplify_code, codes)) or names_foreign_office(
@@ -204,8 +207,6 @@ def _require_rows_in_scope(
             problems.append(_build_scope_error(scope, line.number, line.sheet).refusal)
     if problems:
         raise DirectoryRefusedError.from_problems(tuple(problems), source=source)
-    if violations:
-        raise _build_scope_error(scope)
 
 
 def _simplify_code(code: str) -> str:

@@ -14,3 +14,10 @@ def console(tmp_path, sqlite_engine):
 @pytest.fixture(scope="session")
 def two_provinces(tmp_path_factory):
     return build_two_provinces(tmp_path_factory.mktemp("provinces"))
+
+
+@pytest.fixture
+def country(two_provinces, tmp_path):
+    copy = two_provinces.copy(tmp_path)
+    yield copy
+    copy.engine.dispose()

@@ -6,7 +6,6 @@ from datetime import UTC, datetime
 import pytest
 import sqlalchemy as sa
 
-from adapters.console.admin.directory import changes
 from adapters.console.admin.index import ADMIN_FORMS
 from axis.delivery.operator_actions import ActionRequest, OperatorAction
 from axis.directory import succession
@@ -31,18 +30,6 @@ APPROVALS, REGISTER = "/admin/approvals", "/admin/certificate/register"
 DECISION = {"on": two.day(2), "basis": "NQ"}  # still in the future if the run passes midnight
 
 
-@pytest.fixture
-def country(two_provinces, tmp_path):
-    copy = two_provinces.copy(tmp_path)
-    yield copy
-    copy.engine.dispose()
-
-
-def require_approval(country, *commands):
-    country.console.require_approval(*commands)
-    country.world.axis.settings = country.console.services.settings
-
-
 def approve(client):
     return client.get(APPROVALS).submit(decision="approve")
 
@@ -61,7 +48,7 @@ PLAN = f"kind,from,to,effective,legal_basis\nmerge,H41.2,H41.1,{two.day(1)},NQ".
     ],
 )
 def test_another_form_with_a_protected_effect_waits_too(country, rule, path, values):
-    require_approval(country, rule)
+    country.require_approval(rule)
     version = read_directory(country.console).version
     page = country.sign_in("reg-a").preview(f"/admin/{path}", **values).confirm()
     assert (page.status, page.secrets) == (202, [])
@@ -69,7 +56,7 @@ def test_another_form_with_a_protected_effect_waits_too(country, rule, path, val
 
 
 def test_a_command_with_a_protected_effect_waits_too(country, tmp_path):
-    require_approval(country, "office merge")
+    country.require_approval("office merge")
     (tmp_path / "plan.csv").write_bytes(PLAN)
     axis = country.world.axis
     error = call(axis, "office", "apply", str(tmp_path / "plan.csv")).exception
@@ -87,7 +74,7 @@ def test_an_enrollment_needs_the_approval_of_its_certificate(country):
     registrar, signer = country.sign_in("reg-a"), country.unregistered[2]
     agent = EnrollingAgent(country.console, registrar, "000.09.09.H41")
     agent.ask(signer)
-    require_approval(country, "cert")
+    country.require_approval("cert")
     (spki,) = country.query(f"select spki from enrollment where id = '{agent.id}'")
     values = {"enrollment_id": agent.id, "fingerprint": compute_key_fingerprint(spki)}
     assert registrar.preview("/admin/enrollment/approve", **values).confirm().status == 202
@@ -97,7 +84,7 @@ def test_an_enrollment_needs_the_approval_of_its_certificate(country):
 
 
 def test_the_approver_sees_names_and_carries_out_exactly_that(country):
-    require_approval(country, "cert")
+    country.require_approval("cert")
     certificate = country.unregistered[0].certificate
     waiting = country.sign_in("reg-a").preview(
         REGISTER, office="H41.1", files=as_upload(certificate)
@@ -111,7 +98,7 @@ def test_the_approver_sees_names_and_carries_out_exactly_that(country):
 
 
 def test_a_request_lapses_when_its_effect_has_changed(country):
-    require_approval(country, "system assign")
+    country.require_approval("system assign")
     registrar, nation = country.sign_in("reg-a"), country.sign_in("quoc-gia")
     values = {"system_id": "nghean", "office": "H41.2", "below": "1"}
     assert registrar.preview("/admin/system/assign", **values).confirm().status == 202
@@ -127,7 +114,7 @@ def test_nobody_approves_with_credentials_that_the_requester_issued(country):
     for name in ("hai", "ba"):
         boss.carry_out("/admin/account/add", name=name, kind="registrar")
     country.sign_in("hai").carry_out("/admin/account/add", name="bon", kind="registrar")
-    require_approval(country, "office suspend")
+    country.require_approval("office suspend")
     for requester, approver in (
         ("reg-a", "hai"),
         ("reg-a", "bon"),
@@ -161,7 +148,7 @@ def test_a_console_account_does_not_become_the_system_account_of_its_name(countr
 
 def test_a_reset_ends_the_requests_of_an_account(country):
     country.sign_in("reg-a").carry_out("/admin/account/add", name="hai", kind="registrar")
-    require_approval(country, "office suspend")
+    country.require_approval("office suspend")
     country.sign_in("hai").preview("/admin/office/suspend", code="H41.2").confirm()
     key = country.console.services.read_access_key()
     reset_account(country.engine, "hai", key=key, by="root")
@@ -191,15 +178,14 @@ def test_nothing_that_a_province_has_prepared_follows_an_office_across_the_borde
 
 def test_a_province_takes_no_certificate_from_another(country):
     registrar, other = country.sign_in("reg-a"), country.sign_in("reg-b")
-    for signer in country.unregistered[::2]:
-        registrar.carry_out(REGISTER, office="H41.1", files=as_upload(signer.certificate))
-        other.carry_out(REGISTER, office="H14.2", files=as_upload(signer.certificate))
-    named, unnamed = (signer.certificate.sha256.hex() for signer in country.unregistered[::2])
-    other.carry_out("/admin/client-certificate/bind", system_id="sys-b", digest=unnamed)
-    for digest in (named, unnamed):
-        values = {"system_id": "sys-a", "digest": digest}
-        page = registrar.preview("/admin/client-certificate/bind", **values)
+    named, unnamed = country.unregistered[0].certificate, country.client.certificate
+    for certificate in (named, unnamed):  # B has registered only the unnamed one first
+        files, digest = as_upload(certificate), certificate.sha256.hex()
+        registrar.carry_out(REGISTER, office="H41.1", files=files, since=two.day(-300))
+        other.carry_out(REGISTER, office="H14.2", files=files)
+        page = registrar.preview(two.BIND, system_id="sys-a", digest=digest)
         assert page.codes == ["signin.other-province"]
+        other.carry_out(two.BIND, system_id="sys-b", digest=digest)
 
 
 def test_no_actions_of_a_province_release_a_blocked_file(country):
@@ -304,7 +290,6 @@ def list_doctor_problems(country):
 def test_the_doctor_reports_what_an_earlier_release_has_accepted(country, monkeypatch):
     assert list_doctor_problems(country) == []
     monkeypatch.setattr(ChangeEffect, "require_within", lambda *_: None)
-    monkeypatch.setattr(changes, "find_scope_violations", lambda *_, **__: set())
     monkeypatch.setattr(succession, "plan_border_crossings", lambda *_, **__: DirectoryChange())
     registrar, nation = country.sign_in("reg-a"), country.sign_in("quoc-gia")
     registrar.carry_out("/admin/office/add", code="H41.9", name="Bộ", kind="ministry")
@@ -323,7 +308,7 @@ def test_the_doctor_reports_what_an_earlier_release_has_accepted(country, monkey
             "given_at": datetime.now(UTC),
         }
         connection.execute(sa.insert(ADMINISTRATOR).values(row))
-    require_approval(country, "cert")
+    country.require_approval("cert")
     assert list_doctor_problems(country) == [
         "doctor.account-server-roles",
         "doctor.account-unapproved",

@@ -1,0 +1,57 @@
+"""Find the rights that a directory change gives or takes through group rules and dossier grants."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Sequence
+from datetime import datetime
+from typing import Final
+
+from axis.bilingual import BilingualText
+from axis.delivery.dossiers import DossierGrant, DossierRights
+from axis.directory.group_changes import find_affected_offices, iter_membership_changes
+from axis.directory.values import OfficeState
+from axis.trust.effects import ChangeEffect, RightChange
+
+_JOINS: Final = BilingualText(vi="{} vào nhóm {}.", en="{} joins the group {}.")
+_LEAVES: Final = BilingualText(vi="{} rời nhóm {}.", en="{} leaves the group {}.")
+_DOSSIERS: Final = BilingualText(
+    vi="Hồ sơ của {} được đồng bộ bởi hệ thống {} theo quyền đã cấp.",
+    en="The dossiers of {} come under the grant of the system {}.",
+)
+
+
+def iter_side_effects(
+    effect: ChangeEffect, grants: Sequence[DossierGrant]
+) -> Iterator[RightChange]:
+    """Yield the side effects for existing offices. Adding or closing an office says enough."""
+    before = effect.directory
+    if not any(map(before.get_record, effect.change.list_office_ids())):
+        return
+    after = effect.after
+    found = find_affected_offices(before, after, effect.differences, effect.now)
+    affected = {at: set(filter(before.get_record, keys)) for at, keys in found.items()}
+
+    def describe(
+        commands: tuple[str, ...], text: BilingualText, office_id: str, other: str, at: datetime
+    ) -> RightChange:
+        office = before.get_office(office_id, at)
+        named = f"{office.name} ({office.code})" if office else office_id
+        text = text.map(lambda each: each.format(named, other))
+        return RightChange(commands=commands, text=text, key=text.en)
+
+    for group, office_id, is_gained, at in iter_membership_changes(
+        before, after, effect.groups, affected
+    ):
+        office = after.get_office(office_id, at)
+        if office and office.state != OfficeState.CLOSED:
+            text = _JOINS if is_gained else _LEAVES
+            yield describe(("group set",), text, office_id, group.group_id, at)
+    for system_id in sorted({grant.system_id for grant in grants}):
+        own = [grant for grant in grants if grant.system_id == system_id]
+        for at, office_ids in sorted(affected.items()):
+            old, new = (DossierRights(each, system_id, own, at) for each in (before, after))
+            without = DossierRights(after, system_id, (), at)
+            for key in sorted(office_ids):
+                if new.covers(key) and not (old.covers(key) or without.covers(key)):
+                    commands = "system dossiers grant", "system assign"
+                    yield describe(commands, _DOSSIERS, key, system_id, at)
