@@ -71,6 +71,7 @@ class VxpOfficeListReceiver:
                 by=by,
                 clock=self.clock,
                 accept_short=accept_short,
+                two_persons=self.settings.people.two_persons,
             )
         except AxisError as error:
             record = office_list.record_office_list_failure

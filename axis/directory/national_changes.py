@@ -60,6 +60,7 @@ class DifferenceReason(StrEnum):
     NO_PARENT = "no-parent"  #: the office has a parent here, but the list names no known one
     PARENT_CYCLE = "parent-cycle"  #: the listed parent is below the office here
     ABOVE_LOCAL = "above-local"  #: a new parent or level would affect the local offices below it
+    NOT_APPROVED = "not-approved"  #: the office has no system, and is newer than the link
     NOT_LISTED = "not-listed"  #: the list lacks an open office of the link
 
 
@@ -94,6 +95,7 @@ class OfficeListContext:
     listed: Mapping[str, ListedOffice]  #: the rows of the cleaned list, by the key of each code
     local: Sequence[OfficeRecord]  #: the offices that a system of this installation serves
     above_local_ids: frozenset[str]
+    unapproved_ids: frozenset[str] = frozenset()  #: the link may not take these offices over
 
     @classmethod
     def build(
@@ -145,6 +147,8 @@ def plan_listed_offices(
             facts = _iter_new_facts(draft, row, context.system_id, t)
             draft.apply(DirectoryChange(added=tuple(facts)))
             added += 1
+        elif not record.actings and record.office_id in context.unapproved_ids:
+            differences[row] = [OfficeDifference(row.code, DifferenceReason.NOT_APPROVED)]
         elif _has_better_row(draft, record, row, context.listed, t):
             differences[row] = [OfficeDifference(row.code, DifferenceReason.DUPLICATE)]
         else:

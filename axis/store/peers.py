@@ -22,6 +22,7 @@ from axis.store.packages import row_to_package
 from axis.store.scheduler import build_due_filter
 from axis.store.tables.delivery import DELIVERY, PACKAGE
 from axis.store.tables.delivery_tracking import CHANGE_REQUEST
+from axis.store.tables.directory import DIRECTORY_CHANGE, OFFICE
 from axis.store.tables.peers import PEER, PEER_REFUSAL, PEER_RELAY
 
 
@@ -126,6 +127,17 @@ def select_peers(connection: sa.Connection) -> Sequence[PeerRecord]:
     """Return all peers, sorted by ID."""
     rows = connection.execute(sa.select(PEER).order_by(PEER.c.system_id))
     return [PeerRecord(**row._asdict()) for row in rows]
+
+
+def select_offices_added_after(connection: sa.Connection, system_id: str) -> frozenset[str]:
+    """Return the ids of the offices that entered the directory later than a peer."""
+    query = (
+        sa.select(OFFICE.c.office_id)
+        .join(DIRECTORY_CHANGE, DIRECTORY_CHANGE.c.version == OFFICE.c.since_version)
+        .join(PEER, PEER.c.added_at < DIRECTORY_CHANGE.c.recorded_at)
+        .where(PEER.c.system_id == system_id)
+    )
+    return frozenset(connection.scalars(query))
 
 
 def select_vxp_link_ids(connection: sa.Connection) -> frozenset[str]:

@@ -5,22 +5,24 @@ All functions raise DatabaseUnavailableError if the database cannot be reached.
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Iterator, Sequence
 from contextlib import AbstractContextManager
 from datetime import datetime, timedelta
 
 import sqlalchemy as sa
 
+from axis.bilingual import BilingualText
 from axis.delivery.admission.admit import VXP_LINK_DOOR
 from axis.delivery.reach import LastSystemActivity
+from axis.directory.records import get_code_at
+from axis.directory.snapshot import Directory
 from axis.directory.systems import plan_system_registration
-from axis.directory.values import ReceiveMethod
+from axis.directory.values import ReceiveMethod, to_micros
 from axis.errors import AxisError
-from axis.store.directory_changes import update_directory
+from axis.store.directory_changes import insert_directory_change, open_directory_for_change
 from axis.store.engine import transaction
 from axis.store.errors import DatabaseUnavailableError
 from axis.store.lock import RoleLock, hold_role_lock
-from axis.store.notifications import find_delivery_method
 from axis.store.peers import (
     PeerBacklog,
     PeerRecord,
@@ -30,6 +32,7 @@ from axis.store.peers import (
     save_peer_response,
     select_peers,
 )
+from axis.store.review import review_change
 from axis.store.systems import save_last_requests
 from axis.store.vxp_links import (
     CLOSED_HELD_STATES,
@@ -37,6 +40,7 @@ from axis.store.vxp_links import (
     count_possible_duplicates,
     select_held_items,
 )
+from axis.trust.effects import RightChange
 
 __all__ = [
     "DatabaseUnavailableError",
@@ -57,25 +61,57 @@ def add_peer(engine: sa.Engine, peer: PeerRecord, *, name: str, by: str) -> None
         AxisError: ``peer.other-system``: the id belongs to a system that is not another axis.
         AxisError: ``system.bad-id``: the id cannot be part of a queue's name.
     """
+    system_id = peer.system_id
     with transaction(engine) as connection:
-        receives_by = find_delivery_method(connection, peer.system_id)
-        known = [other for other in select_peers(connection) if other.system_id == peer.system_id]
-    if any(other.protocol != peer.protocol for other in known):
-        raise AxisError("peer.options", protocol=known[0].protocol)
-    if receives_by is None:
-        update_directory(
-            engine,
-            lambda directory: plan_system_registration(
-                directory, peer.system_id, name=name, receives_by=ReceiveMethod.PEER, connected=True
-            ),
-            kind="system-add",
-            by=by,
-            at=peer.added_at,
-        )
-    elif receives_by is not ReceiveMethod.PEER:
-        raise AxisError("peer.other-system", system_id=peer.system_id, receives_by=receives_by)
-    with transaction(engine) as connection:
+        directory = open_directory_for_change(connection, None, dry_run=False)
+        known = [other for other in select_peers(connection) if other.system_id == system_id]
+        if any(other.protocol != peer.protocol for other in known):
+            raise AxisError("peer.options", protocol=known[0].protocol)
+        system, rights = directory.get_system(system_id), _describe_link(directory, peer)
+        if system is None:
+            plan = plan_system_registration(
+                directory, system_id, name=name, receives_by=ReceiveMethod.PEER, connected=True
+            )
+            review_change(connection, *rights, change=plan.change)
+            at, facts = peer.added_at, plan.summary()
+            insert_directory_change(
+                connection, plan.change, kind="system-add", by=by, at=at, facts=facts
+            )
+        elif system.receives_by != ReceiveMethod.PEER:
+            raise AxisError(
+                "peer.other-system", system_id=system_id, receives_by=system.receives_by
+            )
+        else:
+            review_change(connection, *rights)
         save_peer(connection, peer)
+
+
+def _describe_link(directory: Directory, peer: PeerRecord) -> Iterator[RightChange]:
+    """Yield the effect of a link's address, and all that its office list may do later."""
+    link, url = peer.system_id, peer.url
+    yield RightChange(
+        commands=("peer add", "system set", "system assign"),
+        text=BilingualText(
+            vi=f"Văn bản cho các cơ quan của {link} được gửi tới {url}.",
+            en=f"The documents for the offices of {link} are sent to {url}.",
+        ),
+        key=repr((link, url, peer.token_file, peer.ca_file, peer.vxp_system_id)),
+        system_ids=(link,),
+    )
+    if peer.vxp_system_id:
+        free = [record for record in directory.iter_records() if not record.actings]
+        codes = sorted(get_code_at(record, to_micros(peer.added_at)) for record in free)
+        named = f"{len(free)} ({', '.join(codes[:20])}{', …' * (len(free) > 20)})" if free else 0
+        yield RightChange(
+            commands=("office import", "office move", "office recode", "office rename"),
+            text=BilingualText(
+                vi=f"{link} được thêm, cập nhật và phục vụ các cơ quan ngoài theo danh mục của nó. "
+                f"Số cơ quan chưa có hệ thống mà liên kết này được tiếp nhận: {named}.",
+                en=f"{link} may add, update and serve the outside offices in its office list. "
+                f"Offices without a system that it may take over: {named}.",
+            ),
+            office_ids=tuple(record.office_id for record in free),
+        )
 
 
 def list_peers(engine: sa.Engine) -> Sequence[PeerRecord]:

@@ -2,7 +2,8 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Collection, Sequence
+from dataclasses import replace
 from datetime import datetime
 from functools import partial
 from typing import Final
@@ -23,9 +24,10 @@ from axis.store.directory import load_latest_directory
 from axis.store.directory_changes import update_directory
 from axis.store.directory_groups import load_office_groups
 from axis.store.engine import transaction
-from axis.store.peers import PeerRecord, select_peers
+from axis.store.peers import PeerRecord, select_offices_added_after, select_peers
 from axis.store.vxp_links import save_office_list_state
 from axis.structs import prepare_struct_type
+from axis.trust.roles import requires_approval
 
 #: A list with a smaller share of the last list's offices is taken to be incomplete.
 MIN_LIST_SHARE: Final = 0.9
@@ -85,8 +87,12 @@ def apply_office_list(
     by: str,
     clock: Callable[[], datetime],
     accept_short: bool = False,
+    two_persons: Collection[str] = (),
 ) -> OfficeListState:
     """Bring a list into the directory in several changes. The next run completes a partial one.
+
+    If ``two_persons`` protects assignments, the link takes over only the offices that existed when
+    it was added, because its approver has seen no others.
 
     Raises:
         AxisError: ``peer.office-list-short``: nothing was changed.
@@ -99,7 +105,10 @@ def apply_office_list(
         )
     with transaction(engine) as connection:
         directory, groups = load_latest_directory(connection), load_office_groups(connection)
+        is_limited = requires_approval(["system assign"], two_persons)
+        later_ids = select_offices_added_after(connection, system_id) if is_limited else frozenset()
     context = OfficeListContext.build(directory, rows, system_id=system_id, groups=groups, now=now)
+    context = replace(context, unapproved_ids=later_ids)
     added, changed, differences = _apply_rows(engine, rows, context, by=by, clock=clock)
     t = to_micros(now)
     linked = (r for r in directory.iter_records() if r.actings and context.is_outside(r, t))
