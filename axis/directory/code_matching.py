@@ -41,7 +41,7 @@ def normalize_codes(
             return code
 
     settled, remarks = [], []
-    for row in rows:
+    for row in problems.until_full(rows):
         code = "".join(row.code.split())
         if guess_code_scheme(code.upper()) == CodeScheme.OTHER:
             code = row.code

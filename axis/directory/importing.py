@@ -208,7 +208,7 @@ class _ImportPlanner:
         orphans: list[OfficeRow] = []
         unchanged = 0
         self._refuse_cycles()
-        for row in self.rows:
+        for row in self.problems.until_full(self.rows):
             parent_id = self._resolve_parent_id(row)
             known = self._find_existing(row)
             if known is None:

@@ -58,6 +58,9 @@ OPTIONAL_OFFICE_COLUMNS: Final = (
 _PHONE_WITHOUT_ZERO: Final = re.compile(r"[2-9]\d{8,9}")
 #: The number of offices in one list that may have the same code, one after the other.
 MAX_HOLDERS: Final = 50
+_MAX_OTHER_CODES: Final = 50
+_SCHEMES: Final = frozenset(CodeScheme)
+_OTHER_CODES_FORM: Final = f"scheme:code (≤ {_MAX_OTHER_CODES})"
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -99,13 +102,15 @@ def read_office_rows(
         optional=OPTIONAL_OFFICE_COLUMNS,
         names=OFFICE_COLUMNS,
         days=("valid_from", "valid_to"),
+        code_list="other_codes",
     )
     return parse_office_rows(table, problems), table
 
 
 def parse_office_rows(table: ParsedTable, problems: TableErrorCollector) -> list[OfficeRow]:
     """Return the valid rows of a table of offices. Errors are added to ``problems``."""
-    return [row for line in table.lines if (row := _parse_row(line, problems)) is not None]
+    lines = problems.until_full(table.lines)
+    return [row for line in lines if (row := _parse_row(line, problems)) is not None]
 
 
 def _parse_row(line: TableLine, problems: TableErrorCollector) -> OfficeRow | None:
@@ -169,22 +174,23 @@ def _parse_time_cell(
 def _parse_other_codes(
     line: TableLine, problems: TableErrorCollector
 ) -> tuple[tuple[CodeScheme, str], ...]:
-    codes = []
+    codes: list[tuple[CodeScheme, str]] = []
     for word in line.cells.get("other_codes", "").split():
         name, _, code = word.partition(":")
-        if name in list(CodeScheme) and code:
+        if name in _SCHEMES and code and len(codes) < _MAX_OTHER_CODES:
             codes.append((CodeScheme(name), code))
         else:
             problems.add_cell_error(
-                line, "other_codes", "directory.unknown-value", got=word, expected="scheme:code"
+                line, "other_codes", "directory.unknown-value", got=word, expected=_OTHER_CODES_FORM
             )
+            break
     return tuple(codes)
 
 
 def check_duplicate_codes(rows: Sequence[OfficeRow], problems: TableErrorCollector) -> None:
     """Report an error if two imported offices would have the same code at the same time."""
     seen: dict[str, list[OfficeRow]] = {}
-    for row in rows:
+    for row in problems.until_full(rows):
         for column, code in (("code", row.code), *(("other_codes", c) for _, c in row.other_codes)):
             others = seen.setdefault(code, [])
             for other in others:

@@ -100,7 +100,8 @@ def read_reorganisation_plan(
         names=PLAN_COLUMNS,
         days=("effective",),
     )
-    return [act for line in table.lines if (act := _parse_row(line, problems)) is not None], table
+    lines = problems.until_full(table.lines)
+    return [act for line in lines if (act := _parse_row(line, problems)) is not None], table
 
 
 def parse_successor(word: str) -> SuccessorOffice:

@@ -67,7 +67,7 @@ def apply_reorganisations(
     Invalid reorganisations are skipped.
     """
     draft, counts = directory.create_draft(), Counter[str]()
-    for act in acts:
+    for act in problems.until_full(acts):
         before = len(problems)
         try:
             change = _ReorganisationPlanner(draft, _normalize_codes(draft, act), problems).run()

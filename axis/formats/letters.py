@@ -37,7 +37,7 @@ class LegacyTextConverter:
         self._is_mixed = False
         self._example: tuple[str, str] | None = None
         self.conversion: str | None = None
-        if has_foreign_letters(text):
+        if not text.isascii() and has_foreign_letters(text):
             try:
                 self.conversion = find_conversion(text)
             except ValueError as error:

@@ -84,7 +84,7 @@ def read_table_rows(
             text = _unescape_cell(text)
         return " ".join(text.split()) if text.isascii() else clean_up_text(text)
 
-    for number, cells in source.rows():
+    for number, cells in problems.until_full(source.rows()):
         if number <= header.number or not any(cells):
             continue
         if len(cells) != width:
@@ -119,12 +119,12 @@ def read_table_rows(
     notes = _find_notes(lines, incomplete, is_wide=len(needed.filled) > 1)
     if notes:
         lines = [line for line in lines if line.number not in notes]
-    for each in incomplete:
+    for each in problems.until_full(incomplete):
         if each.line.number not in notes:
             for column in each.missing:
                 problems.add_cell_error(each.line, column, "directory.missing-value")
     if letters.is_suspect:
-        for line in lines:
+        for line in problems.until_full(lines):
             letters.check(line, problems)
     return lines, list(notes.values())
 

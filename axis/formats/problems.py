@@ -2,11 +2,15 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections.abc import Iterable, Iterator, Mapping
 from dataclasses import dataclass, replace
-from typing import Self
+from itertools import takewhile
+from typing import Final, Self, TypeVar
 
 from axis.errors import AxisError, ErrorLocation, Refusal
+
+T = TypeVar("T")
+MAX_ERRORS: Final = 1000
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -35,8 +39,15 @@ class TableErrorCollector:
         self._errors: list[Refusal] = []
 
     def add(self, error: AxisError) -> None:
-        """Record a validation error."""
-        self._errors.append(error.refusal)
+        """Record a validation error, unless the limit has been reached."""
+        if len(self._errors) <= MAX_ERRORS:
+            is_last = len(self._errors) == MAX_ERRORS
+            error = AxisError("table.many-errors", limit=MAX_ERRORS) if is_last else error
+            self._errors.append(error.refusal)
+
+    def until_full(self, rows: Iterable[T]) -> Iterator[T]:
+        """Yield the rows of a file until it has so many errors that checking stops."""
+        return takewhile(lambda _: len(self._errors) <= MAX_ERRORS, rows)
 
     def add_cell_error(
         self, line: TableLine, column: str, problem: str, /, **facts: str | int

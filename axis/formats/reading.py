@@ -7,6 +7,7 @@ Vietnamese, with or without diacritics. Other columns, headings, notes and empty
 from __future__ import annotations
 
 import re
+import sys
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass, field
 from functools import partial
@@ -101,6 +102,7 @@ def read_table(
     filled: Sequence[str] | None = None,
     names: Mapping[str, str] | None = None,
     days: Sequence[str] = (),
+    code_list: str = "",
 ) -> ParsedTable:
     """Parse a table file and add any errors to ``problems``.
 
@@ -113,6 +115,7 @@ def read_table(
         filled: the columns that may not be empty; by default all required ones.
         names: the Vietnamese names of the columns; several names are separated by ``;``.
         days: the date columns, whose cells are normalised to ``2025-07-01``.
+        code_list: the column whose cells list codes as ``scheme:code``.
     """
     known = {fold_diacritics(column): column for column in (*required, *one_of, *optional)}
     for column, words in (names or {}).items():
@@ -137,8 +140,10 @@ def read_table(
         sheet = source.sheet if len(chosen) > 1 else ""
         try:
             # This quick pass refuses a file over a limit before its rows are examined.
-            cells = sum(len(row) for _, row in source.rows() if any(row))
-            check_table_size(rows=0, chars=0, cells=cells)
+            at, cells, codes = header.places.get(code_list, sys.maxsize), 0, 0
+            for row in (row for _, row in source.rows() if any(row)):
+                cells, codes = cells + len(row), codes + "".join(row[at : at + 1]).count(":")
+                check_table_size(cells=cells, codes=codes)
             more, notes = read_table_rows(source, header, problems, needed=needed, sheet=sheet)
         except AxisError as error:
             problems.add(error)
@@ -222,7 +227,10 @@ def _select_sources(
             ]
         except AxisError as error:
             # With another separator, the whole row is one long cell.
-            failure = failure if failure and error.code == "table.long-cell" else error
+            is_kept = failure and (
+                error.code == "table.long-cell" or failure.code == "table.too-much"
+            )
+            failure = failure if is_kept else error
             continue
         headers = [_parse_header(source, *row, known, needed) for row in rows]
         complete = next((header for header in headers if header.is_complete), None)

@@ -183,7 +183,7 @@ def _scan_sheet(chunks: Iterator[bytes]) -> tuple[bool, int]:
         AxisError: ``table.empty-rows``: there are too many to read them quickly.
     """
     columns: set[bytes] = set()
-    count = last = hidden = 0
+    count = last = hidden = rows = cells = 0
     for text in chunks:
         if b' hidden="' in text:
             hidden += len(_HIDDEN_ROW.findall(text))
@@ -191,7 +191,10 @@ def _scan_sheet(chunks: Iterator[bytes]) -> tuple[bool, int]:
             rb"[A-Z]+(\d+)", text[text.rfind(_CELL_START) + len(_CELL_START) :][:20]
         ):
             last = max(last, int(found[1]))
-        count += text.count(_CELL_START) + _MERGED_RANGE_COST * text.count(b"mergeCell ")
+        rows, cells = rows + text.count(b"</c></row>"), cells + text.count(b"</c>")
+        check_table_size(rows=rows, cells=cells)
+        starts = max(map(text.count, (_CELL_START, b"<c", b":c/>")))  # the position is optional
+        count += starts + _MERGED_RANGE_COST * text.count(b"mergeCell ")
         if count > MAX_CELLS:
             raise _build_empty_rows_error(last)
         columns.update(_CELL.findall(text))

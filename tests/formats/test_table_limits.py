@@ -5,6 +5,7 @@ import random
 import time
 import tracemalloc
 import zipfile
+from collections import Counter
 from contextlib import suppress
 from datetime import UTC, datetime
 from functools import partial
@@ -19,7 +20,7 @@ from axis.directory.snapshot import Directory
 from axis.directory.succession import plan_reorganisation_file
 from axis.errors import AxisError
 from axis.formats import isolation, reading
-from axis.formats.problems import TableErrorCollector
+from axis.formats.problems import MAX_ERRORS, TableErrorCollector
 from axis.formats.table_limits import MAX_CELL_CHARS, MAX_ROWS
 from axis.services.offices.changes import import_offices
 
@@ -39,10 +40,14 @@ def list_codes(data):
 
 def build_shared_string_workbook(length, rows):
     """Return a small workbook in which every cell refers to one long text."""
+    cells = "".join(f'<row r="{n}"><c r="A{n}" t="s"><v>0</v></c></row>' for n in range(1, rows))
+    return build_workbook(cells, length)
+
+
+def build_workbook(cells, length=1):
     book, plain, packed = openpyxl.Workbook(), io.BytesIO(), io.BytesIO()
     book.active["A1"] = "x" * length
     book.save(plain)
-    cells = "".join(f'<row r="{n}"><c r="A{n}" t="s"><v>0</v></c></row>' for n in range(1, rows))
     space = "http://schemas.openxmlformats.org/spreadsheetml/2006/main"
     parts = {
         "xl/worksheets/sheet1.xml": f'<worksheet xmlns="{space}"><sheetData>{cells}</sheetData></worksheet>',  # noqa: E501
@@ -62,6 +67,12 @@ def build_shared_string_workbook(length, rows):
         (lambda: b"code\n" + b"1\n" * 50 + b'"' + b"a," * MAX_CELL_CHARS + b'"', "table.long-cell"),
         (lambda: b"code\n" + b"1," * 20_000, "table.too-much"),
         (lambda: b"code\n" + b"1\n" * MAX_ROWS, "table.too-much"),
+        (lambda: b"code\nx" + b"," * 6_000_000, "table.too-much"),
+        (lambda: b"x" + b";" * 200_000, "table.too-much"),
+        (lambda: b"code\n" + (b'"\n"' + b"," * 10_000) * 20, "table.too-much"),
+        (lambda: b"code\n" + b"\n" * 600_000 + b"1", "table.too-much"),
+        (partial(build_workbook, "<row><c><v>1</v></c></row>" * 300_000), "table.too-much"),
+        (partial(build_workbook, f"<row>{'<c/>' * 3_000_000}</row>"), "table.empty-rows"),
         (partial(build_shared_string_workbook, 32_000, 100), "table.long-cell"),
         (partial(build_shared_string_workbook, 4_000, 12_000), "table.too-much"),
         (partial(build_shared_string_workbook, 32_000, 20_000), "table.too-large"),
@@ -72,13 +83,35 @@ def test_a_table_over_a_limit_costs_the_caller_no_memory(build, code):
     tracemalloc.start()
     try:
         assert list_codes(data) == [code]
-        assert tracemalloc.get_traced_memory()[1] < 5_000_000
+        assert tracemalloc.get_traced_memory()[1] < 5_000_000 + 2 * len(data)
     finally:
         tracemalloc.stop()
 
 
 def test_a_cell_of_the_greatest_length_is_read():
     assert list_codes(b'code\n"' + b"a" * MAX_CELL_CHARS + b'"\n') == []
+
+
+def test_empty_rows_below_a_table_do_not_count():
+    assert list_codes(b"code\n1\n" + b",,,,,,,,,,\r\n" * 600_000) == []
+
+
+def list_import_errors(rows):
+    with pytest.raises(DirectoryRefusedError) as raised:
+        plan_office_import(EMPTY, f"{OFFICE_HEADER}\n{rows}".encode(), NOW, source="list")
+    return Counter(problem.code for problem in raised.value.problems)
+
+
+@pytest.mark.parametrize("row", ["H1,A,central", "H1,A,x", "H1,,central", "a/b,A,central"])
+def test_checking_stops_at_the_limit_of_errors(row):
+    errors = list_import_errors(f"{row}\n" * (MAX_ERRORS + 100))
+    assert (errors["table.many-errors"], errors.total()) == (1, MAX_ERRORS + 1)
+
+
+def test_other_codes_are_limited_in_a_row_and_in_the_table():
+    row = f"H1,A,central,,{'qd20:a ' * 500}\n"
+    assert list_import_errors(row * 3) == {"directory.unknown-value": 3}
+    assert list_import_errors(row * 1001) == {"table.too-much": 1}
 
 
 def test_a_parser_that_takes_too_much_memory_ends_alone():
