@@ -135,7 +135,8 @@ def build_two_provinces(home: Path) -> TwoProvinces:
         values = {"rule": rule, "member": "H14.1" * (group == BORDER_GROUP), "on": day(-90)}
         nation.carry_out("/admin/group/set", group_id=group, name=group, **values)
     link = {"url": "https://vdxp.invalid", "token_file": "", "ca_file": None, "vxp_system_id": "a"}
-    add_peer(world.engine, PeerRecord(system_id="vdxp", added_at=now, **link), name="", by="test")
+    record = PeerRecord(system_id="vdxp", added_at=datetime.now(UTC), **link)
+    add_peer(world.engine, record, name="", by="test")
     nation.carry_out("/admin/system/assign", system_id="vdxp", office=LINKED)
     for system, office in (("sys-a", H41), ("vpcp", "H41.3")):
         nation.carry_out("/admin/system/dossiers/grant", system_id=system, office=office)

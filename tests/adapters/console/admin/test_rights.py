@@ -95,10 +95,6 @@ def test_the_address_of_a_link_needs_approval(country, rule, link):
 
 
 def test_a_link_takes_over_only_the_offices_that_its_approver_has_seen(country):
-    with country.engine.begin() as connection:  # it was approved after the first offices
-        connection.exec_driver_sql(
-            "update peer set added_at = (select max(recorded_at) from directory_change)"
-        )
     country.sign_in("reg-a").carry_out("/admin/office/add", code="H41.60", name="Sở Y tế")
     rows = [ListedOffice(code, "Cơ quan") for code in ("H41.3", "H41.60", "G40")]
     clock = partial(datetime.now, UTC)
