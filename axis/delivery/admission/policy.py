@@ -26,8 +26,9 @@ from typing import Final
 
 from axis.directory.column_names import find_enum_value
 from axis.directory.groups import ExpandedGroup, list_with_ancestors
+from axis.directory.resolution import find_code_holder
 from axis.directory.snapshot import Directory
-from axis.directory.values import OfficeLevel
+from axis.directory.values import OfficeLevel, OfficeState, to_micros
 from axis.errors import AxisError
 
 
@@ -198,8 +199,10 @@ def _matches_condition(
         case "level":
             return office is not None and office.level.value == term.value
         case _:
-            named = directory.find(term.value, at)
-            if named is None:
+            # A former code still counts, or else a province could escape a rule with a new one.
+            holder = find_code_holder(directory.get_code_holders(term.value), to_micros(at))
+            named = directory.get_office(holder.office_id, at) if holder else None
+            if named is None or named.state == OfficeState.CLOSED:
                 return False
             if term.kind == "office":
                 return office_id == named.office_id

@@ -5,10 +5,12 @@ from functools import partial
 
 import pytest
 
+from axis.delivery.admission.policy import PolicyAction
 from axis.directory.national_list import ListedOffice
 from axis.directory.values import to_micros
 from axis.services.accounts.os_account import get_os_account
 from axis.services.peers.office_list import apply_office_list
+from axis.services.systems.policies import check_sending_policy
 from tests.support import two_provinces as two
 from tests.support.commands import call
 from tests.support.documents import G22, H14
@@ -52,6 +54,18 @@ def test_a_group_rule_follows_its_office(country):
     assert list_recipients(country, two.BORDER_GROUP) == ["H14.1", "H41.3.1"]
     registrar.carry_out("/admin/office/move", codes="H41.3.1", parent="H41.1", **on(-1))
     assert list_recipients(country, two.BORDER_GROUP) == ["H14.1"]
+
+
+@pytest.mark.parametrize("term", ["office", "under"])
+def test_a_province_does_not_escape_a_sending_rule_with_a_new_code(country, term):
+    country.sign_in("reg-a").carry_out(
+        "/admin/office/recode", code="H41.1", new_code="H41.10", **TODAY
+    )
+    rules = [f"deny any from {term}=H41.1 to any"]
+    result = check_sending_policy(
+        country.engine, rules, "H41.10", G22, PolicyAction.NEW, at=datetime.now(UTC)
+    )
+    assert not result.decision.is_allowed
 
 
 def test_a_group_keeps_its_other_members_when_the_office_of_its_rule_is_revoked(country):
