@@ -58,7 +58,13 @@ def _check_field(field: TextField, is_sample: bool) -> Iterator[str]:
             small_s = min(small_s, measure(field.size // 4))
             large_s = min(large_s, measure(field.size))
         else:
-            if large_s - short_s > max(_MIN_EXTRA_S, _MAX_GROWTH * (small_s - short_s), small_s):
+            extra_s = large_s - short_s
+            if extra_s < max(_MIN_EXTRA_S, _MAX_GROWTH * (small_s - short_s), small_s):
+                continue
+            # A slower but linear path may begin between the two sizes. A text of twice the size
+            # then costs at most twice as much, instead of four times as much or being refused.
+            double_s = min(measure(2 * field.size) for _ in range(_ROUNDS))
+            if not extra_s / 2 < double_s - short_s < 3 * extra_s:
                 yield f"{field.name}: {units!a} in {frame}: {small_s:.3f} s, then {large_s:.3f} s"
                 return
 
