@@ -12,6 +12,7 @@ import math
 from collections import defaultdict, deque
 from collections.abc import AsyncIterator, Callable
 from contextlib import asynccontextmanager, nullcontext
+from contextvars import ContextVar
 from enum import StrEnum
 from typing import Final
 
@@ -249,6 +250,10 @@ class AdmissionTicket:
         if (share := self._shares.get(kind)) is None:
             return []
         return [share.by_system[self.system_id], share] if self.system_id else [share]
+
+
+#: The ticket of the request that the current task serves.
+CURRENT_TICKET: Final = ContextVar[AdmissionTicket]("ticket")
 
 
 def get_ticket(scope: Scope) -> AdmissionTicket:

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import asyncio
 import logging
-from collections import OrderedDict
+from collections import OrderedDict, defaultdict
 from collections.abc import (
     AsyncIterable,
     AsyncIterator,
@@ -14,7 +14,7 @@ from collections.abc import (
     Sequence,
 )
 from concurrent.futures import ThreadPoolExecutor
-from contextlib import AsyncExitStack, asynccontextmanager, suppress
+from contextlib import AsyncExitStack, asynccontextmanager, nullcontext, suppress
 from dataclasses import dataclass
 from datetime import UTC, datetime
 from functools import cached_property, partial
@@ -23,7 +23,7 @@ from uuid import UUID
 
 from msgspec import structs
 
-from adapters.gateway.admission import WorkKind
+from adapters.gateway.admission import CURRENT_TICKET, WorkKind
 from adapters.gateway.appends import UploadAppendTracker
 from adapters.gateway.arrivals import MailboxWatcher
 from adapters.gateway.batching import BatchExecutor
@@ -144,7 +144,7 @@ class GatewayServices:
         self._body_requests: BatchExecutor[DeliveryBodyRequest, DeliveryWithBody] = BatchExecutor(
             self._wrap_in_thread(partial(find_delivery_bodies, engine))
         )
-        self.content = ContentCache(self.bodies, self.in_thread)
+        self.content = ContentCache(self.bodies, self.in_shared_thread)
         self.unpacker = PackageUnpacker(self)
         self.own_deliveries: BatchExecutor[DeliveryBodyRequest, DeliveryWithBody] = BatchExecutor(
             self._wrap_in_thread(partial(find_own_deliveries, engine))
@@ -174,6 +174,9 @@ class GatewayServices:
         self._published_at = float("-inf")
         self._listed_bodies: OrderedDict[tuple[str, UUID], CachedBodyInfo] = OrderedDict()
         self._threads = ThreadPoolExecutor(THREAD_POOL_SIZE, thread_name_prefix="gateway")
+        self._threads_of = defaultdict[str, asyncio.Semaphore](
+            partial(asyncio.Semaphore, THREAD_POOL_SIZE * 3 // 4)
+        )
 
     @cached_property
     def sealer(self) -> EntrySealer:
@@ -189,13 +192,18 @@ class GatewayServices:
         return datetime.now(UTC)
 
     async def in_thread(self, function: Callable[P, R], *args: P.args, **kwargs: P.kwargs) -> R:
-        """Run a blocking database or disk function in the thread pool."""
-        loop = asyncio.get_running_loop()
-        return await loop.run_in_executor(self._threads, partial(function, *args, **kwargs))
+        """Run a blocking database or disk function in the calling system's part of the threads."""
+        system_id = ticket.system_id if (ticket := CURRENT_TICKET.get(None)) else None
+        async with self._threads_of[system_id] if system_id else nullcontext():
+            return await self.in_shared_thread(partial(function, *args, **kwargs))
+
+    async def in_shared_thread(self, function: Callable[..., R], *args: object) -> R:
+        """Run a blocking function whose result other systems may be waiting for."""
+        return await asyncio.get_running_loop().run_in_executor(self._threads, function, *args)
 
     def _wrap_in_thread(self, function: Callable[[A], R]) -> Callable[[A], Awaitable[R]]:
         async def call(argument: A) -> R:
-            return await self.in_thread(function, argument)
+            return await self.in_shared_thread(function, argument)
 
         return call
 
@@ -228,7 +236,7 @@ class GatewayServices:
             DatabaseUnavailableError: the database cannot be reached, and the cache is too old.
         """
         if self._refreshing is None or self._refreshing.done():
-            self._refreshing = asyncio.ensure_future(self.in_thread(self.callers.refresh))
+            self._refreshing = asyncio.ensure_future(self.in_shared_thread(self.callers.refresh))
         await asyncio.shield(self._refreshing)
 
     # --- sending ---

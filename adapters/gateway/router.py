@@ -14,7 +14,7 @@ from urllib.parse import unquote
 from starlette.types import ASGIApp, Message, Receive, Scope, Send
 from uvicorn.middleware.proxy_headers import ProxyHeadersMiddleware
 
-from adapters.gateway.admission import AdmissionTicket, create_shares, get_ticket
+from adapters.gateway.admission import CURRENT_TICKET, AdmissionTicket, create_shares, get_ticket
 from adapters.gateway.identity import is_in_networks, parse_networks
 from adapters.gateway.refusals import (
     as_refusal,
@@ -83,6 +83,7 @@ class GatewayRouter:
             client[0] if client else None, self._proxies
         )
         ticket = state["ticket"] = AdmissionTicket(self._shares, state.get("is_gone", bool))
+        CURRENT_TICKET.set(ticket)
         response = _ResponseSender(send, request_id, self._get_api_name(scope["path"]), scope)
         try:
             self._check_request_limits(scope)

@@ -161,7 +161,7 @@ class PackageUnpacker:
 
     async def _call(self, function: Callable[..., T], *args: object) -> T:
         try:
-            return await self._installation.in_thread(function, *args)
+            return await self._installation.in_shared_thread(function, *args)
         except OSError as error:
             raise AxisError("http.no-temporary-space") from error
 

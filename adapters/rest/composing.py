@@ -22,7 +22,7 @@ from axis.trust.access.values import AccessScope
 
 #: The maximum size of a request apart from large files. It is checked before the JSON is decoded.
 _MAX_TEXT_BYTES: Final = 2 * MAX_FORM_BYTES
-_LARGE_CONTENT: Final = re.compile(rb'"content"\s{0,99}:\s{0,99}"[^"]{1024,}')
+_LARGE_CONTENT: Final = re.compile(rb'"content"\s*+:\s*+"[^"]{1024,}')
 
 
 class FileToCompose(msgspec.Struct, frozen=True, kw_only=True, forbid_unknown_fields=True):
@@ -73,8 +73,9 @@ def _compose(call: RestRequest, request: TemporaryContent) -> TemporaryContent:
 
 
 def _decode_request(text: bytes) -> tuple[PackageForm, list[FileToAttach]]:
-    files_bytes = sum(found.end() - found.start() for found in _LARGE_CONTENT.finditer(text))
-    if len(text) - files_bytes > _MAX_TEXT_BYTES:
+    sizes = (found.end() - found.start() for found in _LARGE_CONTENT.finditer(text))
+    # Counting is much faster than a search that fails at millions of quotation marks.
+    if text.count(b'"') > _MAX_TEXT_BYTES or len(text) - sum(sizes) > _MAX_TEXT_BYTES:
         reason = f"expected at most {_MAX_TEXT_BYTES} bytes apart from the content of files"
         raise AxisError("http.parameter", name="body", reason=reason)
     try:

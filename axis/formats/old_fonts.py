@@ -109,6 +109,8 @@ def find_conversion(text: str) -> str | None:
         ValueError: the text is garbled, but no conversion produces valid Vietnamese.
     """
     parts = [line for line in re.split(r"[\r\n\t]+", text) if has_foreign_letters(line)][:2000]
+    while len(parts) > 1 and sum(map(len, parts)) > 200_000:  # a smaller sample is enough
+        del parts[len(parts) // 2 :]
     if not parts:
         return None
     original_share = compute_syllable_ratio("\n".join(parts))

@@ -11,6 +11,7 @@ import pytest
 
 from adapters.gateway import unpacking
 from adapters.gateway.admission import AdmissionTicket, WorkKind, create_shares
+from adapters.gateway.installation import THREAD_POOL_SIZE
 from adapters.rest import composing
 from adapters.vxp import axis_backend
 from axis.errors import AxisError
@@ -21,7 +22,7 @@ from tests.support.portal import wait_until
 from tests.support.vxp_client import JavaClient
 from tests.support.vxp_secrets import give_secret
 
-WORKING = 4
+WORKING = 12
 SECRET = b"a secret of both systems"
 
 
@@ -79,7 +80,7 @@ async def test_no_number_of_unfinished_requests_holds_up_another_system(seed):
 
 @pytest.mark.parametrize("route", ["compose", "header", "files/1", "refusal", "vxp"])
 async def test_a_system_that_floods_a_route_delays_only_itself(gateway, monkeypatch, route):
-    count, flooder, other = 3 * WORKING, gateway.of("vpcp"), gateway.of("khac")
+    count, flooder, other = 2 * WORKING, gateway.of("vpcp"), gateway.of("khac")
     forms = [FORM | {"number": f"{number}/BC"} for number in range(1, 4)]
     sent = await asyncio.gather(*(send(gateway, form, a=b"a") for form in forms))
     vxp = {name: JavaClient(f"{gateway.url}/vxp", name, SECRET) for name in ("vpcp", "khac")}
@@ -98,10 +99,10 @@ async def test_a_system_that_floods_a_route_delays_only_itself(gateway, monkeypa
         ),
     }.get(route, (unpacking, "parse_package", lambda n: flooder.get(f"{sent[n % 3][0]}/{route}")))
     work, release, blocked = getattr(owner, name), threading.Event(), []
-    expected = WORKING - 1 if route == "vxp" else 1
+    expected = THREAD_POOL_SIZE * 3 // 4 if route == "vxp" else 1
 
     def block_first_calls(*args, **kwargs):
-        if len(blocked) < expected:
+        if "vpcp" in args if route == "vxp" else not blocked:
             blocked.append(1)
             release.wait()
         return work(*args, **kwargs)
@@ -111,7 +112,7 @@ async def test_a_system_that_floods_a_route_delays_only_itself(gateway, monkeypa
     try:
         await wait_until(lambda: blocked)
         flood += [asyncio.create_task(request(number)) for number in range(1, count)]
-        await wait_until(lambda: len(blocked) == expected)
+        await wait_until(lambda: len(blocked) >= expected)
         # The other system also reads a package for which the flooder's requests are queued.
         assert (await other.get(f"{sent[1][1]}/header")).is_success
         assert (await other.get(f"{sent[2][1]}/files/1")).content == b"a"
