@@ -2,10 +2,12 @@
 
 from __future__ import annotations
 
+import asyncio
 import threading
 from collections.abc import Mapping, Sequence
+from contextlib import suppress
 from datetime import datetime
-from typing import TYPE_CHECKING, NamedTuple
+from typing import TYPE_CHECKING, NamedTuple, cast
 
 from axis.delivery.values import Package
 from axis.directory.groups import ExpandedGroup, OfficeGroups, expand_all_groups
@@ -37,6 +39,7 @@ class GatewayDirectoryCache:
     def __init__(self, engine: Engine) -> None:
         self._engine = engine
         self._listed = CachedValue(self._reload)
+        self._loading: asyncio.Task[IndexedDirectory] | None = None
         #: by province: the directory's version and period, and the scope that was built for them
         self._scopes: dict[str, tuple[tuple[int, int], ProvinceScope]] = {}
         self._former_systems: FormerSystemIndex | None = None
@@ -58,6 +61,16 @@ class GatewayDirectoryCache:
     def get_if_fresh(self) -> IndexedDirectory | None:
         """Return the directory if that needs no query, or else None. This never blocks."""
         return self._listed.last if self._listed.is_fresh else None
+
+    async def get_recent(self) -> IndexedDirectory:
+        """Return the current directory, or the previous one while a large change is loading."""
+        if not self._listed.is_fresh:
+            if self._loading is None or self._loading.done():
+                self._loading = asyncio.create_task(asyncio.to_thread(self.current))
+            with suppress(TimeoutError):
+                patience_s = 0.5 if self._listed.last else None
+                return await asyncio.wait_for(asyncio.shield(self._loading), patience_s)
+        return cast("IndexedDirectory", self._listed.last)
 
     def expire(self) -> None:
         """Make the next call of :meth:`current` check the database. Call this in a thread."""

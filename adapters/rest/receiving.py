@@ -335,11 +335,7 @@ async def _list_receiving_codes(call: RestRequest, shown: Sequence[ListedDeliver
 
     It is the address as the sender wrote it, unless that is the code of a closed office.
     """
-    cache = call.installation.offices
-    listed = cache.get_if_fresh()
-    if listed is None:
-        listed = await call.installation.in_thread(cache.current)
-    directory, now = listed.directory, call.now
+    directory, now = (await call.installation.offices.get_recent()).directory, call.now
     codes = []
     for delivery in (waiting.delivery for waiting in shown):
         addressed = directory.find(delivery.address, now)

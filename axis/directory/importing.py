@@ -109,7 +109,7 @@ def plan_office_import(
 def read_office_import(
     data: bytes, now: datetime, *, source: str
 ) -> Callable[[Directory], OfficeImportPlan]:
-    """Parse an office list, and return a function that plans its import once."""
+    """Parse an office list, and return a function that plans its import."""
     problems = TableErrorCollector()
     rows, table = read_office_rows(data, problems)
     return lambda directory: _plan_rows(directory, rows, table, problems, now, source=source)

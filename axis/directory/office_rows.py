@@ -60,7 +60,6 @@ _PHONE_WITHOUT_ZERO: Final = re.compile(r"[2-9]\d{8,9}")
 MAX_HOLDERS: Final = 50
 _MAX_OTHER_CODES: Final = 50
 _SCHEMES: Final = frozenset(CodeScheme)
-_OTHER_CODES_FORM: Final = f"scheme:code (≤ {_MAX_OTHER_CODES})"
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -177,13 +176,11 @@ def _parse_other_codes(
     codes: list[tuple[CodeScheme, str]] = []
     for word in line.cells.get("other_codes", "").split():
         name, _, code = word.partition(":")
-        if name in _SCHEMES and code and len(codes) < _MAX_OTHER_CODES:
-            codes.append((CodeScheme(name), code))
-        else:
-            problems.add_cell_error(
-                line, "other_codes", "directory.unknown-value", got=word, expected=_OTHER_CODES_FORM
-            )
+        if name not in _SCHEMES or not code or len(codes) == _MAX_OTHER_CODES:
+            facts = {"got": word, "expected": f"scheme:code (≤ {_MAX_OTHER_CODES})"}
+            problems.add_cell_error(line, "other_codes", "directory.unknown-value", **facts)
             break
+        codes.append((CodeScheme(name), code))
     return tuple(codes)
 
 

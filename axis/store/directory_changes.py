@@ -186,13 +186,15 @@ def update_directory(
         DirectoryRefusedError: from ``plan``; nothing was changed.
         DatabaseUnavailableError: the database cannot be reached.
     """
-    if guard is not None and dry_run:  # a transaction would block other requests on SQLite
-        planned = plan(guard.snapshot)
+    planned = plan(guard.snapshot) if guard else None  # a transaction blocks SQLite's other writers
+    if guard and planned and dry_run:
         guard.check(guard.snapshot, planned.change)
         return planned, guard.snapshot.version
     with transaction(engine) as connection:
         directory = open_directory_for_change(connection, guard, dry_run=dry_run)
-        planned, version = plan(directory), directory.version
+        version = directory.version
+        if not (guard and planned) or guard.snapshot.version != version:
+            planned = plan(directory)
         if guard is not None:
             guard.check(directory, planned.change)
         if planned.change and not dry_run:

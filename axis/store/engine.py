@@ -186,19 +186,16 @@ def transaction(engine: sa.Engine) -> Iterator[sa.Connection]:
 def open_read_connection(engine: sa.Engine) -> Iterator[sa.Connection]:
     """Open a connection for read queries that do not need a consistent snapshot.
 
-    On PostgreSQL it is in autocommit mode: without begin and commit, a query is one round trip.
+    It is in autocommit mode: a query is one round trip, and never waits for SQLite's one writer.
 
     Raises:
         DatabaseUnavailableError: the database cannot be reached, or the connection was lost.
         SchemaOutdatedError: the schema does not match this version.
     """
-    if engine.dialect.name != "postgresql":
-        with transaction(engine) as connection:
-            yield connection
-        return
+    mode = {"is_unlocked": True} if engine.name == "sqlite" else {"isolation_level": "AUTOCOMMIT"}
     try:
         with open_pooled_connection(engine) as opened:
-            yield opened.execution_options(isolation_level="AUTOCOMMIT")
+            yield opened.execution_options(**mode)
     except DBAPIError as error:
         _translate_database_error(engine, error)
         raise
@@ -285,7 +282,8 @@ def _prepare_sqlite_reader(connection: Any, _record: object) -> None:
 
 
 def _begin_immediate(connection: sa.Connection) -> None:
-    connection.exec_driver_sql("begin immediate")
+    if not connection.get_execution_options().get("is_unlocked"):
+        connection.exec_driver_sql("begin immediate")
 
 
 #: Setting → the values with which the axis refuses to work.

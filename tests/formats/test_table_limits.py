@@ -23,6 +23,7 @@ from axis.formats import isolation, reading
 from axis.formats.problems import MAX_ERRORS, TableErrorCollector
 from axis.formats.table_limits import MAX_CELL_CHARS, MAX_ROWS
 from axis.services.offices.changes import import_offices
+from axis.store.directory_changes import ChangeGuard, update_directory
 
 EMPTY, NOW = Directory.build(0, DirectoryFacts()), datetime(2025, 12, 1, tzinfo=UTC)
 OFFICE_HEADER = "code,name,level,parent_code,other_codes,valid_from,valid_to"
@@ -131,6 +132,20 @@ def test_a_list_is_parsed_before_the_transaction_begins(sqlite_engine, monkeypat
     data = f"code,name,level\n{rows}".encode()
     plan, _ = import_offices(sqlite_engine, data, source="list", by="test", now=NOW)
     assert (connections, len(plan.change.list_office_ids())) == ([0], 300)
+
+
+def test_a_previewed_list_is_planned_before_the_transaction_begins(sqlite_engine):
+    connections = []
+
+    def plan(directory):
+        connections.append(sqlite_engine.pool.checkedout())
+        data = f"code,name,level\nH71.{len(connections)},A,commune".encode()
+        return plan_office_import(directory, data, NOW, source="list")
+
+    guard = ChangeGuard(snapshot=EMPTY, check=lambda *_: None)
+    for _ in range(2):  # the second time, the snapshot is outdated
+        update_directory(sqlite_engine, plan, kind="import", by="test", at=NOW, guard=guard)
+    assert connections == [0, 0, 1]
 
 
 def test_a_plan_cannot_change_one_office_endlessly():

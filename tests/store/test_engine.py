@@ -71,3 +71,17 @@ def test_a_connection_notices_a_vanished_server(postgresql_engine, query, idle_s
         parameters = connection.connection.driver_connection.info.get_parameters()
     engine.dispose()
     assert (parameters["keepalives_idle"], parameters["keepalives_count"]) == (idle_s, "3")
+
+
+def test_a_reader_does_not_wait_for_the_writer_of_sqlite(tmp_path):
+    engine = open_engine(f"sqlite:///{tmp_path}/axis.db")
+    with transaction(engine) as writer:
+        writer.exec_driver_sql("create table receipt (id)")
+    with transaction(engine) as writer:
+        writer.exec_driver_sql("insert into receipt values (1)")
+        with open_read_connection(engine) as reader:
+            assert reader.exec_driver_sql("select count(*) from receipt").scalar() == 0
+    for _ in range(2):  # the reader's connection begins transactions again
+        with transaction(engine) as writer:
+            assert writer.connection.driver_connection.in_transaction
+    engine.dispose()

@@ -93,10 +93,8 @@ def record_access(
         AxisError: ``admin.not-recorded``: the access cannot be recorded.
         DatabaseUnavailableError: the access cannot be recorded now; try again later.
     """
-    with (
-        _translate_logging_errors(),
-        open_read_connection(engine) as connection,
-    ):  # one statement: one round trip
+    connect = transaction if engine.name == "sqlite" else open_read_connection  # one commit
+    with _translate_logging_errors(), connect(engine) as connection:
         _add_access_entries(connection, sealer, look, now=now)
 
 

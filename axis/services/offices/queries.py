@@ -15,7 +15,7 @@ from axis.directory.snapshot import Directory
 from axis.directory.values import Office, OfficeState, System, to_micros
 from axis.store.directory import find_changed_offices, load_directory, refresh_directory
 from axis.store.directory_changes import FactHistoryEntry, list_office_history
-from axis.store.engine import transaction
+from axis.store.engine import open_read_connection, transaction
 
 __all__ = [
     "FactHistoryEntry",
@@ -173,7 +173,7 @@ def reload_offices(engine: sa.Engine, known: Directory) -> OfficeChangeSet | Non
     Raises:
         DatabaseUnavailableError: the database cannot be reached.
     """
-    with transaction(engine) as connection:
+    with open_read_connection(engine) as connection:
         directory = refresh_directory(connection, known)
         if directory is known:
             return None
