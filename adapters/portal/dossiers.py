@@ -134,14 +134,9 @@ class DossierService:
         return [{"MaHoSo": code, "TrangThaiHoSo": state}]
 
     async def authorize(
-        self,
-        system_id: str,
-        sender: str | None,
-        offices: Collection[str],
-        codes: Collection[str],
-        destination: Destination,
+        self, system_id: str, offices: list[str], codes: Collection[str], destination: Destination
     ) -> None:
-        """Check the offices, the dossiers and the destination of a call that is passed through.
+        """Check the offices (the sender or "" first), dossiers and destination of another call.
 
         Raises:
             AxisError: ``portal.foreign-office``, ``portal.foreign-dossier`` or
@@ -152,7 +147,7 @@ class DossierService:
         receiver = directory.resolve(destination.office_code, rights.at)
         if not directory.can_act_for(portal.forward_system, receiver.office_id, rights.at):
             raise AxisError("portal.destination-unknown", dstcode=destination.dstcode)
-        sender_id = {code: rights.require_sender(code) for code in offices}.get(sender or "", "")
+        sender_id, *_ = [code and rights.require_sender(code) for code in offices]
         portal_code = destination.dstcode.split(":")[-2:][0]
         for code, history in histories.items():
             # The Portal issues codes of its own, for example for promotion notices.

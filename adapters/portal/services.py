@@ -98,11 +98,11 @@ class PortalServices:
             AxisError: any other code: the call has had no effect.
         """
         installation, fields = self._installation, {k.lower(): v for k, v in call.request.items()}
-        sender = read_code(fields, "madonvi") if fields.get("madonvi") else None
+        sender = read_code(fields, "madonvi") if fields.get("madonvi") else ""
         is_write = call.service not in CATALOGUES | READS
         found = await installation.in_thread(set, _iter_codes([call.request, call.query]))
         offices, codes = ({c for kind, c in found if kind is wanted} for wanted in (True, False))
-        await self._dossiers.authorize(call.system_id, sender, offices, codes, call.destination)
+        await self._dossiers.authorize(call.system_id, [sender, *offices], codes, call.destination)
         content = [call.path, call.destination.dstcode, {**call.request, "session": ""}]
         digest = installation.sealer.digest(json.dumps(content, sort_keys=True).encode())
         if call.service in CATALOGUES:
@@ -181,11 +181,7 @@ def _build_timeout_error() -> AxisError:
 
 
 def _iter_codes(value: object, key: str = "") -> Iterator[tuple[bool, str]]:
-    """Yield each office or dossier code at any depth, and whether it is an office's code.
-
-    Raises:
-        AxisError: ``portal.field-invalid``: a field for a code holds an object.
-    """
+    """Yield each office or dossier code at any depth, and whether it is an office's code."""
     for child in filter(None, value if isinstance(value, list) else [value]):
         if isinstance(child, list):
             yield from _iter_codes(child, key)

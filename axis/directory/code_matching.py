@@ -57,9 +57,8 @@ def normalize_codes(
             remarks.append(remark.refusal)
         scheme = row.scheme if code == row.code else guess_code_scheme(code)
         others = tuple((kind, check(row, "other_codes", c)) for kind, c in row.other_codes)
-        settled.append(
-            replace(row, code=check(row, "code", code), scheme=scheme, other_codes=others)
-        )
+        code = check(row, "code", code)
+        settled.append(replace(row, code=code, scheme=scheme, other_codes=others))
     return settled, remarks
 
 

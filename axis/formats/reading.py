@@ -7,7 +7,6 @@ Vietnamese, with or without diacritics. Other columns, headings, notes and empty
 from __future__ import annotations
 
 import re
-import sys
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass, field
 from functools import partial
@@ -140,7 +139,7 @@ def read_table(
         sheet = source.sheet if len(chosen) > 1 else ""
         try:
             # This quick pass refuses a file over a limit before its rows are examined.
-            at, cells, codes = header.places.get(code_list, sys.maxsize), 0, 0
+            at, cells, codes = header.places.get(code_list, -1), 0, 0
             for row in (row for _, row in source.rows() if any(row)):
                 cells, codes = cells + len(row), codes + "".join(row[at : at + 1]).count(":")
                 check_table_size(cells=cells, codes=codes)
@@ -227,10 +226,8 @@ def _select_sources(
             ]
         except AxisError as error:
             # With another separator, the whole row is one long cell.
-            is_kept = failure and (
-                error.code == "table.long-cell" or failure.code == "table.too-much"
-            )
-            failure = failure if is_kept else error
+            if not failure or failure.code != "table.too-much":
+                failure = failure if failure and error.code == "table.long-cell" else error
             continue
         headers = [_parse_header(source, *row, known, needed) for row in rows]
         complete = next((header for header in headers if header.is_complete), None)

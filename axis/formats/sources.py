@@ -12,12 +12,7 @@ from typing import Final
 from axis.errors import AxisError, ErrorLocation, Refusal
 from axis.formats.decoding import UndecodableError, decode_text, find_line_number
 from axis.formats.letters import LegacyTextConverter
-from axis.formats.table_limits import (
-    MAX_CELL_CHARS,
-    check_cell_lengths,
-    check_table_size,
-    check_text_size,
-)
+from axis.formats.table_limits import check_cell_lengths, check_table_size, check_text_size
 from axis.formats.workbooks import SheetRows, is_workbook, read_workbook
 from axis.formats.zipped import extract_single_file
 
@@ -80,7 +75,7 @@ def open_table_file(data: bytes) -> OpenedTableFile:
     if not (end := check_text_size(text)):
         raise AxisError("table.empty")
     letters = LegacyTextConverter(text)
-    first, newline, _ = text[:MAX_CELL_CHARS].partition("\n")
+    first, newline, _ = text[:100].partition("\n")
     separators: tuple[str, ...] = _SEPARATORS
     start = 0
     if match := _SEPARATOR_LINE.fullmatch(first.strip()):

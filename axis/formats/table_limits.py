@@ -14,10 +14,8 @@ MAX_TEXT_CHARS: Final = 40_000_000
 MAX_ROWS: Final = 250_000  #: that are not empty
 #: The empty cells in a filled row count too, and in a workbook all within a sheet's used range.
 MAX_CELLS: Final = 2_500_000
-_LIMITS: Final = {"rows": MAX_ROWS, "chars": MAX_TEXT_CHARS, "cells": MAX_CELLS} | {
-    "columns": 16_384,  # as in Excel
-    "codes": 500_000,  # in a column whose cells list codes
-}
+_LIMITS: Final = {"rows": MAX_ROWS, "chars": MAX_TEXT_CHARS, "cells": MAX_CELLS}
+_LIMITS.update(columns=16_384, codes=500_000)  # Excel has as many columns
 
 #: Too long for a cell, whichever separator the file has, and even if it is in quotation marks.
 _LONG_RUN: Final = re.compile(rf"[^,;|\t\r\n]{{{MAX_CELL_CHARS + 3}}}")

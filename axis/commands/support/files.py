@@ -46,9 +46,8 @@ def convert_file_error(error: OSError, words: Sequence[str]) -> AxisError | None
 def print_service_account_hint() -> None:
     """Explain a file error if the command ran as another account than its caller."""
     from axis.commands.support.output import print_message
-    from axis.services.accounts.os_account import is_acting_for_caller
 
-    if is_acting_for_caller():
+    if "SUDO_UID" in os.environ and os.name == "posix" and os.getuid() != 0:
         print_message(
             "the command ran as the service account, which cannot use your private files; "
             "work in a folder that you share with it, such as /srv/axis"

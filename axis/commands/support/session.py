@@ -30,17 +30,14 @@ class CommandSession:
         Raises:
             AxisError: ``settings.invalid``: a key is unknown or a value has the wrong type.
         """
-        return self._load_settings(anew=False)
+        return self.load_configured_settings(anew=False)
 
-    def load_configured_settings(self) -> Settings:
-        """Load the configured settings, ignoring values that a running server has added.
+    def load_configured_settings(self, *, anew: bool = True) -> Settings:
+        """Load the settings. With ``anew``, ignore values that a running server has added.
 
         Raises:
             AxisError: ``settings.invalid``: a key is unknown or a value has the wrong type.
         """
-        return self._load_settings(anew=True)
-
-    def _load_settings(self, *, anew: bool) -> Settings:
         from axis.services.accounts.os_account import assume_service_account
         from axis.settings import load_settings
 

@@ -4,9 +4,7 @@ from __future__ import annotations
 
 import os
 from getpass import getuser
-from typing import Final
 
-_FIRST_PERSONAL_UID: Final = 1000
 _is_service = False  #: whether this process runs as the installation's service account
 
 
@@ -31,7 +29,7 @@ def get_os_account() -> str:
 def assume_service_account(home: str) -> None:
     """Make root continue as the owner of an installation's home, and recognise the service account.
 
-    The service account can write to the home, and is a system account or has no login shell.
+    The service account can write to the home, and has a system uid or no login shell.
     """
     global _is_service  # noqa: PLW0603  the account is a property of the process
     if os.name != "posix" or not os.access(home, os.W_OK):
@@ -53,12 +51,7 @@ def assume_service_account(home: str) -> None:
         os.environ["HOME"] = account.pw_dir if account else home
         _is_service = True
     elif account and not is_root:
-        _is_service |= uid < _FIRST_PERSONAL_UID or account.pw_shell.endswith(("nologin", "false"))
-
-
-def is_acting_for_caller() -> bool:
-    """Return whether this process runs as the service account on behalf of another account."""
-    return _is_service and "SUDO_UID" in os.environ
+        _is_service |= uid < 1000 or account.pw_shell.endswith(("nologin", "false"))
 
 
 def has_os_account(name: str) -> bool:
