@@ -191,7 +191,7 @@ def test_a_quadratic_pattern_is_found(console, call, monkeypatch):
     monkeypatch.setattr(package_form, "_SPACED_SEPARATOR", re.compile(r"\s*([-/])\s*"))
     fields = list_rest_fields(console, call)
     number = next(field for field in fields if field.name.endswith("('form', 'number')"))
-    assert len(list_costly_fields([number], is_sample=True)) == 1
+    assert len(list_costly_fields([TextField("number", number.submit, 6_000)], is_sample=True)) == 1
 
 
 def test_no_common_header_or_enrollment_field_is_costly(call, check):

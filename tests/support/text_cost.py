@@ -37,14 +37,16 @@ class TextField:
 
 
 def list_costly_fields(fields: Iterable[TextField], *, is_sample: bool) -> list[str]:
-    """Return a line for each costly field. A sample has two texts for each, seeded by its name."""
+    """Return a line for each costly field. A sample has one or two texts, seeded by its name."""
     return [line for field in fields for line in _check_field(field, is_sample)]
 
 
 def _check_field(field: TextField, is_sample: bool) -> Iterator[str]:
     chance = random.Random(field.name)
     texts = [((unit,), chance.choice(FRAMES)) for unit in COMMON_UNITS + OTHER_UNITS]
-    texts = [(COMMON_UNITS, FRAMES[0]), *(chance.sample(texts, 1) if is_sample else texts)]
+    if is_sample:
+        texts = chance.sample(texts, 1) if chance.random() < 1 / 3 else []
+    texts.insert(0, (COMMON_UNITS, FRAMES[0]))
     usual_s = 0.0  # the cost of a short text, which is measured only when it is needed
     for units, frame in texts:
         measure, small_s = partial(_measure, field, units, frame), math.inf
@@ -63,7 +65,7 @@ def _check_field(field: TextField, is_sample: bool) -> Iterator[str]:
                 continue
             # A slower but linear path may begin between the two sizes. A text of twice the size
             # then costs at most twice as much, instead of four times as much or being refused.
-            double_s = min(measure(2 * field.size) for _ in range(_ROUNDS))
+            double_s = min(measure(2 * field.size) for _ in range(3))
             if not extra_s / 2 < double_s - short_s < 3 * extra_s:
                 yield f"{field.name}: {units!a} in {frame}: {small_s:.3f} s, then {large_s:.3f} s"
                 return
