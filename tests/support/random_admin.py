@@ -129,7 +129,10 @@ class RandomUser:
             "version": lambda: self._stored("version", "directory_change"),
             "token_id": lambda: self._stored("id", "access_token"),
             "secret_id": lambda: self._stored("id", "access_secret"),
-            "digest": lambda: self._stored("sha256", "certificate"),
+            "digest": lambda: self._pick(
+                [self._stored("sha256", "certificate")],
+                [self.country.client.certificate.sha256.hex()],
+            ),
             "enrollment_id": lambda: self._stored("id", "enrollment"),
             "url": lambda: f"https://truc{rng.randrange(9)}.invalid",
             "link": lambda: "vdxp",

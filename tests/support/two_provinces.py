@@ -147,7 +147,8 @@ def build_two_provinces(home: Path) -> TwoProvinces:
     country.unregistered = [create_signer(*issue(code=code)) for code in ("H14.2", "H41.2", None)]
     country.client = create_signer(*issue(code=None))  # B will log in with it
     files = as_upload(country.client.certificate)
-    nation.carry_out("/admin/certificate/register", office="H14.1", files=files)
+    for code in ("H14.1", "H41.2"):
+        nation.carry_out("/admin/certificate/register", office=code, files=files)
     country.secret_ids = [
         country.send(sender, to, system=system, subject=SECRET)
         for sender, to, system in (
