@@ -79,7 +79,8 @@ class PlannedAction:
 
     def apply(self) -> ActionResult:
         """Make the change, unless its effect is no longer the planned one."""
-        with create_guard(self.request, self.form.command).expect(self.digest):
+        guard = replace(create_guard(self.request, self.form.command), previewed=self.effect)
+        with guard.expect(self.digest):
             result = self.plan.apply()
         self.request.installation.offices.expire()  # the next page must show the change
         return result

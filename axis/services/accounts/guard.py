@@ -66,6 +66,7 @@ class EffectGuard:
     command: AdminCommand | None = None  #: its account must have the roles that each effect needs
     now: datetime | None = None
     may_commit: bool = False
+    previewed: ChangeEffect | None = None  #: has just been checked, which is slow if it is large
     #: called with each effect that is within the scope; it raises to refuse the change
     accept: Callable[[sa.Connection, ChangeEffect], None] = lambda *_: None
 
@@ -112,6 +113,11 @@ class EffectGuard:
         links, grants = select_vxp_link_ids(connection), select_dossier_grants(connection)
 
         def check() -> ChangeEffect:
+            known = (
+                None if rights or not self.previewed or self.previewed.rights else self.previewed
+            )
+            if known and (known.directory.version, known.change) == (directory.version, change):
+                return known
             if self.scope is not None:
                 scope = build_province_scope(directory, self.scope.province.office_id, now)
                 effect.require_within(scope, sorted(links))
