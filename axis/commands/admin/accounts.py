@@ -20,7 +20,7 @@ from axis.commands.support.output import (
 )
 from axis.commands.support.renamed_options import RenamedOption
 from axis.commands.support.selection import APPROVAL_REQUEST_ID_TYPE
-from axis.trust.roles import AdminRole
+from axis.trust.roles import CONSOLE_PREFIX, AdminRole
 
 if TYPE_CHECKING:
     from collections.abc import Collection
@@ -57,7 +57,8 @@ def add(
       axis admin add nam --role operator --role registrar
     """
     from axis.services.accounts.admin_actions import set_roles
-    from axis.services.accounts.os_account import get_os_account
+    from axis.services.accounts.console_accounts import list_accounts
+    from axis.services.accounts.os_account import get_os_account, has_os_account
 
     given = {AdminRole(role) for role in roles} | (set(AdminRole) if all_roles else set())
     if not given:
@@ -65,6 +66,13 @@ def add(
     now = datetime.now(UTC)
     after = set_roles(session.engine, account, given, keep=True, by=get_os_account(), now=now)
     _print_roles(account, after, as_json=as_json)
+    known = (each.name for each in list_accounts(session.engine))
+    if not (has_os_account(account) or account.removeprefix(CONSOLE_PREFIX) in known):
+        print_message(
+            "warning: neither this machine nor the console has an account {account}; create it, "
+            "or else nobody can use these roles",
+            account=account,
+        )
 
 
 @click.command

@@ -256,3 +256,11 @@ def test_only_the_nominee_of_a_sole_administrator_approves_without_a_role(
         assert error.code == "admin.not-permitted"
         command_line.done(approver, "admin", "approve", request)
         command_line.done("hoa", *words)
+
+
+def test_roles_for_an_account_that_does_not_exist_cause_a_warning(
+    command_line: CommandLine,
+) -> None:
+    for name, lines in (("root", 1), ("no-such-user", 2)):
+        result = command_line("root", "admin", "add", name, "--all")
+        assert (result.exit_code, len(result.stderr.splitlines())) == (0, lines)
