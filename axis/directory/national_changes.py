@@ -60,7 +60,7 @@ class DifferenceReason(StrEnum):
     NO_PARENT = "no-parent"  #: the office has a parent here, but the list names no known one
     PARENT_CYCLE = "parent-cycle"  #: the listed parent is below the office here
     ABOVE_LOCAL = "above-local"  #: a new parent or level would affect the local offices below it
-    NOT_APPROVED = "not-approved"  #: the office has no system, and is newer than the link
+    NOT_APPROVED = "not-approved"  #: the office was added, or lost its system, after the link
     NOT_LISTED = "not-listed"  #: the list lacks an open office of the link
 
 

@@ -22,7 +22,7 @@ from axis.store.packages import row_to_package
 from axis.store.scheduler import build_due_filter
 from axis.store.tables.delivery import DELIVERY, PACKAGE
 from axis.store.tables.delivery_tracking import CHANGE_REQUEST
-from axis.store.tables.directory import DIRECTORY_CHANGE, OFFICE
+from axis.store.tables.directory import DIRECTORY_CHANGE, OFFICE, SYSTEM_OFFICE
 from axis.store.tables.peers import PEER, PEER_REFUSAL, PEER_RELAY
 
 
@@ -129,15 +129,16 @@ def select_peers(connection: sa.Connection) -> Sequence[PeerRecord]:
     return [PeerRecord(**row._asdict()) for row in rows]
 
 
-def select_offices_added_after(connection: sa.Connection, system_id: str) -> frozenset[str]:
-    """Return the ids of the offices that entered the directory later than a peer."""
-    query = (
-        sa.select(OFFICE.c.office_id)
-        .join(DIRECTORY_CHANGE, DIRECTORY_CHANGE.c.version == OFFICE.c.since_version)
+def select_offices_freed_after(connection: sa.Connection, system_id: str) -> frozenset[str]:
+    """Return the ids of the offices that were added, or lost a system, later than a peer."""
+    later = (
+        sa.select(DIRECTORY_CHANGE.c.version)
         .join(PEER, PEER.c.added_at < DIRECTORY_CHANGE.c.recorded_at)
         .where(PEER.c.system_id == system_id)
     )
-    return frozenset(connection.scalars(query))
+    added = sa.select(OFFICE.c.office_id).where(OFFICE.c.since_version.in_(later))
+    freed = sa.select(SYSTEM_OFFICE.c.office_id).where(SYSTEM_OFFICE.c.until_version.in_(later))
+    return frozenset(connection.scalars(sa.union(added, freed)))
 
 
 def select_vxp_link_ids(connection: sa.Connection) -> frozenset[str]:

@@ -211,6 +211,12 @@ def insert_certificate_binding(
     return True
 
 
+def select_weak_system_ids(connection: sa.Connection, now: datetime) -> set[str]:
+    """Return the systems that may now send weakly signed packages."""
+    current = (each for each in select_signature_policies(connection) if each.until > now)
+    return {each.system_id for each in current if each.policy != SignaturePolicy.STRICT}
+
+
 def find_first_holder(connection: sa.Connection, sha256: bytes, now: datetime) -> str | None:
     """Return the office that registered a certificate first, among those that still use it."""
     c = CERTIFICATE_BINDING.c

@@ -35,6 +35,7 @@ from axis.store.dossiers import select_dossier_grants
 from axis.store.engine import transaction
 from axis.store.peers import select_vxp_link_ids
 from axis.store.review import ACTIVE_GUARD
+from axis.store.trust import select_weak_system_ids
 from axis.trust.effect_texts import describe_effect
 from axis.trust.effects import ChangeEffect, RightChange
 from axis.trust.roles import AdminRole, has_role, requires_approval, requires_second_approval
@@ -111,6 +112,7 @@ class EffectGuard:
             if self.command is not None:
                 require_role(connection, replace(self.command, role=role))
         links, grants = select_vxp_link_ids(connection), select_dossier_grants(connection)
+        weak = select_weak_system_ids(connection, now)
 
         def check() -> ChangeEffect:
             known = (
@@ -121,7 +123,7 @@ class EffectGuard:
             if self.scope is not None:
                 scope = build_province_scope(directory, self.scope.province.office_id, now)
                 effect.require_within(scope, sorted(links))
-            effect.side_effects.extend(dict.fromkeys(iter_side_effects(effect, grants)))
+            effect.side_effects.extend(dict.fromkeys(iter_side_effects(effect, grants, weak)))
             return effect
 
         return check

@@ -1,15 +1,15 @@
-"""Find the rights that a directory change gives or takes through group rules and dossier grants."""
+"""Find the rights that a directory change affects through groups, grants and weak policies."""
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Container, Iterator, Sequence
 from datetime import datetime
 from typing import Final
 
 from axis.bilingual import BilingualText
 from axis.delivery.dossiers import DossierGrant, DossierRights
 from axis.directory.group_changes import find_affected_offices, iter_membership_changes
-from axis.directory.values import OfficeState
+from axis.directory.values import ActingFact, OfficeState
 from axis.trust.effects import ChangeEffect, RightChange
 
 _JOINS: Final = BilingualText(vi="{} vào nhóm {}.", en="{} joins the group {}.")
@@ -18,10 +18,14 @@ _DOSSIERS: Final = BilingualText(
     vi="Hồ sơ của {} được đồng bộ bởi hệ thống {} theo quyền đã cấp.",
     en="The dossiers of {} come under the grant of the system {}.",
 )
+_WEAK: Final = BilingualText(
+    vi="Gói tin của {} được áp dụng chính sách chữ ký yếu của hệ thống {}.",
+    en="The packages of {} come under the weak signature policy of the system {}.",
+)
 
 
 def iter_side_effects(
-    effect: ChangeEffect, grants: Sequence[DossierGrant]
+    effect: ChangeEffect, grants: Sequence[DossierGrant], weak_system_ids: Container[str]
 ) -> Iterator[RightChange]:
     """Yield the side effects for existing offices. Adding or closing an office says enough."""
     before = effect.directory
@@ -34,11 +38,15 @@ def iter_side_effects(
     def describe(
         commands: tuple[str, ...], text: BilingualText, office_id: str, other: str, at: datetime
     ) -> RightChange:
-        office = before.get_office(office_id, at)
+        office = before.get_office(office_id, at) or after.get_office(office_id, at)
         named = f"{office.name} ({office.code})" if office else office_id
         text = text.map(lambda each: each.format(named, other))
         return RightChange(commands=commands, text=text, key=text.en)
 
+    for each in effect.differences:
+        fact = each.fact
+        if each.is_gained and isinstance(fact, ActingFact) and fact.system_id in weak_system_ids:
+            yield describe(("cert register",), _WEAK, fact.office_id, fact.system_id, effect.now)
     for group, office_id, is_gained, at in iter_membership_changes(
         before, after, effect.groups, affected
     ):

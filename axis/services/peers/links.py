@@ -8,6 +8,7 @@ from __future__ import annotations
 from collections.abc import Iterator, Sequence
 from contextlib import AbstractContextManager
 from datetime import datetime, timedelta
+from typing import Final
 
 import sqlalchemy as sa
 
@@ -34,6 +35,7 @@ from axis.store.peers import (
 )
 from axis.store.review import review_change
 from axis.store.systems import save_last_requests
+from axis.store.trust import select_weak_system_ids
 from axis.store.vxp_links import (
     CLOSED_HELD_STATES,
     HeldState,
@@ -51,6 +53,12 @@ __all__ = [
     "record_link_status",
 ]
 
+#: The commands whose effects the synchronisation of a link's office list can have.
+_LIST_COMMANDS: Final = (
+    *("office import", "office move", "office recode", "office rename"),
+    *("group set", "system dossiers grant"),
+)
+
 
 def add_peer(engine: sa.Engine, peer: PeerRecord, *, name: str, by: str) -> None:
     """Add a peer, or update the address of an existing one.
@@ -67,7 +75,8 @@ def add_peer(engine: sa.Engine, peer: PeerRecord, *, name: str, by: str) -> None
         known = [other for other in select_peers(connection) if other.system_id == system_id]
         if any(other.protocol != peer.protocol for other in known):
             raise AxisError("peer.options", protocol=known[0].protocol)
-        system, rights = directory.get_system(system_id), _describe_link(directory, peer)
+        is_weak = system_id in select_weak_system_ids(connection, peer.added_at)
+        system, rights = directory.get_system(system_id), _describe_link(directory, peer, is_weak)
         if system is None:
             plan = plan_system_registration(
                 directory, system_id, name=name, receives_by=ReceiveMethod.PEER, connected=True
@@ -86,11 +95,11 @@ def add_peer(engine: sa.Engine, peer: PeerRecord, *, name: str, by: str) -> None
         save_peer(connection, peer)
 
 
-def _describe_link(directory: Directory, peer: PeerRecord) -> Iterator[RightChange]:
+def _describe_link(directory: Directory, peer: PeerRecord, is_weak: bool) -> Iterator[RightChange]:
     """Yield the effect of a link's address, and all that its office list may do later."""
     link, url = peer.system_id, peer.url
     yield RightChange(
-        commands=("peer add", "system set", "system assign"),
+        commands=("peer add", "system set", "system assign", *("cert register",) * is_weak),
         text=BilingualText(
             vi=f"Văn bản cho các cơ quan của {link} được gửi tới {url}.",
             en=f"The documents for the offices of {link} are sent to {url}.",
@@ -103,7 +112,7 @@ def _describe_link(directory: Directory, peer: PeerRecord) -> Iterator[RightChan
         codes = sorted(get_code_at(record, to_micros(peer.added_at)) for record in free)
         named = f"{len(free)} ({', '.join(codes[:20])}{', …' * (len(free) > 20)})" if free else 0
         yield RightChange(
-            commands=("office import", "office move", "office recode", "office rename"),
+            commands=_LIST_COMMANDS,
             text=BilingualText(
                 vi=f"{link} được thêm, cập nhật và phục vụ các cơ quan ngoài theo danh mục của nó. "
                 f"Số cơ quan chưa có hệ thống mà liên kết này được tiếp nhận: {named}.",

@@ -24,7 +24,7 @@ from axis.store.directory import load_latest_directory
 from axis.store.directory_changes import update_directory
 from axis.store.directory_groups import load_office_groups
 from axis.store.engine import transaction
-from axis.store.peers import PeerRecord, select_offices_added_after, select_peers
+from axis.store.peers import PeerRecord, select_offices_freed_after, select_peers
 from axis.store.vxp_links import save_office_list_state
 from axis.structs import prepare_struct_type
 from axis.trust.roles import requires_approval
@@ -91,8 +91,8 @@ def apply_office_list(
 ) -> OfficeListState:
     """Bring a list into the directory in several changes. The next run completes a partial one.
 
-    If ``two_persons`` protects assignments, the link takes over only the offices that existed when
-    it was added, because its approver has seen no others.
+    If ``two_persons`` protects assignments, the link takes over only the offices that had no system
+    when it was added, because its approver has seen no others.
 
     Raises:
         AxisError: ``peer.office-list-short``: nothing was changed.
@@ -106,7 +106,7 @@ def apply_office_list(
     with transaction(engine) as connection:
         directory, groups = load_latest_directory(connection), load_office_groups(connection)
         is_limited = requires_approval(["system assign"], two_persons)
-        later_ids = select_offices_added_after(connection, system_id) if is_limited else frozenset()
+        later_ids = select_offices_freed_after(connection, system_id) if is_limited else frozenset()
     context = OfficeListContext.build(directory, rows, system_id=system_id, groups=groups, now=now)
     context = replace(context, unapproved_ids=later_ids)
     added, changed, differences = _apply_rows(engine, rows, context, by=by, clock=clock)

@@ -92,7 +92,9 @@ def test_a_move_into_a_group_or_under_a_grant_is_shown_and_waits(country, rule, 
     assert run(country, *words, "H41.2") == 0
 
 
-@pytest.mark.parametrize("rule", ["system assign", "system set", "office", "peer"])
+@pytest.mark.parametrize(
+    "rule", ["system assign", "system set", "office", "group", "system dossiers"]
+)
 @pytest.mark.parametrize("link", ["vdxp", "moi"])
 def test_the_address_of_a_link_needs_approval(country, rule, link):
     country.require_approval(rule)
@@ -108,9 +110,38 @@ def test_the_address_of_a_link_needs_approval(country, rule, link):
     assert "https://b.invalid" in country.query("select url from peer")
 
 
+def test_a_weak_policy_spreads_only_with_the_approval_for_certificates(country):
+    policy = "legacy-unsigned", "--until", two.day(9), "--why", "thay phần mềm"
+    for system in ("sys-a", "vdxp"):
+        assert run(country, "policy", "signing", system, *policy) == 0
+    country.require_approval("cert")
+    link = (
+        "--protocol",
+        "vxp",
+        "--system-id",
+        "a",
+        "--secret-file",
+        "a",
+        "--url",
+        "https://b.invalid",
+    )
+    for words in (
+        ("policy", "signing", "sys-b", *policy),
+        ("system", "assign", "sys-a", two.MINISTRY),
+        ("peer", "add", "vdxp", *link),
+    ):
+        assert run(country, *words) == "admin.approval-needed"
+    assert run(country, "policy", "signing", "sys-a", "strict") == 0
+    assert run(country, "system", "assign", "sys-a", two.MINISTRY) == 0
+
+
 def test_a_link_takes_over_only_the_offices_that_its_approver_has_seen(country):
     country.sign_in("reg-a").carry_out("/admin/office/add", code="H41.60", name="Sở Y tế")
-    rows = [ListedOffice(code, "Cơ quan") for code in ("H41.3", "H41.60", "G40")]
+    assert run(country, "system", "assign", "sys-a", "000.09.09.H41") == 0
+    version = str(read_directory(country.console).version)
+    assert run(country, "office", "revoke", version) == 0
+    later = "000.09.09.H41", "H41.60"
+    rows = [ListedOffice(code, "Cơ quan") for code in ("H41.3", "G40", *later)]
     clock = partial(datetime.now, UTC)
 
     def list_linked(*rules):
@@ -121,8 +152,8 @@ def test_a_link_takes_over_only_the_offices_that_its_approver_has_seen(country):
         held_back = [each.codes for each in state.unapplied if each.reason == "not-approved"]
         return {office.code for office in linked} - {two.LINKED}, held_back
 
-    assert list_linked("system assign") == ({"H41.3", "G40"}, [("H41.60",)])
-    assert list_linked("cert") == ({"H41.3", "H41.60", "G40"}, [])
+    assert list_linked("system assign") == ({"H41.3", "G40"}, [later])
+    assert list_linked("cert") == ({"H41.3", "G40", *later}, [])
 
 
 def test_a_keeper_needs_the_registrar_role_to_add_an_office_or_a_link(country):
