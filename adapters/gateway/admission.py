@@ -51,7 +51,11 @@ class WorkKind(StrEnum):
     URGENT = "urgent"  #: requests about deliveries in the express lane
     CONSOLE = "console"
     PACKAGE = "package"  #: the step of a request that works on a whole package
+    SCAN = "scan"  #: the step of a request that goes through the whole directory
     OTHER = "other"
+
+
+_SLOW_STEPS: Final = (WorkKind.PACKAGE, WorkKind.SCAN)
 
 
 class WorkShare:
@@ -59,7 +63,7 @@ class WorkShare:
 
     def __init__(self, kind: WorkKind, places: int, transfers: int) -> None:
         self.kind, self.free, self.free_transfers = kind, places, transfers
-        is_slow, queue = kind is WorkKind.PACKAGE, (places * QUEUED_PER_PLACE, MAX_QUEUED_S)
+        is_slow, queue = kind in _SLOW_STEPS, (places * QUEUED_PER_PLACE, MAX_QUEUED_S)
         self._max_queued, self._max_queued_s = _PACKAGE_QUEUE if is_slow else queue
         own = 1 if is_slow else places - places // 4, transfers - transfers // 4
         self.by_system = defaultdict[str, WorkShare](lambda: WorkShare(kind, *own))
@@ -164,6 +168,7 @@ def create_shares(settings: GatewaySettings) -> dict[WorkKind, WorkShare]:
         WorkKind.URGENT: (working // 2, downloads // 2),
         WorkKind.CONSOLE: (working // 4, downloads // 4),
         WorkKind.PACKAGE: (MAX_OPEN_PACKAGES, 0),
+        WorkKind.SCAN: (MAX_OPEN_PACKAGES, 0),
     }
     return {kind: WorkShare(kind, max(1, n), max(1, m)) for kind, (n, m) in sizes.items()}
 
@@ -189,15 +194,15 @@ class AdmissionTicket:
         for share in self._list_shares(kind):
             await share.take_place()
             self._places.append(share)
-        self._kind = self._kind if kind is WorkKind.PACKAGE else kind
+        self._kind = self._kind if kind in _SLOW_STEPS else kind
         if self._is_gone():
             raise AxisError("http.cut-off")
 
     @asynccontextmanager
-    async def work_on_package(self) -> AsyncIterator[None]:
-        """Give up the place, and wait for the system's turn to work on a whole package."""
+    async def take_turn(self, step: WorkKind = WorkKind.PACKAGE) -> AsyncIterator[None]:
+        """Give up the place, and wait for the system's turn for a slow step."""
         try:
-            await self.enter(WorkKind.PACKAGE)
+            await self.enter(step)
             yield
         finally:
             self.leave()

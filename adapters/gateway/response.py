@@ -165,7 +165,7 @@ async def make_body_response(
         body = await installation.read_body(digest)
         return ApiResponse(status=status, body=body[first:end], headers=fields)
     (ticket := get_ticket(call.scope)).start_transfer()
-    async with ticket.work_on_package() if size > MAX_CACHED_FILE_BYTES else nullcontext():
+    async with ticket.take_turn() if size > MAX_CACHED_FILE_BYTES else nullcontext():
         await installation.content.verify(digest, size)
     pieces = installation.content.stream(digest, first, end)
     return ApiResponse(status=status, body=pieces, length=end - first, headers=fields)

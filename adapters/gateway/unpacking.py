@@ -134,7 +134,7 @@ class PackageUnpacker:
         Raises:
             AxisError: ``http.no-temporary-space`` or ``http.too-many``.
         """
-        async with get_ticket(scope).work_on_package():
+        async with get_ticket(scope).take_turn():
             return await self._call(function, *args)
 
     async def unpack(
@@ -148,7 +148,7 @@ class PackageUnpacker:
         keys, ticket = ((package_id, True), (package_id, with_files)), get_ticket(scope)
         # Unpacking starts only in a turn, so joining it never means waiting in another's queue.
         is_begun = any(key in self._cached or key in self._loading for key in keys)
-        async with nullcontext() if is_begun else ticket.work_on_package():
+        async with nullcontext() if is_begun else ticket.take_turn():
             if key := next(filter(self._cached.__contains__, keys), None):
                 self._cached.move_to_end(key)
                 return self._cached[key]

@@ -11,6 +11,7 @@ from typing import Final
 
 import msgspec
 
+from adapters.gateway.admission import WorkKind, get_ticket
 from adapters.gateway.offices import IndexedDirectory
 from adapters.gateway.request import RestRequest
 from adapters.gateway.response import ApiResponse, has_matching_etag, make_json_response
@@ -92,7 +93,8 @@ async def list_offices(call: RestRequest) -> ApiResponse:
         page = build_listing_page(directory, touched, at=call.now, limit=limit, after=after)
         return OfficeList(items=list(page.entries), version=page.version, next=page.next), page.etag
 
-    page, etag = await call.installation.in_thread(read)
+    async with get_ticket(call.scope).take_turn(WorkKind.SCAN):
+        page, etag = await call.installation.in_thread(read)
     if has_matching_etag(call, etag):
         return ApiResponse(status=304, headers={"etag": etag})
     return make_json_response(page, headers={"etag": etag, "cache-control": "private, no-cache"})
@@ -131,7 +133,8 @@ async def search_offices(call: RestRequest) -> ApiResponse:
         offices = listed.names.search(text, at, limit=limit, closed=closed)
         return Found(items=[_build_entry(listed, office.office_id, at) for office in offices])
 
-    return make_json_response(await call.installation.in_thread(read))
+    async with get_ticket(call.scope).take_turn(WorkKind.SCAN):
+        return make_json_response(await call.installation.in_thread(read))
 
 
 async def look_up_office(call: RestRequest) -> ApiResponse:

@@ -71,7 +71,7 @@ async def make_inlined_response(
     """
     installation = call.installation
     (ticket := get_ticket(call.scope)).start_transfer()
-    async with ticket.work_on_package():
+    async with ticket.take_turn():
         for part in parts:
             await installation.content.verify(part.digest, part.size_bytes)
         segments = await installation.in_thread(

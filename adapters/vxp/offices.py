@@ -10,6 +10,7 @@ from typing import Any, Final
 
 import msgspec
 
+from adapters.gateway.admission import WorkKind, get_ticket
 from adapters.gateway.response import ApiResponse
 from adapters.vxp.backend import OfficeRows
 from adapters.vxp.request import VxpRequest
@@ -59,9 +60,9 @@ async def synchronize_units(request: VxpRequest) -> ApiResponse:
     text = request.signed.get_optional("fromVersion")
     if text is not None and not (text.isascii() and text.isdecimal() and len(text) <= 18):
         raise AxisError("vxp.parameter", name="fromVersion", reason="expected a whole number")
-    return await make_list_response(
-        _iter_pages(request, await request.backend.list_units(int(text or 0)))
-    )
+    async with get_ticket(request.scope).take_turn(WorkKind.SCAN):
+        rows = await request.backend.list_units(int(text or 0))
+    return await make_list_response(_iter_pages(request, rows))
 
 
 async def register_agency(request: VxpRequest) -> ApiResponse:

@@ -128,7 +128,7 @@ class OfficeNameIndex:
             everyone = (record.office_id for record in self._directory.iter_records())
             self._letters = {key: self._squeeze_names(key) for key in everyone}
         found = self._letters
-        for term in terms:
+        for term in set(terms):
             found = {key: letters for key, letters in found.items() if term in letters}
         return set(found)
 

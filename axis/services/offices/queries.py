@@ -160,9 +160,10 @@ def list_changed_offices(
     Raises:
         DatabaseUnavailableError: the database cannot be reached.
     """
-    with transaction(engine) as connection:
-        if directory is None:
+    if directory is None:
+        with transaction(engine) as connection:
             directory = load_directory(connection)
+    with open_read_connection(engine) as connection:
         versions = find_changed_offices(connection, since=since, until=directory.version)
     return OfficeChangeSet(directory=directory, versions=versions)
 

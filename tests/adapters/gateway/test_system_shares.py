@@ -57,7 +57,7 @@ async def test_no_number_of_unfinished_requests_holds_up_another_system(seed):
             ticket.start_transfer()
             ticket.leave()
         if does == "package":
-            async with ticket.work_on_package():
+            async with ticket.take_turn():
                 await anext(produce(system == "a"))
         if system == "b":
             ticket.end()
@@ -78,7 +78,7 @@ async def test_no_number_of_unfinished_requests_holds_up_another_system(seed):
     assert {each.code for each in results if isinstance(each, AxisError)} == {"http.too-many"}
 
 
-@pytest.mark.parametrize("route", ["compose", "header", "files/1", "refusal", "vxp"])
+@pytest.mark.parametrize("route", ["compose", "header", "files/1", "refusal", "vxp", "offices"])
 async def test_a_system_that_floods_a_route_delays_only_itself(gateway, monkeypatch, route):
     count, flooder, other = 2 * WORKING, gateway.of("vpcp"), gateway.of("khac")
     forms = [FORM | {"number": f"{number}/BC"} for number in range(1, 4)]
@@ -92,6 +92,10 @@ async def test_a_system_that_floods_a_route_delays_only_itself(gateway, monkeypa
         "refusal": (
             *(gateway.installation, "list_all_errors"),
             lambda n: flooder.post("/v1/packages", content=b"<a%d/>" % n, headers=EDXML),
+        ),
+        "offices": (
+            *(gateway.installation.offices, "get_changes_since"),
+            lambda _: flooder.get("/v1/offices?since=1"),
         ),
         "vxp": (
             *(axis_backend, "list_pending_page"),
@@ -117,9 +121,10 @@ async def test_a_system_that_floods_a_route_delays_only_itself(gateway, monkeypa
         assert (await other.get(f"{sent[1][1]}/header")).is_success
         assert (await other.get(f"{sent[2][1]}/files/1")).content == b"a"
         assert (await other.post("/v1/compose", json={"form": FORM})).is_success
+        assert (await other.get("/v1/offices?since=1")).is_success
         assert len((await other.get("/v1/mailbox")).json()["items"]) == len(sent)
         assert len((await vxp["khac"].ask("getReceivedEdocList"))["data"]) == len(sent)
-        if route in ("compose", "refusal", "vxp"):
+        if route in ("compose", "refusal", "vxp", "offices"):
             assert not any(task.done() for task in flood)
     finally:
         release.set()
