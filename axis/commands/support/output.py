@@ -281,11 +281,12 @@ def _get_parameter_name(parameter: click.Parameter) -> str:
 def use_pager() -> Iterator[TextIO]:
     """Buffer output, and show it in ``$PAGER`` if it does not fit on the screen.
 
-    Without a terminal, or with ``--no-pager``, output is written directly to stdout.
+    Without a terminal, under ``sudo`` or with ``--no-pager``, output is written directly to stdout.
     """
     context = click.get_current_context(silent=True)
     wanted = context is None or context.meta.get(_PAGER_META_KEY, True)
-    if not wanted or not sys.stdout.isatty() or not sys.stdin.isatty():
+    # A pager would let the caller read files and start programs as the service account.
+    if not wanted or "SUDO_UID" in os.environ or not sys.stdout.isatty() or not sys.stdin.isatty():
         yield sys.stdout
         return
     buffer = StringIO()
