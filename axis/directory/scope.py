@@ -35,6 +35,8 @@ class ProvinceScope:
     #: when the offices belong to the province whose history ``office_ids`` does not describe
     periods: Mapping[str, Sequence[Period]] = field(default_factory=dict, compare=False)
     at: datetime | None = field(default=None, compare=False)  #: the time that it describes
+    #: the systems that also have rights outside the province, other than through their offices
+    shared_system_ids: frozenset[str] = field(default=frozenset(), compare=False)
 
     def __contains__(self, office_id: object) -> bool:
         return office_id in self.office_ids
@@ -70,7 +72,7 @@ class ProvinceScope:
     def list_owned_systems(self, directory: Directory) -> frozenset[str]:
         """Return the ids of all systems for which :meth:`owns_system` is true."""
         inside: set[str] = set()
-        outside: set[str] = set()
+        outside = set(self.shared_system_ids)
         for record in directory.iter_records():
             for acting in record.actings:
                 is_inside = self.holds(record.office_id, acting.start, acting.end)

@@ -133,7 +133,7 @@ CONSOLE_PREFIX: Final = "console:"
 _CREDENTIAL_COMMANDS: Final = frozenset({"console account add", "console account reset"})
 _ALWAYS_APPROVED: Final = ("notary rotate",)
 #: Commands that also do the work of others.
-_INCLUDED: Final = {"retry": ("release",)}
+_INCLUDED: Final = {"retry": ("release",), "system provision": ("system secret new",)}
 
 
 def has_role(roles: Mapping[str, Collection[AdminRole]], account: str, role: AdminRole) -> bool:

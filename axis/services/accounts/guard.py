@@ -122,7 +122,12 @@ class EffectGuard:
                 return known
             if self.scope is not None:
                 scope = build_province_scope(directory, self.scope.province.office_id, now)
-                effect.require_within(scope, sorted(links))
+                shared = frozenset(
+                    grant.system_id
+                    for grant in grants
+                    if scope.office_ids.isdisjoint((grant.office_id, grant.province_id))
+                )
+                effect.require_within(replace(scope, shared_system_ids=shared), sorted(links))
             effect.side_effects.extend(dict.fromkeys(iter_side_effects(effect, grants, weak)))
             return effect
 

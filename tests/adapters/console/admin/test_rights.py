@@ -45,6 +45,21 @@ def test_dossiers_follow_the_heir(country, words, code, systems):
     assert two.list_dossier_systems(country, datetime.now(UTC) + timedelta(2))[code] == systems
 
 
+def test_a_province_does_not_administer_a_system_with_a_grant_from_outside(country):
+    assert run(country, "system", "dossiers", "grant", "chua-gan", H14) == 0
+    assert run(country, "system", "assign", "chua-gan", "H41.3") == 0
+    preview = partial(country.sign_in("reg-a").preview, system_id="chua-gan")
+    assert preview("/admin/secret/new").codes == ["signin.other-province"]
+    assert preview("/admin/system/set", state="suspended").codes == ["signin.other-province"]
+    assert run(country, "system", "dossiers", "revoke", "chua-gan", H14) == 0
+    assert preview("/admin/secret/new").confirm().secrets
+
+
+def test_a_password_for_amqp_needs_the_approval_for_secrets(country):
+    country.require_approval("system secret")
+    assert run(country, "system", "provision", "sys-a", "--yes") == "admin.approval-needed"
+
+
 def test_a_group_rule_follows_its_office(country):
     registrar, on = country.sign_in("reg-a"), lambda days: {"on": two.day(days), "basis": "NQ"}
     registrar.carry_out("/admin/office/add", code="H41.3.1", name="Trạm", parent_code="H41.3")
