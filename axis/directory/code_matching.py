@@ -23,7 +23,7 @@ from axis.formats.spelling import to_comparison_key
 
 
 def normalize_codes(
-    rows: Sequence[OfficeRow], directory: Directory, problems: TableErrorCollector
+    rows: Sequence[OfficeRow], directory: Directory, problems: TableErrorCollector | None = None
 ) -> tuple[list[OfficeRow], list[Refusal]]:
     """Normalise the office codes in imported rows, and add the invalid ones to ``problems``.
 
@@ -32,6 +32,7 @@ def normalize_codes(
     A numeric code without a named scheme is padded for the level of its office. ``6172`` of a
     commune is ``06172``, unless the directory has such an office under the short code.
     """
+    problems = TableErrorCollector() if problems is None else problems
 
     def check(row: OfficeRow, column: str, code: str) -> str:
         try:
