@@ -203,7 +203,7 @@ def guard_command(
     def accept(connection: sa.Connection, effect: ChangeEffect) -> None:
         is_protected = is_named or (bool(rules) and requires_approval(effect.commands, rules))
         if not recorded or (is_protected and not any(recorded)):
-            bound = replace(command, effect=effect.digest)
+            bound = replace(command, effect=effect.digest) if is_protected else command
             if not record_if_approved(connection, sealer, bound, is_protected, effect.now):
                 raise _InterruptedError(effect)
             recorded.append(is_protected)
