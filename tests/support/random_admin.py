@@ -39,7 +39,7 @@ class RandomUser:
         page = client.get(form.path)
         if page.status == 200:
             page = page.submit(files=files, why="thử", **values)
-            assert two.SECRET not in page.text
+            assert account or two.SECRET not in page.text  # a national account may see it
             if page.find("//button[@value='confirm']"):
                 page = page.confirm()
         assert page.status < 500, (form.path, values)
