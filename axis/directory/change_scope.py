@@ -20,7 +20,7 @@ from axis.directory.group_changes import (
     iter_membership_changes,
     select_members,
 )
-from axis.directory.groups import OfficeGroups, list_rule_tops, parse_group_rule
+from axis.directory.groups import OfficeGroups, expand_group, list_rule_tops, parse_group_rule
 from axis.directory.records import OfficeRecord
 from axis.directory.scope import ProvinceScope, build_province_scope
 from axis.directory.snapshot import Directory
@@ -38,6 +38,7 @@ from axis.directory.values import (
     StandingFact,
     SuccessionFact,
     SystemFact,
+    from_micros,
     to_micros,
 )
 from axis.errors import Refusal
@@ -68,7 +69,12 @@ def find_scope_violations(
     now = now or scope.at or datetime.fromtimestamp(0, UTC)
     checker = _ScopeChecker(scope, directory, groups, change, now)
     checker.permitted.update(product(scope.office_ids, link_ids))
-    return {*checker.iter_refused_subjects(), *checker.iter_group_intruders(now)}
+    affected = find_affected_offices(directory, checker.after, checker.differences, now)
+    return {
+        *checker.iter_refused_subjects(),
+        *checker.iter_group_intruders(affected),
+        *checker.iter_blocked_groups(affected, link_ids),
+    }
 
 
 def is_foreign_code(scope: ProvinceScope, directory: Directory, code: str) -> bool:
@@ -166,13 +172,12 @@ class _ScopeChecker:
             if is_kept and next(periods) != next(periods):
                 yield office_id
 
-    def iter_group_intruders(self, now: datetime) -> Iterator[str]:
+    def iter_group_intruders(self, affected: dict[datetime, set[str]]) -> Iterator[str]:
         """Yield the offices whose membership of others' groups the province may not change.
 
         A province may add a commune to the national group of communes if its communes are in it.
         """
         before, scope, groups = self.before, self.scope, self.groups
-        affected = find_affected_offices(before, self.after, self.differences, now)
         below = scope.office_ids - {scope.province.office_id}
 
         @cache
@@ -184,6 +189,31 @@ class _ScopeChecker:
             is_own = each.office_id in scope or each.office_id in self.new_scope
             if not is_own or (each.is_gained and not may_join(each.group, each.at)):
                 yield each.office_id
+
+    def iter_blocked_groups(
+        self, affected: dict[datetime, set[str]], link_ids: Collection[str]
+    ) -> Iterator[str]:
+        """Yield the groups with outside members that would get their first member behind a link.
+
+        The national axis knows no local groups, so all documents for them would be refused.
+        """
+
+        def has_link(directory: Directory, office_ids: Iterable[str], at: datetime) -> bool:
+            systems = (directory.get_office_system(key, at) for key in office_ids)
+            return any(system and system.system_id in link_ids for system in systems)
+
+        times = {to_micros(at) for at, keys in affected.items() if has_link(self.after, keys, at)}
+        assigned = (fact for fact in self.change.added if isinstance(fact, ActingFact))
+        times.update(max(fact.start, self.now) for fact in assigned if fact.system_id in link_ids)
+        for group, t in product(self.groups.groups, times):
+            if t < group.end and (at := from_micros(max(t, group.start))):
+                old, new = (
+                    {o.office_id for o in expand_group(each, self.groups, group.group_id, at)}
+                    for each in (self.before, self.after)
+                )
+                is_blocked = has_link(self.after, new, at) and not has_link(self.before, old, at)
+                if is_blocked and not new <= self.new_scope.office_ids:
+                    yield group.group_id
 
     def _is_own(self, office_id: str, difference: FactDifference) -> bool:
         """Return whether an office is the province's alone for as long as something differs."""

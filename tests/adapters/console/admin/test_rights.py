@@ -13,7 +13,7 @@ from axis.services.peers.office_list import apply_office_list
 from axis.services.systems.policies import check_sending_policy
 from tests.support import two_provinces as two
 from tests.support.commands import call
-from tests.support.documents import G22, H14
+from tests.support.documents import G22, H14, H41
 from tests.support.system_admin import as_upload, read_directory
 
 TODAY = {"on": two.day(0), "basis": "NQ"}
@@ -81,6 +81,13 @@ def test_a_province_does_not_escape_a_sending_rule_with_a_new_code(country, term
         country.engine, rules, "H41.10", G22, PolicyAction.NEW, at=datetime.now(UTC)
     )
     assert not result.decision.is_allowed
+
+
+def test_a_province_does_not_stop_a_national_group_by_moving_an_office_to_the_link(country):
+    move = partial(country.sign_in("reg-a").preview, "/admin/peer/move", link="vdxp", back="1")
+    assert move(office="H41.1").codes == ["signin.other-province"]
+    assert move(office=H41).confirm().status == 200  # it is in no group
+    assert "H14.1" in list_recipients(country, "XA")
 
 
 def test_a_group_keeps_its_other_members_when_the_office_of_its_rule_is_revoked(country):
