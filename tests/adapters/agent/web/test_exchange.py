@@ -38,6 +38,14 @@ def clerks(world, tmp_path):
         yield first, second
 
 
+def drop(clerk, name: str, content: bytes | str) -> None:
+    """Put a file into the outbox at once. These agents do not wait for a file to settle."""
+    (path := clerk.home / name).write_bytes(
+        content.encode() if isinstance(content, str) else content
+    )
+    path.rename(clerk.home / "outbox" / name)
+
+
 def get_id(path: str) -> str:
     return path.rpartition("/")[2]
 
@@ -53,8 +61,8 @@ def test_the_folders_and_the_pages_show_the_same_state(clerks):
     subject = "<script>Đê điều</script>"
     urgent = sender.send(recipients=H41, subject=subject, priority="3", due_on="2099-01-31")
     receiver.wait_for_documents(1)
-    (sender.home / "outbox/a.pdf").write_bytes(PDF)
-    (sender.home / "outbox/a.toml").write_text(FORM)
+    drop(sender, "a.pdf", PDF)
+    drop(sender, "a.toml", FORM)
     first, second = receiver.wait_for_documents(2)
     assert receiver.page("/compose").xpath("//@data-urgent") == [get_id(first)]
     assert receiver.list("/incoming", "DE dieu van phong") == [first]
@@ -90,7 +98,7 @@ def test_the_folders_and_the_pages_show_the_same_state(clerks):
 
 def test_a_document_with_only_the_required_elements_is_registered_and_answered(clerks):
     sender, receiver = clerks
-    (sender.home / "outbox/bare.edxml").write_bytes(bare_document_bytes(G22, H41))
+    drop(sender, "bare.edxml", bare_document_bytes(G22, H41))
     (incoming,) = receiver.wait_for_documents(1)
     assert receiver.page("/incoming").xpath("normalize-space(//tbody/tr/th/a)")
     assert [file.read_bytes() for file in receiver.home.glob("inbox/*/a.pdf")] == [b""]
@@ -167,9 +175,11 @@ def test_a_recall_by_status_13_can_be_answered(clerks):
     original = sender.send(recipients=H41, issued_on="2026-01-05")
     (incoming,) = receiver.wait_for_documents(1)
     receiver.page(incoming)
-    (sender.home / "outbox/thu-hoi.toml").write_text(
+    drop(
+        sender,
+        "thu-hoi.toml",
         f'status_code = "13"\nabout = [{{organ_id = "{H41}", code = "15/BC-UBND", '
-        f'promulgation_date = "2026/01/05", document_id = "{G22},2026/01/05,15/BC-UBND"}}]'
+        f'promulgation_date = "2026/01/05", document_id = "{G22},2026/01/05,15/BC-UBND"}}]',
     )
     request = receiver.wait_for_documents(2)[0]
     receiver.post(f"{request}/status", code="15")
