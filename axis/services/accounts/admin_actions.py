@@ -9,7 +9,6 @@ from __future__ import annotations
 
 import hashlib
 from collections.abc import Collection, Iterator, Mapping, Sequence
-from contextlib import contextmanager
 from dataclasses import dataclass
 from datetime import datetime, timedelta
 from typing import Any, Final
@@ -23,6 +22,11 @@ from axis.errors import AxisError
 from axis.ledger.canonical import encode_canonical
 from axis.ledger.entry import EntrySealer, LedgerEntry, StoredLedgerEntry, parse_leaf
 from axis.ledger.events import LedgerEvent
+from axis.services.accounts.approvers import (
+    is_needed_nominee,
+    is_related_approver,
+    require_remaining_administrator,
+)
 from axis.services.accounts.os_account import has_os_account
 from axis.store.administrators import (
     AdminAction,
@@ -40,8 +44,7 @@ from axis.store.administrators import (
     save_approval_decision,
     select_admin_actions,
 )
-from axis.store.console import find_account, select_accounts
-from axis.store.directory_changes import lock_directory
+from axis.store.console import find_account
 from axis.store.engine import transaction
 from axis.store.ledger import append_ledger_entries, list_package_entries
 from axis.store.review import get_acting_console_account, review_change
@@ -226,7 +229,7 @@ def decide_approval_request(
             is_console=is_console,
         )
         _require_approver_role(connection, request, invocation)
-        if approved and _are_related(connection, request, invocation.account):
+        if approved and is_related_approver(connection, request, invocation.account):
             raise AxisError("admin.related-approver", account=who, requester=request.who)
         save_approval_decision(connection, request_id, approved=approved, by=who, now=now)
         _record_admin_action(connection, sealer, invocation, None, now)
@@ -239,75 +242,11 @@ def authorize_approver(engine: sa.Engine, request: ApprovalRequest, order: Admin
         _require_approver_role(connection, request, order)
 
 
-def list_issuers(connection: sa.Connection, account: str) -> list[str]:
-    """Return an account, and everyone who has issued its credentials or those of an issuer."""
-    found = [account]
-    for key in found:  # the list grows while it is iterated over
-        is_console = key.startswith(CONSOLE_PREFIX)
-        record = find_account(connection, key.removeprefix(CONSOLE_PREFIX)) if is_console else None
-        if record is not None and record.issuers is not None:
-            return list(dict.fromkeys([*found, *record.issuers]))
-        if record is not None:  # earlier releases did not say what kind of account the creator was
-            creator = record.created_by
-            prefix = CONSOLE_PREFIX if find_account(connection, creator) else ""
-            found += {creator, f"{prefix}{creator}"}.difference(found)
-    return found
-
-
-def _are_related(connection: sa.Connection, request: ApprovalRequest, approver: str) -> bool:
-    """Return whether one person may hold the credentials of both the requester and the approver.
-
-    A server administrator creates the accounts of many people, and is trusted not to keep them. So
-    is a national administrator who creates the accounts of a province.
-    """
-    is_console = request.form is not None
-    requester = f"{CONSOLE_PREFIX}{request.who}" if is_console else request.who
-    theirs = list_issuers(connection, approver)
-    shared = set(theirs).intersection(list_issuers(connection, requester))
-    if all(_is_limited(connection, key) for key in (requester, approver)):
-        shared = {key for key in shared if _is_limited(connection, key)}
-    is_issuer = any(key.removeprefix(CONSOLE_PREFIX) == request.who for key in theirs)
-    return is_issuer or any(key.startswith(CONSOLE_PREFIX) for key in shared)
-
-
-def _is_limited(connection: sa.Connection, account: str) -> bool:
-    """Return whether an account is, or was, a console account of a province."""
-    name = account.removeprefix(CONSOLE_PREFIX)
-    record = find_account(connection, name) if name != account else None
-    return record is not None and record.office_id is not None
-
-
 def _require_approver_role(
     connection: sa.Connection, request: ApprovalRequest, order: AdminCommand
 ) -> None:
-    """Check an approver's role. If no administrator could decide, a nominee needs none."""
-    nominee = str(request.arguments.get("account", "")).removeprefix(CONSOLE_PREFIX)
-    is_nominee = request.command in ("admin add", "admin role") and nominee == order.who
-    others = list_national_administrators(connection) if is_nominee else ()
-    if not is_nominee or not all(_are_related(connection, request, key) for key in others):
+    if not is_needed_nominee(connection, request, order.who):
         require_role(connection, order)
-
-
-def list_national_administrators(connection: sa.Connection) -> list[str]:
-    """Return the accounts with which somebody can grant roles, on the server or in the console."""
-    roles = list_account_roles(connection)
-    in_console = [
-        f"{CONSOLE_PREFIX}{record.name}"
-        for record in select_accounts(connection)
-        if record.office_id is None and record.kind == "registrar"
-    ]
-    accounts = (*filter(has_os_account, roles), *in_console)
-    return [key for key in accounts if roles and has_role(roles, key, AdminRole.ADMINISTRATOR)]
-
-
-@contextmanager
-def keep_an_administrator(connection: sa.Connection, name: str) -> Iterator[None]:
-    """Raise ``admin.last`` if a block changes an account so that nobody can grant roles."""
-    lock_directory(connection)  # two administrators must not remove each other at the same time
-    had_any = bool(list_national_administrators(connection))
-    yield
-    if had_any and not list_national_administrators(connection):
-        raise AxisError("admin.last", account=name)
 
 
 def list_admin_actions(
@@ -364,7 +303,7 @@ def set_roles(
         AxisError: ``admin.last``: no national administrator would be left.
         AxisError: ``admin.ambiguous-name``: an operating system account has the name too.
     """
-    with transaction(engine) as connection, keep_an_administrator(connection, account):
+    with transaction(engine) as connection, require_remaining_administrator(connection, account):
         before = list_account_roles(connection)
         name = account.removeprefix(CONSOLE_PREFIX)
         console_key, old = f"{CONSOLE_PREFIX}{name}", list_console_roles(before, name)

@@ -19,7 +19,7 @@ import sqlalchemy as sa
 from axis.bilingual import BilingualText
 from axis.directory.scope import require_province
 from axis.errors import AxisError
-from axis.services.accounts.admin_actions import keep_an_administrator, list_issuers
+from axis.services.accounts.approvers import list_issuers, require_remaining_administrator
 from axis.services.accounts.errors import PasswordWeakError, SigninDeniedError
 from axis.services.accounts.openid import OpenIDIdentity
 from axis.services.accounts.os_account import get_os_account
@@ -203,7 +203,7 @@ def close_account(engine: sa.Engine, name: str, *, by: str, now: datetime) -> No
         AxisError: ``signin.account-unknown``: no account has this name.
         AxisError: ``admin.last``: nobody could grant roles afterwards.
     """
-    with transaction(engine) as connection, keep_an_administrator(connection, name):
+    with transaction(engine) as connection, require_remaining_administrator(connection, name):
         account = _require_account(connection, name)
         _review(connection, "remove", name, account.kind, account.office_id, set())
         close_console_requests(connection, name, now)

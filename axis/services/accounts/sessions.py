@@ -17,7 +17,7 @@ from typing import Final
 import sqlalchemy as sa
 
 from axis.errors import AxisError
-from axis.services.accounts.admin_actions import list_issuers
+from axis.services.accounts.approvers import list_issuers
 from axis.services.accounts.console_accounts import ConsoleAccountKind, hash_session_secret
 from axis.services.accounts.errors import SessionExpiredError
 from axis.store.console import (

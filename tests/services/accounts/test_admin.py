@@ -246,7 +246,7 @@ def test_no_secret_is_recorded(with_roles: CommandLine, tmp_path: Path) -> None:
 def test_only_the_nominee_of_a_sole_administrator_approves_without_a_role(
     command_line: CommandLine, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr("axis.services.accounts.admin_actions.has_os_account", lambda _: True)
+    monkeypatch.setattr("axis.services.accounts.approvers.has_os_account", lambda _: True)
     command_line.done("hoa", "admin", "add", "hoa", "--all")
     command_line.env["AXIS_PEOPLE_TWO_PERSONS"] = '["admin"]'
     for nominee, approver, refused in (("nam", "nam", "lan"), ("lan", "nam", "lan")):

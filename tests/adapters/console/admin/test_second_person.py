@@ -11,7 +11,7 @@ import pytest
 
 from adapters.console.admin.index import ADMIN_FORMS
 from axis.directory.groups import expand_all_groups
-from axis.services.accounts import admin_actions, os_account
+from axis.services.accounts import admin_actions, approvers, os_account
 from axis.services.offices.groups import load_groups
 from axis.trust.roles import REQUIRED_ROLES
 from tests.support import two_provinces as two
@@ -34,7 +34,7 @@ PEOPLE = ("hoa", "nam", "lan")
 
 @pytest.fixture
 def country(country, monkeypatch):
-    monkeypatch.setattr(admin_actions, "has_os_account", PEOPLE.__contains__)
+    monkeypatch.setattr(approvers, "has_os_account", PEOPLE.__contains__)
 
     def run_as(name, *words):
         monkeypatch.setattr(os_account, "get_os_account", lambda: name)

@@ -1,0 +1,84 @@
+"""Decide which accounts count as different people, and ensure that an administrator remains."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from contextlib import contextmanager
+
+import sqlalchemy as sa
+
+from axis.errors import AxisError
+from axis.services.accounts.os_account import has_os_account
+from axis.store.administrators import ApprovalRequest, list_account_roles
+from axis.store.console import find_account, select_accounts
+from axis.store.directory_changes import lock_directory
+from axis.trust.roles import CONSOLE_PREFIX, AdminRole, has_role
+
+
+def list_issuers(connection: sa.Connection, account: str) -> list[str]:
+    """Return an account, and everyone who has issued its credentials or those of an issuer."""
+    found = [account]
+    for key in found:  # the list grows while it is iterated over
+        is_console = key.startswith(CONSOLE_PREFIX)
+        record = find_account(connection, key.removeprefix(CONSOLE_PREFIX)) if is_console else None
+        if record is not None and record.issuers is not None:
+            return list(dict.fromkeys([*found, *record.issuers]))
+        if record is not None:  # earlier releases did not say what kind of account the creator was
+            creator = record.created_by
+            prefix = CONSOLE_PREFIX if find_account(connection, creator) else ""
+            found += {creator, f"{prefix}{creator}"}.difference(found)
+    return found
+
+
+def is_related_approver(connection: sa.Connection, request: ApprovalRequest, approver: str) -> bool:
+    """Return whether one person may hold the credentials of both the requester and the approver.
+
+    A server administrator creates the accounts of many people, and is trusted not to keep them. So
+    is a national administrator who creates the accounts of a province.
+    """
+    is_console = request.form is not None
+    requester = f"{CONSOLE_PREFIX}{request.who}" if is_console else request.who
+    theirs = list_issuers(connection, approver)
+    shared = set(theirs).intersection(list_issuers(connection, requester))
+    if all(_is_provincial(connection, key) for key in (requester, approver)):
+        shared = {key for key in shared if _is_provincial(connection, key)}
+    is_issuer = any(key.removeprefix(CONSOLE_PREFIX) == request.who for key in theirs)
+    return is_issuer or any(key.startswith(CONSOLE_PREFIX) for key in shared)
+
+
+def _is_provincial(connection: sa.Connection, account: str) -> bool:
+    """Return whether an account is, or was, a console account of a province."""
+    name = account.removeprefix(CONSOLE_PREFIX)
+    record = find_account(connection, name) if name != account else None
+    return record is not None and record.office_id is not None
+
+
+def is_needed_nominee(connection: sa.Connection, request: ApprovalRequest, name: str) -> bool:
+    """Return whether a request grants roles to an account, and no administrator could decide it."""
+    nominee = str(request.arguments.get("account", "")).removeprefix(CONSOLE_PREFIX)
+    if request.command not in ("admin add", "admin role") or nominee != name:
+        return False
+    others = _list_national_administrators(connection)
+    return all(is_related_approver(connection, request, key) for key in others)
+
+
+def _list_national_administrators(connection: sa.Connection) -> list[str]:
+    """Return the accounts with which somebody can grant roles, on the server or in the console."""
+    roles = list_account_roles(connection)
+    in_console = [
+        f"{CONSOLE_PREFIX}{record.name}"
+        for record in select_accounts(connection)
+        if record.office_id is None and record.kind == "registrar"
+    ]
+    accounts = (*filter(has_os_account, roles), *in_console)
+    return [key for key in accounts if roles and has_role(roles, key, AdminRole.ADMINISTRATOR)]
+
+
+@contextmanager
+def require_remaining_administrator(connection: sa.Connection, name: str) -> Iterator[None]:
+    """Raise ``admin.last`` if a block changes an account so that nobody can grant roles."""
+    lock_directory(connection)  # two administrators must not remove each other at the same time
+    had_any = bool(_list_national_administrators(connection))
+    yield
+    if had_any and not _list_national_administrators(connection):
+        raise AxisError("admin.last", account=name)
