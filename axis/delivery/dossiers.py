@@ -117,7 +117,7 @@ class DossierRights:
     at: datetime
 
     def covers(self, office_id: str) -> bool:
-        """Return whether the system serves an office or its heir, or has a grant for it."""
+        """Return whether the system serves, or has a grant for, the holder of the dossiers."""
         system = self.directory.get_system(self.system_id)
         granted = {
             heir

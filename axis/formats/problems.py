@@ -46,7 +46,7 @@ class TableErrorCollector:
             self._errors.append(error.refusal)
 
     def until_full(self, rows: Iterable[T]) -> Iterator[T]:
-        """Yield the rows of a file until it has so many errors that checking stops."""
+        """Yield the rows of a file until the maximum number of errors is reached."""
         return takewhile(lambda _: len(self._errors) <= MAX_ERRORS, rows)
 
     def add_cell_error(

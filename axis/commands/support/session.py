@@ -30,18 +30,21 @@ class CommandSession:
         Raises:
             AxisError: ``settings.invalid``: a key is unknown or a value has the wrong type.
         """
-        return self.load_configured_settings(anew=False)
+        return self._load_settings(ignore_running=False)
 
-    def load_configured_settings(self, *, anew: bool = True) -> Settings:
-        """Load the settings. With ``anew``, ignore values that a running server has added.
+    def load_configured_settings(self) -> Settings:
+        """Load the configured settings, ignoring values that a running server has added.
 
         Raises:
             AxisError: ``settings.invalid``: a key is unknown or a value has the wrong type.
         """
+        return self._load_settings(ignore_running=True)
+
+    def _load_settings(self, *, ignore_running: bool) -> Settings:
         from axis.services.accounts.os_account import assume_service_account
         from axis.settings import load_settings
 
-        settings = load_settings(self._config, anew=anew)
+        settings = load_settings(self._config, anew=ignore_running)
         assume_service_account(settings.home)  # no command finds the home without its settings
         return settings
 
