@@ -6,7 +6,7 @@ import logging
 import threading
 import time
 from collections.abc import Callable, Iterator
-from contextlib import ExitStack, contextmanager
+from contextlib import ExitStack, contextmanager, suppress
 from datetime import UTC, datetime
 from pathlib import Path
 from typing import IO, Final
@@ -140,9 +140,24 @@ class OfficeAgent(AgentContext):
                     thread.join(0.2)
 
     def _make_continue_check(self, stop: threading.Event) -> Callable[[], bool]:
-        """Return a predicate that is true until the agent stops or renews its credentials."""
-        renewals = self._renewals
-        return lambda: not stop.is_set() and self._renewals == renewals
+        """Return a predicate that is true until the agent stops or its clients are outdated."""
+        renewals, files = self._renewals, self._read_client_files()
+
+        def should_continue() -> bool:
+            if self._read_client_files() == files:
+                return not stop.is_set() and self._renewals == renewals
+            with self.open_spool() as spool:
+                spool.retry_now()
+            return False
+
+        return should_continue
+
+    def _read_client_files(self) -> list[bytes]:
+        """Return the ledger key and the token, which a client reads only when it is created."""
+        with suppress(OSError):
+            names = self.settings.log_key, self.settings.token_file
+            return [(self.places.home / name).read_bytes() for name in names]
+        return []
 
     def _run_watch_loop(self, stop: threading.Event) -> None:
         while not stop.is_set():
@@ -177,8 +192,9 @@ class OfficeAgent(AgentContext):
             stop.wait(compute_retry_time(self.settings, 1, *errors) - time.time())
 
     def _receive_until(self, until: float, stop: threading.Event) -> None:
+        should_continue = self._make_continue_check(stop)
         with self.open_receiver() as receiver:
-            while not stop.is_set() and time.monotonic() <= until:
+            while should_continue() and time.monotonic() <= until:
                 receiver.run_once(wait_s=0 if self.connection.outage else self.settings.poll_s)
                 if self.connection.record_success():
                     with self.open_spool() as spool:
