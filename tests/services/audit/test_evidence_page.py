@@ -215,14 +215,15 @@ def count_pdf_pages(tab: Page) -> int:
     return int(length.text_content())
 
 
-def test_another_published_fingerprint_turns_the_page_red(
+def test_a_later_or_foreign_fingerprint_leaves_the_page_unconfirmed(
     reader: Reader, html: bytes, signer: NoteSigner
 ) -> None:
     reader.open(html)
     reader.page.fill("#published", signer.verifier.fingerprint.lower())
     assert reader.wait_for_state() == "valid"
     reader.page.fill("#published", "0" * 64)
-    assert reader.wait_for_state() == "invalid"
+    assert reader.wait_for_state() == "unverified"
+    assert "{" not in reader.page.inner_text("#verdict")
     assert Axe().run(reader.page).response["violations"] == []
 
 

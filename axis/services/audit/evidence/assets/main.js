@@ -58,7 +58,8 @@ class EvidencePage {
     if (!this.isSupported) return ["unverified", "unsupported", say("unsupportedDetail")];
     if (this.selectionError) return ["invalid", "mismatch", explain(this.selectionError)];
     if (this.entered.length >= FINGERPRINT_DIGITS && !this.evidence.key.trusted.has(this.entered)) {
-      return ["invalid", "otherKey", say("otherKeyDetail")];
+      // A page cannot know of later key changes, so it cannot tell a newer key from a foreign one.
+      return ["unverified", "otherKey", say("otherKeyDetail", { time: formatTime(this.evidence.statement.created_at) })];
     }
     const { count = 0, hasContainer = false } = this.selection ?? {};
     return [

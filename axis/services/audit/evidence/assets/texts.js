@@ -21,9 +21,11 @@ const TEXTS = {
   invalidAdvice: ["Do not rely on this copy. Ask the body that supplied it for a new one.",
     "Không sử dụng bản này. Hãy đề nghị nơi cung cấp gửi lại gói chứng cứ."],
   mismatch: ["The selected file does NOT match the evidence", "Tệp đã chọn KHÔNG khớp với chứng cứ"],
-  otherKey: ["The key is NOT the published key", "Khóa KHÔNG trùng với khóa đã công bố"],
-  otherKeyDetail: ["Check what you typed. If it is correct, this evidence does not come from that axis.",
-    "Hãy kiểm tra lại mã đã nhập. Nếu mã đã nhập đúng thì chứng cứ này không do Trục đó lập."],
+  otherKey: ["NOT CONFIRMED: this page has another key than the one that you entered",
+    "CHƯA XÁC NHẬN: trang này dùng khóa khác với khóa đã nhập"],
+  otherKeyDetail: [
+    "Check what you typed. The axis may have changed its key since this page was created ({time}). Enter the fingerprint that its operator published for that time, or ask for new evidence. If the operator never published the fingerprint below, this evidence does not come from that axis. Do not rely on the page until the fingerprints match.",
+    "Hãy kiểm tra lại mã đã nhập. Trục có thể đã thay khóa sau khi lập trang này ({time}). Hãy nhập mã vân tay mà đơn vị vận hành công bố cho thời điểm đó, hoặc đề nghị cấp lại chứng cứ. Nếu đơn vị vận hành chưa từng công bố mã vân tay dưới đây thì chứng cứ này không do Trục đó lập. Không sử dụng trang này khi hai mã chưa trùng nhau."],
   unsupported: ["NOT VERIFIED: this browser cannot verify the evidence",
     "CHƯA KIỂM CHỨNG: trình duyệt này không kiểm chứng được chứng cứ"],
   unsupportedDetail: [
