@@ -15,6 +15,7 @@ This file shares no code with the axis, on purpose.
 import base64
 import hashlib
 import json
+import re
 import sys
 from datetime import datetime
 from pathlib import Path
@@ -92,7 +93,10 @@ def open_checkpoint(note: str, vkey_file: str, time: float = 0) -> tuple[str, in
     demand(gap and lines.endswith("\n"), "the checkpoint has no signatures")
     text += "\n"
     origin, size, root = text.split("\n")[:3]
-    demand(origin == name, "the checkpoint is another log's")
+    # One key signs the logs of all years and segments. Their names differ only in the last part.
+    ledgers = {re.sub(r"/[0-9]{4}\Z", "", each) for each in (origin, name)}
+    demand(len(ledgers) == 1, "the checkpoint is another ledger's")
+    name = origin
     demand(size.isdecimal() and size == str(int(size)), "the size is no number")
     signatures, year = lines[:-1].split("\n"), name.rpartition("/")[2]
     at = int(year) if year.isdecimal() else 0, int(size)

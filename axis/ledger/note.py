@@ -22,6 +22,7 @@ from cryptography.hazmat.primitives.asymmetric.ed25519 import Ed25519PrivateKey,
 from axis.errors import AxisError
 from axis.ledger.errors import VerifierKeyError
 from axis.ledger.handover import Handover, extend_chain, is_handover_line, iter_handovers
+from axis.ledger.logs import is_same_ledger
 
 ED25519: Final = 0x01
 COSIGNATURE: Final = 0x04
@@ -50,6 +51,14 @@ class VerifierKey:
         offered = iter_handovers(text.splitlines()[-2 * MAX_SIGNATURES :])
         public, handovers = extend_chain(self.public, self.handovers, offered)
         return replace(self, public=public, handovers=handovers)
+
+    def for_origin(self, origin: str) -> VerifierKey:
+        """Return this key for another log of its ledger. For any other origin, it is unchanged."""
+        return replace(self, name=origin) if is_same_ledger(self.name, origin) else self
+
+    def for_note(self, note: str) -> VerifierKey:
+        """Return this key for the log that a checkpoint names. See :meth:`for_origin`."""
+        return self.for_origin(note.partition("\n")[0])
 
     def list_lines(self) -> list[str]:
         """Return the lines of a key file, which are the key and its handovers."""

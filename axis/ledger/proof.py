@@ -81,7 +81,7 @@ def verify_proof(
         AxisError: ``ledger.not-included``: the proof does not lead from the entry to the root.
     """
     # 1. The log signed the checkpoint.
-    signed = verify_checkpoint(proof.checkpoint, log_key, others)
+    signed = verify_checkpoint(proof.checkpoint, log_key.for_note(proof.checkpoint), others)
     # 2. The entry is in the tree with its root.
     checkpoint = signed.checkpoint
     verify_inclusion(leaf, proof.index, checkpoint.size, proof.path, checkpoint.root)

@@ -96,7 +96,7 @@ def prove_split_view(
         AxisError: a checkpoint is not signed by the log.
         AxisError: ``ledger.not-consistent``: ``nodes`` do not belong to the larger tree.
     """
-    log_key = log_key.follow(a + b)
+    log_key = log_key.for_note(a).follow(a + b)
     signed = [(verify_checkpoint(note, log_key).checkpoint, note) for note in (a, b)]
     (smaller, a), (larger, b) = sorted(signed, key=_get_checkpoint_size)
     if smaller.size == larger.size:
@@ -122,7 +122,7 @@ def verify_split_view(proof: SplitViewProof, log_key: VerifierKey) -> tuple[Chec
         AxisError: ``ledger.not-consistent``: the consistency proof is invalid.
         AxisError: ``ledger.split-view-unproven``: the checkpoints do not contradict each other.
     """
-    log_key = log_key.follow(proof.a + proof.b)
+    log_key = log_key.for_note(proof.a).follow(proof.a + proof.b)
     a = verify_checkpoint(proof.a, log_key).checkpoint
     b = verify_checkpoint(proof.b, log_key).checkpoint
     verify_consistency(a.size, b.size, proof.path, proof.root, b.root)

@@ -38,7 +38,7 @@ def export_tiles(
     note = source.read_checkpoint()
     if note is None:
         raise AxisError("ledger.no-checkpoint", log=log)
-    checkpoint = verify_checkpoint(note, key).checkpoint
+    checkpoint = verify_checkpoint(note, key.for_note(note)).checkpoint
     done = 0
     total = sum(1 for _ in iter_new_tiles(checkpoint.size))
     for batch in _batch_tiles(iter_new_tiles(checkpoint.size)):

@@ -191,7 +191,7 @@ def _verify_page(
     page = container.read(PAGE_PATH, MAX_SIGNED_FILE_BYTES)
     verify_ledger_signature(PAGE_PATH, page, keys)
     statement = parse_statement(page)
-    if str(keys[0]) not in statement.keys:
+    if not any(str(keys[0].for_origin(key.partition("+")[0])) == key for key in statement.keys):
         raise AxisError("evidence.signature", reason=f"{PAGE_PATH} names another ledger key")
     if container.digests.get(MANIFEST_PATH, b"").hex() != statement.manifest_sha256:
         raise AxisError("evidence.signature", reason=f"the ledger key did not sign {MANIFEST_PATH}")

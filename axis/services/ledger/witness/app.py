@@ -39,12 +39,17 @@ def create_witness_app(witness: CheckpointWitness, key: VerifierKey) -> Starlett
             return PlainTextResponse(f"{error.refusal.text()}\n", 503)
         return PlainTextResponse(line)
 
+    def get_checkpoint(request: Request) -> Response:
+        note = witness.find_checkpoint(request.path_params["origin_hash"])
+        return PlainTextResponse(note or "no checkpoint\n", 200 if note else 404)
+
     async def about(request: Request) -> Response:
         return PlainTextResponse(f"{key}\n")
 
     return Starlette(
         routes=[
             Route("/add-checkpoint", add_checkpoint, methods=["POST"]),
+            Route("/{origin_hash}/checkpoint", get_checkpoint, methods=["GET"]),
             Route("/", about, methods=["GET"]),
         ]
     )

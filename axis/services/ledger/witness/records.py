@@ -65,6 +65,12 @@ def get_last_cosigned_note(connection: sa.Connection, origin: str) -> str | None
     return note
 
 
+def select_cosigned_notes(connection: sa.Connection) -> dict[str, str]:
+    """Return the last cosigned checkpoint of each log by its origin, oldest log first."""
+    query = sa.select(_LAST_CHECKPOINT_TABLE).order_by(_LAST_CHECKPOINT_TABLE.c.origin)
+    return {row.origin: row.note for row in connection.execute(query)}
+
+
 def save_last_checkpoint(connection: sa.Connection, origin: str, note: str, at: datetime) -> None:
     """Store a checkpoint as the last cosigned checkpoint of its log."""
     connection.execute(

@@ -74,9 +74,10 @@ def get_log_key(request: AddCheckpointRequest, logs: Mapping[str, VerifierKey]) 
         origin = parse_checkpoint(parse_note(request.note).text).origin
     except AxisError as error:
         raise RequestMalformedError(reason=error.refusal.text()) from error
-    if origin not in logs:
-        raise LogUnknownError(origin=origin)
-    return logs[origin]
+    for key in (logs.get(origin), *(key.for_origin(origin) for key in logs.values())):
+        if key is not None and key.name == origin:
+            return key
+    raise LogUnknownError(origin=origin)
 
 
 def validate_checkpoint_request(

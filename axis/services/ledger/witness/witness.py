@@ -2,18 +2,21 @@
 
 from __future__ import annotations
 
+import hashlib
 from collections.abc import Callable, Iterable
 from datetime import datetime
 
 import sqlalchemy as sa
 
 from axis.ledger.checkpoint import parse_checkpoint
+from axis.ledger.logs import is_same_ledger
 from axis.ledger.note import NoteSigner, VerifierKey, parse_note
 from axis.services.ledger.witness.errors import InconsistentCheckpointError
 from axis.services.ledger.witness.records import (
     get_last_cosigned_note,
     save_contradiction,
     save_last_checkpoint,
+    select_cosigned_notes,
 )
 from axis.services.ledger.witness.validation import (
     get_log_key,
@@ -35,12 +38,19 @@ class CheckpointWitness:
     ) -> None:
         """Initialise the witness with the verifier keys of the logs that it monitors.
 
-        Each key's name is the origin of its log.
+        A key covers all logs of its ledger, whichever of them it is named after.
         """
         self._records = records
         self._signer = signer
         self._logs = {key.name: key for key in logs}
         self._now = now
+
+    def find_checkpoint(self, origin_hash: str) -> str | None:
+        """Return the last cosigned checkpoint of the log whose origin has this SHA-256 hash."""
+        with transaction(self._records) as connection:
+            notes = select_cosigned_notes(connection)
+        by_hash = {hashlib.sha256(name.encode()).hexdigest(): notes[name] for name in notes}
+        return by_hash.get(origin_hash)
 
     def add_checkpoint(self, body: bytes) -> str:
         """Handle an add-checkpoint request and return this witness's cosignature line.
@@ -60,9 +70,9 @@ class CheckpointWitness:
             with transaction(self._records) as connection:
                 stored_note = get_last_cosigned_note(connection, key.name)
                 last = parse_checkpoint(parse_note(stored_note).text) if stored_note else None
-                for name in self._logs:  # a key stays retired in the logs of other years
-                    if name.rpartition("/")[0] == key.name.rpartition("/")[0]:
-                        key = key.follow(get_last_cosigned_note(connection, name) or "")
+                for name, note in select_cosigned_notes(connection).items():
+                    if is_same_ledger(name, key.name):  # a key stays retired in the other logs
+                        key = key.follow(note)
                 checkpoint = validate_checkpoint_request(request, key, last)
                 save_last_checkpoint(connection, key.name, key.add_handovers(request.note), now)
         except InconsistentCheckpointError as error:

@@ -10,11 +10,13 @@
 package main
 
 import (
+	"encoding/base64"
 	"encoding/binary"
 	"encoding/json"
 	"fmt"
 	"log"
 	"os"
+	"path"
 	"path/filepath"
 	"slices"
 	"strconv"
@@ -81,9 +83,22 @@ func check(err error) {
 	}
 }
 
+// rename returns the published key under the name of another year or segment of the same ledger.
+func rename(key, origin string) string {
+	parts := strings.SplitN(key, "+", 3)
+	public, err := base64.StdEncoding.DecodeString(parts[2])
+	check(err)
+	if path.Dir(parts[0]) != path.Dir(origin) {
+		return key
+	}
+	renamed, err := note.NewEd25519VerifierKey(origin, public[1:])
+	check(err)
+	return renamed
+}
+
 // openCheckpoint demands the log's signature and one of each witness.
 func openCheckpoint(signed []byte, keys []string) (string, tlog.Tree) {
-	verifier, err := note.NewVerifier(keys[0])
+	verifier, err := note.NewVerifier(rename(keys[0], strings.SplitN(string(signed), "\n", 2)[0]))
 	check(err)
 	all := []note.Verifier{verifier}
 	for _, key := range keys[1:] {
