@@ -53,6 +53,7 @@ HTTP_STATUS_BY_CODE: Final[Mapping[str, int]] = {
     "ledger.unknown": 404,
     "office.unknown": 404,
     "package.unknown": 404,
+    "recovery.item-unknown": 404,
     "signin.account-unknown": 404,
     "signin.denied": 401,
     "signin.forbidden": 403,

@@ -31,6 +31,7 @@ from adapters.rest import (
     proofs,
     reading,
     receiving,
+    recovery,
     sending_table,
     statistics,
     trust,
@@ -76,6 +77,7 @@ def build_operation_table(*, submitting: int = 1, prefix: str = "") -> tuple[Api
         *statistics.OPERATIONS,
         *proofs.OPERATIONS,
         *trust.OPERATIONS,
+        *recovery.OPERATIONS,
         *about.OPERATIONS,
     )
 

@@ -40,6 +40,7 @@ from adapters.rest.schemas import (
 )
 from axis.delivery.ids import derive_package_id
 from axis.errors import AxisError, Lang, Refusal
+from axis.services.ledger.gaps import may_have_lost_package
 from axis.services.ledger.receipts import ReceiptsRequest
 from axis.services.packages.intake import SubmissionTicket
 from axis.services.packages.peer_headers import parse_peer_headers
@@ -233,7 +234,8 @@ def _find_pending_package(call: RestRequest, package_id: UUID) -> PendingVerdict
     # A new package is not in the database yet: a caller that knows its digest has sent it.
     claimed = call.get_query_text("sha256")
     digest = parse_sha256_parameter("sha256", claimed) if claimed is not None else b""
-    if derive_package_id(system_id, digest) != package_id or not bodies.has(digest):
+    is_stored = derive_package_id(system_id, digest) == package_id and bodies.has(digest)
+    if not is_stored or may_have_lost_package(call.installation.engine, package_id):
         raise AxisError("package.unknown", package_id=str(package_id))
     ticket = SubmissionTicket(
         package_id=package_id, digest=digest, size_bytes=bodies.get_size(digest)

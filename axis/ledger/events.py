@@ -69,6 +69,7 @@ class LedgerEvent(StrEnum):
     LEDGER_CONTINUATION = (
         _AXIS_PREFIX + "LedgerContinuation"
     )  #: a log's first entry links to the last log
+    LEDGER_GAP = _AXIS_PREFIX + "LedgerGap"  #: a segment's first entry states what may be lost
     KEY_CHANGE = _AXIS_PREFIX + "LedgerKeyChange"  #: ``facts`` name the two public keys
     LEDGER_EXPORT = _AXIS_PREFIX + "LedgerExport"  #: an auditor was given an export
     # actions of operators

@@ -9,10 +9,10 @@ from typing import Any, NamedTuple
 
 import sqlalchemy as sa
 
+from axis.store.ledger import list_logs
 from axis.store.tables.ledger import (
     LEDGER_CHECKPOINT,
     LEDGER_COSIGNATURE,
-    LEDGER_HEAD,
     LEDGER_KEY,
     LEDGER_RECORD,
     LEDGER_TIMESTAMP,
@@ -191,7 +191,7 @@ def select_cosigned_note(connection: sa.Connection, checkpoint: SignedCheckpoint
 
 def list_final_checkpoints(connection: sa.Connection) -> list[SignedCheckpoint]:
     """Return the last checkpoint of each log, oldest first."""
-    logs = connection.scalars(sa.select(LEDGER_HEAD.c.log).order_by(LEDGER_HEAD.c.log)).all()
+    logs = list_logs(connection)
     return [found for log in logs if (found := find_last_checkpoint(connection, log))]
 
 

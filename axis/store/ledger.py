@@ -198,9 +198,14 @@ def find_log_size(connection: sa.Connection, log: int) -> int | None:
 
 
 def find_latest_log(connection: sa.Connection) -> int | None:
-    """Return the year of the newest ledger log, or None if there is none."""
+    """Return the number of the newest ledger log, or None if there is none."""
     log: int | None = connection.scalar(sa.select(sa.func.max(LEDGER_HEAD.c.log)))
     return log
+
+
+def list_logs(connection: sa.Connection) -> list[int]:
+    """Return the numbers of all logs, oldest first."""
+    return list(connection.scalars(sa.select(LEDGER_HEAD.c.log).order_by(LEDGER_HEAD.c.log)))
 
 
 def count_inbox_entries(connection: sa.Connection) -> int:

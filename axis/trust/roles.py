@@ -91,6 +91,8 @@ REQUIRED_ROLES: Final[Mapping[str, AdminRole]] = {
     "console account remove": AdminRole.ADMINISTRATOR,
     "console account reset": AdminRole.ADMINISTRATOR,
     "notary rotate": AdminRole.ADMINISTRATOR,
+    "recovery resume": AdminRole.ADMINISTRATOR,
+    "recovery close": AdminRole.OPERATOR,
     "admin add": AdminRole.ADMINISTRATOR,
     "admin role": AdminRole.ADMINISTRATOR,
     "admin remove": AdminRole.ADMINISTRATOR,
@@ -105,6 +107,7 @@ REQUIRED_READ_ROLES: Final[Mapping[str, AdminRole]] = {
     "search": AdminRole.READER,
     "stuck": AdminRole.READER,
     "peer held": AdminRole.READER,
+    "recovery status": AdminRole.READER,
     "report tasks": AdminRole.READER,
     # Without --yes, these six list deliveries; with it, they are recorded as operator actions.
     "retry": AdminRole.READER,
@@ -131,7 +134,7 @@ REQUIRED_READ_ROLES: Final[Mapping[str, AdminRole]] = {
 #: Marks the roles that only a console account has. No operating system account has such a name.
 CONSOLE_PREFIX: Final = "console:"
 _CREDENTIAL_COMMANDS: Final = frozenset({"console account add", "console account reset"})
-_ALWAYS_APPROVED: Final = ("notary rotate",)
+_ALWAYS_APPROVED: Final = ("notary rotate", "recovery resume")
 #: Commands that also do the work of others.
 _INCLUDED: Final = {"retry": ("release",), "system provision": ("system secret new",)}
 

@@ -14,6 +14,7 @@ from axis.commands.support.ledger_files import (
     log_year_option,
     open_ledger_log,
     print_fields,
+    print_gap,
     resolve_log_year,
     show_progress_bar,
     verifier_key_option,
@@ -67,6 +68,7 @@ def verify_(
     """
     import os
 
+    from axis.services.ledger.gaps import list_gaps
     from axis.services.ledger.signing import get_tile_folder
     from axis.services.ledger.verification import verify_log
 
@@ -94,6 +96,9 @@ def verify_(
         else:
             until = f"–{finding.until - 1}" if finding.until else ""
             print_line(f"#{finding.at}{until}: {finding.wrong}")
+    gaps = list_gaps(session.engine)
+    for gap in gaps:
+        print_gap(gap)
     print_fields(
         {
             "good": result.is_valid,
@@ -102,6 +107,7 @@ def verify_(
             "first": result.findings[0].at if result.findings else None,
             "root": result.root.hex() if result.root else None,
             "signed_root": result.checkpoint.root.hex(),
+            **({"gaps": [gap.log for gap in gaps]} if gaps else {}),
         },
         as_json=as_json,
     )
@@ -145,11 +151,14 @@ def export_(
       axis ledger export --output mirror --source https://axis.example/ledger/2026 --key axis.vkey
     """
     from axis.services.ledger.exporting import export_tiles
+    from axis.services.ledger.gaps import list_gaps
     from axis.services.ledger.tilefolder import TileFolder
 
     opened, vkey, _, _ = open_ledger_log(session, log, source, key)
     with show_progress_bar(translate("export")) as progress:
         checkpoint = export_tiles(opened, TileFolder(folder), vkey, log=log or 0, progress=progress)
+    for gap in list_gaps(session.engine) if source is None else ():
+        print_gap(gap)
     print_fields(
         {"origin": checkpoint.origin, "size": checkpoint.size, "root": checkpoint.root.hex()},
         as_json=as_json,
@@ -200,7 +209,11 @@ def watch(
 
     opened, vkey, _, _ = open_ledger_log(context.obj, log, source, key)
     while True:
+        if source is None:  # the latest log changes at New Year and after a gap
+            opened, vkey, _, _ = open_ledger_log(context.obj, log, source, key)
         seen = check_log_growth(opened, vkey, memory)
+        if seen.gap:
+            print_gap(seen.gap)
         if seen.added or once:
             print_fields({"size": seen.size, "added": seen.added}, as_json=as_json)
         if once:
@@ -210,6 +223,7 @@ def watch(
 
 def _verify_tiles(context: click.Context, tiles: str, key: str | None, *, as_json: bool) -> None:
     from axis.ledger.tilecheck import check_exported_tiles
+    from axis.services.ledger.gaps import read_published_gap
 
     if key is None:
         raise click.UsageError(
@@ -229,12 +243,15 @@ def _verify_tiles(context: click.Context, tiles: str, key: str | None, *, as_jso
                 print_json_object({"path": file.path, "index": file.entry})
             else:
                 print_line(file.path + (f" #{file.entry}" if file.entry is not None else ""))
+    if gap := None if wrong else read_published_gap(source, checkpoint):
+        print_gap(gap)
     print_fields(
         {
             "good": wrong == 0,
             "entries": checkpoint.size,
             "findings": wrong,
             "root": checkpoint.root.hex(),
+            **({"gaps": [gap.log]} if gap else {}),
         },
         as_json=as_json,
     )

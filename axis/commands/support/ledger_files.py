@@ -9,8 +9,12 @@ from typing import TYPE_CHECKING
 
 import click
 
-from axis.commands.support.language import translate
-from axis.commands.support.output import format_table_cell, print_json_object, print_table
+from axis.commands.support.language import get_current_language, translate
+from axis.commands.support.output import (
+    format_table_cell,
+    print_json_object,
+    print_table,
+)
 from axis.commands.support.renamed_options import RenamedOption
 from axis.commands.support.session import CommandSession
 from axis.errors import AxisError
@@ -19,6 +23,7 @@ if TYPE_CHECKING:
     from sqlalchemy import Engine
 
     from axis.ledger.checkpoint import Checkpoint
+    from axis.ledger.gap import GapStatement
     from axis.ledger.note import VerifierKey
     from axis.services.ledger.tilesource import TileSource
 
@@ -72,7 +77,7 @@ def open_ledger_log(
     note = source.read_checkpoint()
     if note is None:
         raise AxisError("ledger.no-checkpoint", log=year)
-    vkey = vkey.follow(note)
+    vkey = vkey.for_note(note).follow(note)
     return source, vkey, note, verify_checkpoint(note, vkey).checkpoint
 
 
@@ -133,6 +138,11 @@ def print_fields(row: dict[str, object], *, as_json: bool) -> None:
                 for name, value in row.items()
             ],
         )
+
+
+def print_gap(gap: GapStatement) -> None:
+    """Print a gap of the ledger on stderr."""
+    click.echo(gap.describe().in_language(get_current_language()), err=True)
 
 
 @contextmanager

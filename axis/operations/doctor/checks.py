@@ -288,6 +288,15 @@ ALL_CHECKS: Final = (
         needs=_NEEDS_DATABASE,
     ),
     HealthCheck(
+        name="recovery",
+        look=trust.check_recovery,
+        en="no document or content is missing after a restore",
+        vi="không còn thiếu văn bản hoặc nội dung gói tin sau khi khôi phục",
+        why_en="every document with a receipt must arrive or be reported as lost to its sender",
+        why_vi="văn bản đã có biên nhận phải đến nơi nhận, hoặc bên gửi phải được báo là đã mất",
+        needs=_NEEDS_DATABASE,
+    ),
+    HealthCheck(
         name="records",
         look=trust.check_evidence_records,
         en="each closed year of the ledger has an evidence record that is renewed in time",

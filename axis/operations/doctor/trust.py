@@ -25,6 +25,7 @@ from axis.services.certificates.trust_source import TrustSource
 from axis.services.ledger.cosigning import parse_witness
 from axis.services.ledger.rollback import find_rollback
 from axis.services.ledger.witness_monitor import require_cosignatures
+from axis.services.recovery.items import iter_lost_content, list_items
 from axis.store.access import select_tokens
 from axis.store.checkpoints import find_cosigned_size, find_first_checkpoint_above
 from axis.store.checks import select_notary_backlog
@@ -292,6 +293,15 @@ def check_notary(context: CheckContext, findings: CheckFindings) -> None:
             findings.add(
                 AxisError("doctor.notary-behind", count=behind.entries, seconds=int(waited))
             )
+
+
+def check_recovery(context: CheckContext, findings: CheckFindings) -> None:
+    """Check that nothing is listed as missing, and that the newest packages have their content."""
+    engine, settings = context.engine, context.settings
+    listed = {item.id: item for item in list_items(engine, settings, with_closed=True)}
+    items = {item.id: item for item in iter_lost_content(engine, settings, intact=1)} | listed
+    if count := sum(item.closed_at is None for item in items.values()):
+        findings.add(AxisError("recovery.items-open", count=count))
 
 
 def check_witnesses(context: CheckContext, findings: CheckFindings) -> None:

@@ -2,10 +2,13 @@
 
 from __future__ import annotations
 
+import hashlib
+import http.client
 import logging
 import urllib.error
 import urllib.request
 from collections.abc import Callable, Sequence
+from contextlib import suppress
 from dataclasses import dataclass
 from datetime import datetime
 from typing import Final
@@ -14,12 +17,16 @@ import sqlalchemy as sa
 
 from axis.errors import AxisError, describe_io_error
 from axis.ledger.checkpoint import verify_checkpoint
+from axis.ledger.logs import get_log_year, get_segment, make_log_number
 from axis.ledger.merkle import build_consistency_proof
 from axis.ledger.note import SignedNote, VerifierKey, parse_note, parse_verifier_key
 from axis.ledger.tiles import TileNodes
+from axis.services.ledger.rollback import record_contradiction, record_objection
+from axis.services.ledger.signing import get_log_origin, get_tile_folder, load_ledger_key
 from axis.services.ledger.tilefolder import TileFolder
 from axis.services.ledger.witness.errors import WitnessUnusableError
 from axis.services.ledger.witness.validation import encode_checkpoint_request
+from axis.settings import Settings
 from axis.store.checkpoints import (
     CosignatureRecord,
     SignedCheckpoint,
@@ -28,9 +35,11 @@ from axis.store.checkpoints import (
     insert_cosignature,
 )
 from axis.store.engine import transaction
+from axis.store.ledger import list_logs
 
 _LOG: Final = logging.getLogger(__name__)
 _TIMEOUT_S: Final = 10.0
+_QUERY_TIMEOUT_S: Final = 3.0  #: the notary waits for this query before it signs
 _MAX_RESPONSE_BYTES: Final = 100_000
 _SIZE_MEDIA_TYPE: Final = "text/x.tlog.size"
 
@@ -67,7 +76,7 @@ def collect_cosignatures(
     A witness that does not respond is logged and retried on the next call.
 
     Raises:
-        AxisError: ``notary.rolled-back``: a witness knows a larger log of ours than we do.
+        AxisError: ``notary.rolled-back`` or ``notary.rewritten``: a witness has objected.
         DatabaseUnavailableError: the database cannot be reached.
     """
     with transaction(engine) as connection:
@@ -89,12 +98,68 @@ def collect_cosignatures(
                 extra={"witness": witness.key.name, "code": error.code},
             )
             continue
+        except AxisError as error:
+            if error.code in ("notary.rolled-back", "notary.rewritten"):
+                size, name = int(error.facts.get("expected") or last.size), witness.key.name
+                with transaction(engine) as connection:
+                    common = _find_common_position(connection, witness)
+                    record_objection(connection, log, size, name, now(), common)
+            raise
         with transaction(engine) as connection:
             insert_cosignature(
                 connection, CosignatureRecord(log, last.size, witness.key.name, line, now())
             )
         count += 1
     return count
+
+
+def record_witness_objections(engine: sa.Engine, settings: Settings, now: datetime) -> None:
+    """Store each witness's objection to the database, without signing anything.
+
+    The witnesses are also asked about the logs that a lost history may have started. A witness that
+    does not respond is skipped.
+    """
+    if not settings.notary.witnesses:
+        return
+    with transaction(engine) as connection:
+        latest = max(list_logs(connection), default=now.year)
+    years = range(min(get_log_year(latest), now.year), now.year + 1)
+    for witness in map(parse_witness, settings.notary.witnesses):
+        with suppress(WitnessUnusableError):
+            notes, segment = dict[int, str](), get_segment(latest)
+            while segment <= get_segment(max([latest, *notes])) + 1:
+                for log in (make_log_number(year, segment) for year in years):
+                    if note := _fetch_checkpoint(witness, get_log_origin(settings, log)):
+                        notes[log] = note
+                segment += 1
+            with transaction(engine) as connection:
+                common, name = _find_common_position(connection, witness), witness.key.name
+                for note in notes.values():
+                    record_contradiction(
+                        connection, settings, note, source=name, common=common, now=now
+                    )
+            if latest not in notes:  # some witnesses answer only a request for a cosignature
+                with suppress(AxisError):
+                    key = load_ledger_key(engine, settings, latest)
+                    folder = get_tile_folder(settings, latest)
+                    collect_cosignatures(
+                        engine, [witness], log=latest, folder=folder, log_key=key, now=lambda: now
+                    )
+
+
+def _find_common_position(connection: sa.Connection, witness: WitnessAddress) -> tuple[int, int]:
+    """Return the log and size of the last checkpoint that a witness is known to have cosigned."""
+    for log in reversed(list_logs(connection)):
+        if size := find_cosigned_size(connection, log, witness.key.name):
+            return log, size
+    return 0, 0
+
+
+def _fetch_checkpoint(witness: WitnessAddress, origin: str) -> str | None:
+    """Return a witness's last checkpoint of a log, if it shows one that is named so."""
+    path = f"{hashlib.sha256(origin.encode()).hexdigest()}/checkpoint"
+    status, _, note = _call_witness(witness, path, None, _QUERY_TIMEOUT_S)
+    return note if status == 200 and note.startswith(f"{origin}\n") else None
 
 
 def _request_cosignature(
@@ -109,14 +174,15 @@ def _request_cosignature(
     Raises:
         WitnessUnusableError: the witness gives no valid cosignature now.
         AxisError: ``notary.rolled-back``: the witness has cosigned a larger version of this log.
+        AxisError: ``notary.rewritten``: the witness has cosigned other entries.
     """
     nodes = TileNodes(folder.read, last.size)
     for _ in range(2):
         # The witness may know a later checkpoint than we recorded, if we crashed before recording
         # it.
         proof = build_consistency_proof(nodes, known, last.size)
-        status, kind, response = _post_checkpoint(
-            witness, encode_checkpoint_request(known, proof, last.note)
+        status, kind, response = _call_witness(
+            witness, "add-checkpoint", encode_checkpoint_request(known, proof, last.note)
         )
         if status != 409 or kind != _SIZE_MEDIA_TYPE or not response.strip().isdecimal():
             break
@@ -125,9 +191,13 @@ def _request_cosignature(
             raise AxisError(
                 "notary.rolled-back", expected=witness_size, got=last.size, where=witness.key.name
             )
+        if witness_size == known == last.size:  # the same size, but another root
+            status = 422
         if witness_size == known:
             break
         known = witness_size
+    if status == 422:
+        raise AxisError("notary.rewritten", size=known, where=witness.key.name)
     if status != 200:
         raise WitnessUnusableError(name=witness.key.name, reason=f"{status} {response.strip()}")
     note = parse_note(last.note)
@@ -147,18 +217,18 @@ def _request_cosignature(
     return str(line)
 
 
-def _post_checkpoint(witness: WitnessAddress, body: bytes) -> tuple[int, str, str]:
-    request = urllib.request.Request(  # noqa: S310  the address is configured
-        f"{witness.url}/add-checkpoint", data=body, method="POST"
-    )
+def _call_witness(
+    witness: WitnessAddress, path: str, body: bytes | None, timeout_s: float = _TIMEOUT_S
+) -> tuple[int, str, str]:
+    request = urllib.request.Request(f"{witness.url}/{path}", data=body)  # noqa: S310  configured
     try:
-        with urllib.request.urlopen(request, timeout=_TIMEOUT_S) as response:  # noqa: S310
+        with urllib.request.urlopen(request, timeout=timeout_s) as response:  # noqa: S310
             return response.status, "", response.read(_MAX_RESPONSE_BYTES).decode(errors="replace")
     except urllib.error.HTTPError as error:
         kind = error.headers.get_content_type()
         with error:
             return error.code, kind, error.read(_MAX_RESPONSE_BYTES).decode(errors="replace")
-    except OSError as error:
+    except (OSError, http.client.HTTPException) as error:
         raise WitnessUnusableError(
             name=witness.key.name, reason=describe_io_error(error)
         ) from error

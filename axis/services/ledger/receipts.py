@@ -7,7 +7,6 @@ import time
 from collections import defaultdict
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from dataclasses import dataclass
-from datetime import UTC, datetime
 from functools import lru_cache, partial
 from typing import Final, NamedTuple
 from uuid import UUID
@@ -27,6 +26,7 @@ from axis.ledger.receipt import make_receipt
 from axis.ledger.tiles import TileNodes
 from axis.services.installation.cache import CACHE_TTL_S
 from axis.services.ledger.signing import get_tile_folder
+from axis.services.ledger.tilefolder import TileFolder
 from axis.services.search.trace.history import DocumentHistory, load_unambiguous_history
 from axis.settings import Settings
 from axis.store.checkpoints import (
@@ -316,9 +316,10 @@ class ReceiptSource:
     def get_checkpoint_marker(self) -> object:
         """Return a value that changes whenever a new checkpoint is published.
 
-        It reflects the current year's log on this machine.
+        It reflects the newest log on this machine.
         """
-        return get_tile_folder(self._settings, datetime.now(UTC).year).published_at
+        folders = self._settings.path(self._settings.notary.tiles).glob("[0-9][0-9][0-9][0-9]")
+        return max((TileFolder(path).published_at for path in folders), default=0)
 
     def build_page(
         self, entries: Sequence[StoredLedgerEntry], skip: int, limit: int

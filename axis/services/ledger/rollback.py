@@ -1,49 +1,206 @@
-"""Detect that the database is older than a checkpoint that this machine has seen."""
+"""Detect and remember that the database does not extend a signed checkpoint.
+
+A stored contradiction stops the notary and the intake until a later segment has been started.
+"""
 
 from __future__ import annotations
 
+from collections.abc import Iterator
+from contextlib import suppress
+from datetime import datetime
 from pathlib import Path
+from typing import Final
 
 import sqlalchemy as sa
 
 from axis.errors import AxisError
-from axis.ledger.checkpoint import parse_checkpoint
-from axis.services.ledger.signing import get_signer_state_folder
+from axis.ledger.checkpoint import Checkpoint, parse_checkpoint, verify_checkpoint
+from axis.ledger.logs import get_segment, make_log_number, parse_log_number
+from axis.ledger.merkle import compute_root_hash
+from axis.ledger.note import ED25519, VerifierKey
+from axis.ledger.tiles import TileNodes
+from axis.services.ledger.signing import (
+    get_signer_state_folder,
+    get_tile_folder,
+    load_named_signer,
+)
 from axis.settings import Settings
-from axis.store.engine import open_read_connection
-from axis.store.ledger import find_log_size
+from axis.store.checkpoints import (
+    find_last_checkpoint,
+    list_final_checkpoints,
+    select_key_records,
+)
+from axis.store.engine import open_read_connection, transaction
+from axis.store.ledger import find_latest_log, find_log_size
+from axis.store.recovery import Contradiction, insert_contradiction, select_contradictions
+
+#: The source of the contradiction that a restore assumes.
+RESTORE_SOURCE: Final = "axis restore"
 
 
-def find_rollback(engine: sa.Engine, settings: Settings) -> AxisError | None:
-    """Return the error ``notary.rolled-back`` if the database lacks entries that were signed.
+def find_first_open_log(connection: sa.Connection) -> int:
+    """Return the lowest log number of the current segment. Gaps have closed all earlier logs."""
+    segment = get_segment(find_latest_log(connection) or 0)
+    return make_log_number(2000, segment) if segment else 0
 
-    The signatures are not verified, because most processes cannot read the signing key. The notary
-    verifies them, and reports a checkpoint file that is damaged.
+
+def list_open_contradictions(connection: sa.Connection) -> list[Contradiction]:
+    """Return the contradictions that no gap covers yet, the newest checkpoint first."""
+    return select_contradictions(connection, find_first_open_log(connection))
+
+
+def find_stop(connection: sa.Connection) -> AxisError | None:
+    """Return the error for a stored contradiction that stops the axis, or None."""
+    for found in list_open_contradictions(connection):
+        if found.source == RESTORE_SOURCE:
+            return AxisError("notary.restored", time=f"{found.found_at:%Y-%m-%d %H:%M} UTC")
+        return _build_error(connection, found.log, found.size, found.source)
+    return None
+
+
+def find_rollback(
+    engine: sa.Engine, settings: Settings, *, is_stored: bool = False
+) -> AxisError | None:
+    """Return the stored stop, or an error if the database contradicts a checkpoint file.
+
+    The files' signatures are not verified, and nothing is stored. The notary does both. With
+    ``is_stored``, the files are ignored.
 
     Raises:
         DatabaseUnavailableError: the database cannot be reached.
     """
     # The files are read first, because an entry is in the database before it is signed.
-    files = [
-        *((path.name, path) for path in get_signer_state_folder(settings).glob("[0-9]*")),
-        *(
-            (path.parent.name, path)
-            for path in settings.path(settings.notary.tiles).glob("[0-9]*/checkpoint")
-        ),
-    ]
-    signed = [(int(log), _read_size(path), path) for log, path in files if log.isdigit()]
-    if not signed:
-        return None
-    log, expected, path = max(signed)
+    files = [] if is_stored else list(iter_checkpoint_files(settings))
     with open_read_connection(engine) as connection:
-        size = find_log_size(connection, log) or 0
-    if size >= expected:
+        if stop := find_stop(connection):
+            return stop
+        first = find_first_open_log(connection)
+        for log, path, note in sorted(files, reverse=True):
+            signed = _parse_unverified(note) if log >= first else None
+            if signed and is_contradicted(connection, settings, log, signed):
+                return _build_error(connection, log, signed.size, str(path))
+    return None
+
+
+def iter_checkpoint_files(settings: Settings) -> Iterator[tuple[int, Path, str]]:
+    """Yield the log, path and text of each saved or published checkpoint on this machine."""
+    tiles = settings.path(settings.notary.tiles)
+    for name, path in (
+        *((path.name, path) for path in get_signer_state_folder(settings).glob("[0-9]*")),
+        *((path.parent.name, path) for path in tiles.glob("[0-9]*/checkpoint")),
+    ):
+        with suppress(OSError, ValueError):
+            yield int(name), path, path.read_text("utf-8")
+
+
+def is_contradicted(
+    connection: sa.Connection, settings: Settings, log: int, signed: Checkpoint
+) -> bool:
+    """Return whether the database has fewer entries than a checkpoint, or other ones.
+
+    Entries that have no recorded checkpoint yet are compared by the notary, before it signs them.
+    """
+    if signed.size > (find_log_size(connection, log) or 0):
+        return True
+    same = find_last_checkpoint(connection, log, below=signed.size)
+    if same is not None and same.size == signed.size:
+        return same.root != signed.root
+    last = find_last_checkpoint(connection, log)
+    if last is not None and 0 < signed.size < last.size:
+        with suppress(AxisError):  # this machine may lack the tiles
+            nodes = TileNodes(get_tile_folder(settings, log).read, last.size)
+            return compute_root_hash(nodes, signed.size) != signed.root
+    return False
+
+
+def authenticate_checkpoint(
+    connection: sa.Connection, settings: Settings, note: str, *, allow_retired: bool = False
+) -> Checkpoint | None:
+    """Return the checkpoint in a note if the ledger's current key has signed it, or else None.
+
+    A retired key may have been stolen. A key that is newer than the database counts if a planned
+    change leads to it, or if this machine has it.
+    """
+    records, name = select_key_records(connection), settings.notary.origin
+    retired = set() if allow_retired else {record.public for record in records[:-1]}
+
+    def iter_keys() -> Iterator[VerifierKey]:
+        for record in records[-1:]:
+            yield VerifierKey(name=name, kind=ED25519, public=record.public)
+        with suppress(AxisError):
+            yield load_named_signer(settings, name).verifier
+
+    history = "\n".join(record.handover or "" for record in records)
+    for key in iter_keys():
+        with suppress(AxisError):
+            signed = verify_checkpoint(note, key.follow(history).for_note(note))
+            if signed.log_key.public not in retired and parse_log_number(signed.checkpoint.origin):
+                return signed.checkpoint
+    return None
+
+
+def record_contradiction(
+    connection: sa.Connection,
+    settings: Settings,
+    note: str,
+    *,
+    source: str,
+    common: tuple[int, int] | None,
+    now: datetime,
+) -> Checkpoint | None:
+    """Store a checkpoint if it is authentic and contradicted. Return it if it is consistent.
+
+    ``common`` is the log and size up to which the source is known to agree with the database. None
+    stands for this machine's own files, which agree with everything that the database has signed.
+    """
+    signed = authenticate_checkpoint(connection, settings, note, allow_retired=common is None)
+    if signed is None:
         return None
-    return AxisError("notary.rolled-back", expected=expected, got=size, where=str(path))
+    log = parse_log_number(signed.origin)
+    if not is_contradicted(connection, settings, log, signed):
+        return signed
+    common = find_signed_position(connection) if common is None else common
+    insert_contradiction(
+        connection, Contradiction(log, signed.size, source, signed.root, note, now, *common)
+    )
+    return None
 
 
-def _read_size(path: Path) -> int:
+def record_objection(
+    connection: sa.Connection,
+    log: int,
+    size: int,
+    source: str,
+    now: datetime,
+    common: tuple[int, int] | None = None,
+) -> None:
+    """Stop the axis for a source that can show no checkpoint."""
+    common = find_signed_position(connection) if common is None else common
+    insert_contradiction(connection, Contradiction(log, size, source, None, None, now, *common))
+
+
+def record_contradicting_files(engine: sa.Engine, settings: Settings, now: datetime) -> None:
+    """Store each authentic checkpoint file of this machine that the database does not extend."""
+    files = list(iter_checkpoint_files(settings))
+    with transaction(engine) as connection:
+        for _, path, note in files:
+            record_contradiction(connection, settings, note, source=str(path), common=None, now=now)
+
+
+def find_signed_position(connection: sa.Connection) -> tuple[int, int]:
+    """Return the log and size of the database's newest checkpoint, or zeros."""
+    return max(((c.log, c.size) for c in list_final_checkpoints(connection)), default=(0, 0))
+
+
+def _build_error(connection: sa.Connection, log: int, size: int, where: str) -> AxisError:
+    have = find_log_size(connection, log) or 0
+    if size > have:
+        return AxisError("notary.rolled-back", expected=size, got=have, where=where)
+    return AxisError("notary.rewritten", size=size, where=where)
+
+
+def _parse_unverified(note: str) -> Checkpoint | None:
     try:
-        return parse_checkpoint(path.read_text("utf-8").partition("\n\n")[0] + "\n").size
-    except (OSError, UnicodeError, AxisError):
-        return 0
+        return parse_checkpoint(note.partition("\n\n")[0] + "\n")
+    except AxisError:
+        return None

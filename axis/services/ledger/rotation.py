@@ -19,9 +19,9 @@ from axis.ledger.handover import create_handover_line
 from axis.ledger.note import ED25519, NoteSigner, VerifierKey
 from axis.ledger.tokenuri import is_token_uri
 from axis.services.installation.key_files import create_notary_key
-from axis.services.ledger.checkpoints import get_latest_log, require_latest_checkpoint
+from axis.services.ledger.checkpoints import require_latest_checkpoint, resolve_log_year
 from axis.services.ledger.entries import list_entries
-from axis.services.ledger.rollback import find_rollback
+from axis.services.ledger.rollback import find_first_open_log, find_rollback, find_signed_position
 from axis.services.ledger.signing import (
     get_log_origin,
     get_signer_state_file,
@@ -41,10 +41,8 @@ from axis.store.checkpoints import (
     select_key_records,
 )
 from axis.store.engine import transaction
-from axis.store.ledger import append_ledger_entries, claim_notary_role
+from axis.store.ledger import append_ledger_entries, claim_notary_role, list_logs
 
-#: The first year for which a log can exist.
-_FIRST_LOG = 2020
 #: An entry carries the time of the machine that made it, whose clock may be ahead.
 _CLOCK_TOLERANCE = timedelta(minutes=10)
 _RECENT_ENTRIES = 100_000
@@ -59,7 +57,7 @@ def find_retiring_key(
         AxisError: ``ledger.key-unknown``: it is neither recorded, nor configured, nor given.
         AxisError: ``ledger.key-lost``: its private key is needed, and is not configured.
     """
-    log = get_latest_log(engine)
+    log = _find_signed_log(engine)
     origin = get_log_origin(settings, log)
     with transaction(engine) as connection:
         records, last = select_key_records(connection), require_latest_checkpoint(connection, log)
@@ -99,7 +97,7 @@ def rotate_ledger_key(
     # 1. The new key must not vouch for a history that was altered.
     if rollback := find_rollback(engine, settings):
         raise rollback
-    log = get_latest_log(engine)
+    log = _find_signed_log(engine)
     folder, url = get_tile_folder(settings, log), settings.database_url
     result = verify_log(url, log=log, folder=folder, key=retiring, processes=1, progress=progress)
     if not result.is_valid:
@@ -113,7 +111,7 @@ def rotate_ledger_key(
         records = select_key_records(connection)
         if records and records[-1].public != retiring.public:
             raise AxisError("ledger.key-unknown")
-        finals = dict(_load_final_checkpoints(connection, settings, retiring, now.year))
+        finals = dict(_load_final_checkpoints(connection, settings, retiring))
         last = verify_checkpoint(finals[max(finals)], _rename(retiring, settings, max(finals)))
         held = {signer.verifier for signer in _load_signers(settings, retiring.name)}
         until = records[-1].overlap_until if records else None
@@ -128,6 +126,8 @@ def rotate_ledger_key(
         signers = [new, *(() if is_lost else (s for s in old if s.verifier == retiring))]
         seconds = int((max(now, signed_at, latest) + _CLOCK_TOLERANCE).timestamp())
         position = max(finals), last.checkpoint.size, last.checkpoint.root, seconds
+        if (opened := list_logs(connection)[-1]) > max(finals):  # receipts from a gap stay valid
+            position = opened, 0, bytes(len(last.checkpoint.root)), seconds
         line = create_handover_line(
             retiring.public,
             new.verifier.public,
@@ -158,22 +158,30 @@ def rotate_ledger_key(
     return new.verifier.follow("\n".join([*retiring.list_lines(), line]))
 
 
+def _find_signed_log(engine: sa.Engine) -> int:
+    """Return the latest log that has a checkpoint. Without a key, a new segment has none."""
+    with transaction(engine) as connection:
+        return find_signed_position(connection)[0] or resolve_log_year(connection, None)
+
+
 def _rename(key: VerifierKey, settings: Settings, log: int) -> VerifierKey:
     return replace(key, name=get_log_origin(settings, log))
 
 
 def _load_final_checkpoints(
-    connection: sa.Connection, settings: Settings, key: VerifierKey, year: int
+    connection: sa.Connection, settings: Settings, key: VerifierKey
 ) -> list[tuple[int, str]]:
     """Return each log's verified last checkpoint, which a crash may have left in a file only."""
-    finals = []
-    for log in range(_FIRST_LOG, year + 1):
+    finals, first_open = [], find_first_open_log(connection)
+    for log in list_logs(connection):
         recorded, saved = (
             find_last_checkpoint(connection, log),
             get_signer_state_file(settings, log),
         )
         notes = [recorded.note] if recorded else []
-        notes += [saved.read_text("utf-8", "replace")] if saved.exists() else []
+        notes += (
+            [saved.read_text("utf-8", "replace")] if saved.exists() and log >= first_open else []
+        )
         sizes = {
             n: verify_checkpoint(n, _rename(key, settings, log)).checkpoint.size for n in notes
         }

@@ -21,10 +21,12 @@ import sqlalchemy as sa
 from axis.errors import AxisError
 from axis.ledger.checkpoint import Checkpoint, verify_checkpoint
 from axis.ledger.locate import TrustedTiles, compute_root_from_tiles, locate_mismatches
+from axis.ledger.logs import parse_log_number
 from axis.ledger.note import VerifierKey
 from axis.ledger.row_check import LedgerFinding, LedgerFindingKind, check_ledger_rows
 from axis.ledger.tiles import TILE_WIDTH
 from axis.services.ledger.bodycheck import find_damaged_bodies
+from axis.services.ledger.rollback import find_first_open_log
 from axis.services.ledger.tilefolder import TileFolder
 from axis.settings import Settings
 from axis.store.bodies import open_configured_body_store
@@ -109,13 +111,17 @@ def verify_log(
         with transaction(engine) as connection:
             recorded = list_checkpoints(connection, log)
             key = key.follow(select_handover_lines(connection))
+            is_closed = log < find_first_open_log(connection)
     finally:
         engine.dispose()
     notes = [checkpoint.note for checkpoint in recorded[-1:]]
-    published = folder.read_checkpoint()
+    # After a gap, the published checkpoint of a closed log may be one of the lost history.
+    published = None if is_closed and notes else folder.read_checkpoint()
     notes += [published] if published is not None else []
     if not notes:
         raise AxisError("ledger.no-checkpoint", log=log)
+    if parse_log_number(notes[0].partition("\n")[0]) == log:
+        key = key.for_note(notes[0])
     signed = [verify_checkpoint(note, key).checkpoint for note in notes]
     newest = max(signed, key=lambda checkpoint: checkpoint.size)
     result = LogVerificationResult(checkpoint=newest, entries=newest.size)

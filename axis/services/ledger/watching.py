@@ -11,11 +11,13 @@ from axis.durable import write_durably
 from axis.errors import AxisError
 from axis.ledger.checkpoint import verify_checkpoint
 from axis.ledger.errors import LedgerRollbackError
+from axis.ledger.gap import GapStatement
 from axis.ledger.merkle import build_consistency_proof
 from axis.ledger.note import VerifierKey
 from axis.ledger.splitview import SplitViewProof, prove_split_view
 from axis.ledger.tiles import TileNodes
 from axis.ledger.view import accept_checkpoint
+from axis.services.ledger.gaps import read_first_leaf, read_published_gap
 from axis.services.ledger.tilesource import TileSource
 
 
@@ -24,6 +26,7 @@ class LogGrowth(NamedTuple):
 
     size: int
     added: int
+    gap: GapStatement | None = None  #: if the log has replaced the saved one after a gap
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -47,7 +50,7 @@ def compare_checkpoints(
         AxisError: ``ledger.note-signature``: a checkpoint is not signed by the log.
         AxisError: ``ledger.tile-missing``: a tile is missing.
     """
-    key = key.follow(one + other)
+    key = key.for_note(one).follow(one + other)
     old, new = sorted(verify_checkpoint(note, key).checkpoint.size for note in (one, other))
     nodes = TileNodes(source.read, max(size, new))
     split = prove_split_view(one, other, nodes, key)
@@ -71,8 +74,18 @@ def check_log_growth(source: TileSource, key: VerifierKey, memory: Path) -> LogG
     note = source.read_checkpoint()
     if note is None:
         raise AxisError("ledger.no-checkpoint", log=key.name)
-    key = key.follow(last or "").follow(note)
-    new = verify_checkpoint(note, key).checkpoint
+    key = key.for_note(note).follow(last or "").follow(note)
+    new, gap = verify_checkpoint(note, key).checkpoint, None
+    if last is not None and (earlier := key.for_note(last)).name < key.name:
+        ended, gap = verify_checkpoint(last, earlier).checkpoint, read_published_gap(source, new)
+        facts = read_first_leaf(source, new).facts or {}
+        size = int(facts.get("size", 0))
+        is_cut = size < ended.size or (size == ended.size and facts["root"] != ended.root.hex())
+        if facts.get("origin") == ended.origin and is_cut:
+            write_durably(memory.with_name(memory.name + ".rolled-back"), note.encode())
+            raise LedgerRollbackError(expected=ended.size, got=size)
+        write_durably(memory.with_name(f"{memory.name}.{ended.origin[-4:]}"), last.encode())
+        last = None
     old = verify_checkpoint(last, key).checkpoint if last is not None else None
     nodes = TileNodes(source.read, new.size)
     try:
@@ -87,7 +100,7 @@ def check_log_growth(source: TileSource, key: VerifierKey, memory: Path) -> LogG
             _save_contradiction_proof(error, last, note, nodes, key, memory)
         raise
     write_durably(memory, key.add_handovers(note).encode())
-    return LogGrowth(new.size, new.size - (old.size if old else 0))
+    return LogGrowth(new.size, new.size - (old.size if old else 0), gap)
 
 
 def _save_contradiction_proof(

@@ -9,10 +9,13 @@ from typing import Final
 
 import sqlalchemy as sa
 
-from axis.errors import AxisError
+from axis.errors import AxisError, FaultCategory
 from axis.ledger.checkpoint import Checkpoint
 from axis.ledger.continuation import build_continuation_entry
 from axis.ledger.entry import SealedLedgerEntry
+from axis.ledger.logs import get_log_year, get_segment, make_log_number
+from axis.services.ledger.cosigning import record_witness_objections
+from axis.services.ledger.rollback import find_stop, record_contradicting_files, record_objection
 from axis.services.ledger.signing import (
     get_log_origin,
     get_signer_state_file,
@@ -36,6 +39,7 @@ from axis.store.ledger import (
     sequence_entries,
 )
 from axis.workers.notary.clock_guard import ClockGuard
+from axis.workers.notary.closing import complete_damaged_logs
 from axis.workers.notary.publisher import LogPublisher
 from axis.workers.notary.standby import publish_closed_logs
 
@@ -64,6 +68,7 @@ class ActiveNotary:
         self._publisher: tuple[int, LogPublisher] | None = None
         self._overlap_until: datetime | None = None  #: while the previous key signs too
         self._log: int | None = None  #: the log of the current year, once it is open
+        self._is_checked = False
         self._signs = has_signing_key(settings)
         with transaction(engine) as connection:
             if not self._signs and select_key_records(connection):  # a standby may have the key
@@ -80,14 +85,18 @@ class ActiveNotary:
         Raises:
             AxisError: nothing more was signed; the code gives the reason.
         """
-        # 1. Choose the log. The log of a past year is completed and signed before the next one
+        # 1. Compare the database with every known checkpoint, before anything is added to it.
+        if not self._is_checked:
+            self._check_history()
+        # 2. Choose the log. The log of a past year is completed and signed before the next one
         #    begins.
         log = self._open_current_log()
-        # 2. Order the entries, and sign after each batch, so that receipts do not wait for a long
+        # 3. Order the entries, and sign after each batch, so that receipts do not wait for a long
         #    backlog.
         placed = 0
         while True:
             with transaction(self._engine) as connection:
+                _require_no_stop(connection)
                 moved = sequence_entries(
                     connection, log=log, epoch=self.epoch, limit=self._settings.notary.batch
                 )
@@ -96,28 +105,50 @@ class ActiveNotary:
             if moved.taken < self._settings.notary.batch:
                 return placed
 
+    def _check_history(self) -> None:
+        engine, now = self._engine, self._clock.check(signed_at=None)
+        record_contradicting_files(engine, self._settings, now)
+        record_witness_objections(engine, self._settings, now)
+        with transaction(engine) as connection:
+            _require_no_stop(connection)
+            latest = find_latest_log(connection)
+        if latest is not None and self._signs:
+            try:
+                self._publisher = (latest, self._open_publisher(latest))
+            except AxisError as error:
+                if error.code == "notary.rewritten":  # the rows differ from their own checkpoint
+                    size, where = int(error.facts["size"] or 0), str(error.facts["where"])
+                    with transaction(engine) as connection:
+                        record_objection(connection, latest, size, where, now)
+                if error.fault is FaultCategory.AXIS:  # entries are still added without the token
+                    raise
+        self._is_checked = True
+
     def _open_current_log(self) -> int:
         now = self._clock.check(signed_at=None)
-        if self._log == now.year:  # nobody else opens logs during this term
-            return now.year
+        if self._log and get_log_year(self._log) == now.year:  # nobody else opens logs in this term
+            return self._log
         with transaction(self._engine) as connection:
+            _require_no_stop(connection)
             latest = find_latest_log(connection)
-        if latest == now.year:
-            self._log = latest
-            return latest
-        if latest is not None and latest > now.year:
-            raise AxisError("notary.clock-backwards", expected=str(latest), got=now.isoformat())
+        log = make_log_number(now.year, get_segment(latest or 0))
+        if latest == log:
+            self._log = log
+            return log
+        if latest is not None and latest > log:
+            year = str(get_log_year(latest))
+            raise AxisError("notary.clock-backwards", expected=year, got=now.isoformat())
         if latest is not None:
             self._publish(latest)
         with transaction(self._engine) as connection:
             require_notary_epoch(connection, self.epoch)
             insert_log(
-                connection, now.year, self._build_continuation_entry(connection, latest, now)
+                connection, log, self._build_continuation_entry(connection, latest, log, now)
             )
-        return now.year
+        return log
 
     def _build_continuation_entry(
-        self, connection: sa.Connection, latest: int | None, now: datetime
+        self, connection: sa.Connection, latest: int | None, log: int, now: datetime
     ) -> SealedLedgerEntry | None:
         """Return the first entry of a new log, which refers to the end of the previous log."""
         last = find_last_checkpoint(connection, latest) if latest is not None else None
@@ -126,7 +157,7 @@ class ActiveNotary:
         ended = Checkpoint(
             origin=get_log_origin(self._settings, latest), size=last.size, root=last.root
         )
-        return build_continuation_entry(ended, get_log_origin(self._settings, now.year), now)
+        return build_continuation_entry(ended, get_log_origin(self._settings, log), now)
 
     def _publish(self, log: int) -> None:
         if not self._signs:
@@ -154,5 +185,11 @@ class ActiveNotary:
             if not records:  # a successor must name this key, even if it is lost
                 insert_key_record(connection, KeyRecord(signer.verifier.public, now))
             self._overlap_until = records[-1].overlap_until if signer.predecessor else None
+        complete_damaged_logs(engine, settings, self.epoch, now)
         publish_closed_logs(engine, settings, log)
         return publisher
+
+
+def _require_no_stop(connection: sa.Connection) -> None:
+    if stop := find_stop(connection):
+        raise stop

@@ -18,6 +18,7 @@ from axis.errors import Refusal
 from axis.services.attachments.cleanup import AttachmentCleanupResult, clean_up_attachments
 from axis.services.certificates import revocation
 from axis.services.certificates.trust_source import open_trust_source
+from axis.services.recovery.items import RECENT_PACKAGES, record_lost_content
 from axis.settings import Settings
 from axis.store.alarms import mark_alarms_ended, save_alarm, select_alarms
 from axis.store.bodies import open_configured_body_store
@@ -32,7 +33,7 @@ _OCSP_FETCH_FAILED_CODE: Final = "certificate.answer-not-fetched"
 
 
 class MaintenanceJob:
-    """A job that refreshes revocation data and removes unused attachments."""
+    """A job that refreshes revocation data, removes unused attachments and finds lost content."""
 
     def __init__(
         self, *, engine: sa.Engine, settings: Settings, clock: Callable[[], datetime]
@@ -55,6 +56,7 @@ class MaintenanceJob:
         self.fetch_revocation_lists()
         revocation.purge_expired_revocation_data(self._trust, self.settings, now=self.clock())
         self.remove_unused_attachments()
+        record_lost_content(self.engine, self.settings, intact=RECENT_PACKAGES)
 
     def fetch_revocation_lists(self) -> int:
         """Fetch the configured CRLs and return how many were stored."""

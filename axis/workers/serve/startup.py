@@ -33,6 +33,7 @@ from axis.workers.serve.logs import configure_logging
 
 _INITIAL_RETRY_DELAY_S: Final = 0.5
 _MAX_RETRY_DELAY_S: Final = 10.0
+_STOP_CHECK_INTERVAL_S: Final = 2.0
 #: Timeout of the queue check. Each process waits for RabbitMQ later, while doing its other work.
 _QUEUE_CHECK_TIMEOUT_S: Final = 5.0
 
@@ -67,7 +68,7 @@ def initialize_process(
     if settings.telemetry.endpoint:
         start_tracing(settings.telemetry.endpoint, process)
     wait_for_database(settings, process, sleep=sleep)
-    if process.startswith("relay"):
+    if process.startswith(("relay", "notary")):
         _wait_for_current_database(settings, process, sleep)
     with suppress(BodyStoreFullError):  # an outage is reported when the store is used
         check_bucket_safety(settings)
@@ -80,13 +81,14 @@ def _wait_for_current_database(
 ) -> None:
     """Wait while the database is older than a signed checkpoint.
 
-    Packages that are still in the queues would get a verdict that the notary cannot sign.
+    Packages that are still in the queues would get a verdict that the notary cannot sign. The
+    notary waits only for a stop that is stored, because it verifies the files and stores it.
     """
     engine, is_waiting = open_engine(settings.database_url), False
     try:
         while True:
             try:
-                problem = find_rollback(engine, settings)
+                problem = find_rollback(engine, settings, is_stored=process == "notary")
             except DatabaseUnavailableError as error:
                 problem = error
             if problem is None:
@@ -94,7 +96,7 @@ def _wait_for_current_database(
             if not is_waiting:
                 _print_error_line(process, "waiting", problem.refusal)
             is_waiting = True
-            sleep(_MAX_RETRY_DELAY_S)
+            sleep(_STOP_CHECK_INTERVAL_S)
     finally:
         engine.dispose()
 

@@ -97,7 +97,7 @@ def test_a_witness_that_gives_no_valid_cosignature_is_unusable(
         (409, "text/x.tlog.size", "0\n"),
         (409, "text/plain", "50\n"),
     ):
-        monkeypatch.setattr(cosigning, "_post_checkpoint", lambda *_, answer=answer: answer)
+        monkeypatch.setattr(cosigning, "_call_witness", lambda *_, answer=answer: answer)
         with pytest.raises(AxisError) as refused:
             _request_cosignature(address, last, 0, TileFolder(tmp_path), LOG.verifier)  # type: ignore[arg-type]
         assert refused.value.code == "witness.unusable"

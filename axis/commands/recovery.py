@@ -1,0 +1,159 @@
+"""``axis recovery``: resume service after a restore, and list what is still missing."""
+
+from __future__ import annotations
+
+from datetime import UTC, datetime
+from uuid import UUID
+
+import click
+
+from axis.commands.support.language import translate
+from axis.commands.support.ledger_files import print_gap, required_reason_option
+from axis.commands.support.output import (
+    json_option,
+    print_json_object,
+    print_message,
+    print_refusal,
+    print_table,
+)
+from axis.commands.support.session import CommandSession
+
+
+@click.command
+@click.option("--all", "with_closed", is_flag=True, help="Also list the closed entries.")
+@json_option
+@click.pass_context
+def status(context: click.Context, with_closed: bool, as_json: bool) -> None:
+    """Show whether the axis is stopped, the gaps, and what is still missing.
+
+    The exit code is 1 if the axis is stopped or an entry is open.
+
+    \b
+    Examples:
+      axis recovery status
+      axis recovery status --all --json
+    """
+    from axis.services.ledger.gaps import list_gaps
+    from axis.services.ledger.rollback import find_rollback
+    from axis.services.recovery.items import list_items
+
+    session: CommandSession = context.obj
+    if stop := find_rollback(session.engine, session.settings):
+        print_refusal(stop.refusal, session.lang)
+    gaps = {gap.log: gap for gap in list_gaps(session.engine)}
+    for gap in gaps.values():
+        print_gap(gap)
+    items = list_items(session.engine, session.settings, with_closed=with_closed)
+    if as_json:
+        for item in items:
+            period = gaps.get(item.log or 0)
+            times = {"since": period and period.since, "until": period and period.until}
+            print_json_object(item._asdict() | times)
+    elif items:
+        steps = {
+            "system": translate("Ask its administrator to resubmit the packages of the period."),
+            "link": translate("Ask the other axis for its packages of the period."),
+            "document": translate("Ask the office to issue the document again."),
+            "content": translate("Ask the sender to submit the same package again."),
+        }
+        names = "ID", translate("kind"), translate("system"), translate("log"), translate("subject")
+        print_table(
+            (*names, translate("next step")),
+            [
+                (str(i.id), i.kind, i.system_id, str(i.log or ""), i.subject, step)
+                for i in items
+                for step in [f"{i.closed_by}: {i.why}" if i.closed_at else steps[i.kind]]
+            ],
+        )
+    if stop or any(item.closed_at is None for item in items):
+        context.exit(1)
+    print_message("nothing is known to be missing")
+
+
+@click.command
+@click.option(
+    "--from",
+    "since",
+    help="Time of the restored backup or snapshot. Default: the last time that is proven.",
+)
+@required_reason_option
+@click.option("--yes", is_flag=True, help="Resume service. Without this option, nothing changes.")
+@click.pass_obj
+def resume(session: CommandSession, since: str | None, why: str, yes: bool) -> None:
+    """State the gap in the ledger, and resume service in a new segment.
+
+    A second person must approve. The damaged log is closed for good, so restore a newer backup
+    instead if you have one.
+
+    \b
+    Examples:
+      axis recovery resume --why "khôi phục bản sao lưu đêm qua"
+      axis recovery resume --yes --why "khôi phục bản sao lưu đêm qua"
+    """
+    from axis.commands.office.directory import parse_time_option
+    from axis.services.accounts.os_account import get_os_account
+    from axis.services.recovery.items import RECENT_PACKAGES, record_lost_content
+    from axis.services.recovery.stop import plan_gap, resume_service
+
+    engine, settings = session.engine, session.settings
+    start = parse_time_option(since) if since else None
+    gap = plan_gap(engine, settings, since=start, now=datetime.now(UTC))
+    if yes:
+        resume_service(engine, settings, gap, who=get_os_account())
+        record_lost_content(engine, settings, intact=RECENT_PACKAGES)
+    print_gap(gap)
+    print_message(
+        "administrative changes of this period are lost too; revoke its tokens and certificates "
+        "again, and repeat its enrollments and its changes to offices, systems, roles and holds"
+    )
+    if yes:
+        print_message("the axis accepts packages again; see `axis recovery status`")
+    else:
+        print_message("run the command again with --yes to proceed")
+
+
+@click.command
+@click.pass_obj
+def scan(session: CommandSession) -> None:
+    """Check the content of all packages, and list what is lost.
+
+    The axis checks only the newest packages by itself.
+
+    \b
+    Examples:
+      axis recovery scan
+      axis --config /etc/axis/axis.toml recovery scan
+    """
+    from axis.services.recovery.items import list_items, record_lost_content
+
+    record_lost_content(session.engine, session.settings, intact=None)
+    count = sum(item.kind == "content" for item in list_items(session.engine, session.settings))
+    print_message("packages without content: {count}; see `axis recovery status`", count=count)
+
+
+@click.command
+@click.argument("ids", metavar="ID...", type=click.UUID, nargs=-1, required=True)
+@required_reason_option
+@click.option(
+    "--yes", is_flag=True, help="Close the entries. Without this option, nothing changes."
+)
+@click.pass_obj
+def close(session: CommandSession, ids: tuple[UUID, ...], why: str, yes: bool) -> None:
+    """Close entries of `axis recovery status` with a reason.
+
+    Closing lost content ends the package's pending deliveries, so that its sender is notified.
+
+    \b
+    Examples:
+      axis recovery close 3f2b8c1e-5a47-5d09-9c61-7e0d2a4b6f18 --yes --why "đã gửi lại đủ"
+      axis recovery close 3f2b8c1e-5a47-5d09-9c61-7e0d2a4b6f18 --why "bên gửi không còn tệp"
+    """
+    from axis.services.accounts.os_account import get_os_account
+    from axis.services.recovery.items import close_listed_items
+
+    if not yes:
+        print_message("run the command again with --yes to proceed")
+        return
+    engine, who, now = session.engine, get_os_account(), datetime.now(UTC)
+    close_listed_items(engine, session.settings, session.sealer, ids, who=who, why=why, now=now)
+    print_message("entries closed: {count}", count=len(set(ids)))

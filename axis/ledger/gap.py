@@ -1,0 +1,100 @@
+"""Build and verify the statement of a gap, which is the first entry of a new segment."""
+
+from __future__ import annotations
+
+import hashlib
+from collections.abc import Sequence
+from dataclasses import dataclass
+from datetime import datetime
+from uuid import NAMESPACE_URL, uuid5
+
+import msgspec
+
+from axis import VIETNAM_TIMEZONE
+from axis.bilingual import BilingualText
+from axis.errors import AxisError
+from axis.ledger.entry import EntrySealer, LedgerEntry, LedgerLeaf, SealedLedgerEntry
+from axis.ledger.events import LedgerEvent
+from axis.ledger.logs import get_segment, parse_log_number
+from axis.ledger.note import VerifierKey
+from axis.ledger.receipt import verify_receipt
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class GapStatement:
+    """The statement that entries of a period may be missing from the ledger."""
+
+    log: int  #: the first log of the new segment
+    common_log: int
+    common_size: int  #: this many entries of ``common_log`` are in every known history
+    since: datetime
+    until: datetime
+    #: the newest checkpoints of the database and of the lost histories, as ``LOG SIZE ROOT``
+    kept: str = ""
+    known: Sequence[str] = ()
+
+    def covers(self, log: int) -> bool:
+        """Return whether this gap explains a disagreement about a log."""
+        return self.common_log <= log and get_segment(log) < get_segment(self.log)
+
+    def describe(self) -> BilingualText:
+        """Return the sentences with which commands, exports and pages show this gap."""
+        since, until = (
+            f"{at.astimezone(VIETNAM_TIMEZONE):%d/%m/%Y %H:%M:%S}"
+            for at in (self.since, self.until)
+        )
+        return BilingualText(
+            en=f"The axis was restored from a backup. Ledger entries from {since} to {until} may "
+            f"be missing. Log {self.common_log} is complete up to {self.common_size} entries, and "
+            f"the ledger continues in log {self.log}.",
+            vi=f"Trục đã được khôi phục từ bản sao lưu. Sổ cái có thể thiếu các bản ghi từ {since} "
+            f"đến {until}. Sổ {self.common_log} đầy đủ đến bản ghi thứ {self.common_size} và được "
+            f"nối tiếp bằng sổ {self.log}.",
+        )
+
+
+def build_gap_entry(gap: GapStatement, origin: str, *, who: str, why: str) -> SealedLedgerEntry:
+    """Build the entry for a gap. As in a continuation, the salt is derived from the log's name."""
+    entry = LedgerEntry(
+        event=LedgerEvent.LEDGER_GAP,
+        at=gap.until,
+        package_id=uuid5(NAMESPACE_URL, origin),
+        facts={
+            "common_log": gap.common_log,
+            "common_size": gap.common_size,
+            "since": gap.since.isoformat(timespec="seconds"),
+            "kept": gap.kept,
+            "known": ",".join(gap.known),
+        },
+        who=who,
+        why=why,
+    )
+    return EntrySealer(hashlib.sha256(origin.encode()).digest()).seal(entry)
+
+
+def read_gap(leaf: LedgerLeaf, log: int) -> GapStatement | None:
+    """Return the statement in the first entry of a log, or None if it is another entry."""
+    if leaf.event != LedgerEvent.LEDGER_GAP or leaf.facts is msgspec.UNSET:
+        return None
+    return GapStatement(
+        log=log,
+        common_log=int(leaf.facts["common_log"]),
+        common_size=int(leaf.facts["common_size"]),
+        since=datetime.fromisoformat(str(leaf.facts["since"])),
+        until=datetime.fromisoformat(leaf.time),
+        kept=str(leaf.facts["kept"]),
+        known=tuple(filter(None, str(leaf.facts["known"]).split(","))),
+    )
+
+
+def verify_gap(receipt: bytes, key: VerifierKey) -> GapStatement:
+    """Verify the receipt of a gap's statement, and return the statement.
+
+    Raises:
+        AxisError: the receipt is invalid, or it is about another entry.
+    """
+    verified = verify_receipt(receipt, key)
+    gap = read_gap(verified.leaf, parse_log_number(verified.signed.checkpoint.origin))
+    if gap is None or verified.index:
+        raise AxisError("ledger.entry-malformed", reason="the entry does not state a gap")
+    return gap

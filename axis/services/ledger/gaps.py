@@ -1,0 +1,74 @@
+"""Read the gaps that the ledger states."""
+
+from __future__ import annotations
+
+from datetime import datetime, timedelta
+from typing import Final
+from uuid import UUID
+
+import sqlalchemy as sa
+
+from axis.ledger.checkpoint import Checkpoint
+from axis.ledger.entry import LedgerLeaf, StoredLedgerEntry, parse_leaf
+from axis.ledger.gap import GapStatement, read_gap
+from axis.ledger.logs import get_log_year, get_segment, parse_log_number
+from axis.ledger.merkle import build_inclusion_proof, hash_leaf, verify_inclusion
+from axis.ledger.tiles import TILE_WIDTH, LedgerTile, TileNodes, parse_bundle
+from axis.services.ledger.rollback import find_first_open_log, find_stop, list_open_contradictions
+from axis.services.ledger.tilesource import TileSource
+from axis.store.engine import open_read_connection
+from axis.store.ledger import find_entry_by_index, list_logs
+from axis.store.packages import find_package
+
+#: For this long after a gap, an accepted package may be a resubmission from its period.
+REPAIR_PERIOD: Final = timedelta(days=30)
+
+
+def select_gaps(connection: sa.Connection) -> list[tuple[GapStatement, StoredLedgerEntry]]:
+    """Return each gap with its entry, oldest first."""
+    gaps = []
+    for log in filter(get_segment, list_logs(connection)):
+        entry = find_entry_by_index(connection, log, 0)
+        if entry is not None and (gap := read_gap(parse_leaf(entry.leaf), log)):
+            gaps.append((gap, entry))
+    return gaps
+
+
+def list_gaps(engine: sa.Engine) -> list[GapStatement]:
+    """Return the gaps of the ledger, oldest first."""
+    with open_read_connection(engine) as connection:
+        return [gap for gap, _ in select_gaps(connection)]
+
+
+def read_first_leaf(source: TileSource, checkpoint: Checkpoint) -> LedgerLeaf:
+    """Return the first entry of a published log, after verifying it against the checkpoint."""
+    bundle = LedgerTile(None, 0, min(checkpoint.size, TILE_WIDTH))
+    leaf = parse_bundle(source.read(bundle), bundle.width)[0]
+    path = build_inclusion_proof(TileNodes(source.read, checkpoint.size), 0, checkpoint.size)
+    verify_inclusion(hash_leaf(leaf), 0, checkpoint.size, path, checkpoint.root)
+    return parse_leaf(leaf)
+
+
+def read_published_gap(source: TileSource, checkpoint: Checkpoint) -> GapStatement | None:
+    """Return the gap with which a published log begins, if it does."""
+    log = parse_log_number(checkpoint.origin)
+    return read_gap(read_first_leaf(source, checkpoint), log) if get_segment(log) else None
+
+
+def list_logs_of_year(engine: sa.Engine, year: int) -> list[int]:
+    """Return the logs of a year. There is more than one if the year has a gap."""
+    with open_read_connection(engine) as connection:
+        return [log for log in list_logs(connection) if get_log_year(log) == year]
+
+
+def find_end_of_doubt(connection: sa.Connection) -> datetime | None:
+    """Return the time until which the axis may have forgotten its own work, if it has."""
+    times = [found.found_at for found in list_open_contradictions(connection)]
+    return max(times + [gap.until for gap, _ in select_gaps(connection)], default=None)
+
+
+def may_have_lost_package(engine: sa.Engine, package_id: UUID) -> bool:
+    """Return whether the database has been restored and has no verdict on a package."""
+    with open_read_connection(engine) as connection:
+        is_restored = find_first_open_log(connection) or find_stop(connection)
+        return bool(is_restored) and find_package(connection, package_id) is None

@@ -1,0 +1,1 @@
+"""Return the axis to service after a restore, and keep the list of what is missing."""

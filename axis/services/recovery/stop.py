@@ -1,0 +1,164 @@
+"""Stop the axis after a restore, and start a new segment of the ledger to resume service."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from datetime import UTC, datetime
+from typing import Final
+
+import sqlalchemy as sa
+
+from axis.directory.values import SystemState
+from axis.errors import AxisError
+from axis.ledger.gap import GapStatement, build_gap_entry
+from axis.ledger.logs import get_log_year, get_segment, make_log_number
+from axis.services.ledger.cosigning import record_witness_objections
+from axis.services.ledger.rollback import (
+    RESTORE_SOURCE,
+    find_rollback,
+    find_signed_position,
+    iter_checkpoint_files,
+    list_open_contradictions,
+    record_contradicting_files,
+    record_objection,
+)
+from axis.services.ledger.signing import get_log_origin, load_named_signer
+from axis.services.recovery.items import RECENT_PACKAGES, make_item, record_lost_content
+from axis.settings import Settings
+from axis.store.administrators import select_admin_actions
+from axis.store.checkpoints import (
+    KeyRecord,
+    find_last_checkpoint,
+    insert_key_record,
+    select_key_records,
+)
+from axis.store.directory import load_latest_directory
+from axis.store.engine import open_read_connection, transaction
+from axis.store.ledger import claim_notary_role, find_latest_log, insert_log, list_logs
+from axis.store.peers import select_peers
+from axis.store.recovery import (
+    Contradiction,
+    ItemKind,
+    find_position_before,
+    insert_items,
+    mark_possible_duplicates,
+)
+
+#: The maximum number of contradicting checkpoints that a statement names. All stay in the database.
+_MAX_NAMED_CHECKPOINTS: Final = 20
+
+
+def record_restore(
+    engine: sa.Engine, settings: Settings, *, is_proven: bool, now: datetime
+) -> bool:
+    """Compare a restored database with all known checkpoints, and return whether it is stopped.
+
+    A gap is assumed unless ``is_proven`` says that this machine's checkpoint files are current.
+    """
+    if not is_proven:
+        with transaction(engine) as connection:
+            log = find_latest_log(connection) or now.year
+            size = last.size if (last := find_last_checkpoint(connection, log)) else 0
+            record_objection(connection, log, size, RESTORE_SOURCE, now)
+    contradictions = collect_contradictions(engine, settings, now)
+    record_lost_content(engine, settings, intact=RECENT_PACKAGES)
+    return bool(contradictions)
+
+
+def collect_contradictions(
+    engine: sa.Engine, settings: Settings, now: datetime
+) -> list[Contradiction]:
+    """Check the files and the witnesses, and return everything that stops the axis."""
+    record_contradicting_files(engine, settings, now)
+    record_witness_objections(engine, settings, now)
+    with open_read_connection(engine) as connection:
+        return list_open_contradictions(connection)
+
+
+def plan_gap(
+    engine: sa.Engine, settings: Settings, *, since: datetime | None, now: datetime
+) -> GapStatement:
+    """Return the statement that would resume service.
+
+    ``since`` is the time of the restored backup or snapshot, if the administrator knows it.
+
+    Raises:
+        AxisError: ``recovery.not-stopped``: nothing shows a loss, and ``since`` is not given.
+    """
+    found = collect_contradictions(engine, settings, now)
+    if not found and since is None:
+        raise find_rollback(engine, settings) or AxisError("recovery.not-stopped")
+    with open_read_connection(engine) as connection:
+        logs = list_logs(connection) or [now.year]
+        # Each source proves a lower bound. A restore of the database alone proves the exact end.
+        log, size = max(((c.common_log, c.common_size) for c in found), default=(0, 0))
+        if since is not None:
+            log, size = find_position_before(connection, since)
+        common = find_last_checkpoint(connection, log, below=size)
+        kept = find_last_checkpoint(connection, find_signed_position(connection)[0])
+    known = [f"{c.log} {c.size} {c.root.hex() if c.root else '-'}" for c in found if c.note]
+    segment = get_segment(max(*logs, 0, *(c.log for c in found))) + 1
+    return GapStatement(
+        log=make_log_number(now.year, segment),
+        common_log=common.log if common else logs[0],
+        common_size=common.size if common else 0,
+        since=common.signed_at if common else datetime(get_log_year(logs[0]), 1, 1, tzinfo=UTC),
+        until=now,
+        kept=f"{kept.log} {kept.size} {kept.root.hex()}" if kept else "",
+        known=tuple(dict.fromkeys(known))[:_MAX_NAMED_CHECKPOINTS],
+    )
+
+
+def resume_service(engine: sa.Engine, settings: Settings, gap: GapStatement, *, who: str) -> None:
+    """Close the damaged logs, start the new segment, and list the systems that must resubmit.
+
+    The approved command of ``who`` must be on record. Everything is one transaction.
+
+    Raises:
+        AxisError: ``ledger.key-retired``: this machine does not have the ledger's newest key.
+        AxisError: ``admin.request-lapsed``: the gap is no longer the one that was planned.
+    """
+    origin = get_log_origin(settings, gap.log)
+    with transaction(engine) as connection:
+        claim_notary_role(connection, "recovery", gap.until)
+        found = list_open_contradictions(connection)
+        newest = max(find_latest_log(connection) or 0, 0, *(c.log for c in found))
+        actions = select_admin_actions(connection, who=who, command="recovery resume", limit=1)
+        if get_segment(newest) >= get_segment(gap.log) or not (actions and actions[0].approved_by):
+            raise AxisError("admin.request-lapsed")
+        _record_lost_key_changes(connection, settings, found, gap.until)
+        names, why = f"{who}, {actions[0].approved_by}", actions[0].why or ""
+        insert_log(connection, gap.log, build_gap_entry(gap, origin, who=names, why=why))
+        links = {peer.system_id for peer in select_peers(connection)}
+        insert_items(
+            connection,
+            [
+                make_item(ItemKind.LINK if name in links else ItemKind.SYSTEM, name, gap.log)
+                for name, system in load_latest_directory(connection).get_systems().items()
+                if system.state is not SystemState.CLOSED
+            ],
+        )
+        # An axis that ran on before the loss was noticed may have repeated forgotten uploads.
+        mark_possible_duplicates(connection, gap.since)
+
+
+def _record_lost_key_changes(
+    connection: sa.Connection, settings: Settings, found: Sequence[Contradiction], now: datetime
+) -> None:
+    """Record the key changes of the period again. Every later checkpoint has their handovers."""
+    records = select_key_records(connection)
+    try:
+        own = load_named_signer(settings, settings.notary.origin).verifier
+    except AxisError:
+        return  # a lost key is replaced afterwards, and a token may be on another machine
+    notes = [*(note for *_, note in iter_checkpoint_files(settings)), *(c.note for c in found)]
+    key = own.follow("\n".join(record.handover or "" for record in records))
+    for note in notes:
+        key = key.follow(note or "")
+    current = records[-1].public if records else own.public
+    for handover in key.handovers:
+        if handover.retired == current:
+            current = handover.successor
+            insert_key_record(connection, KeyRecord(current, now, handover.line))
+    if not current == key.public == own.public:
+        raise AxisError("ledger.key-retired")
