@@ -104,6 +104,7 @@ class VxpSender:
             vxp_sending.load_packages_to_send, self.engine, self.system_id, bundles
         )
         lost = {p.package.kind for p in loaded.values() if p.last and p.last.is_uncertain}
+        lost |= {p.package.kind for p in loaded.values() if p.forgotten_until}
         sent = {kind: await _read_sent_list(client, kind) for kind in lost}
         # The packages of one office about one document keep their order.
         threads: dict[object, list[PackageToSend]] = defaultdict(list)
@@ -202,6 +203,7 @@ class VxpSender:
                     digest,
                     now=self.clock(),
                     meaning=meaning,
+                    is_forgotten=item.may_have_forgotten_copy(rows),
                 )
                 to = [d.address for d in outgoing.bundle.deliveries] if is_partial else []
                 to = to if sum(map(len, to)) <= _MAX_TO_LENGTH else []

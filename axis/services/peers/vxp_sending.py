@@ -30,6 +30,7 @@ from axis.directory.moves import has_moved_back
 from axis.envelope.values import STATUS_MESSAGE_TYPE
 from axis.ledger.entry import EntrySealer
 from axis.services.documents.events import load_documents, load_documents_for_offices, save_event
+from axis.services.ledger.gaps import REPAIR_PERIOD, find_end_of_doubt
 from axis.services.packages.peer_headers import DOC_ID_PREFIX
 from axis.services.peers.forwarding import (
     OutgoingPeerPackage,
@@ -74,6 +75,15 @@ class PackageToSend:
     package: Package
     parts: Sequence[PackageAttachmentRecord]
     last: SendRecord | None
+    #: the time until which a restore may have erased the record of an upload
+    forgotten_until: datetime | None = None
+
+    def may_have_forgotten_copy(self, rows: Sequence[SentRow]) -> bool:
+        """Return whether the sent list has such an upload, or cannot rule one out."""
+        if (until := self.forgotten_until) is None:
+            return False
+        earlier = (r for r in rows if not r.sent_at or r.sent_at <= until + MAX_CLOCK_SKEW)
+        return not rows or any(row.fits(self.package) for row in earlier)
 
 
 class SentRow(NamedTuple):
@@ -124,8 +134,20 @@ def load_packages_to_send(
         parts = select_detached_attachments(connection, package_ids)
         records = select_send_records(connection, system_id, package_ids=package_ids)
         packages = find_packages(connection, package_ids)
+        until = find_end_of_doubt(connection)
     last = {record.package_id: record for record in records}
-    return {key: PackageToSend(p, parts.get(key, ()), last.get(key)) for key, p in packages.items()}
+    return {
+        key: PackageToSend(p, parts.get(key, ()), last.get(key), _select_doubt(p, until))
+        for key, p in packages.items()
+    }
+
+
+def _select_doubt(package: Package, until: datetime | None) -> datetime | None:
+    """Return the end of a gap if the package may have existed by then."""
+    if until is None or package.decided_at > until + REPAIR_PERIOD:
+        return None
+    is_later = package.issued_on is not None and package.issued_on > until.date() + timedelta(1)
+    return None if is_later and package.decided_at > until else until
 
 
 def find_lost_doc_id(
@@ -210,6 +232,7 @@ def begin_attempt(
     *,
     now: datetime,
     meaning: bytes | None = None,
+    is_forgotten: bool = False,
 ) -> tuple[SendRecord, bool]:
     """Record an attempt before its request, with every copy that it may cause besides those wanted.
 
@@ -217,7 +240,7 @@ def begin_attempt(
     """
     package_id, system_id = outgoing.bundle.package_id, outgoing.system_id
     wanted = {delivery.id for delivery in outgoing.bundle.deliveries}
-    is_repeated = last is not None and last.may_have_copy
+    is_repeated = is_forgotten or (last is not None and last.may_have_copy)
     # The copies that were recorded for a refused attempt have not been made yet.
     noted_at = last.started_at if last is not None and last.is_refused else None
     record = SendRecord(
