@@ -8,6 +8,7 @@ from typing import TYPE_CHECKING, Final
 
 import click
 
+from axis.commands.support.language import get_current_language
 from axis.commands.support.output import (
     format_vietnam_time,
     json_option,
@@ -215,6 +216,8 @@ def _print_verdict(
             "events that are missing because they had not been signed yet: {count}",
             count=statement.unsigned_entries,
         )
+    for gap in statement.gaps if statement else ():
+        print_line(gap.in_language(get_current_language()))
     if evidence.is_key_retired:
         print_message(
             "warning: the page was signed with a key that has been retired since; check that the "

@@ -19,6 +19,7 @@ from axis.services.audit.export_source import ProgressCallback
 from axis.services.audit.period_report import create_audit_report
 from axis.services.audit.rows import ExportFilter
 from axis.services.installation.resources import open_audit_database
+from axis.services.ledger.gaps import list_logs_of_year
 from axis.services.reports.creation import create_period_report
 from axis.services.reports.rendering import ReportFormat
 from axis.services.reports.scope import ReportGrouping
@@ -129,22 +130,24 @@ def _write_audit_export(
     if order.scope is not None:
         branch = build_province_branch(directory, order.scope, is_restricted=bool(visit.scope))
     with open_audit_database(visit.installation.settings, visit.installation.engine) as engine:
-        export_audit_rows(
-            engine,
-            visit.installation.settings,
-            folder,
-            ExportFilter(begin=order.first, end=order.last, branch=branch),
-            why=order.why,
-            form=order.form,
-            now=visit.now,
-            log=order.first.year,
-            lang=visit.lang,
-            who=visit.person.name,
-            max_rows=MAX_ROWS,
-            progress=progress,
-            # People open a workbook on its own, so its name must say what it is.
-            stem=folder.name if order.form == "xlsx" else "part",
-        )
+        logs = list_logs_of_year(engine, order.first.year) or [order.first.year]
+        for log in logs:  # a gap divides a year
+            export_audit_rows(
+                engine,
+                visit.installation.settings,
+                folder / str(log) if len(logs) > 1 else folder,
+                ExportFilter(begin=order.first, end=order.last, branch=branch),
+                why=order.why,
+                form=order.form,
+                now=visit.now,
+                log=log,
+                lang=visit.lang,
+                who=visit.person.name,
+                max_rows=MAX_ROWS,
+                progress=progress,
+                # People open a workbook on its own, so its name must say what it is.
+                stem=folder.name if order.form == "xlsx" else "part",
+            )
     return Path(shutil.make_archive(str(folder), "zip", folder.parent, folder.name))
 
 

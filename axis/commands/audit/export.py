@@ -11,10 +11,11 @@ from axis.commands.support.dates import DATE_PARAM_TYPE
 from axis.commands.support.file_formats import choose_file_format
 from axis.commands.support.language import translate
 from axis.commands.support.ledger_files import (
+    print_gap,
     required_reason_option,
     show_progress_bar,
 )
-from axis.commands.support.output import json_option, print_json_object, print_result
+from axis.commands.support.output import json_option, print_json_object, print_message, print_result
 from axis.commands.support.renamed_options import RenamedOption
 from axis.commands.support.session import CommandSession
 
@@ -147,6 +148,12 @@ def export(
             as_of=at_text or "",
             lang="vi" if session.lang == "vi" else "en",
             progress=progress,
+        )
+    for gap in manifest.gaps:
+        print_gap(gap)
+    if manifest.gaps:
+        print_message(
+            "this export covers only {origin}; export other logs with --log", origin=manifest.origin
         )
     row = {
         "rows": manifest.rows,

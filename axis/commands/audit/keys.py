@@ -7,7 +7,12 @@ from pathlib import Path
 import click
 
 from axis.commands.support.language import translate
-from axis.commands.support.ledger_files import load_verifier_key, log_year_option, resolve_log_year
+from axis.commands.support.ledger_files import (
+    load_verifier_key,
+    log_year_option,
+    print_gap,
+    resolve_log_year,
+)
 from axis.commands.support.output import json_option, print_json_object, print_message, print_result
 from axis.commands.support.session import CommandSession
 
@@ -76,6 +81,8 @@ def verify(folder: Path, key: str, as_json: bool) -> None:
     from axis.services.audit.manifest import verify_export
 
     manifest = verify_export(folder, load_verifier_key(key))
+    for gap in manifest.gaps:
+        print_gap(gap)
     if as_json:
         print_json_object({"good": True, "rows": manifest.rows, "origin": manifest.origin})
     else:

@@ -19,6 +19,7 @@ from __future__ import annotations
 import asyncio
 from collections.abc import Callable, Iterator, Mapping
 from dataclasses import dataclass
+from itertools import chain
 from typing import Final
 from uuid import UUID
 
@@ -43,6 +44,7 @@ from axis.store.invariants import (
     list_package_summaries,
 )
 from axis.store.ledger import find_latest_log, find_log_size, list_entries_in_range
+from axis.store.recovery import select_items
 
 #: The invariant that each kind of contradiction violates.
 INVARIANT_BY_VIOLATION: Final[Mapping[str, str]] = {
@@ -135,8 +137,14 @@ def check_consistency(
         with transaction(engine) as connection:
             record_ids = find_invariant_violations(connection, name)
         yield from (InvariantViolation(what=name, name=str(record_id)) for record_id in record_ids)
-    yield from _check_packages(engine, bodies, sealer, deep=deep, told=told)
-    yield from _check_attachments(engine, bodies, deep=deep)
+    with transaction(engine) as connection:  # an operator has recorded the loss of this content
+        closed = {i.subject for i in select_items(connection, with_closed=True) if i.closed_at}
+    for found in chain(
+        _check_packages(engine, bodies, sealer, deep=deep, told=told),
+        _check_attachments(engine, bodies, deep=deep),
+    ):
+        if found.what not in ("body-missing", "part-missing") or found.name[:36] not in closed:
+            yield found
     yield from _check_ledger(engine)
     yield from (
         InvariantViolation(what=what, name=str(action_id))

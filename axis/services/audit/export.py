@@ -6,7 +6,7 @@ Each export is recorded in the ledger.
 from __future__ import annotations
 
 import hashlib
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 from dataclasses import dataclass, replace
 from datetime import datetime
 from itertools import islice
@@ -20,6 +20,8 @@ from axis.directory.snapshot import Directory
 from axis.durable import replace_durably, write_durably
 from axis.errors import AxisError, Lang
 from axis.ledger.canonical import encode_canonical
+from axis.ledger.gap import GapStatement
+from axis.ledger.logs import get_log_year
 from axis.ledger.note import VerifierKey
 from axis.services.accounts.access_log import DocumentAccess, record_access
 from axis.services.audit.access import authorize_auditor, create_export_sealer, record_audit_export
@@ -42,8 +44,9 @@ from axis.services.audit.manifest import (
 )
 from axis.services.audit.rows import ExportFilter, ExportRow
 from axis.services.ledger.checkpoints import require_latest_checkpoint, resolve_log_year
+from axis.services.ledger.gaps import list_gaps
 from axis.settings import Settings
-from axis.store.checkpoints import find_first_checkpoint_above, find_last_checkpoint
+from axis.store.checkpoints import find_first_checkpoint_above, list_final_checkpoints
 from axis.store.directory import load_directory
 from axis.store.engine import transaction
 from axis.structs import prepare_struct_type
@@ -141,8 +144,8 @@ def export_audit_rows(
     # 1. Authorise the auditor and log the access before reading anything, and select the rows.
     with transaction(engine) as connection:
         auditor = authorize_auditor(connection, settings.audit, why, who=who)
-        if log is None and choice.end and find_last_checkpoint(connection, choice.end.year):
-            log = choice.end.year
+        for final in list_final_checkpoints(connection) if log is None and choice.end else ():
+            log = final.log if choice.end and get_log_year(final.log) == choice.end.year else log
         year = resolve_log_year(connection, log)
         directory = load_directory(connection)
         earlier = _read_progress(folder)
@@ -180,7 +183,8 @@ def export_audit_rows(
     files = earlier.files if earlier else []
     # 3. Write the parts; after a crash, the last, incomplete part is written again.
     rows = _iter_rows(engine, directory, parameters, files[-1].until if files else 0, progress)
-    layout = _build_layout(parameters, settings.console.operator)
+    gaps = tuple(list_gaps(engine))
+    layout = _build_layout(parameters, settings.console.operator, gaps)
     _write_part_files(rows, parameters, layout, folder, files)
     # 4. Write and sign the manifest.
     manifest = ExportManifest(
@@ -192,6 +196,7 @@ def export_audit_rows(
         format=parameters.format,
         rows=sum(file.rows for file in files),
         files=files,
+        gaps=gaps,
     )
     digest = sign_manifest(folder, manifest, signer)
     # 5. Record it; repeating the same export does not add a second entry.
@@ -203,7 +208,9 @@ def export_audit_rows(
     return AuditExport(manifest, signer.verifier)
 
 
-def _build_layout(parameters: _ExportParameters, operator: str) -> ExportLayout:
+def _build_layout(
+    parameters: _ExportParameters, operator: str, gaps: Sequence[GapStatement]
+) -> ExportLayout:
     if parameters.lang is None:
         return ExportLayout(lang=None)
     notes = describe_selection(
@@ -213,6 +220,7 @@ def _build_layout(parameters: _ExportParameters, operator: str) -> ExportLayout:
         size=parameters.size,
         lang=parameters.lang,
     )
+    notes += [gap.describe().in_language(parameters.lang) for gap in gaps]
     return ExportLayout(lang=parameters.lang, notes=notes)
 
 

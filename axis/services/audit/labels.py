@@ -85,6 +85,7 @@ EVENT_LABELS: Final[Mapping[LedgerEvent, BilingualText]] = {
     LedgerEvent.LEGAL_HOLD: BilingualText(en="legal hold placed", vi="áp dụng lệnh bảo lưu"),
     LedgerEvent.LEGAL_HOLD_LIFTED: BilingualText(en="legal hold lifted", vi="gỡ lệnh bảo lưu"),
     LedgerEvent.LEDGER_CONTINUATION: BilingualText(en="ledger continued", vi="nối tiếp sổ cái"),
+    LedgerEvent.LEDGER_GAP: BilingualText(en="gap in the ledger", vi="sổ cái bị gián đoạn"),
     LedgerEvent.KEY_CHANGE: BilingualText(en="ledger key changed", vi="thay khóa sổ cái"),
     LedgerEvent.LEDGER_EXPORT: BilingualText(
         en="export for an auditor", vi="xuất dữ liệu kiểm toán"

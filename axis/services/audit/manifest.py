@@ -14,6 +14,7 @@ from axis.durable import write_durably
 from axis.errors import AxisError
 from axis.formats.bounded import read_file
 from axis.ledger.canonical import encode_canonical
+from axis.ledger.gap import GapStatement
 from axis.ledger.note import (
     NoteSigner,
     VerifierKey,
@@ -39,7 +40,7 @@ class ExportFile(msgspec.Struct, frozen=True):
     until: int  #: log index after the last processed entry
 
 
-class ExportManifest(msgspec.Struct, frozen=True):
+class ExportManifest(msgspec.Struct, frozen=True, omit_defaults=True):
     """The manifest of an audit export, listing its checkpoint, filter and files."""
 
     kind: str
@@ -50,6 +51,7 @@ class ExportManifest(msgspec.Struct, frozen=True):
     format: str
     rows: int
     files: list[ExportFile]
+    gaps: tuple[GapStatement, ...] = ()  #: all gaps of the ledger
 
 
 def load_export_signer(settings: Settings, log: int, engine: sa.Engine | None = None) -> NoteSigner:
@@ -86,7 +88,7 @@ def verify_export(folder: Path, key: VerifierKey) -> ExportManifest:
         note = parse_note(read_file(folder / _NOTE_FILE))
     except OSError as error:
         raise AxisError("audit.export-damaged", path=str(error.filename)) from error
-    verify_current_signature(note, key)
+    verify_current_signature(note, key.for_origin(note.signatures[0].name))
     if note.text != _format_note_text(hashlib.sha256(content).digest()):
         raise AxisError("audit.export-damaged", path=str(folder / _MANIFEST_FILE))
     manifest = msgspec.json.decode(content, type=prepare_struct_type(ExportManifest))

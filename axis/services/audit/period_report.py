@@ -12,6 +12,7 @@ import sqlalchemy as sa
 from axis.errors import AxisError, Lang
 from axis.formats.reports.document import Letterhead
 from axis.formats.reports.rendering import render_document
+from axis.ledger.logs import get_log_year
 from axis.services.audit.access import authorize_auditor, create_export_sealer, record_audit_export
 from axis.services.audit.report import (
     AuditReport,
@@ -20,6 +21,7 @@ from axis.services.audit.report import (
     build_audit_document,
 )
 from axis.services.ledger.checkpoints import resolve_log_year
+from axis.services.ledger.gaps import select_gaps
 from axis.services.reports.locations import OfficeSnapshot, get_office_snapshot, make_lineage_lookup
 from axis.services.reports.presentation import complete_letterhead
 from axis.services.reports.scope import limit_report_scope, resolve_report_scope
@@ -156,7 +158,8 @@ def _load_ledger_summary(connection: sa.Connection, year: int) -> LedgerSummary:
     cosigned = find_last_cosigned_checkpoint(connection, year, at_least=1)
     stamped = find_last_timestamp(connection, year, only_tokens=True)
     return LedgerSummary(
-        year=year,
+        year=get_log_year(year),
+        gaps=tuple(gap.describe() for gap, _ in select_gaps(connection)),
         signed=signed.size if signed else 0,
         witnessed=cosigned.size if cosigned else 0,
         timestamped=stamped.size if stamped else 0,

@@ -83,6 +83,7 @@ class LedgerSummary:
     witnessed: int = 0
     timestamped: int = 0
     root: bytes | None = None
+    gaps: tuple[BilingualText, ...] = ()
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -276,6 +277,7 @@ def _build_ledger_section(ledger: LedgerSummary, lang: Lang) -> Section:
             rows=[TableRow(label=name.in_language(lang), values=[n]) for name, n in rows],
         )
     ]
+    blocks += [Paragraph(gap.in_language(lang)) for gap in ledger.gaps]
     if ledger.root is not None:
         size = format_value(ledger.signed, lang)
         name = BilingualText(

@@ -50,6 +50,7 @@ from axis.services.audit.evidence.statement import (
     Omission,
 )
 from axis.services.audit.evidence.xades import sign_digests
+from axis.services.ledger.gaps import REPAIR_PERIOD, list_gaps
 from axis.services.ledger.receipts import ReceiptSource
 from axis.services.ledger.signing import get_log_origin, load_current_signer
 from axis.services.ledger.timestamping import request_timestamp
@@ -288,6 +289,11 @@ class _EvidenceBuilder:
             labels=descriptions.build_labels(self.presented.entries),
             documents=descriptions.describe_documents(self.history),
             placements=descriptions.place_statuses(self.history),
+            gaps=tuple(
+                gap.describe()
+                for gap in list_gaps(self.engine)
+                if any(p.decided_at < gap.until + REPAIR_PERIOD for p in self.history.packages)
+            ),
         )
         return render_page(statement, self.embedded.finish(self.container.digests))
 

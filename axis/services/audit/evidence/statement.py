@@ -133,3 +133,4 @@ class EvidenceStatement(msgspec.Struct, frozen=True, kw_only=True):
     documents: tuple[DocumentDescription, ...] = ()  #: first the one that was asked for
     #: by entry id, the statuses that the ledger chains to another package, such as answers
     placements: dict[str, StatusPlacement] = {}
+    gaps: tuple[BilingualText, ...] = ()  #: the ledger's gaps that may have lost its events

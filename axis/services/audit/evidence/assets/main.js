@@ -94,6 +94,7 @@ class EvidencePage {
     document.body.replaceChildren(this.renderHeader(statement), element("main", {}, this.banner, statement && [
       statement.unsigned_entries > 0 && element("p", { class: "warning" },
         say("unsigned", { count: formatNumber(statement.unsigned_entries) })),
+      (statement.gaps ?? []).map((gap) => element("p", { class: "warning" }, pick(gap))),
       renderOutcomes(this.evidence, selected),
       this.isSupported && this.renderChecks(),
       this.views.map((view) => view.render(selected)),
