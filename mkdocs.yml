@@ -80,6 +80,7 @@ nav:
       - operate/reports.md
       - operate/backup.md
       - operate/disaster.md
+      - operate/recovery.md
       - operate/storage.md
       - operate/rabbitmq.md
       - operate/cluster.md
