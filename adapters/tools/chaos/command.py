@@ -220,8 +220,8 @@ def cluster(
     two instances of each axis process, all in separate network namespaces. It requires Linux, root
     privileges, HAProxy, Patroni, etcd and about 4 GB of memory, and takes about 30 minutes.
 
-    The exit code is 1 if a package was lost or duplicated, or if another check failed. It is 3 if
-    the test cannot run on this machine or a fault did not take effect.
+    The exit code is 1 if a package was lost or duplicated, or if another check failed or timed out.
+    It is 3 if the test cannot run on this machine or a fault did not take effect.
 
     \b
     Examples:

@@ -8,11 +8,13 @@ from __future__ import annotations
 import asyncio
 import random
 import time
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Iterator, Sequence
+from contextlib import ExitStack, contextmanager
 from dataclasses import asdict, dataclass, field
 from functools import partial
 from itertools import pairwise
 from pathlib import Path
+from subprocess import TimeoutExpired
 from typing import Any, Final
 
 import msgspec
@@ -80,6 +82,14 @@ class DrillReport(SoakReport):
         happened = {outcome.fault for outcome in self.outcomes if outcome.happened}
         return "INVALID" if set(self.wanted) - happened else "PASS"
 
+    @contextmanager
+    def record_failure(self, step: str) -> Iterator[None]:
+        """Turn a timeout or another failure of a step into a finding, so that the run continues."""
+        try:
+            yield
+        except Exception as error:  # whatever a broken cluster raises, the run needs its verdict
+            self.wrong.append(f"{step} did not complete: {type(error).__name__}: {error}"[:500])
+
     def to_json(self) -> dict[str, Any]:
         """Return the report as a JSON object."""
         return {
@@ -139,19 +149,29 @@ def run_cluster_drill(
 
     Raises:
         AxisError, NoRabbitMQError, NoPostgreSQLError, NoSwiftError: a requirement is missing.
-        ClusterError: a server did not recover.
     """
     report = DrillReport(seed=seed, minutes=0.0, wanted=tuple(faults))
     began = time.monotonic()
-    with run_cluster(home) as cluster:
+    with ExitStack() as stack:
+        try:
+            cluster = stack.enter_context(run_cluster(home))
+        except (ClusterError, TimeoutExpired) as error:
+            report.figures["not_started"] = str(error)
+            return report
         report.figures["started_s"] = round(time.monotonic() - began, 1)
         say(f"the cluster started in {report.figures['started_s']} s")
         offices = ChaosOfficeSimulator(cluster, rate=rate, chance=random.Random(seed))  # noqa: S311
-        asyncio.run(_run_faults_under_load(cluster, offices, report, faults, without_s, say))
+        with report.record_failure("the recovery"):
+            asyncio.run(_run_faults_under_load(cluster, offices, report, faults, without_s, say))
         report.minutes = (time.monotonic() - began) / 60
-        evaluate_run(cluster, offices, report)
-        _verify_ledger(cluster, report)
-        _run_doctor(cluster, report)
+        with report.record_failure("the comparison of sent and received packages"):
+            evaluate_run(cluster, offices, report)
+        with report.record_failure("the verification of the ledger"):
+            _verify_ledger(cluster, report)
+        with report.record_failure("axis doctor"):
+            _run_doctor(cluster, report)
+        with report.record_failure("the removal of the cluster"):
+            stack.close()
     return report
 
 
@@ -174,7 +194,7 @@ async def _run_faults_under_load(
         asyncio.create_task(offices.receive(name, receiving)) for name in RECEIVING_SYSTEMS
     ]
     receivers.append(asyncio.create_task(cluster.endpoint.serve(receiving)))
-    try:
+    with report.record_failure("the injection of faults"):
         if await _wait_for_new_arrival(offices, arrivals, time.monotonic()) is None:
             raise ClusterError(
                 what="delivery of the first document",
@@ -188,9 +208,8 @@ async def _run_faults_under_load(
             for task in (*senders, *receivers):
                 if task.done():
                     task.result()  # an exception in a simulated office is a bug of this test
-    finally:
-        sending.set()
-        await asyncio.gather(*senders)
+    sending.set()
+    await asyncio.gather(*senders)
     # From here on the axis must recover without any intervention.
     began = time.monotonic()
     while time.monotonic() < began + RECOVERY_TIMEOUT_S:
@@ -277,7 +296,7 @@ def _format_outcome(outcome: FaultOutcome) -> str:
 
 def _verify_ledger(cluster: SimulatedCluster, report: DrillReport) -> None:
     """Verify the ledger entries, Merkle tree tiles and package bodies on each machine."""
-    report.figures["ledger_verified"] = True
+    report.figures["ledger_verified"], findings = False, len(report.wrong)
     for name in WORKER_MACHINES:
         # The standby notary publishes checkpoints a little later.
         wait_for_condition(
@@ -287,10 +306,10 @@ def _verify_ledger(cluster: SimulatedCluster, report: DrillReport) -> None:
         )
         done = cluster.units[name].run_command("ledger", "verify", "--bodies")
         if done.returncode:
-            report.figures["ledger_verified"] = False
             report.wrong.append(
                 f"ledger verification failed on {name}: {done.stdout}{done.stderr}"[:500]
             )
+    report.figures["ledger_verified"] = len(report.wrong) == findings
 
 
 def _run_doctor(cluster: SimulatedCluster, report: DrillReport) -> None:

@@ -2,15 +2,17 @@
 
 from __future__ import annotations
 
+import json
 import shutil
 import sys
 import time
+from contextlib import nullcontext
 from pathlib import Path
 
 import pytest
 from click.testing import CliRunner
 
-from adapters.tools.chaos import network, nodes
+from adapters.tools.chaos import drill, network, nodes
 from adapters.tools.chaos.cluster import ExternalHost
 from adapters.tools.chaos.cluster_faults import CLUSTER_FAULTS
 from adapters.tools.chaos.drill import DrillReport, FaultOutcome
@@ -94,3 +96,24 @@ def test_the_command_lists_its_faults_and_refuses_others() -> None:
     assert done.output.splitlines() == list(NAMES)
     wrong = CliRunner().invoke(axis, ["chaos", "cluster", "--only", "flood"])
     assert wrong.exit_code == 2
+
+
+@pytest.mark.parametrize(("is_started", "verdict"), [(False, "INVALID"), (True, "FAIL")])
+def test_a_timeout_ends_with_a_verdict(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch, is_started: bool, verdict: str
+) -> None:
+    """The real cluster needs root, so each step is replaced by a wait that times out."""
+    waits = []
+
+    def time_out(*_: object) -> None:
+        waits.append(None)
+        wait_for_condition(lambda: False, "recovery", ExternalHost())
+
+    monkeypatch.setattr(nodes, "START_TIMEOUT_S", 0)
+    monkeypatch.setattr(drill, "run_cluster", nullcontext if is_started else time_out)
+    monkeypatch.setattr(drill, "ChaosOfficeSimulator", lambda *_, **__: None)
+    for step in ("_run_faults_under_load", "evaluate_run", "_verify_ledger", "_run_doctor"):
+        monkeypatch.setattr(drill, step, time_out)
+    result = CliRunner().invoke(axis, ["chaos", "cluster", "--json", "--home", str(tmp_path)])
+    assert json.loads(result.stdout)["verdict"] == verdict
+    assert (result.exit_code, len(waits)) == ((1, 4) if is_started else (3, 1))
