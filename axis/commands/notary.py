@@ -61,7 +61,7 @@ def _run_notary(session: CommandSession, *, once: bool) -> None:
 def init(session: CommandSession) -> None:
     """Create the ledger's keys.
 
-    Existing keys are never overwritten.
+    Existing keys are never overwritten, and no key is created for a ledger that exists.
 
     This command does not create keys on a PKCS#11 token. To keep the signing key on a token, create
     it with the token's own tool.

@@ -59,17 +59,17 @@ class CommandSession:
     def sealer(self) -> EntrySealer:
         """The sealer that creates the salted hashes in ledger entries.
 
-        Its key is created if it does not exist yet.
+        Its key is created if there is no ledger yet.
 
         Raises:
             AxisError: the key cannot be used.
         """
-        from axis.services.installation.key_files import create_salt_key
         from axis.services.installation.resources import open_sealer
 
-        path = self.settings.path(self.settings.notary.salt_key)
-        if not path.exists():
-            create_salt_key(path)
+        if not self.settings.path(self.settings.notary.salt_key).exists():
+            from axis.services.ledger.signing import create_missing_keys
+
+            create_missing_keys(self.settings, is_salt_only=True)
         return open_sealer(self.settings)
 
     @cached_property

@@ -23,7 +23,8 @@ from axis.services.installation.key_files import create_notary_key, create_salt_
 from axis.services.ledger.tilefolder import TileFolder
 from axis.settings import Settings
 from axis.store.checkpoints import select_handover_lines, select_key_records
-from axis.store.engine import open_read_connection
+from axis.store.engine import open_engine, open_read_connection, select_current_revision
+from axis.store.ledger import find_latest_log, has_inbox_entries
 from axis.trust.token import TokenKey, open_token_key
 
 #: Folder for the last checkpoints that were signed with a token, which has no folder of its own.
@@ -39,23 +40,41 @@ def has_signing_key(settings: Settings) -> bool:
     return is_token_uri(key) or settings.path(key).exists()
 
 
-def create_missing_keys(settings: Settings) -> list[Path]:
-    """Create the ledger's salt key and signing key if they are missing.
+def create_missing_keys(settings: Settings, *, is_salt_only: bool = False) -> list[Path]:
+    """Create the missing keys of a new ledger, and return their files.
 
-    Existing keys are never replaced. A key in a PKCS#11 token is made with the token's own tool.
+    A key in a PKCS#11 token is made with the token's own tool.
 
-    Returns:
-        The files that were made.
+    Raises:
+        AxisError: ``ledger.key-lost``: a key is missing, and the ledger exists already.
+        DatabaseUnavailableError: a key is missing, and the database cannot be reached.
     """
     salt, key = settings.path(settings.notary.salt_key), settings.path(settings.notary.key)
-    made = []
-    if not salt.exists():
-        create_salt_key(salt)
-        made.append(salt)
-    if not has_signing_key(settings):
-        create_notary_key(key)
-        made.append(key)
-    return made
+    missing = {} if salt.exists() else {salt: create_salt_key}
+    if not (is_salt_only or has_signing_key(settings)):
+        missing[key] = create_notary_key
+    if missing and _has_ledger(settings, counts_unsigned=salt in missing):
+        raise AxisError("ledger.key-lost", path=str(next(iter(missing))))
+    for path, create in missing.items():
+        create(path)
+    return list(missing)
+
+
+def _has_ledger(settings: Settings, *, counts_unsigned: bool) -> bool:
+    """Return whether the files or the database, either of which may be lost, show a ledger."""
+    tiles, url = settings.path(settings.notary.tiles), settings.database_url
+    if any(get_signer_state_folder(settings).glob("[0-9]*")) or any(tiles.glob("*/checkpoint")):
+        return True
+    if url.startswith("sqlite") and not Path(url.partition(":///")[2]).exists():
+        return False
+    engine = open_engine(url)
+    try:
+        with open_read_connection(engine) as connection:
+            return select_current_revision(connection) is not None and bool(
+                find_latest_log(connection) or (counts_unsigned and has_inbox_entries(connection))
+            )
+    finally:
+        engine.dispose()
 
 
 def load_named_signer(settings: Settings, name: str) -> NoteSigner:

@@ -8,13 +8,10 @@ from pathlib import Path
 from typing import Final
 
 from axis.broker.errors import BusUnavailableError
-from axis.errors import AxisError
 from axis.ledger.errors import NotaryBusyError
-from axis.services.ledger.signing import has_signing_key
 from axis.settings import Settings
-from axis.store.engine import open_engine, select_current_revision, transaction
+from axis.store.engine import open_engine
 from axis.store.errors import DatabaseUnavailableError
-from axis.store.ledger import find_latest_log
 from axis.store.lock import hold_role_lock
 from axis.workers.serve.prepare import prepare_installation
 from axis.workers.serve.startup import check_queues
@@ -57,12 +54,6 @@ def _prepare_exclusively(settings: Settings) -> None:
     engine = open_engine(settings.database_url)
     try:
         with hold_role_lock(engine, "init"):
-            with transaction(engine) as connection:
-                has_ledger = select_current_revision(connection) and find_latest_log(connection)
-            salt = settings.path(settings.notary.salt_key)
-            if has_ledger and not (salt.exists() and has_signing_key(settings)):
-                lost = settings.path(settings.notary.key) if salt.exists() else salt
-                raise AxisError("ledger.key-lost", path=str(lost))
             prepare_installation(settings)
     finally:
         engine.dispose()

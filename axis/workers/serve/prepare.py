@@ -12,13 +12,8 @@ import msgspec
 from axis.durable import create_folder
 from axis.formats.decoding import decode_text
 from axis.formats.forms import resolve_saved_path
-from axis.services.installation.key_files import (
-    create_notary_key,
-    create_salt_key,
-    replace_private_file,
-    write_key_file,
-)
-from axis.services.ledger.signing import has_signing_key
+from axis.services.installation.key_files import replace_private_file, write_key_file
+from axis.services.ledger.signing import create_missing_keys
 from axis.services.systems.webhooks.keys import create_webhook_key
 from axis.settings import RUNNING_SETTINGS_FILE, Settings
 from axis.store.engine import open_engine, require_durability
@@ -42,8 +37,10 @@ def prepare_installation(settings: Settings) -> None:
 
     Raises:
         DatabaseUnavailableError: the database cannot be reached.
+        AxisError: ``ledger.key-lost``: the ledger exists, but one of its keys is missing.
         AxisError: ``store.unsafe``: the database could lose a commit.
     """
+    create_missing_keys(settings)
     trust = settings.trust
     for name in (settings.bodies.path, trust.anchors, trust.intermediates, trust.crls):
         create_folder(settings.path(name))
@@ -56,14 +53,9 @@ def prepare_installation(settings: Settings) -> None:
     access = settings.path(settings.access.key)
     if not access.exists():
         write_key_file(access, secrets.token_bytes(KEY_BYTES))
-    salt = settings.path(settings.notary.salt_key)
-    if not salt.exists():
-        create_salt_key(salt)
     courier = settings.path(settings.courier.key)
     if not courier.exists():
         create_webhook_key(courier)
-    if not has_signing_key(settings):
-        create_notary_key(settings.path(settings.notary.key))
 
 
 def write_running_settings(settings: Settings) -> Path:

@@ -29,6 +29,7 @@ from axis.store.ledger import append_ledger_entries
 from axis.workers.notary.term import ActiveNotary
 from axis.workers.serve import startup
 from axis.workers.serve.initialization import initialize_installation
+from axis.workers.serve.prepare import prepare_installation
 
 KEYS = ["access.key", "courier.key", "notary.key", "salt.key"]
 
@@ -97,12 +98,28 @@ def restored(tmp_path, amqp_url):
     return settings
 
 
-def test_a_lost_key_is_not_replaced_once_there_is_a_ledger(restored):
-    shutil.move(restored.path("current.db"), restored.path("axis.db"))
-    restored.path("notary.key").unlink()
-    with pytest.raises(AxisError) as caught:
-        initialize_installation(restored)
-    assert (caught.value.code, restored.path("notary.key").exists()) == ("ledger.key-lost", False)
+@pytest.mark.parametrize("survivor", ["current.db", "notary.key.signed", "ledger"])
+def test_no_command_replaces_a_key_while_any_trace_of_the_ledger_is_left(restored, survivor):
+    for name in {"notary.key.signed", "ledger"} - {survivor}:
+        shutil.rmtree(restored.path(name))
+    if survivor == "current.db":
+        shutil.move(restored.path("current.db"), restored.path("axis.db"))
+    environment = {name: None for name in os.environ if name.startswith("AXIS")} | {
+        "AXIS_HOME": restored.home,
+        "AXIS_AMQP_URL": restored.amqp.url,
+    }
+    for name, more in (("notary.key", []), ("salt.key", [["requeue", "--yes", "--why", "test"]])):
+        key = restored.path(name)
+        key.rename(restored.path("safe"))
+        for words in (["init"], ["notary", "init"], *more):
+            error = CliRunner().invoke(cli.axis, words, env=environment).exception
+            assert (error.code, error.facts["path"]) == ("ledger.key-lost", str(key))
+        with pytest.raises(AxisError) as caught:
+            prepare_installation(restored)  # the first step of axis serve
+        assert (caught.value.code, key.exists()) == ("ledger.key-lost", False)
+        (outcome,) = run_checks(restored, ["secrets"])
+        assert [trouble.code for trouble in outcome.troubles] == ["doctor.secret-absent"]
+        restored.path("safe").rename(key)
 
 
 def test_a_restored_database_is_named_and_accepts_no_packages(restored):
