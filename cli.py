@@ -185,6 +185,8 @@ COMMANDS: Final[Mapping[str, CommandTableEntry]] = {
         },
     },
     "doctor": "axis.commands.doctor:doctor",
+    "backup": "axis.commands.backup:backup",
+    "restore": "axis.commands.backup:restore",
     "metrics": "axis.commands.metrics:metrics",
     "alert": {
         "list": "axis.commands.alert.listing:list_",
@@ -353,6 +355,8 @@ SECTIONS: Final[Mapping[str, Mapping[str, str]]] = {
         "report": "Report on traffic, deadlines and weak signatures.",
         "hold": "Place or lift a legal hold on a document.",
         "purge": "Delete content whose retention period has ended.",
+        "backup": "Back up the installation, and verify the backup.",
+        "restore": "Restore the database or a lost machine from a backup.",
         "db": "Create and check the database schema.",
     },
     "Audit": {

@@ -48,6 +48,21 @@ class AttachmentSettings(SettingsSection, frozen=True):
         return not is_upgraded if self.executables == "auto" else self.executables == "quarantine"
 
 
+class BackupSettings(SettingsSection, frozen=True):
+    """Settings for ``axis backup``, and for the alerts about it."""
+
+    path: str = ""  #: folder of the backup, on a server at another site
+    generations: int = 7  #: number of database backups to keep, besides the last verified one
+    files_minutes: float = 15.0  #: maximum age of the copy of the files
+    database_hours: float = 30.0  #: maximum age of the newest database backup
+    verification_days: float = 8.0  #: maximum time since the last successful verification
+    wal_bytes: int = 256 * 1024 * 1024  #: maximum WAL that a replication slot may hold back
+
+    def __post_init__(self) -> None:
+        if self.generations < 1:
+            raise ValueError("generations must be at least 1")
+
+
 class DoctorSettings(SettingsSection, frozen=True):
     """Thresholds for the health checks of ``axis doctor``."""
 

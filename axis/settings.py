@@ -27,6 +27,7 @@ from axis.sections import (
     AlertSettings,
     ApprovalSettings,
     AttachmentSettings,
+    BackupSettings,
     BodiesSettings,
     DoctorSettings,
     LogSettings,
@@ -345,6 +346,7 @@ class Settings(SettingsSection, frozen=True):
     peer: PeerSettings = PeerSettings()
     clock: SchedulerSettings = SchedulerSettings()
     retention: RetentionSettings = RetentionSettings()
+    backup: BackupSettings = BackupSettings()
     doctor: DoctorSettings = DoctorSettings()
     alerts: AlertSettings = AlertSettings()
     metrics: MetricSettings = MetricSettings()
@@ -432,6 +434,15 @@ _DATABASE_URL_PATTERN: Final = re.compile(r"(sqlite(\+pysqlite)?|postgresql(\+ps
 _COMMAND_VARIABLES = frozenset({"AXIS_CONFIG", "AXIS_LANG", "AXIS_PKCS11_MODULE"})
 
 
+def find_settings_file() -> Path | None:
+    """Return ``$AXIS_CONFIG``, or else the ``axis.toml`` of the current folder or the home."""
+    if "AXIS_CONFIG" in os.environ:
+        return Path(os.environ["AXIS_CONFIG"])
+    home = os.environ.get("AXIS_HOME", Settings().home)
+    candidates = map(resolve_saved_path, (Path("axis.toml"), Path(home, "axis.toml")))
+    return next((place for place in candidates if place.is_file()), None)
+
+
 def load_settings(path: Path | None = None, *, anew: bool = False) -> Settings:
     """Load the settings from ``path``, ``$AXIS_CONFIG`` or ``axis.toml``, in this order.
 
@@ -441,15 +452,13 @@ def load_settings(path: Path | None = None, *, anew: bool = False) -> Settings:
     Raises:
         AxisError: ``settings.invalid``: the file cannot be read, or contains an unknown key.
     """
-    chosen = path or (Path(os.environ["AXIS_CONFIG"]) if "AXIS_CONFIG" in os.environ else None)
+    chosen = path
     variables = {
         k: v for k, v in os.environ.items() if k.startswith("AXIS_") and k not in _COMMAND_VARIABLES
     }
     home = os.environ.get("AXIS_HOME", Settings().home)
     try:
-        if chosen is None:
-            candidates = map(resolve_saved_path, (Path("axis.toml"), Path(home, "axis.toml")))
-            chosen = next((place for place in candidates if place.is_file()), None)
+        chosen = path or find_settings_file()
         text = read_form_bytes(chosen) if chosen else b""
         running_path = chosen.with_name(RUNNING_SETTINGS_FILE) if chosen and not anew else None
         running = (

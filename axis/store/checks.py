@@ -62,6 +62,16 @@ def select_synchronous_standbys(connection: sa.Connection) -> str:
     return connection.scalar(sa.text("show synchronous_standby_names")) if is_postgresql else ""
 
 
+def select_slot_lags(connection: sa.Connection) -> dict[str, int | None]:
+    """Return the bytes of WAL that each replication slot holds back, or None if it has lost WAL."""
+    if connection.dialect.name != "postgresql":
+        return {}
+    query = """select slot_name, case when wal_status is distinct from 'lost' then
+        coalesce(pg_current_wal_lsn() - restart_lsn, 0)::bigint end
+        from pg_replication_slots where not temporary"""
+    return {row[0]: row[1] for row in connection.execute(sa.text(query))}
+
+
 def select_server_time(connection: sa.Connection) -> datetime | None:
     """Return the current time on the database server, or None for SQLite."""
     if connection.dialect.name != "postgresql":

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Collection, Sequence
+from collections.abc import Collection, Iterator, Sequence
 from dataclasses import dataclass
 from datetime import datetime
 from typing import Final
@@ -11,6 +11,7 @@ from uuid import UUID
 import sqlalchemy as sa
 
 from axis.store.deliveries import UNFINISHED_STATE_VALUES
+from axis.store.engine import open_pooled_connection
 from axis.store.tables.delivery import DELIVERY, PACKAGE
 from axis.store.tables.delivery_tracking import BODY_PURGE, LEGAL_HOLD
 from axis.store.tables.detached_attachments import PART
@@ -194,6 +195,19 @@ def filter_purged_digests(connection: sa.Connection, digests: Collection[bytes])
     """Return those of the given digests that belong to at least one purged package."""
     query = sa.select(BODY_PURGE.c.digest).where(BODY_PURGE.c.digest.in_(digests))
     return {bytes(digest) for digest in connection.scalars(query)}
+
+
+def iter_content_digests(engine: sa.Engine, *, is_purged: bool) -> Iterator[bytes]:
+    """Yield the digests of the content that is still needed, or of all that has been purged."""
+    needed = sa.union(
+        sa.select(PACKAGE.c.digest).where(_NOT_PURGED_CONDITION),
+        sa.select(PART.c.digest).where(PART.c.ended_at.is_(None)),
+    ).subquery()
+    query = sa.select(needed)
+    purged = sa.select(BODY_PURGE.c.digest).except_(query)
+    with open_pooled_connection(engine) as connection:
+        connection.execution_options(is_unlocked=True, yield_per=10_000)
+        yield from map(bytes, connection.scalars(purged if is_purged else query))
 
 
 def find_legal_holds(connection: sa.Connection, package_ids: Sequence[UUID]) -> dict[UUID, UUID]:

@@ -40,6 +40,13 @@ class CommandSession:
         """
         return self._load_settings(ignore_running=True)
 
+    def find_settings_file(self) -> Path | None:
+        """Return the absolute path of the settings file, which may be missing."""
+        from axis.settings import find_settings_file
+
+        path = self._config or find_settings_file()
+        return path and path.absolute()
+
     def _load_settings(self, *, ignore_running: bool) -> Settings:
         from axis.services.accounts.os_account import assume_service_account
         from axis.settings import load_settings

@@ -52,6 +52,15 @@ ALL_CHECKS: Final = (
         needs=_NEEDS_DATABASE,
     ),
     HealthCheck(
+        name="backup",
+        look=database.check_backup,
+        en="the backup is recent and verified, and no replication slot falls behind",
+        vi="bản sao lưu còn mới, đã được kiểm tra và không có replication slot nào bị chậm",
+        why_en="a restore loses everything that the backup lacks",
+        why_vi="khi khôi phục, mọi dữ liệu không có trong bản sao lưu đều bị mất",
+        needs=_NEEDS_DATABASE,
+    ),
+    HealthCheck(
         name="grants",
         look=database.check_grants,
         en="database role privileges and the triggers that protect the ledger",

@@ -17,6 +17,7 @@ from axis.store.checks import (
     find_privilege_mismatches,
     find_tables_without_trigger,
     select_server_info,
+    select_slot_lags,
     select_synchronous_standbys,
 )
 from axis.store.engine import (
@@ -102,6 +103,29 @@ def check_durability(context: CheckContext, findings: CheckFindings) -> None:
                 reason="loses all data when the machine restarts",
             )
         )
+
+
+def check_backup(context: CheckContext, findings: CheckFindings) -> None:
+    """Check that the backup is recent and verified, and that no replication slot falls behind."""
+    settings, limits = context.settings, context.settings.backup
+    with transaction(context.engine) as connection:
+        lags = select_slot_lags(connection)
+    for slot, lag in lags.items():
+        if lag is None or lag > limits.wal_bytes:
+            findings.add(AxisError("doctor.slot-behind", slot=slot))
+    findings.note(path=limits.path or "none")
+    if not limits.path:
+        if settings.gateway.url.startswith("https:"):  # a trial has no public address
+            findings.add(AxisError("doctor.backup-unconfigured"))
+        return
+    for step, command, limit_s in (
+        ("files", "axis backup files", limits.files_minutes * 60),
+        ("database", "axis backup", limits.database_hours * 3600),
+        ("verification", "axis backup verify", limits.verification_days * 86400),
+    ):
+        marker = settings.path(limits.path) / "files" / f"{step}.done"
+        if not marker.exists() or context.now().timestamp() - marker.stat().st_mtime > limit_s:
+            findings.add(AxisError("doctor.backup-overdue", command=command, path=limits.path))
 
 
 def check_grants(context: CheckContext, findings: CheckFindings) -> None:

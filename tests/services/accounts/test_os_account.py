@@ -101,6 +101,13 @@ def test_the_wrapper_keeps_the_caller_of_an_outer_sudo(variables, caller):
     assert printed.split() == ["nobody", caller]
 
 
+@pytest.mark.parametrize("command", ["backup", "restore"])
+def test_the_wrapper_lets_root_stay_root_for_backups(command):
+    wrapper = (CHECKOUT / "deploy" / "systemd" / "axis.sh").read_text()
+    wrapper = wrapper.replace("/opt/axis/bin/axis", "sh -c 'id -u'")
+    assert subprocess.check_output(["sh", "-c", wrapper, "axis", command], text=True) == "0\n"
+
+
 @pytest.mark.skipif(not shutil.which("visudo"), reason="sudo is not installed")
 def test_the_sudoers_rule_is_valid():
     rule = CHECKOUT / "deploy" / "systemd" / "axis.sudoers"

@@ -31,7 +31,7 @@ group list, group show, system list, system show, peer list, peer status, peer r
 system token list, system secret list, system certificate list,
 agent backup, agent restore, system dossiers list, courier, portal, enrollment list, ready,
 agent enroll, agent run, agent open, agent status, agent list, agent doctor, agent vxp,
-chaos soak, chaos cluster, chaos model, db upgrade, db check,
+chaos soak, chaos cluster, chaos model, db upgrade, db check, backup files, backup verify, restore,
 ledger head, ledger key, ledger proof, ledger consistency,
 ledger verify, ledger export, ledger watch, ledger timestamp, notary init,
 witness init, witness serve, witness list, witness suspects,

@@ -183,7 +183,8 @@ class Machine:
         program.chmod(0o755)
 
     def _systemctl(self, verb: str, *words: str) -> None:
-        units = [word for word in words if not word.startswith("-") and word != "KILL"]
+        # The pages run the commands of the timers themselves.
+        units = [word for word in words if not re.fullmatch(r"-.*|KILL|.*\.timer", word)]
         act: dict[str, Callable[[str], None]] = {
             "start": self._start,
             "enable": self._start,  # the pages always add --now

@@ -48,6 +48,15 @@ def follow(shell: Shell, page: str, section: str = "") -> str:
     return output
 
 
+def resume_ledger(shell: Shell) -> None:
+    """Resume the ledger as two administrators, whom root can impersonate."""
+    resume = 'axis recovery resume --yes --why "máy chủ mới"'
+    shell.follow(f"{resume} || true\n")
+    listed = shell.follow("axis admin requests --json\n")
+    request = next(json.loads(line) for line in listed.splitlines() if line.startswith("{"))
+    shell.follow(f"env SUDO_UID=1 axis admin approve {request['id']}\n{resume}\n")
+
+
 def _read_enrollment(shell: Shell) -> dict[str, str]:
     """Return the ID and fingerprint that the office would read out over the telephone."""
     listed = shell.follow("axis enrollment list --json\n")

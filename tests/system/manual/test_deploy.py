@@ -25,6 +25,7 @@ DEPLOY = CHECKOUT / "deploy"
 AXIS_UNITS = [path.name for path in sorted(UNITS.glob("*.service")) if path.stem != "axis-wal"]
 #: The largest allowed exposure of a unit in tenths, by systemd's measure; a plain unit has 9.6.
 EXPOSURE = 20
+EXPOSURE_AS_ROOT = 26
 
 
 def sections(unit: str) -> RawConfigParser:
@@ -54,10 +55,13 @@ def test_a_unit_starts_a_command_and_reaches_nothing_else_of_the_machine(unit: s
     words = exec_start(unit.removesuffix(".service") + ("relay" if "@" in unit else ""))
     assert words[0] in {"/opt/axis/bin/axis", "/opt/axis-next/bin/axis"}
     refuse_wrong_call(" ".join(["axis", *words[1:]]))
-    assert service["User"] != "root"
+    if "User" in service:
+        assert (service["User"] != "root", service["CapabilityBoundingSet"]) == (True, "")
+    else:  # these act as two accounts
+        assert unit in {"axis-backup.service", "axis-backup-verify.service"}
+        assert "CAP_DAC_OVERRIDE" not in service["CapabilityBoundingSet"]
     assert service["ProtectSystem"] == "strict"
     assert service["NoNewPrivileges"] == "yes"
-    assert service["CapabilityBoundingSet"] == ""
     assert service["Type"] == "oneshot" or service["Restart"] == "always"
 
 
@@ -81,11 +85,15 @@ def test_systemd_accepts_the_units(tmp_path: Path) -> None:
     for path in UNITS.glob("*.service"):
         text = re.sub(r"(?m)^(ExecStart=)\S+", rf"\1{true}", path.read_text("utf-8"))
         (tmp_path / path.name).write_text(text, encoding="utf-8")
+    timers = [shutil.copy(path, tmp_path) for path in UNITS.glob("*.timer")]
+    checked = _call("systemd-analyze", "verify", *timers)
+    assert (checked.returncode, checked.stderr) == (0, "")
     for path in sorted(tmp_path.glob("*.service")):
         checked = _call("systemd-analyze", "verify", str(path))
         assert (checked.returncode, checked.stderr) == (0, "")
+        limit = EXPOSURE if "User" in sections(path.name)["Service"] else EXPOSURE_AS_ROOT
         rated = _call(
-            *("systemd-analyze", "security", "--offline=yes", f"--threshold={EXPOSURE}"), str(path)
+            *("systemd-analyze", "security", "--offline=yes", f"--threshold={limit}"), str(path)
         )
         assert rated.returncode == 0, rated.stdout
 

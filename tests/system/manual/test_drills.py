@@ -2,10 +2,12 @@
 
 from __future__ import annotations
 
+import os
+
 import pytest
 
 from tests.system.manual.machine import Machine
-from tests.system.manual.pages import follow
+from tests.system.manual.pages import follow, resume_ledger
 
 
 @pytest.mark.slow
@@ -15,13 +17,17 @@ def test_the_manual_is_followed_from_the_first_day_to_the_new_machine(machine: M
     follow(machine, "onboard.md")
     assert "receipt confirmed" in machine.follow("axis trace 7816/VPCP-TTĐT\n")
     assert "12/BC-UBND" in machine.follow("axis inbox vpcp\n")
-    said = follow(machine, "backup.md")
-    assert "notary.rolled-back" in said
-    assert "receipt confirmed" in said
-    said = follow(machine, "disaster.md")
-    missing = [line.split() for line in said.splitlines() if "body-missing" in line.split()]
-    assert [words[0] for words in missing] == ["I1"]
-    assert "receipt confirmed" in said
+    follow(machine, "backup.md")
+    follow(machine, "backup.md", "Set up backups")
+    follow(machine, "disaster.md", r"Simulate|2\.")
+    assert "notary.rolled-back" in machine.follow("axis recovery status || true\n")
+    if os.geteuid() != 0:
+        pytest.skip("only root can act as the second administrator")
+    resume_ledger(machine)
+    follow(machine, "disaster.md", r"4\.")
+    follow(machine, "backup.md", "Set up backups")
+    assert "body-missing" in machine.follow("axis audit consistency || true\n")
+    assert "receipt confirmed" in follow(machine, "disaster.md", r"5\.")
     said = follow(machine, "keys.md")
     assert "certificate.revoked" in said
     assert "certificate.no-path" in said

@@ -1,0 +1,1 @@
+"""Back up an installation, verify the backup, and restore it."""

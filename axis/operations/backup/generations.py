@@ -1,0 +1,212 @@
+"""Create, verify and prune the generations of a database backup."""
+
+from __future__ import annotations
+
+import shutil
+import sqlite3
+from collections.abc import Iterator
+from contextlib import ExitStack, closing, contextmanager
+from datetime import datetime
+from pathlib import Path
+
+import msgspec
+from msgspec.structs import replace
+
+from axis.durable import sync_file, sync_folder, write_durably
+from axis.errors import AxisError
+from axis.ledger.tokenuri import is_token_uri
+from axis.operations.backup import postgresql
+from axis.operations.backup.files import (
+    back_up_files,
+    copy_file,
+    find_last_signed_size,
+    get_backup_name,
+    restore_files,
+)
+from axis.operations.backup.folder import BackupFolder, act_as, create_timestamp
+from axis.services.audit.consistency import InvariantViolation, check_consistency
+from axis.services.installation.resources import open_body_store, open_database, open_sealer
+from axis.services.ledger.signing import (
+    get_log_origin,
+    get_tile_folder,
+    load_current_signer,
+    load_ledger_key,
+)
+from axis.services.ledger.verification import verify_log
+from axis.settings import DatabaseSettings, Settings
+from axis.store.checkpoints import list_final_checkpoints
+from axis.store.engine import transaction
+from axis.store.ledger import find_log_size
+from axis.store.retention import iter_content_digests
+
+
+def create_generation(backup: BackupFolder, config: Path | None) -> str:
+    """Back up the database and all files, prune old generations, and return the new one's name."""
+    back_up_files(backup, config)
+    with backup.open_generations() as generations:
+        # Only a complete generation gets a name. The next run clears what a crash leaves here.
+        with _open_scratch_folder(backup.base) as scratch:
+            (new := scratch / "new").mkdir(mode=0o700)
+            if backup.sqlite:
+                _copy_sqlite(backup.sqlite, new / "data")
+            else:
+                postgresql.create_base_backup(backup, new)
+            generations.append(new.rename(backup.base / create_timestamp()))
+            sync_folder(backup.base)
+            back_up_files(backup, config, is_full=True)
+            backup.record_success("database")
+            verified = [path for path in generations if (path / "verified").exists()]
+            kept = sorted({*generations[-backup.settings.backup.generations :], *verified[-1:]})
+            for generation in set(generations) - set(kept):
+                generation.rename(scratch / generation.name)
+        if not backup.sqlite:
+            postgresql.prune_wal(backup, kept)
+        with backup.open_files():
+            _prune_content(backup, kept[0].name)
+    return kept[-1].name
+
+
+def verify_generation(backup: BackupFolder, config: Path | None) -> str:
+    """Restore the newest generation in a scratch folder, check it, and return its name.
+
+    Raises:
+        AxisError: the backup cannot be restored, or its ledger, content or keys are damaged.
+    """
+    with backup.open_generations() as generations, ExitStack() as stack:
+        if not generations:
+            raise AxisError("backup.empty", path=str(backup.path))
+        generation = generations[-1]
+        with backup.open_files():
+            # The WAL must reach the last signed entry. An SQLite generation ends earlier.
+            signed = None if backup.sqlite else find_last_signed_size(backup)
+        try:
+            scratch = stack.enter_context(_open_scratch_folder(backup.base))
+            with open_restored_database(backup, generation, scratch / "data") as url:
+                back_up_files(backup, config)  # the replayed WAL refers to the latest files
+                with act_as(backup.service), _open_scratch_folder(backup.files) as home:
+                    with backup.open_files():
+                        restore_files(backup, home.joinpath)
+                    _check_installation(backup, _build_trial_settings(backup, home, url), signed)
+        except (AxisError, OSError):
+            (generation / "verified").unlink(missing_ok=True)
+            backup.record_success("verification", is_successful=False)
+            raise
+        write_durably(generation / "verified", create_timestamp().encode())
+        backup.record_success("verification")
+    return generation.name
+
+
+@contextmanager
+def open_restored_database(
+    backup: BackupFolder, generation: Path, data: Path, until: datetime | None = None
+) -> Iterator[str]:
+    """Restore a generation to a path that no process uses, and yield the database's URL."""
+    if backup.sqlite:
+        copy_file(generation / "data", data)
+        _check_sqlite(data)
+        yield f"sqlite:///{data}"
+    else:
+        with postgresql.replay_generation(backup, generation, data, until) as url:
+            yield url
+
+
+@contextmanager
+def _open_scratch_folder(parent: Path) -> Iterator[Path]:
+    shutil.rmtree(scratch := parent / ".scratch", ignore_errors=True)
+    scratch.mkdir(mode=0o700)
+    try:
+        yield scratch
+    finally:
+        shutil.rmtree(scratch, ignore_errors=True)
+
+
+def _copy_sqlite(source: Path, target: Path) -> None:
+    with _open_sqlite(source) as database:
+        database.execute("vacuum into ?", [str(target)])
+    sync_file(target)
+
+
+def _check_sqlite(path: Path) -> None:
+    with _open_sqlite(path) as database:
+        if (result := database.execute("pragma integrity_check(1)").fetchone()[0]) != "ok":
+            raise sqlite3.DatabaseError(result)
+
+
+@contextmanager
+def _open_sqlite(path: Path) -> Iterator[sqlite3.Connection]:
+    try:
+        with closing(sqlite3.connect(f"{path.as_uri()}?mode=rw", timeout=60, uri=True)) as database:
+            yield database
+    except sqlite3.Error as error:
+        raise AxisError("backup.tool-failed", tool="SQLite", reason=f"{path}: {error}") from error
+
+
+def _prune_content(backup: BackupFolder, oldest: str) -> None:
+    """Delete the content that the axis had deleted before the oldest generation was made."""
+    settings, record = backup.settings, backup.files / "deleted.json"
+    bodies = settings.path(settings.bodies.path)
+    gone = {
+        path.name: path
+        for path in backup.content.glob("??/??/*")
+        if not (bodies / path.relative_to(backup.content)).exists()
+    }
+    with ExitStack() as stack:
+        stack.callback((engine := open_database(settings.database_url)).dispose)
+        for digest in iter_content_digests(engine, is_purged=False) if gone else ():
+            gone.pop(digest.hex(), None)  # it is lost, and the backup has the only copy
+    known = msgspec.json.decode(record.read_bytes()) if record.exists() else {}
+    noticed = {name: known.get(name) or create_timestamp() for name in gone}
+    for name in [name for name in gone if noticed[name] < oldest]:
+        gone[name].unlink()
+    write_durably(record, msgspec.json.encode(noticed))
+
+
+def _build_trial_settings(backup: BackupFolder, home: Path, url: str) -> Settings:
+    """Return settings that refer only to the restored copies, and to the content in the backup."""
+    settings, notary = backup.settings, backup.settings.notary
+    paths = {
+        field: get_backup_name(backup, settings.path(value))
+        for field in ("key", "salt_key", "tiles")
+        if not is_token_uri(value := getattr(notary, field))
+    }
+    (backup.content / "incoming").mkdir(parents=True, exist_ok=True)
+    return replace(
+        settings,
+        home=str(home),
+        database=DatabaseSettings(url=url),
+        notary=replace(notary, **paths),
+        bodies=settings.bodies
+        if settings.bodies.url
+        else replace(settings.bodies, path=str(backup.content)),
+    )
+
+
+def _check_installation(
+    backup: BackupFolder, trial: Settings, signed: tuple[int, int] | None
+) -> None:
+    problems = []
+    with ExitStack() as stack:
+        stack.callback((engine := open_database(trial.database_url)).dispose)
+        with transaction(engine) as connection:
+            logs = [checkpoint.log for checkpoint in list_final_checkpoints(connection)]
+            if signed and (find_log_size(connection, signed[0]) or 0) < signed[1]:
+                problems.append(f"WAL up to entry {signed[1]} of ledger {signed[0]}")
+        load_current_signer(engine, trial, get_log_origin(trial, max(logs, default=0)))
+        for log in logs:
+            tiles, key = get_tile_folder(trial, log), load_ledger_key(engine, trial, log)
+            (tiles.path / "checkpoint").unlink(missing_ok=True)  # it is newer than the database
+            result = verify_log(trial.database_url, log=log, folder=tiles, key=key, processes=1)
+            problems += [] if result.is_valid else [f"ledger {log}"]
+    # A fault that the installation has itself is no fault of its backup.
+    if violations := _find_violations(trial):
+        violations -= _find_violations(backup.settings)
+    problems += sorted(f"{violation.what} {violation.name}" for violation in violations)
+    if problems:
+        raise AxisError("backup.damaged", path=str(backup.path), reason=", ".join(problems[:10]))
+
+
+def _find_violations(settings: Settings) -> set[InvariantViolation]:
+    with ExitStack() as stack:
+        stack.callback((engine := open_database(settings.database_url)).dispose)
+        bodies, is_deep = open_body_store(settings), not settings.bodies.url
+        return set(check_consistency(engine, bodies, open_sealer(settings), deep=is_deep))

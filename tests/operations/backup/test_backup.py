@@ -1,0 +1,414 @@
+"""``axis backup`` and ``axis restore`` bring back what a machine had, with real servers.
+
+If the tests run as root, the service and PostgreSQL have accounts of their own, as in production.
+"""
+
+from __future__ import annotations
+
+import hashlib
+import os
+import random
+import re
+import shutil
+import signal
+import socket
+import sqlite3
+import subprocess
+import sys
+import tempfile
+from collections.abc import Iterator
+from contextlib import ExitStack, closing, contextmanager
+from datetime import UTC, datetime, timedelta
+from pathlib import Path
+from types import SimpleNamespace
+from urllib.parse import urlsplit
+
+import pytest
+import sqlalchemy as sa
+from click.testing import CliRunner
+from msgspec.structs import replace
+
+import cli
+from adapters.tools.servers.postgresql import PrivatePostgreSQL, find_postgresql
+from axis.errors import AxisError
+from axis.operations.backup import files, generations, restore
+from axis.operations.doctor.runner import run_checks
+from axis.operations.embedded.ports import find_free_ports
+from axis.services.installation.key_files import create_notary_key
+from axis.services.installation.resources import open_body_store, open_sealer
+from axis.services.ledger.rollback import find_rollback
+from axis.services.ledger.rotation import find_retiring_key, rotate_ledger_key
+from axis.settings import load_settings
+from axis.store.engine import open_engine, transaction
+from axis.store.ledger import append_ledger_entries
+from axis.store.retention import PurgeableBody, mark_bodies_purged
+from axis.workers.notary.process import sequence_pending_entries
+from axis.workers.serve.prepare import prepare_installation
+from tests.support.bulk_deliveries import put
+from tests.support.ledger import sealed
+from tests.support.mailbox import wait_for
+
+
+class Site:
+    """A machine with its settings, home and backup."""
+
+    def __init__(self, root: Path, url: str) -> None:
+        self.root, self.home, self.backup = root, root / "home", root / "backup"
+        self.config, self.count, self.owner = root / "etc/axis.toml", 0, None
+        self.environment = dict.fromkeys(n for n in os.environ if n.startswith(("AXIS", "PG")))
+        for folder in (self.home, self.backup, self.config.parent):
+            folder.mkdir()
+            folder.chmod(0o755)
+        self.config.write_text(
+            f'home = "{self.home}"\n[database]\nurl = "{url}"\n[doctor]\nanswer_s = 60.0\n'
+            f"[gateway]\nport = {find_free_ports(1)[0]}\n"
+            f'[backup]\npath = "{self.backup}"\ngenerations = 2\n'
+        )
+        self.config.chmod(0o644)
+        self.settings = load_settings(self.config)
+
+    @contextmanager
+    def connect(self) -> Iterator[sa.Engine]:
+        engine = open_engine(self.settings.database_url)
+        try:
+            yield engine
+        finally:
+            engine.dispose()
+            if self.owner:
+                subprocess.run(["chown", "-R", self.owner, self.home], check=True)
+
+    def work(self, entries: int = 1) -> PurgeableBody:
+        """Accept a package, and sign ledger entries."""
+        with self.connect() as engine:
+            at, body = datetime.now(UTC), f"body {self.count}".encode()
+            stored = open_body_store(self.settings).put(body)
+            (delivery,) = put(SimpleNamespace(engine=engine), 1, at=at, first=self.count)
+            with transaction(engine) as connection:
+                connection.execute(sa.text("update package set size_bytes = 6"))
+                new = sealed(open_sealer(self.settings), entries, self.count * 1000)
+                append_ledger_entries(connection, new)
+            sequence_pending_entries(engine, self.settings)
+        self.count += 1
+        return PurgeableBody(package_id=delivery.package_id, digest=stored.digest, size_bytes=6)
+
+    def rotate(self) -> None:
+        with self.connect() as engine:
+            old = find_retiring_key(engine, self.settings, None, is_lost=True)
+            options = {"is_lost": True, "overlap": timedelta(0), "now": datetime.now(UTC)}
+            rotate_ledger_key(engine, self.settings, open_sealer(self.settings), old, **options)
+
+    def run(self, *words: object, has_config: bool = True) -> str:
+        """Run a command, and return the code of its error or ``ok``."""
+        environment = self.environment | {"AXIS_CONFIG": str(self.config) if has_config else None}
+        handler = signal.getsignal(signal.SIGTERM)
+        result = CliRunner().invoke(cli.axis, [*map(str, words)], env=environment)
+        signal.signal(signal.SIGTERM, handler)
+        if isinstance(result.exception, AxisError):
+            print(result.exception)
+            return result.exception.code
+        if result.exception:
+            raise result.exception
+        return "ok"
+
+    def inspect(self) -> tuple[int, bool]:
+        """Return the number of packages, and whether the axis is stopped."""
+        with self.connect() as engine:
+            with transaction(engine) as connection:
+                count = connection.scalar(sa.text("select count(*) from package"))
+            return count, find_rollback(engine, self.settings) is not None
+
+    def diagnose(self, *, after: timedelta = timedelta(0)) -> list[str]:
+        (outcome,) = run_checks(self.settings, ["backup"], now=lambda: datetime.now(UTC) + after)
+        return [str(each.facts.get("command", each.code)) for each in outcome.troubles]
+
+    def list_generations(self) -> list[Path]:
+        return sorted(self.backup.glob("base/2*"))
+
+
+def read_tree(folder: Path) -> dict[str, bytes]:
+    """Return a folder's files, apart from the database and from markers."""
+    paths = (
+        p for p in folder.rglob("*") if p.is_file() and not p.name.startswith((".", "axis.db"))
+    )
+    return {str(path.relative_to(folder)): path.read_bytes() for path in paths}
+
+
+@pytest.fixture
+def site(tmp_path: Path, sqlite_template: Path) -> Site:
+    made = Site(tmp_path, "sqlite:///axis.db")
+    shutil.copy(sqlite_template, made.home / "axis.db")
+    prepare_installation(made.settings)
+    made.work()
+    return made
+
+
+@pytest.mark.parametrize("seed", range(3))
+def test_a_lost_machine_gets_back_its_newest_files_and_is_stopped(site: Site, seed: int) -> None:
+    chance, keys = random.Random(seed), {(site.home / "notary.key").read_bytes()}
+    anchor = site.home / "certs/anchors/root.pem"
+    steps = [
+        *[lambda: site.work(chance.choice([1, 200]))] * 3,
+        site.rotate,
+        lambda: anchor.write_bytes(chance.randbytes(9)),
+        lambda: anchor.unlink(missing_ok=True),
+        lambda: site.run("backup"),
+    ]
+    assert site.run("backup", "files") == "ok"
+    for step in chance.sample(steps, len(steps)):
+        step()
+        assert site.run("backup", "files") == "ok"
+        keys.add((site.home / "notary.key").read_bytes())
+    assert (site.run("backup"), site.run("backup", "verify")) == ("ok", "ok")
+    site.work()
+    assert site.run("backup", "files") == "ok"
+    before = read_tree(site.home), site.config.read_bytes()
+    shutil.rmtree(site.home)
+    shutil.rmtree(site.config.parent)
+    assert site.run("restore", site.backup, has_config=False) == "ok"
+    assert not site.home.exists()
+    assert site.run("restore", site.backup, "--yes", has_config=False) == "ok"
+    after = read_tree(site.home)
+    assert (after, site.config.read_bytes()) == before
+    assert site.inspect() == (site.count - 1, True)
+    assert keys <= set(read_tree(site.backup).values())
+    assert (site.run("backup"), site.run("backup", "verify")) == ("ok", "ok")
+
+
+def test_an_old_copy_of_the_machine_replaces_no_key_or_checkpoint(site: Site) -> None:
+    assert site.run("backup") == "ok"
+    shutil.copytree(site.home, site.root / "snapshot")
+    site.rotate()
+    site.work()
+    assert site.run("backup") == "ok"
+    newest = read_tree(site.home)
+    shutil.rmtree(site.home)
+    (site.root / "snapshot").rename(site.home)
+    retired = (site.home / "notary.key").read_bytes()
+    assert site.run("backup", "files") == "ok"
+    assert site.run("restore", site.backup, "--yes") == "ok"
+    restored = read_tree(site.home)
+    del newest["notary.key.previous"]  # the snapshot does not list it
+    assert newest.items() <= restored.items()
+    assert retired in restored.values()
+
+
+def test_a_missing_or_foreign_key_never_displaces_the_real_one(site: Site) -> None:
+    assert site.run("backup") == "ok"
+    key = (site.home / "notary.key").read_bytes()
+    (site.home / "notary.key").write_bytes(key[:40])
+    assert site.run("backup", "files") == "ok"
+    (site.home / "notary.key").unlink()
+    assert site.run("backup", "files") == "ok"
+    shutil.rmtree(site.home)
+    assert site.run("backup", "files") == "ledger.key-lost"
+    prepare_installation(site.settings)
+    assert site.run("backup") == site.run("restore", site.backup, "--yes") == "backup.foreign"
+    shutil.rmtree(site.home)
+    assert site.run("restore", site.backup, "--yes") == "ok"
+    assert (site.home / "notary.key").read_bytes() == key
+
+
+def test_verification_rejects_a_key_that_did_not_sign_the_ledger(site: Site) -> None:
+    (site.home / "notary.key").unlink()
+    create_notary_key(site.home / "notary.key")
+    assert (site.run("backup"), site.run("backup", "verify")) == ("ok", "ledger.note-signature")
+
+
+def test_generations_are_pruned_except_the_last_verified_one(site: Site) -> None:
+    assert site.diagnose() == ["axis backup files", "axis backup", "axis backup verify"]
+    assert site.run("backup", "verify") == site.run("restore", site.backup) == "backup.empty"
+    assert (site.run("backup"), site.run("backup", "verify")) == ("ok", "ok")
+    (verified,) = site.list_generations()
+    assert [site.run("backup") for _ in range(3)] == ["ok"] * 3
+    assert (site.list_generations()[0], len(site.list_generations())) == (verified, 3)
+    overdue = [len(site.diagnose(after=timedelta(hours=hours))) for hours in (0, 1, 48, 240)]
+    assert overdue == [0, 1, 2, 3]
+
+
+def test_only_a_public_axis_is_warned_that_it_has_no_backup(site: Site) -> None:
+    site.settings = replace(site.settings, backup=replace(site.settings.backup, path=""))
+    assert site.diagnose() == []
+    gateway = replace(site.settings.gateway, url="https://axis.example")
+    site.settings = replace(site.settings, gateway=gateway)
+    assert site.diagnose() == ["doctor.backup-unconfigured"]
+
+
+def test_purged_content_leaves_the_backup_but_lost_content_stays(site: Site) -> None:
+    purged, lost = site.work(), site.work()
+    assert site.run("backup") == "ok"
+    with site.connect() as engine, transaction(engine) as connection:
+        mark_bodies_purged(connection, [purged], retention="documents", at=datetime.now(UTC))
+    for body in (purged, lost):
+        open_body_store(site.settings).remove(body.digest)
+
+    def find(folder: Path) -> list[bool]:
+        return [any(folder.rglob(body.digest.hex())) for body in (purged, lost)]
+
+    assert (site.run("backup"), find(site.backup)) == ("ok", [True, True])
+    assert (site.run("restore", site.backup, "--yes"), find(site.home)) == ("ok", [False, True])
+    open_body_store(site.settings).remove(lost.digest)
+    assert [site.run("backup") for _ in range(2)] == ["ok"] * 2
+    assert find(site.backup) == [False, True]
+
+
+@pytest.mark.parametrize(
+    "pattern",
+    ["base/2*/data", "files/content/*/*/*", "files/ledger/*/tile/0/*/*", "files/home/salt.key/*"],
+)
+def test_verification_finds_damage_and_the_doctor_reports_it(site: Site, pattern: str) -> None:
+    assert (site.run("backup"), site.run("backup", "verify")) == ("ok", "ok")
+    for path in site.backup.glob(pattern):
+        path.write_bytes(bytes(path.stat().st_size))
+    before = read_tree(site.home)
+    assert site.run("backup", "verify") != "ok"
+    assert (site.diagnose(), read_tree(site.home)) == (["axis backup verify"], before)
+
+
+def test_the_copy_of_every_minute_lists_no_unchanged_folder_of_content(
+    site: Site, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    if next(site.home.glob("bodies/??/??")).stat().st_nlink != 2:
+        pytest.skip("this file system does not count subfolders")
+    monkeypatch.setattr(files, "_CLOCK_TOLERANCE_S", 0.01)
+    assert site.run("backup") == "ok"
+    name, listed, scandir = site.work().digest.hex(), [], os.scandir
+    monkeypatch.setattr(os, "scandir", lambda path: listed.append(Path(path)) or scandir(path))
+    assert site.run("backup", "files") == "ok"
+    assert [path.name for path in listed if path.match("bodies/??/??")] == [name[2:4]]
+    assert hashlib.sha256(next(site.backup.rglob(name)).read_bytes()).hexdigest() == name
+
+
+def test_an_interrupted_backup_or_restore_changes_no_database(
+    site: Site, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    def interrupt(*_: object, **__: object) -> None:
+        raise InterruptedError
+
+    assert site.run("backup") == "ok"
+    site.work()
+    before = site.list_generations()
+    with monkeypatch.context() as patch:
+        patch.setattr(generations, "sync_file", interrupt)
+        patch.setattr(restore, "record_restore", interrupt)
+        for words in (["backup"], ["restore", site.backup, "--yes"]):
+            with pytest.raises(InterruptedError):
+                site.run(*words)
+    assert (site.list_generations(), site.inspect()) == (before, (2, False))
+    assert (site.run("restore", site.backup, "--yes"), site.inspect()) == ("ok", (1, True))
+    (aside,) = site.home.glob("axis.db.before-*Z")
+    with closing(sqlite3.connect(aside)) as database:
+        assert database.execute("select count(*) from package").fetchone() == (2,)
+
+
+def test_a_restore_is_refused_while_the_axis_runs(site: Site) -> None:
+    assert site.run("backup") == "ok"
+    with socket.create_server(("127.0.0.1", site.settings.gateway.port)):
+        assert site.run("restore", site.backup, "--yes") == "backup.in-use"
+    script = "import sqlite3, sys; (db := sqlite3.connect(sys.argv[1])).execute('select 1 from package'); print(flush=True); input()"  # noqa: E501
+    words, pipe = [sys.executable, "-c", script, site.home / "axis.db"], subprocess.PIPE
+    with subprocess.Popen(words, stdin=pipe, stdout=pipe) as user:
+        user.stdout.readline()
+        assert site.run("restore", site.backup, "--yes") == "backup.in-use"
+        user.communicate(b"\n")
+
+
+@pytest.mark.slow
+def test_postgresql_is_restored_to_its_last_commit_or_to_a_time(
+    own_postgresql: PrivatePostgreSQL,
+) -> None:
+    server, is_root = own_postgresql, os.getuid() == 0
+    with ExitStack() as stack:
+        root = Path(stack.enter_context(tempfile.TemporaryDirectory()))
+        root.chmod(0o755)
+        site = Site(root, server.create_database("axis"))
+        site.owner = "nobody" if is_root else None
+        prepare_installation(site.settings)
+
+        def execute(*statements: str) -> None:
+            with site.connect() as engine, engine.connect() as connection:
+                connection.execution_options(isolation_level="AUTOCOMMIT")
+                for statement in statements:
+                    connection.exec_driver_sql(statement)
+
+        def start() -> None:
+            """Start the server, which gets another port each time."""
+            server.start()
+            url = server.database_url("axis")
+            site.config.write_text(re.sub(r"postgresql://[^\"]*", url, site.config.read_text()))
+            site.settings, parts = load_settings(site.config), urlsplit(url)
+            site.environment |= {"PGHOST": "127.0.0.1", "PGUSER": parts.username}
+            site.environment["PGPASSWORD"] = parts.password
+
+        @contextmanager
+        def stream_wal() -> Iterator[None]:
+            execute("select pg_create_physical_replication_slot('axis_backup', true)")
+            assert site.run("backup") == "ok"
+            words = [find_postgresql() / "pg_receivewal", "--synchronous", "--slot=axis_backup"]
+            words += ["-D", site.backup / "wal", "-d", f"{server.url}?application_name=wal"]
+            with subprocess.Popen(words, user="postgres" if is_root else None) as receiver:
+                try:
+                    execute("alter system set synchronous_standby_names = 'wal'")
+                    execute("select pg_reload_conf()")
+                    wait_for(is_synchronous)
+                    yield
+                finally:
+                    receiver.kill()
+
+        def is_synchronous() -> bool:
+            with site.connect() as engine, transaction(engine) as connection:
+                query = "select count(*) from pg_stat_replication where sync_state = 'sync'"
+                return bool(connection.scalar(sa.text(query)))
+
+        server.stop()
+        start()
+        site.work()
+        with stream_wal():
+            site.work()
+            assert (site.run("backup", "verify"), site.diagnose()) == ("ok", [])
+            assert site.run("restore", site.backup, "--yes") == "backup.in-use"
+            site.work()
+            server.kill()
+        assert site.run("restore", site.backup, "--yes") == "ok"
+        start()
+        assert (site.inspect(), site.diagnose()) == ((3, False), ["axis backup"])
+
+        with stream_wal():
+            site.work()
+            until = datetime.now(UTC)
+            site.work()
+            assert (site.run("backup"), site.run("backup", "verify")) == ("ok", "ok")
+            assert len(site.list_generations()) == 3
+            site.work()
+            assert site.run("backup", "files") == "ok"
+        for segment in site.backup.glob("wal/*.partial"):
+            segment.rename(site.backup / segment.name)
+        assert site.run("backup", "verify") == "backup.damaged"
+        for segment in site.backup.glob("*.partial"):
+            segment.rename(site.backup / "wal" / segment.name)
+        assert site.run("backup", "verify") == "ok"
+        limits = replace(site.settings.backup, wal_bytes=0)
+        site.settings = replace(site.settings, backup=limits)
+        execute("select pg_switch_wal()")
+        assert site.diagnose() == ["doctor.slot-behind"]
+        server.stop()
+        assert site.run("restore", site.backup, "--data-folder", root) == "backup.data-folder"
+        late = (until + timedelta(days=1)).isoformat()
+        assert site.run("restore", site.backup, "--yes", "--until", late) == "backup.tool-failed"
+        assert site.run("restore", site.backup, "--yes", "--until", until.isoformat()) == "ok"
+        start()
+        assert site.inspect() == (4, True)
+
+        # The history from before that restore is still there when the whole machine is lost.
+        server.stop()
+        before = read_tree(site.home)
+        for folder in (site.home, site.config.parent, server.data):
+            shutil.rmtree(folder)
+        for _ in range(2):  # the second run must not take the restored checkpoints for a proof
+            assert site.run("restore", site.backup, "--yes", has_config=False) == "ok"
+        assert site.config.parent.stat().st_mode & 0o001, "the service must reach its settings"
+        assert {path.owner() for path in site.home.rglob("*")} == {site.owner or root.owner()}
+        start()
+        assert (site.inspect(), read_tree(site.home)) == ((6, True), before)
+        for words in (["backup"], ["backup", "verify"], ["backup"]):
+            assert site.run(*words) == "ok"
+        assert (len(site.list_generations()), list(site.backup.glob("wal/*Z"))) == (2, [])
