@@ -81,13 +81,14 @@ def record_arrival(
 ) -> None:
     """Add a received package to the incoming register, or move a repeated version up in it."""
     register, now = DocumentRegister(spool), datetime.now(UTC)
+    is_restored = received.delivery.state == "confirmed"
     with spool.transaction():
         entry = register.find(delivery.entry_id)
         if entry is None:
             entry = RegisterEntry(
                 id=delivery.entry_id,
                 direction="in",
-                at=now,
+                at=(is_restored and received.delivery.fetched_at) or now,
                 summary=summarize_envelope(received.envelope),
                 note=note,
                 weak=received.signature.weak or "",

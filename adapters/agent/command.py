@@ -326,6 +326,12 @@ def status(document: str, code: str, said: str | None, folder: Path, as_json: bo
         print_message(f"{code}: {delivery.target}")
 
 
+def _print_notice(notice: AxisError) -> None:
+    lang = click.get_current_context().obj.lang
+    print_message(str(notice.refusal.text(lang)))
+    print_message(notice.refusal.hint(lang))
+
+
 _password_option = click.option(
     "--password-file",
     type=_EXISTING_FILE,
@@ -359,10 +365,13 @@ def backup(file: Path, folder: Path, password_file: Path | None, as_json: bool) 
     )
     if file.resolve().parent.is_relative_to(agent.places.home.resolve()):
         raise AxisError("agent.backup-inside", path=str(agent.places.home))
+    skipped: list[str] = []
     with open_durably(file, mode=0o600) as output:
-        output.writelines(iter_backup(agent.places, agent.settings, password))
+        output.writelines(iter_backup(agent.places, agent.settings, password, skipped=skipped))
+    if skipped:
+        _print_notice(AxisError("agent.backup-skipped", names=", ".join(skipped)))
     if as_json:
-        print_json_object({"file": str(file), "keys": password is not None})
+        print_json_object({"file": str(file), "keys": password is not None, "skipped": skipped})
     else:
         print_line(str(file))
 
@@ -388,9 +397,13 @@ def restore(file: Path, folder: Path, password_file: Path | None, as_json: bool)
     password = read_text(password_file).strip() if password_file else None
     (places := AgentFolders(folder.absolute())).prepare()
     with lock_agent_folder(places):
-        has_keys = restore_backup(file, places, password)
+        label, has_keys, notices = restore_backup(file, places, password)
+    print_message("the backup is from the office {office}", office=label.office or "?")
+    for notice in notices:
+        _print_notice(notice)
     if as_json:
-        print_json_object({"folder": str(places.home), "keys": has_keys})
+        about = {"office": label.office, "made_at": label.made_at.isoformat()}
+        print_json_object({"folder": str(places.home), "keys": has_keys} | about)
     elif has_keys:
         print_message("the mailbox and its keys are restored; start the agent")
     else:

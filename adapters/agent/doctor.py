@@ -13,6 +13,8 @@ from typing import Final, Literal
 
 import httpx
 
+from adapters.agent.backup import find_restore_notice
+from adapters.agent.daily_backup import find_backup_problem, load_backup_state
 from adapters.agent.folders import AgentFolders, remove_path, write_file_atomically
 from adapters.agent.outbox import count_folder_entries
 from adapters.agent.run import OfficeAgent
@@ -67,6 +69,7 @@ def run_agent_checks(home: Path) -> Iterator[AgentCheckResult]:
         ("log", _check_ledger),
         ("waiting", _check_backlog),
         ("files", _check_outbox_files),
+        ("backup", _check_backup),
     ]
     for name, check in checks:
         try:
@@ -214,6 +217,18 @@ def _check_outbox_files(agent: OfficeAgent) -> AgentCheckResult:
         return AgentCheckResult(check="files", outcome="ok", text=text)
     reason, hint = get_message_and_hint(blocked[0].error, agent.settings.lang)
     return AgentCheckResult(check="files", outcome="warning", text=f"{text}; {reason}", hint=hint)
+
+
+def _check_backup(agent: OfficeAgent) -> AgentCheckResult:
+    with agent.open_spool() as spool:
+        found = find_restore_notice(spool), find_backup_problem(agent, spool, datetime.now(UTC))
+        state = load_backup_state(agent, spool)
+    if notes := [get_message_and_hint(error, agent.settings.lang) for error in found if error]:
+        text, hint = ("; ".join(texts) for texts in zip(*notes, strict=True))
+        outcome: CheckOutcome = "warning" if found[0] or state.folder else "ok"  # it is optional
+        return AgentCheckResult(check="backup", outcome=outcome, text=text, hint=hint)
+    text = f"{state.folder}: {state.made_at:%d/%m/%Y %H:%M}" if state.made_at else "switched off"
+    return AgentCheckResult(check="backup", outcome="ok", text=text)
 
 
 def _build_failed_result(

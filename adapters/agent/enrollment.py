@@ -30,6 +30,7 @@ from tenacity import Retrying
 from adapters.agent.errors import ApprovalPendingError
 from adapters.agent.folders import AgentFolders, remove_path, write_file_atomically
 from adapters.agent.settings import (
+    RESTORED_SETTINGS_NAME,
     SETTINGS_FILE_NAME,
     AgentSettings,
     Pkcs11TokenSettings,
@@ -127,6 +128,8 @@ def enroll_office(
     places = AgentFolders(home.absolute())
     if (places.home / SETTINGS_FILE_NAME).exists():
         raise AxisError("agent.enrolled", path=str(places.home), office=bundle.office)
+    if (office := _read_restored_settings(places).get("office", bundle.office)) != bundle.office:
+        raise AxisError("agent.restore-other-office", got=str(office), expected=bundle.office)
     parse_proxy_setting(proxy)
     create_folder(places.home)
     create_folder(places.state, mode=0o700)
@@ -165,7 +168,7 @@ def enroll_office(
     write_file_atomically(last_bundle, bundle_id.encode())
     remove_path(keys / "token.next")  # left by a renewal under the earlier enrollment
     _write_agent_files(places, bundle, status, own, proxy)
-    for path in keys.glob("pending-*"):
+    for path in (*keys.glob("pending-*"), places.state / RESTORED_SETTINGS_NAME):
         remove_path(path)
     places.prepare()
     return places
@@ -344,6 +347,11 @@ def send_enrollment_request(
         ) from error
 
 
+def _read_restored_settings(places: AgentFolders) -> dict[str, object]:
+    path = places.state / RESTORED_SETTINGS_NAME
+    return json.loads(path.read_bytes()) if path.exists() else {}
+
+
 def _write_agent_files(
     places: AgentFolders,
     bundle: AgentEnrollmentBundle,
@@ -363,7 +371,7 @@ def _write_agent_files(
         write_file_atomically(home / "trust/ca.pem", bundle.ca.encode())
     write_file_atomically(home / "keys/office.pem", status.certificate.encode())
     defaults = AgentSettings(url=bundle.url, office=bundle.office)
-    settings: dict[str, object] = {
+    settings = _read_restored_settings(places) | {
         "url": bundle.url,
         "office": bundle.office,
         "crl_urls": list(bundle.crl_urls),

@@ -159,7 +159,7 @@ def create_folder_atomically(
                 file.flush()
                 os.fsync(file.fileno())
             if name in received:
-                _mark_as_downloaded(staged / name)
+                mark_as_downloaded(staged / name)
     except BaseException:
         shutil.rmtree(staged, ignore_errors=True)  # free the space if the disk is full
         raise
@@ -168,7 +168,7 @@ def create_folder_atomically(
     sync_folder(folder.parent)
 
 
-def _mark_as_downloaded(path: Path) -> None:
+def mark_as_downloaded(path: Path) -> None:
     """Give a file the Mark of the Web, with which Microsoft Office blocks its macros."""
     if sys.platform == "win32":
         with suppress(OSError):  # FAT and some network shares cannot store it

@@ -19,7 +19,7 @@ import time
 from collections.abc import Callable, Mapping
 from datetime import UTC, datetime
 from typing import Any, Final
-from uuid import NAMESPACE_URL, UUID, uuid5
+from uuid import UUID
 
 import msgspec
 from msgspec.structs import replace
@@ -259,7 +259,10 @@ class InboxReceiver:
                 return
             delivery = self._write_to_inbox(delivery, received)
         if delivery.state == "shown" and self._offers:
-            self._spool.put(replace(delivery, state="offered", tries=0, told=None))
+            is_new = delivery.facts.get("state") != "confirmed"  # else a restore fetched it again
+            self._spool.put(
+                replace(delivery, state="offered" if is_new else "agreed", tries=0, told=None)
+            )
             return
         if delivery.state == "declined":
             self._client.refuse(UUID(delivery.id), delivery.declined_why or _DEFAULT_REFUSAL_REASON)
@@ -393,8 +396,7 @@ class InboxReceiver:
                 write_file_atomically(folder / name, receipt.proof.encode())
         report = None
         if delivery.about and self._settings.arrived:
-            # A fixed id for this report, so that after a crash here there is still only one job.
-            job_id = uuid5(NAMESPACE_URL, f"{delivery.entry_id}/01").hex
+            job_id = delivery.arrival_job_id
             if self._spool.find(SendJob, job_id) is None:
                 report = create_status_job(
                     name_unambiguously(self._spool, delivery),

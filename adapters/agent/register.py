@@ -235,15 +235,14 @@ class DocumentRegister:
             -1,
         )
 
-    def suggest_outgoing_number(self) -> int:
-        """Return the number after the highest among this year's latest outgoing documents."""
+    def suggest_outgoing_number(self) -> int | None:
+        """Return the number after this year's latest outgoing documents, or None if unknown."""
+        year = datetime.now(VIETNAM_TIMEZONE).year
         query = (
             "select max(cast(sign as integer)) from (select sign, year "
             "from register where direction = 'out' order by at desc limit 10) where year = ?"
         )
-        return (
-            int(self._execute(query, (datetime.now(VIETNAM_TIMEZONE).year,)).fetchone()[0] or 0) + 1
-        )
+        return self._find_free_number("out", year, query)
 
     def list_alarms(self, direction: Direction, *, limit: int) -> list[RegisterEntry]:
         """Return the newest entries that need attention at once."""
@@ -270,10 +269,35 @@ class DocumentRegister:
         where = "where direction = 'out' and at >= ? and at < ? order by at"
         return self._select(where, start.timestamp(), end.timestamp())
 
-    def get_next_number(self, entry: RegisterEntry) -> int:
-        """Return the next incoming number of the year in which a document arrived."""
+    def find_next_number(self, year: int) -> int | None:
+        """Return the next incoming number of a year, or None if a restore has made it unknown."""
         query = "select max(number) from register where year = ? and number is not null"
-        return int(self._execute(query, (entry.year,)).fetchone()[0] or 0) + 1
+        return self._find_free_number("in", year, query)
+
+    def get_next_number(self, entry: RegisterEntry) -> int:
+        """Return the next number of a document's year, or raise ``agent.numbers-unknown``."""
+        if (number := self.find_next_number(entry.year)) is None:
+            raise AxisError("agent.numbers-unknown", year=entry.year)
+        return number
+
+    def get_restore_year(self) -> int:
+        """Return the year of the latest restore, or 0. Numbers up to that year may be missing."""
+        return int(self._spool.get_value("restored in") or 0)
+
+    def forget_next_numbers(self, year: int) -> None:
+        """Record a restore in a year, after which the clerk must state the next numbers."""
+        self._execute("delete from kept where name like 'next number %'")
+        self._spool.set_value("restored in", str(year))
+
+    def set_next_number(self, direction: Direction, year: int, number: int) -> None:
+        """Record the clerk's statement that the numbers of a year are free from this one on."""
+        self._spool.set_value(f"next number {direction} {year}", str(number))
+
+    def _find_free_number(self, direction: Direction, year: int, query: str) -> int | None:
+        stated = self._spool.get_value(f"next number {direction} {year}")
+        if stated is None and year <= self.get_restore_year():
+            return None
+        return max(int(stated or 0), int(self._execute(query, (year,)).fetchone()[0] or 0) + 1)
 
     def assign_number(self, entry_id: str, *, number: int | None = None, handler: str = "") -> None:
         """Give an incoming document the stated or the next number, unless it has one.

@@ -154,7 +154,8 @@ def create_status_job(
 def queue_status_job(spool: AgentSpool, job: SendJob, comment: str | None) -> None:
     """Save the job for a status that staff have reported, and update the incoming register.
 
-    Status 03 gives the document its incoming number, however it was reported.
+    Status 03 gives the document its incoming number, however it was reported, unless a restore has
+    made the next number unknown.
     """
     register, code = DocumentRegister(spool), StatusCode(job.name)
     at = datetime.fromisoformat(job.made_at)
@@ -166,7 +167,8 @@ def queue_status_job(spool: AgentSpool, job: SendJob, comment: str | None) -> No
             entry_id, ReportedStatus(id=job.id, code=code, at=at, comment=comment or "")
         )
         register.mark_read(entry_id)
-        if code is StatusCode.REGISTERED:
+        entry = register.find(entry_id)
+        if code is StatusCode.REGISTERED and entry and register.find_next_number(entry.year):
             register.assign_number(entry_id)
 
 

@@ -11,8 +11,10 @@ from datetime import UTC, datetime
 from pathlib import Path
 from typing import IO, Final
 
+from adapters.agent.catch_up import PENDING_KEY, catch_up
 from adapters.agent.connection import ConnectionMonitor
 from adapters.agent.context import AgentContext
+from adapters.agent.daily_backup import back_up_if_due
 from adapters.agent.folders import AgentFolders
 from adapters.agent.offices import CACHE_FILE_NAME, OfficeDirectoryCache
 from adapters.agent.receiving import InboxReceiver
@@ -20,8 +22,10 @@ from adapters.agent.register_backfill import backfill_registers, backfill_weakne
 from adapters.agent.renewal import renew_credentials
 from adapters.agent.retry import compute_retry_time
 from adapters.agent.sending import OutboxSender
+from adapters.agent.spool import AgentSpool
 from adapters.agent.tracking import DeliveryTracker
 from adapters.agent.trust_refresh import refresh_own_trust
+from adapters.client import Client
 from adapters.client.errors import UnreachableError
 from axis.errors import AxisError
 from axis.services.certificates.crl_download import download_crls
@@ -47,17 +51,20 @@ class OfficeAgent(AgentContext):
         )
         #: The web mailbox sets this while a clerk looks at outgoing documents.
         self.tracking_requested = threading.Event()
+        self._catch_up_lock = threading.Lock()
 
     @contextmanager
     def open_sender(self) -> Iterator[OutboxSender]:
         """Yield an outbox sender with its own spool connection and client."""
         with self.open_spool() as spool, self.create_client(spool) as client:
+            self._catch_up(spool, client)
             yield OutboxSender(self.settings, self.places, spool, client, lambda: self.signer)
 
     @contextmanager
     def open_receiver(self) -> Iterator[InboxReceiver]:
         """Yield an inbox receiver with its own spool connection and client."""
         with self.open_spool() as spool, self.create_client(spool) as client:
+            self._catch_up(spool, client)
             yield InboxReceiver(
                 self.settings,
                 self.places,
@@ -72,6 +79,15 @@ class OfficeAgent(AgentContext):
         """Yield a new delivery tracker."""
         with self.open_spool() as spool, self.create_client(spool) as client:
             yield DeliveryTracker(self.settings, self.places, spool, client)
+
+    def _catch_up(self, spool: AgentSpool, client: Client) -> None:
+        """Finish a restore, and file the recovered documents before their statuses arrive."""
+        with self._catch_up_lock:
+            if spool.get_value(PENDING_KEY):
+                catch_up(spool, self.places, client)
+                OutboxSender(
+                    self.settings, self.places, spool, client, lambda: self.signer
+                ).process_due_jobs()
 
     def fetch_revocation_lists(self) -> None:
         """Download the certificate revocation lists.
@@ -112,7 +128,7 @@ class OfficeAgent(AgentContext):
             "sends": self._run_send_loop,
             "takes": self._run_receive_loop,
         }
-        loops["tracks"] = self._run_track_loop
+        loops |= {"tracks": self._run_track_loop, "backs up": self._run_backup_loop}
         with lock_agent_folder(self.places), ExitStack() as stack:
             self.places.remove_unfinished()
             with _log_errors("opening the spool"), self.open_spool():
@@ -216,6 +232,13 @@ class OfficeAgent(AgentContext):
                 if self.tracking_requested.is_set() or time.monotonic() >= due:
                     break
             self.tracking_requested.clear()
+
+    def _run_backup_loop(self, stop: threading.Event) -> None:
+        while not stop.is_set():
+            with _log_errors("backing up"), self.open_spool() as spool:
+                while not stop.wait(self.settings.look_s):
+                    back_up_if_due(self, spool, datetime.now(UTC), stop)
+            stop.wait(self.settings.retry_most_s)
 
     def _run_index_loop(self, stop: threading.Event) -> None:
         """Keep the data current that only the web mailbox needs."""

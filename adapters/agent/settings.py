@@ -24,6 +24,8 @@ from axis.trust.token_login import TokenLogin, get_token_login
 from axis.trust.values import SignatureWeakness
 
 SETTINGS_FILE_NAME: Final = "agent.toml"
+#: The restored office and settings wait in this file of the state folder for the enrollment.
+RESTORED_SETTINGS_NAME: Final = "restored.json"
 
 
 class Pkcs11TokenSettings(msgspec.Struct, frozen=True, kw_only=True, forbid_unknown_fields=True):
@@ -90,6 +92,8 @@ class AgentSettings(msgspec.Struct, frozen=True, kw_only=True, forbid_unknown_fi
     track_s: float = 60.0  #: how often the deliveries of sent documents are checked
     retry_first_s: float = 5.0  #: the first wait after a failure; it doubles
     retry_most_s: float = 900.0  #: the maximum wait between retries
+    backup_folder: str = ""  #: folder of the daily backup; empty: the clerk chooses it
+    backup_days: Annotated[int, msgspec.Meta(ge=0)] = 7  #: days of backups kept; 0: make none
     lang: Literal["vi", "en"] = "vi"  #: language of texts for staff
     vxp: AgentVxpSettings = AgentVxpSettings()
     web: AgentWebSettings = AgentWebSettings()

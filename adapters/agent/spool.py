@@ -13,6 +13,7 @@ from functools import lru_cache
 from pathlib import Path
 from types import TracebackType
 from typing import Any, Final, Literal, Self, TypeVar, cast
+from uuid import NAMESPACE_URL, uuid5
 
 import msgspec
 
@@ -148,6 +149,11 @@ class SpooledDelivery(msgspec.Struct, frozen=True, kw_only=True):
     def entry_id(self) -> str:
         """The id of the register entry for its latest arrival."""
         return self.id if self.arrival == 1 else f"{self.id}.{self.arrival}"
+
+    @property
+    def arrival_job_id(self) -> str:
+        """The id of the job for its automatic status 01. It is fixed, so there is only one."""
+        return uuid5(NAMESPACE_URL, f"{self.entry_id}/01").hex
 
 
 #: States of jobs and deliveries whose bytes are still needed.

@@ -303,6 +303,13 @@ def poll_mailbox(cursor: str | None, *, wait_s: float, limit: int) -> RequestFlo
         cursor = page.cursor
 
 
+def list_confirmed_deliveries(since: datetime, cursor: str | None) -> RequestFlow[MailboxPage]:
+    """Fetch a page of the deliveries that this system has confirmed since a time."""
+    query = {"since": since.isoformat()} | ({"cursor": cursor} if cursor else {})
+    response = yield ClientRequest(method="GET", path="/v1/mailbox/confirmed", query=query)
+    return response.read(MailboxPage)
+
+
 def list_attachments(path: str) -> RequestFlow[Sequence[AttachmentReport]]:
     """Fetch the attachment check reports for a package or delivery, given its API path."""
     response = yield ClientRequest(method="GET", path=f"{path}/attachments")

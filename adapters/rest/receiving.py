@@ -6,7 +6,7 @@ import asyncio
 import hashlib
 from collections.abc import Awaitable, Callable, Mapping, Sequence
 from contextlib import suppress
-from datetime import datetime, timedelta
+from datetime import UTC, datetime, timedelta
 from functools import partial
 from typing import Final
 from uuid import UUID
@@ -23,7 +23,12 @@ from adapters.gateway.response import (
     make_body_response,
     make_json_response,
 )
-from adapters.rest.cursor import decode_mailbox_cursor, encode_mailbox_cursor
+from adapters.rest.cursor import (
+    decode_list_cursor,
+    decode_mailbox_cursor,
+    encode_list_cursor,
+    encode_mailbox_cursor,
+)
 from adapters.rest.operation import ApiContent, ApiOperation, ApiParameter, make_integer_parameter
 from adapters.rest.schemas import (
     Confirming,
@@ -47,12 +52,14 @@ from axis.directory.records import get_code_at
 from axis.directory.values import to_micros
 from axis.errors import AxisError
 from axis.services.deliveries import BodyMissingError
-from axis.services.deliveries.mailbox import list_pending_page
+from axis.services.deliveries.mailbox import list_confirmed_page, list_pending_page
 from axis.services.deliveries.mailbox_batch import DeliveryBodyRequest
 from axis.trust.access.values import AccessScope
 
 #: Maximum number of deliveries confirmed by one request.
 MAX_BATCH_CONFIRMATIONS: Final = 500
+#: Deliveries are indexed by the time of routing, so a search by confirmation needs this bound.
+_MAX_TIME_TO_CONFIRM: Final = timedelta(days=60)
 
 LanePositions = Mapping[PriorityLane, tuple[datetime, UUID]]
 
@@ -98,6 +105,22 @@ async def list_mailbox(call: RestRequest) -> ApiResponse:
             more=len(found) > limit,
         )
     )
+
+
+async def list_confirmed_deliveries(call: RestRequest) -> ApiResponse:
+    """List the deliveries that the caller has confirmed since a time."""
+    limit, engine = call.get_query_int("limit", 100, least=1, most=500), call.installation.engine
+    since, cursor = call.get_query_time("since") or call.now, call.get_query_text("cursor")
+    start = max(since, datetime(2000, 1, 1, tzinfo=UTC)) - _MAX_TIME_TO_CONFIRM, UUID(int=0)
+    after = decode_list_cursor(cursor) if cursor else start
+    found = await call.installation.in_thread(
+        list_confirmed_page, engine, call.caller.system_id, since, after, limit + 1
+    )
+    shown = found[:limit]
+    after = (shown[-1].delivery.routed_at, shown[-1].delivery.id) if shown else after
+    items = list(map(to_mailbox_item, shown, await _list_receiving_codes(call, shown)))
+    page = Mailbox(items=items, cursor=encode_list_cursor(*after), more=len(found) > limit)
+    return make_json_response(page)
 
 
 async def get_delivery_status(call: RestRequest) -> ApiResponse:
@@ -389,6 +412,21 @@ OPERATIONS: Final = (
             ),
         ),
         answers={200: ApiContent(meaning="The pending deliveries", shape=Mailbox)},
+    ),
+    ApiOperation(
+        method="GET",
+        path="/mailbox/confirmed",
+        name="listConfirmedDeliveries",
+        group="Receiving",
+        summary="List confirmed deliveries, oldest first, to fetch them again after a restore",
+        handler=list_confirmed_deliveries,
+        scope=AccessScope.RECEIVE,
+        query=(
+            ApiParameter(name="since", meaning="Earliest time of confirmation; by default, now"),
+            make_integer_parameter("limit", "Page size", least=1, most=500, default=100),
+            ApiParameter(name="cursor", meaning="The `cursor` value from the previous response"),
+        ),
+        answers={200: ApiContent(meaning="The confirmed deliveries", shape=Mailbox)},
     ),
     ApiOperation(
         method="GET",

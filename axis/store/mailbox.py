@@ -98,6 +98,26 @@ def select_mailbox_page(
     return waiting
 
 
+def select_confirmed_page(
+    connection: sa.Connection,
+    system_id: str,
+    since: datetime,
+    after: tuple[datetime, UUID],
+    limit: int,
+) -> list[ListedDelivery]:
+    """Return the deliveries confirmed since a time, after a cursor of ``routed_at`` and id."""
+    c = DELIVERY.c
+    query = (
+        sa.select(*MAILBOX_COLUMNS)
+        .join(PACKAGE, PACKAGE.c.id == c.package_id)
+        .where(c.system_id == system_id, c.state == DeliveryState.CONFIRMED.value, IS_SERVED)
+        .where(c.confirmed_at >= since, c.routed_at >= after[0])
+        .where(sa.or_(c.routed_at > after[0], c.id > after[1]))
+        .order_by(c.routed_at, c.id)
+    )
+    return [row_to_listed_delivery(row) for row in connection.execute(query.limit(limit))]
+
+
 def _build_mailbox_query(system_id: str, office_id: str | None, limit: int) -> sa.Select[Any]:
     query = (
         sa.select(*MAILBOX_COLUMNS)

@@ -14,12 +14,15 @@ from starlette.routing import Route
 
 from adapters.agent import register_export as export
 from adapters.agent.backup import iter_backup
+from adapters.agent.catch_up import INCOMPLETE_KEY
+from adapters.agent.daily_backup import choose_backup_folder, load_backup_state
 from adapters.agent.register import RegisterEntry
 from adapters.agent.summary import NamedOffice
 from adapters.agent.web.labels import MailboxLabels
 from adapters.agent.web.listing import find_office_names, parse_day
+from adapters.agent.web.numbering import parse_number
 from adapters.agent.web.progress import get_incoming_state, load_outgoing_progress
-from adapters.agent.web.request import MailboxRequest, create_route, render_page
+from adapters.agent.web.request import MailboxRequest, create_route, redirect, render_page
 from axis import VIETNAM_TIMEZONE
 from axis.errors import AxisError
 from axis.trust.weaknesses import mark_sender
@@ -31,6 +34,8 @@ def build_book_routes() -> list[Route]:
         create_route("/registers", _show_form),
         create_route("/registers/file", _download),
         create_route("/backup", _download_backup, method="POST"),
+        create_route("/backup/folder", _choose_backup_folder, method="POST"),
+        create_route("/registers/numbers", _set_next_numbers, method="POST"),
     ]
 
 
@@ -41,9 +46,31 @@ def _show_form(request: MailboxRequest, error: AxisError | None = None) -> Respo
         "registers.html",
         status=422 if error else 200,
         error=error,
+        backup=load_backup_state(request.agent, request.spool),
         first_day=request.text("from") or today.replace(day=1).isoformat(),
         last_day=request.text("until") or today.isoformat(),
     )
+
+
+def _choose_backup_folder(request: MailboxRequest) -> Response:
+    try:
+        folder = request.fields.get("folder", [""])[0].strip().strip('"')  # as Explorer copies it
+        choose_backup_folder(request.agent, request.spool, folder)
+    except AxisError as error:
+        return _show_form(request, error)
+    return redirect("/registers")
+
+
+def _set_next_numbers(request: MailboxRequest) -> Response:
+    try:
+        with request.spool.transaction():
+            year = parse_number(request.text("year"))
+            request.register.set_next_number("in", year, parse_number(request.text("incoming")))
+            request.register.set_next_number("out", year, parse_number(request.text("outgoing")))
+            request.spool.set_value(INCOMPLETE_KEY, None)  # the clerk has read the notice
+    except AxisError as error:
+        return _show_form(request, error)
+    return redirect("/incoming")
 
 
 def _download(request: MailboxRequest) -> Response:

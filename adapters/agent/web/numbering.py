@@ -26,17 +26,23 @@ def read_number(request: MailboxRequest, entry: RegisterEntry) -> int | None:
         AxisError: it is no number, is taken, or is out of sequence and has not been confirmed.
     """
     text, register = request.text("number"), request.register
-    if not text:
-        return None
-    if not (text.isdecimal() and len(text) < 20 and 0 < int(text) <= _MAX_NUMBER):
-        raise AxisError("agent.number-invalid", expected=_MAX_NUMBER)
-    register.check_number_is_free(entry, number := int(text))
+    if not text or text == str(entry.number):
+        return entry.number
+    register.check_number_is_free(entry, number := parse_number(text))
     expected = register.get_next_number(entry)
-    is_usual = number == expected or not register.has_numbers()
-    is_correction = entry.number is not None and number <= expected
-    if not (is_usual or is_correction or request.text("confirmed_number") == text):
+    is_first_or_correction = not register.has_numbers() or (entry.number and number <= expected)
+    # After a restore, a number that the register lacks may belong to a lost entry.
+    is_usual = is_first_or_correction and entry.year > register.get_restore_year()
+    if not (is_usual or number == expected or request.text("confirmed_number") == text):
         raise AxisError("agent.number-unexpected", got=text, expected=expected, year=entry.year)
     return number
+
+
+def parse_number(text: str) -> int:
+    """Return a typed number, or raise ``agent.number-invalid``."""
+    if not (text.isdecimal() and len(text) < 20 and 0 < int(text) <= _MAX_NUMBER):
+        raise AxisError("agent.number-invalid", expected=_MAX_NUMBER)
+    return int(text)
 
 
 def read_short_text(request: MailboxRequest, name: str) -> str:
@@ -61,7 +67,7 @@ def correct_entry(request: MailboxRequest, entry: RegisterEntry) -> None:
         handler=read_short_text(request, "handler"),
         remark=read_short_text(request, "remark"),
     )
-    if entry.number is not None:
+    if entry.direction == "in" and entry.is_document:
         changed = replace(changed, number=read_number(request, entry) or entry.number)
     if entry.is_paper and request.text("paper_state") in ("03", "06", "cancelled"):
         changed = replace(changed, paper_state=request.text("paper_state"))

@@ -19,7 +19,9 @@ from starlette.requests import Request
 from starlette.responses import HTMLResponse, RedirectResponse, Response
 from starlette.routing import Route
 
+from adapters.agent.backup import find_restore_notice
 from adapters.agent.compose import build_staff_note
+from adapters.agent.daily_backup import find_backup_problem
 from adapters.agent.register import RANK_ALARM, RANK_UNREAD, DocumentRegister, RegisterEntry
 from adapters.agent.spool import AgentSpool
 from adapters.agent.web.labels import MailboxLabels
@@ -208,6 +210,8 @@ def render_page(
         own = agent.directory.find_entries([agent.settings.office]).get(agent.settings.office)
         shared |= {
             "is_office_closed": own is not None and own.state == OfficeState.CLOSED,
+            "backup_problem": find_backup_problem(agent, request.spool, datetime.now(UTC)),
+            "restore_notice": find_restore_notice(request.spool),
             "unread_count": request.register.count("in", up_to_rank=RANK_UNREAD),
             "problem_count": request.register.count("out", up_to_rank=RANK_ALARM),
             "urgent": request.register.list_urgent(limit=_MAX_URGENT_NOTICES),

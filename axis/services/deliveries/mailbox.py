@@ -34,7 +34,7 @@ from axis.store.deliveries import find_deliveries_with_bodies, lock_delivery_wit
 from axis.store.delivery_changes import save_changes
 from axis.store.directory import load_directory
 from axis.store.engine import open_read_connection, transaction
-from axis.store.mailbox import select_mailbox, select_mailbox_page
+from axis.store.mailbox import select_confirmed_page, select_mailbox, select_mailbox_page
 
 
 def list_pending_deliveries(
@@ -72,6 +72,14 @@ def list_pending_page(
     """
     with open_read_connection(engine) as connection:
         return select_mailbox_page(connection, system_id, after, office_id=office_id, limit=limit)
+
+
+def list_confirmed_page(
+    engine: sa.Engine, system_id: str, since: datetime, after: tuple[datetime, UUID], limit: int
+) -> list[ListedDelivery]:
+    """Return the next page of the deliveries that a system has confirmed since a time."""
+    with open_read_connection(engine) as connection:
+        return select_confirmed_page(connection, system_id, since, after, limit)
 
 
 def count_pending_deliveries(engine: sa.Engine, system_id: str) -> Mapping[str, int]:

@@ -13,7 +13,9 @@ from tests.support.documents import H41, document
 from tests.support.mailbox import QUICK, run_agent, wait_for
 
 
-@pytest.mark.parametrize("name", ["trust/axis.vkey", "keys/token"])
+@pytest.mark.parametrize(
+    "name", ["trust/axis.vkey", pytest.param("keys/token", marks=pytest.mark.slow)]
+)
 def test_a_replaced_file_takes_effect_without_a_restart(world, tmp_path, name):
     def check_log():
         return next(each.outcome for each in run_agent_checks(office.home) if each.check == "log")
