@@ -26,6 +26,7 @@ _TRANSIENT_NAMES: Final = (
     *(RUNNING_SETTINGS_FILE, "rabbitmq", "gateway"),
     *("agents", "bench", "chaos", "cluster", "demo", "ready"),
 )
+_CHANGING_NAMES: Final = (INCOMING_FOLDER, UPLOADS_FOLDER, "checkpoint")
 _SECRET_PATTERNS: Final = ("*.key", "*.key.*", "*.secret")
 #: Allows for a file server whose clock differs, and for coarse file times.
 _CLOCK_TOLERANCE_S: Final = 60
@@ -99,7 +100,8 @@ def back_up_files(backup: BackupFolder, config: Path | None, *, is_full: bool = 
                 _save_version(backup, path, get_backup_name(backup, path), is_key=is_key)
         if config:
             _save_version(backup, config, "config", is_key=True)
-        _copy_checkpoints(get_signer_state_folder(settings), "[0-9]*", backup.files / "signed")
+        signed = get_signer_state_folder(settings)
+        _write_checkpoints(_read_newer_checkpoints(signed, "[0-9]*", backup.files / "signed"))
         _copy_ledger(settings.path(settings.notary.tiles), backup.files / "ledger", since)
         if not settings.bodies.url:
             _copy_new_files(settings.path(settings.bodies.path), backup.content, since)
@@ -135,9 +137,9 @@ def restore_checkpoints(backup: BackupFolder) -> bool:
     )
     # The marker tells a repeated restore that these are copies, until a new segment is signed.
     marker = backup.settings.path(".checkpoints-restored")
-    if not newest or _read_newer_checkpoints(saved, "[0-9]*", own):
+    if (newer := _read_newer_checkpoints(saved, "[0-9]*", own)) or not newest:
         write_durably(marker, newest.encode())
-    _copy_checkpoints(saved, "[0-9]*", own)
+    _write_checkpoints(newer)
     return not (marker.exists() and marker.read_text() == newest)
 
 
@@ -197,12 +199,11 @@ def _copy_ledger(source: Path, target: Path, since: float) -> None:
     # A checkpoint is read before its tiles and written after them, so it never lacks one.
     newer = _read_newer_checkpoints(source, "[0-9]*/checkpoint", target)
     _copy_new_files(source, target, since)
-    for path, note in newer.items():
-        write_durably(path, note)
+    _write_checkpoints(newer)
 
 
-def _copy_checkpoints(source: Path, pattern: str, target: Path) -> None:
-    for path, note in _read_newer_checkpoints(source, pattern, target).items():
+def _write_checkpoints(notes: dict[Path, bytes]) -> None:
+    for path, note in notes.items():
         write_durably(path, note)
 
 
@@ -236,11 +237,7 @@ def _copy_new_files(source: Path, target: Path, since: float) -> None:
     except FileNotFoundError:
         return
     for entry in entries:
-        if entry.name.startswith(".") or entry.name in (
-            INCOMING_FOLDER,
-            UPLOADS_FOLDER,
-            "checkpoint",
-        ):
+        if entry.name.startswith(".") or entry.name in _CHANGING_NAMES:
             continue
         if entry.is_dir():
             _copy_new_files(Path(entry), target / entry.name, since)

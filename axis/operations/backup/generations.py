@@ -15,17 +15,10 @@ from msgspec.structs import replace
 from axis.durable import sync_file, sync_folder, write_durably
 from axis.errors import AxisError
 from axis.ledger.tokenuri import is_token_uri
-from axis.operations.backup import postgresql
-from axis.operations.backup.files import (
-    back_up_files,
-    copy_file,
-    find_last_signed_size,
-    get_backup_name,
-    restore_files,
-)
+from axis.operations.backup import files, postgresql
 from axis.operations.backup.folder import BackupFolder, act_as, create_timestamp
 from axis.services.audit.consistency import InvariantViolation, check_consistency
-from axis.services.installation.resources import open_body_store, open_database, open_sealer
+from axis.services.installation.resources import open_body_store, open_sealer, use_database
 from axis.services.ledger.signing import (
     get_log_origin,
     get_tile_folder,
@@ -42,18 +35,19 @@ from axis.store.retention import iter_content_digests
 
 def create_generation(backup: BackupFolder, config: Path | None) -> str:
     """Back up the database and all files, prune old generations, and return the new one's name."""
-    back_up_files(backup, config)
+    files.back_up_files(backup, config)
     with backup.open_generations() as generations:
         # Only a complete generation gets a name. The next run clears what a crash leaves here.
         with _open_scratch_folder(backup.base) as scratch:
             (new := scratch / "new").mkdir(mode=0o700)
             if backup.sqlite:
-                _copy_sqlite(backup.sqlite, new / "data")
+                _run_sqlite(backup.sqlite, "vacuum into ?", str(new / "data"))
+                sync_file(new / "data")
             else:
                 postgresql.create_base_backup(backup, new)
             generations.append(new.rename(backup.base / create_timestamp()))
             sync_folder(backup.base)
-            back_up_files(backup, config, is_full=True)
+            files.back_up_files(backup, config, is_full=True)
             backup.record_success("database")
             verified = [path for path in generations if (path / "verified").exists()]
             kept = sorted({*generations[-backup.settings.backup.generations :], *verified[-1:]})
@@ -78,14 +72,14 @@ def verify_generation(backup: BackupFolder, config: Path | None) -> str:
         generation = generations[-1]
         with backup.open_files():
             # The WAL must reach the last signed entry. An SQLite generation ends earlier.
-            signed = None if backup.sqlite else find_last_signed_size(backup)
+            signed = None if backup.sqlite else files.find_last_signed_size(backup)
         try:
             scratch = stack.enter_context(_open_scratch_folder(backup.base))
             with open_restored_database(backup, generation, scratch / "data") as url:
-                back_up_files(backup, config)  # the replayed WAL refers to the latest files
+                files.back_up_files(backup, config)  # the replayed WAL refers to the latest files
                 with act_as(backup.service), _open_scratch_folder(backup.files) as home:
                     with backup.open_files():
-                        restore_files(backup, home.joinpath)
+                        files.restore_files(backup, home.joinpath)
                     _check_installation(backup, _build_trial_settings(backup, home, url), signed)
         except (AxisError, OSError):
             (generation / "verified").unlink(missing_ok=True)
@@ -102,8 +96,8 @@ def open_restored_database(
 ) -> Iterator[str]:
     """Restore a generation to a path that no process uses, and yield the database's URL."""
     if backup.sqlite:
-        copy_file(generation / "data", data)
-        _check_sqlite(data)
+        files.copy_file(generation / "data", data)
+        _run_sqlite(data, "pragma integrity_check(1)")
         yield f"sqlite:///{data}"
     else:
         with postgresql.replay_generation(backup, generation, data, until) as url:
@@ -120,23 +114,12 @@ def _open_scratch_folder(parent: Path) -> Iterator[Path]:
         shutil.rmtree(scratch, ignore_errors=True)
 
 
-def _copy_sqlite(source: Path, target: Path) -> None:
-    with _open_sqlite(source) as database:
-        database.execute("vacuum into ?", [str(target)])
-    sync_file(target)
-
-
-def _check_sqlite(path: Path) -> None:
-    with _open_sqlite(path) as database:
-        if (result := database.execute("pragma integrity_check(1)").fetchone()[0]) != "ok":
-            raise sqlite3.DatabaseError(result)
-
-
-@contextmanager
-def _open_sqlite(path: Path) -> Iterator[sqlite3.Connection]:
+def _run_sqlite(path: Path, statement: str, *values: str) -> None:
+    """Run a statement that returns either nothing or ``ok``."""
     try:
         with closing(sqlite3.connect(f"{path.as_uri()}?mode=rw", timeout=60, uri=True)) as database:
-            yield database
+            if (row := database.execute(statement, values).fetchone()) not in (None, ("ok",)):
+                raise sqlite3.DatabaseError(*row)
     except sqlite3.Error as error:
         raise AxisError("backup.tool-failed", tool="SQLite", reason=f"{path}: {error}") from error
 
@@ -150,8 +133,7 @@ def _prune_content(backup: BackupFolder, oldest: str) -> None:
         for path in backup.content.glob("??/??/*")
         if not (bodies / path.relative_to(backup.content)).exists()
     }
-    with ExitStack() as stack:
-        stack.callback((engine := open_database(settings.database_url)).dispose)
+    with use_database(settings.database_url) as engine:
         for digest in iter_content_digests(engine, is_purged=False) if gone else ():
             gone.pop(digest.hex(), None)  # it is lost, and the backup has the only copy
     known = msgspec.json.decode(record.read_bytes()) if record.exists() else {}
@@ -165,7 +147,7 @@ def _build_trial_settings(backup: BackupFolder, home: Path, url: str) -> Setting
     """Return settings that refer only to the restored copies, and to the content in the backup."""
     settings, notary = backup.settings, backup.settings.notary
     paths = {
-        field: get_backup_name(backup, settings.path(value))
+        field: files.get_backup_name(backup, settings.path(value))
         for field in ("key", "salt_key", "tiles")
         if not is_token_uri(value := getattr(notary, field))
     }
@@ -185,8 +167,7 @@ def _check_installation(
     backup: BackupFolder, trial: Settings, signed: tuple[int, int] | None
 ) -> None:
     problems = []
-    with ExitStack() as stack:
-        stack.callback((engine := open_database(trial.database_url)).dispose)
+    with use_database(trial.database_url) as engine:
         with transaction(engine) as connection:
             logs = [checkpoint.log for checkpoint in list_final_checkpoints(connection)]
             if signed and (find_log_size(connection, signed[0]) or 0) < signed[1]:
@@ -206,7 +187,6 @@ def _check_installation(
 
 
 def _find_violations(settings: Settings) -> set[InvariantViolation]:
-    with ExitStack() as stack:
-        stack.callback((engine := open_database(settings.database_url)).dispose)
+    with use_database(settings.database_url) as engine:
         bodies, is_deep = open_body_store(settings), not settings.bodies.url
         return set(check_consistency(engine, bodies, open_sealer(settings), deep=is_deep))

@@ -21,7 +21,7 @@ import sqlalchemy as sa
 from axis.durable import write_durably
 from axis.errors import AxisError
 from axis.operations.backup.folder import ROOT_ACCOUNT, BackupFolder, act_as
-from axis.services.installation.resources import open_database, ping_database
+from axis.services.installation.resources import ping_database, use_database
 from axis.store.errors import DatabaseUnavailableError
 
 #: The private server has no network port, and talks to no other server.
@@ -112,8 +112,7 @@ def replay_generation(
 
 def _wait_for_recovery(server: subprocess.Popen[str], url: str, account: pwd.struct_passwd) -> bool:
     """Wait until the server has left recovery, and return False if it has ended instead."""
-    engine = open_database(url)
-    try:
+    with use_database(url) as engine:
         while server.poll() is None:
             try:
                 with act_as(account):
@@ -125,9 +124,7 @@ def _wait_for_recovery(server: subprocess.Popen[str], url: str, account: pwd.str
                 time.sleep(0.1)
             else:
                 return True
-        return False
-    finally:
-        engine.dispose()
+    return False
 
 
 def _run(backup: BackupFolder, version: str, tool: str, *words: str | Path) -> str:

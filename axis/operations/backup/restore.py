@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import fcntl
 import shutil
-from contextlib import ExitStack, suppress
+from contextlib import suppress
 from dataclasses import dataclass
 from datetime import UTC, datetime
 from pathlib import Path
@@ -22,7 +22,7 @@ from axis.operations.backup.folder import (
 )
 from axis.operations.backup.generations import open_restored_database
 from axis.operations.backup.postgresql import is_server_running
-from axis.services.installation.resources import open_body_store, open_database, upgrade_database
+from axis.services.installation.resources import open_body_store, upgrade_database, use_database
 from axis.services.recovery.stop import record_restore
 from axis.settings import Settings, load_settings
 from axis.store.retention import iter_content_digests
@@ -143,8 +143,7 @@ def _require_unused(plan: RestorePlan) -> None:
 
 
 def _prepare_database(url: str, settings: Settings, *, is_proven: bool) -> bool:
-    with ExitStack() as stack:
-        stack.callback((engine := open_database(url)).dispose)
+    with use_database(url) as engine:
         upgrade_database(engine)
         if not settings.bodies.url:  # the backup keeps purged content for its older generations
             bodies = open_body_store(settings)

@@ -54,6 +54,16 @@ def open_database(url: str) -> sa.Engine:
     return open_engine(url)
 
 
+@contextmanager
+def use_database(url: str) -> Iterator[sa.Engine]:
+    """Yield a database engine, and close its connections afterwards."""
+    engine = open_engine(url)
+    try:
+        yield engine
+    finally:
+        engine.dispose()
+
+
 def open_checked_database(settings: Settings, *, pool_size: int = 5) -> sa.Engine:
     """Open the configured database and check its schema version and durability settings.
 
@@ -143,8 +153,5 @@ def open_audit_database(settings: Settings, engine: sa.Engine) -> Iterator[sa.En
     if not settings.audit.database_url:
         yield engine
         return
-    auditing = open_database(settings.audit_database_url)
-    try:
+    with use_database(settings.audit_database_url) as auditing:
         yield auditing
-    finally:
-        auditing.dispose()

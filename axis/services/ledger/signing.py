@@ -20,10 +20,11 @@ from axis.ledger.handover import iter_handovers
 from axis.ledger.note import ED25519, ExternalSigningKey, NoteSigner, VerifierKey
 from axis.ledger.tokenuri import is_token_uri, parse_token_uri
 from axis.services.installation.key_files import create_notary_key, create_salt_key, read_signer
+from axis.services.installation.resources import use_database
 from axis.services.ledger.tilefolder import TileFolder
 from axis.settings import Settings
 from axis.store.checkpoints import select_handover_lines, select_key_records
-from axis.store.engine import open_engine, open_read_connection, select_current_revision
+from axis.store.engine import open_read_connection, select_current_revision
 from axis.store.ledger import find_latest_log, has_inbox_entries
 from axis.trust.token import TokenKey, open_token_key
 
@@ -67,14 +68,10 @@ def _has_ledger(settings: Settings, *, counts_unsigned: bool) -> bool:
         return True
     if url.startswith("sqlite") and not Path(url.partition(":///")[2]).exists():
         return False
-    engine = open_engine(url)
-    try:
-        with open_read_connection(engine) as connection:
-            return select_current_revision(connection) is not None and bool(
-                find_latest_log(connection) or (counts_unsigned and has_inbox_entries(connection))
-            )
-    finally:
-        engine.dispose()
+    with use_database(url) as engine, open_read_connection(engine) as connection:
+        return select_current_revision(connection) is not None and bool(
+            find_latest_log(connection) or (counts_unsigned and has_inbox_entries(connection))
+        )
 
 
 def load_named_signer(settings: Settings, name: str) -> NoteSigner:

@@ -9,8 +9,8 @@ from typing import Final
 
 from axis.broker.errors import BusUnavailableError
 from axis.ledger.errors import NotaryBusyError
+from axis.services.installation.resources import use_database
 from axis.settings import Settings
-from axis.store.engine import open_engine
 from axis.store.errors import DatabaseUnavailableError
 from axis.store.lock import hold_role_lock
 from axis.workers.serve.prepare import prepare_installation
@@ -38,7 +38,8 @@ def initialize_installation(settings: Settings, *, wait_s: float = 0) -> list[Pa
     deadline = time.monotonic() + wait_s
     while True:
         try:
-            _prepare_exclusively(settings)
+            with use_database(settings.database_url) as engine, hold_role_lock(engine, "init"):
+                prepare_installation(settings)
             _declare_queues(settings)
         except NotaryBusyError:  # another process is initialising the installation
             time.sleep(_RETRY_DELAY_S)
@@ -48,15 +49,6 @@ def initialize_installation(settings: Settings, *, wait_s: float = 0) -> list[Pa
             time.sleep(_RETRY_DELAY_S)
         else:
             return [path for path in missing if path.exists()]
-
-
-def _prepare_exclusively(settings: Settings) -> None:
-    engine = open_engine(settings.database_url)
-    try:
-        with hold_role_lock(engine, "init"):
-            prepare_installation(settings)
-    finally:
-        engine.dispose()
 
 
 def _declare_queues(settings: Settings) -> None:

@@ -13,10 +13,11 @@ from axis.durable import create_folder
 from axis.formats.decoding import decode_text
 from axis.formats.forms import resolve_saved_path
 from axis.services.installation.key_files import replace_private_file, write_key_file
+from axis.services.installation.resources import use_database
 from axis.services.ledger.signing import create_missing_keys
 from axis.services.systems.webhooks.keys import create_webhook_key
 from axis.settings import RUNNING_SETTINGS_FILE, Settings
-from axis.store.engine import open_engine, require_durability
+from axis.store.engine import require_durability
 from axis.store.migrate import upgrade_schema
 from axis.trust.access.sealing import KEY_BYTES
 
@@ -44,12 +45,9 @@ def prepare_installation(settings: Settings) -> None:
     trust = settings.trust
     for name in (settings.bodies.path, trust.anchors, trust.intermediates, trust.crls):
         create_folder(settings.path(name))
-    engine = open_engine(settings.database_url)
-    try:
+    with use_database(settings.database_url) as engine:
         upgrade_schema(engine)
         require_durability(engine)
-    finally:
-        engine.dispose()
     access = settings.path(settings.access.key)
     if not access.exists():
         write_key_file(access, secrets.token_bytes(KEY_BYTES))

@@ -20,7 +20,7 @@ def test_the_manual_is_followed_from_the_first_day_to_the_new_machine(machine: M
     follow(machine, "backup.md")
     follow(machine, "backup.md", "Set up backups")
     follow(machine, "disaster.md", r"Simulate|2\.")
-    assert "notary.rolled-back" in machine.follow("axis recovery status || true\n")
+    assert "notary.restored" in machine.follow("axis recovery status || true\n")
     if os.geteuid() != 0:
         pytest.skip("only root can act as the second administrator")
     resume_ledger(machine)
