@@ -6,6 +6,8 @@ import errno
 import os
 import signal
 import sys
+from collections.abc import Iterator
+from contextlib import contextmanager
 from datetime import datetime
 from pathlib import Path
 from typing import TYPE_CHECKING
@@ -20,8 +22,20 @@ if TYPE_CHECKING:
     from axis.operations.backup.folder import BackupFolder
 
 
+@contextmanager
+def _prepare_process() -> Iterator[None]:
+    """Set the process up for a command, and explain a full disk or a missing permission."""
+    os.umask(0o022)  # other accounts must pass through the parent folders that root creates
+    signal.signal(signal.SIGTERM, lambda *_: sys.exit(143))  # stop the private server too
+    try:
+        yield
+    except OSError as error:
+        raise AxisError("backup.file-error", reason=str(error)[:1000]) from error
+
+
 @click.group(invoke_without_command=True)
 @click.pass_context
+@_prepare_process()
 def backup(context: click.Context) -> None:
     """Back up the database and all files to the folder in [backup] path.
 
@@ -42,6 +56,7 @@ def backup(context: click.Context) -> None:
 
 @backup.command
 @click.pass_obj
+@_prepare_process()
 def files(session: CommandSession) -> None:
     """Back up the keys, settings, content and ledger files that have changed.
 
@@ -57,6 +72,7 @@ def files(session: CommandSession) -> None:
 
 @backup.command
 @click.pass_obj
+@_prepare_process()
 def verify(session: CommandSession) -> None:
     """Restore the newest backup in a scratch folder, and check its ledger, content and keys.
 
@@ -86,6 +102,7 @@ def verify(session: CommandSession) -> None:
 )
 @click.option("--yes", is_flag=True, help="Restore. Without this option, nothing changes.")
 @click.pass_obj
+@_prepare_process()
 def restore(
     session: CommandSession,
     folder: Path,
@@ -105,7 +122,6 @@ def restore(
     """
     from axis.operations.backup.restore import plan_restore, run_restore
 
-    _prepare_process()
     plan = plan_restore(
         folder, session.find_settings_file(), until=until, name=generation, data=data_folder
     )
@@ -155,14 +171,8 @@ def _open_backup(session: CommandSession) -> tuple[BackupFolder, Path | None]:
     from axis.operations.backup.folder import BackupFolder
     from axis.settings import load_settings
 
-    _prepare_process()
     config = session.find_settings_file()
     settings = load_settings(config, anew=True)
     if not settings.backup.path:
         raise AxisError("backup.unconfigured")
     return BackupFolder(settings.path(settings.backup.path), settings), config
-
-
-def _prepare_process() -> None:
-    os.umask(0o022)  # other accounts must pass through the parent folders that root creates
-    signal.signal(signal.SIGTERM, lambda *_: sys.exit(143))  # stop the private server too

@@ -5,6 +5,7 @@ If the tests run as root, the service and PostgreSQL have accounts of their own,
 
 from __future__ import annotations
 
+import errno
 import hashlib
 import os
 import random
@@ -282,7 +283,7 @@ def test_an_interrupted_backup_or_restore_changes_no_database(
     site: Site, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     def interrupt(*_: object, **__: object) -> None:
-        raise InterruptedError
+        raise OSError(errno.ENOSPC, "No space left on device")
 
     assert site.run("backup") == "ok"
     site.work()
@@ -291,8 +292,7 @@ def test_an_interrupted_backup_or_restore_changes_no_database(
         patch.setattr(generations, "sync_file", interrupt)
         patch.setattr(restore, "record_restore", interrupt)
         for words in (["backup"], ["restore", site.backup, "--yes"]):
-            with pytest.raises(InterruptedError):
-                site.run(*words)
+            assert site.run(*words) == "backup.file-error"
     assert (site.list_generations(), site.inspect()) == (before, (2, False))
     assert (site.run("restore", site.backup, "--yes"), site.inspect()) == ("ok", (1, True))
     (aside,) = site.home.glob("axis.db.before-*Z")
