@@ -20,6 +20,7 @@ from axis.operations.doctor.machine import list_secret_files
 from axis.services.ledger.signing import get_signer_state_folder
 from axis.settings import RUNNING_SETTINGS_FILE
 from axis.store.bodies.disk import INCOMING_FOLDER, UPLOADS_FOLDER
+from axis.structs import prepare_struct_type
 
 #: Entries of the home that are recreated when needed, or belong to trial installations.
 _TRANSIENT_NAMES: Final = (
@@ -43,12 +44,13 @@ class BackupManifest(msgspec.Struct, frozen=True):
 
 def read_manifest(path: Path) -> BackupManifest:
     """Return the manifest of the backup in a folder, which is empty before the first copy."""
+    file = path / "files/manifest.json"
     try:
-        return msgspec.json.decode((path / "files/manifest.json").read_bytes(), type=BackupManifest)
+        return msgspec.json.decode(file.read_bytes(), type=prepare_struct_type(BackupManifest))
     except FileNotFoundError:
         return BackupManifest()
     except msgspec.DecodeError as error:
-        raise AxisError("backup.damaged", path=str(path), reason=f"manifest: {error}") from error
+        raise AxisError("backup.damaged", path=str(file), reason=str(error)) from error
 
 
 def get_backup_name(backup: BackupFolder, path: Path) -> str:

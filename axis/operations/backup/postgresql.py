@@ -145,7 +145,7 @@ def _start(
     folders = sorted(Path("/usr/lib/postgresql").glob(f"{version}/bin"), reverse=True)
     program = shutil.which(tool, path=":".join([*map(str, folders), *os.get_exec_path()]))
     if program is None:
-        raise AxisError("backup.tool-failed", tool=tool, reason="it is not installed")
+        raise AxisError("backup.tool-failed", tool=tool, reason="the program is not installed")
     account, url = backup.database_account, sa.make_url(backup.settings.database_url)
     # A local server is reached through its socket, where the account needs no password.
     is_local = url.host in (None, "localhost", "127.0.0.1", "::1")

@@ -120,6 +120,9 @@ class Site:
 
     def diagnose(self, *, after: timedelta = timedelta(0)) -> list[str]:
         (outcome,) = run_checks(self.settings, ["backup"], now=lambda: datetime.now(UTC) + after)
+        assert all(
+            e.code == "doctor.backup-overdue" for e in outcome.troubles if "command" in e.facts
+        )
         return [str(each.facts.get("command", each.code)) for each in outcome.troubles]
 
     def list_generations(self) -> list[Path]:
@@ -226,6 +229,18 @@ def test_generations_are_pruned_except_the_last_verified_one(site: Site) -> None
     assert overdue == [0, 1, 2, 3]
 
 
+def test_a_missing_setting_folder_or_account_is_explained(site: Site) -> None:
+    assert site.run("backup") == "ok"
+    if os.getuid() == 0:
+        manifest = site.backup / "files/manifest.json"
+        manifest.write_text(manifest.read_text().replace('"root"', '"no-such-account"'))
+        assert site.run("restore", site.backup) == "backup.account"
+    shutil.rmtree(site.backup)
+    assert site.run("backup") == "backup.folder"
+    site.environment["AXIS_BACKUP_PATH"] = ""
+    assert site.run("backup") == "backup.unconfigured"
+
+
 def test_only_a_public_axis_is_warned_that_it_has_no_backup(site: Site) -> None:
     site.settings = replace(site.settings, backup=replace(site.settings.backup, path=""))
     assert site.diagnose() == []
@@ -254,7 +269,7 @@ def test_purged_content_leaves_the_backup_but_lost_content_stays(site: Site) -> 
 
 @pytest.mark.parametrize(
     "pattern",
-    ["base/2*/data", "files/content/*/*/*", "files/ledger/*/tile/0/*/*", "files/home/salt.key/*"],
+    ["base/2*/data", "files/content/*/*/*", "files/ledger/*/tile/0/*/*", "files/*/salt.key/*"],
 )
 def test_verification_finds_damage_and_the_doctor_reports_it(site: Site, pattern: str) -> None:
     assert (site.run("backup"), site.run("backup", "verify")) == ("ok", "ok")

@@ -32,7 +32,7 @@ def test_the_guides_lead_from_an_empty_machine_to_a_recovery_on_another_one() ->
         upgrade(first)
         check_health(first, ["axis"])
 
-        first.follow("cp -a /etc/axis/tls /root/tls\n")
+        first.follow("cp -a /etc/axis/tls /srv/tls\n")
         follow(first, "disaster.md", "Simulate a failure")
         first.cut_power()
         with boot_guest() as second:
@@ -40,7 +40,7 @@ def test_the_guides_lead_from_an_empty_machine_to_a_recovery_on_another_one() ->
             follow(second, "disaster.md", r"2\.")
             resume_ledger(second)
             # The agent trusts the certificate of the lost machine, which is not in the backup.
-            tls = first.root / "root" / "tls"
+            tls = first.root / "srv" / "tls"
             subprocess.run(["cp", "-a", tls, second.root / "etc" / "axis"], check=True)
             second.follow("ln -s ../sites-available/axis /etc/nginx/sites-enabled/axis\n")
             second.follow("systemctl restart nginx\n")
