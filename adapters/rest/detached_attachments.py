@@ -73,7 +73,8 @@ async def get_uploaded_attachment(call: RestRequest) -> ApiResponse:
     part = await installation.in_thread(
         find_attachment, installation.engine, call.caller.system_id, digest
     )
-    if part is None:
+    # After a restore, the record may have outlived the content, which must then be uploaded again.
+    if part is None or not await installation.in_thread(installation.bodies.has, digest):
         raise AxisError("part.not-brought", sha256=digest.hex())
     return make_json_response(Part(sha256=digest.hex(), size_bytes=part.size_bytes))
 
