@@ -10,7 +10,7 @@ from __future__ import annotations
 
 from adapters.client.asynchronous import AsyncClient
 from adapters.client.documents import Document
-from adapters.client.errors import ProblemError, UnreachableError
+from adapters.client.errors import LedgerGapError, ProblemError, UnreachableError
 from adapters.client.synchronous import Client
 from adapters.client.trust import Trust
 from adapters.client.values import Delivery, Receipt, Received, Submission
@@ -21,6 +21,7 @@ __all__ = [
     "Client",
     "Delivery",
     "Document",
+    "LedgerGapError",
     "ProblemError",
     "Receipt",
     "Received",

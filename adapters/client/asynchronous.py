@@ -15,7 +15,7 @@ from uuid import UUID
 import httpx
 from tenacity import AsyncRetrying
 
-from adapters.client import documents, flows, ledger
+from adapters.client import documents, flows, ledger, recovery
 from adapters.client.digests import hash_content
 from adapters.client.documents import Document
 from adapters.client.exchange import (
@@ -54,6 +54,7 @@ from adapters.client.values import (
     MailboxPage,
     Receipt,
     Received,
+    RecoveryState,
     Submission,
     SystemIdentity,
 )
@@ -173,8 +174,11 @@ class AsyncClient:
         if sent is None:
             raise TypeError("verdict() requires sent or package_id")
         if isinstance(sent, Submission):
-            return await self.run(flows.fetch_verdict(sent.package_id, sent.sha256))
-        return await self.run(flows.fetch_verdict(sent, sha256))
+            # With the digest, a lost package whose content has survived would appear to wait.
+            sha256 = None if sent.state == "accepted" else sent.sha256
+            sent = sent.package_id
+        flow, setup = flows.fetch_verdict(sent, sha256), self.setup
+        return await self.run(recovery.present_if_unknown(flow, setup.log_key, setup.memory))
 
     async def sent(self, *, open_only: bool = False) -> AsyncIterator[Submission]:
         """Yield the sent packages, newest first.
@@ -367,14 +371,11 @@ class AsyncClient:
             AxisError: a receipt is invalid, or the log was altered.
         """
         path, known = get_api_path_and_body(of)
-        setup = self.setup
+        key, memory = self.setup.log_key, self.setup.memory
         async for attempt in AsyncRetrying(**build_receipt_retry_options(wait_s)):
             with attempt:
-                return await self.run(
-                    ledger.fetch_verified_receipts(
-                        path, setup.log_key, setup.memory, body=body or known
-                    )
-                )
+                flow = ledger.fetch_verified_receipts(path, key, memory, body=body or known)
+                return await self.run(recovery.present_if_unknown(flow, key, memory))
         raise AssertionError("unreachable")
 
     async def checkpoint(self) -> Checkpoint:
@@ -387,6 +388,15 @@ class AsyncClient:
         return await self.run(
             ledger.update_trusted_checkpoint(self.setup.log_key, self.setup.memory)
         )
+
+    async def recovery(self) -> RecoveryState:
+        """Present the newest saved checkpoint, and return what the axis has lost in restores."""
+        flow = recovery.fetch_recovery_state(self.setup.log_key, self.setup.memory)
+        return (await self.run(flow))[0]
+
+    async def report_repair(self, log: int, lost: Sequence[str] = ()) -> None:
+        """Report that a gap's packages have been resubmitted, except the ``lost`` documents."""
+        await self.run(recovery.report_repair(log, lost))
 
     # --- the directory ---
 

@@ -57,6 +57,12 @@ class ReceiptPendingError(AxisError):
     code = "client.receipt-pending"
 
 
+class LedgerGapError(AxisError):
+    """The axis has lost packages. This is raised once for each gap; repeat the call."""
+
+    code = "client.ledger-gap"
+
+
 def get_message_and_hint(error: AxisError, lang: Lang) -> tuple[str, str]:
     """Return an error's message and hint.
 

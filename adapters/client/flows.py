@@ -138,8 +138,10 @@ def fetch_sent_body(package_id: UUID, file: IO[bytes]) -> RequestFlow[bytes]:
     return file.read()
 
 
-def find_ledger_entry(package_id: UUID, event: str) -> RequestFlow[LedgerEntryProof | None]:
-    """Return a package's first ledger entry with the given event type, or None.
+def find_ledger_entry(
+    package_id: UUID, event: str, *, of: str = "packages"
+) -> RequestFlow[LedgerEntryProof | None]:
+    """Return the first ledger entry of a package, or of a delivery, with an event type, or None.
 
     Raises:
         ProblemError: there is no such package.
@@ -148,7 +150,7 @@ def find_ledger_entry(package_id: UUID, event: str) -> RequestFlow[LedgerEntryPr
     while read < count:
         # The acceptance is the first entry, unless the package was refused before.
         query = {"skip": read, "limit": 100 if read else 1}
-        path = f"/v1/packages/{package_id}/receipts"
+        path = f"/v1/{of}/{package_id}/receipts"
         page = (yield ClientRequest(method="GET", path=path, query=query)).read(LedgerProofPage)
         for step in page.items:
             if step.event == event:
@@ -395,6 +397,12 @@ def fetch_detached_attachment(
         raise AxisError(
             "client.digest-mismatch", expected=signed.digest.hex(), got=hasher.hexdigest()
         )
+
+
+def repeat_fetch(delivery_id: UUID) -> RequestFlow[None]:
+    """Fetch the first byte of a stored package, so that an axis that has lost the fetch has one."""
+    path = f"/v1/deliveries/{delivery_id}/body"
+    yield ClientRequest(method="GET", path=path, headers={"Range": "bytes=0-0"})
 
 
 def confirm_delivery(delivery_id: UUID) -> RequestFlow[None]:

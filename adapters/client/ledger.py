@@ -9,6 +9,7 @@ from typing import Final
 
 from adapters.client.errors import ProblemError, ReceiptPendingError
 from adapters.client.exchange import ClientRequest, RequestFlow
+from adapters.client.recovery import fetch_recovery_state, find_newest_origin
 from adapters.client.state import ClientStateStore
 from adapters.client.values import ConsistencyProofResponse, LedgerProofPage, Receipt
 from axis.errors import AxisError
@@ -20,6 +21,7 @@ from axis.ledger.receipt import verify_receipt, verify_receipt_body
 from axis.ledger.view import accept_checkpoint
 
 PAGE_SIZE: Final = 200
+_CONTRADICTION_CODES: Final = ("ledger.split-view", "ledger.rolled-back", "ledger.not-consistent")
 _YEAR_SUFFIX: Final = re.compile(r"/[0-9]{4}\Z")
 
 
@@ -129,9 +131,12 @@ def update_trusted_checkpoint(
 ) -> RequestFlow[Checkpoint]:
     """Verify that a checkpoint is consistent with the saved one and keep the newer one.
 
-    By default the newest checkpoint is fetched from the axis.
+    By default the newest checkpoint is fetched from the axis. The saved one is presented to the
+    axis if the two disagree, and before a later log is adopted. If a signed gap explains the
+    disagreement, the saved checkpoint stays as evidence.
 
     Raises:
+        LedgerGapError: the axis states a new gap; call again to continue.
         AxisError: ``client.no-log-key``: nothing can be verified.
         AxisError, LedgerRollbackError: the log shows two histories. Both
             checkpoints are evidence: one stays in memory, the other is in the error's notes.
@@ -147,6 +152,8 @@ def update_trusted_checkpoint(
     offered = verify_checkpoint(note, log_key).checkpoint
     last = memory.checkpoint(offered.origin)
     if last is None:
+        if "" < (newest := find_newest_origin(key, memory)) < offered.origin:
+            yield from fetch_recovery_state(key, memory, newest, raises=True)
         _keep_checkpoint(key, memory, offered.origin, note)
         return offered
     saved = verify_checkpoint(last, log_key).checkpoint
@@ -161,6 +168,10 @@ def update_trusted_checkpoint(
             path = yield from _fetch_extension_proof(offered.origin, offered.size, saved.size)
             accept_checkpoint(note, last, path, log_key)
     except AxisError as error:
+        if error.code in _CONTRADICTION_CODES:
+            _, gaps = yield from fetch_recovery_state(key, memory, offered.origin, raises=True)
+            if any(gap.covers(int(offered.origin[-4:])) for gap in gaps):
+                return offered
         error.add_note(f"kept:\n{last}\noffered:\n{note}")
         raise
     return offered
@@ -172,6 +183,8 @@ def _keep_checkpoint(key: LogKey, memory: ClientStateStore, origin: str, note: s
     if key.undated.handovers != known:  # a key stays retired in the logs of later years
         memory.keep_checkpoint(key.name, "\n".join(key.undated.list_lines()))
     memory.keep_checkpoint(origin, note)
+    if origin > (memory.checkpoint(f"{key.name} newest") or ""):
+        memory.keep_checkpoint(f"{key.name} newest", origin)
 
 
 def _fetch_extension_proof(origin: str, old: int, kept: int) -> RequestFlow[Sequence[bytes]]:

@@ -14,7 +14,7 @@ from uuid import UUID
 import httpx
 from tenacity import Retrying
 
-from adapters.client import documents, flows, ledger
+from adapters.client import documents, flows, ledger, recovery
 from adapters.client.digests import hash_content
 from adapters.client.documents import Document
 from adapters.client.exchange import (
@@ -52,6 +52,7 @@ from adapters.client.values import (
     MailboxPage,
     Receipt,
     Received,
+    RecoveryState,
     Submission,
     SystemIdentity,
 )
@@ -168,8 +169,11 @@ class Client:
         if sent is None:
             raise TypeError("verdict() requires sent or package_id")
         if isinstance(sent, Submission):
-            return self.run(flows.fetch_verdict(sent.package_id, sent.sha256))
-        return self.run(flows.fetch_verdict(sent, sha256))
+            # With the digest, a lost package whose content has survived would appear to wait.
+            sha256 = None if sent.state == "accepted" else sent.sha256
+            sent = sent.package_id
+        flow, setup = flows.fetch_verdict(sent, sha256), self.setup
+        return self.run(recovery.present_if_unknown(flow, setup.log_key, setup.memory))
 
     def sent(self, *, open_only: bool = False) -> Iterator[Submission]:
         """Yield the sent packages, newest first.
@@ -350,14 +354,11 @@ class Client:
             AxisError: a receipt is invalid, or the log was altered.
         """
         path, known = get_api_path_and_body(of)
-        setup = self.setup
+        key, memory = self.setup.log_key, self.setup.memory
         for attempt in Retrying(**build_receipt_retry_options(wait_s)):
             with attempt:
-                return self.run(
-                    ledger.fetch_verified_receipts(
-                        path, setup.log_key, setup.memory, body=body or known
-                    )
-                )
+                flow = ledger.fetch_verified_receipts(path, key, memory, body=body or known)
+                return self.run(recovery.present_if_unknown(flow, key, memory))
         raise AssertionError("unreachable")
 
     def checkpoint(self) -> Checkpoint:
@@ -368,6 +369,15 @@ class Client:
             AxisError: the log was altered; the error's notes hold both checkpoints.
         """
         return self.run(ledger.update_trusted_checkpoint(self.setup.log_key, self.setup.memory))
+
+    def recovery(self) -> RecoveryState:
+        """Present the newest saved checkpoint, and return what the axis has lost in restores."""
+        flow = recovery.fetch_recovery_state(self.setup.log_key, self.setup.memory)
+        return (self.run(flow))[0]
+
+    def report_repair(self, log: int, lost: Sequence[str] = ()) -> None:
+        """Report that a gap's packages have been resubmitted, except the ``lost`` documents."""
+        self.run(recovery.report_repair(log, lost))
 
     # --- the directory ---
 

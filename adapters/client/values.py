@@ -138,6 +138,36 @@ class ConsistencyProofResponse(msgspec.Struct, frozen=True, kw_only=True):
         return [base64.b64decode(encoded) for encoded in self.path]
 
 
+class LedgerGap(msgspec.Struct, frozen=True, kw_only=True):
+    """A period whose packages the axis may have lost, with the receipt of its signed statement."""
+
+    log: int  #: the log that begins after it
+    since: datetime
+    until: datetime
+    receipt: str
+    is_repaired: bool = False  #: whether this system has reported its repair
+
+    @property
+    def name(self) -> str:
+        """A name that stays unique even if another restore repeats the log's number."""
+        return f"gap {self.log} {self.until.timestamp()}"
+
+
+class MissingPackage(msgspec.Struct, frozen=True, kw_only=True):
+    """An accepted package whose content the axis has lost. Resubmitting it repairs that."""
+
+    package_id: UUID
+    sha256: str
+
+
+class RecoveryState(msgspec.Struct, frozen=True, kw_only=True):
+    """The losses of the axis that concern this system."""
+
+    is_stopped: bool = False  #: whether the axis refuses packages until its operators resume it
+    gaps: list[LedgerGap] = []  #: oldest first
+    missing: list[MissingPackage] = []
+
+
 class SystemIdentity(msgspec.Struct, frozen=True, kw_only=True):
     """The authenticated system's id, scopes and credential expiry time."""
 

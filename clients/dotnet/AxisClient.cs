@@ -281,7 +281,38 @@ namespace Axis.Client
             }
         }
 
+        // --- after a restore of the axis ---
+
+        /// <summary>Returns what the axis has lost in restores. The proof of our newest receipt lets it detect one.</summary>
+        public async Task<Recovery> RecoveryAsync(string proof = null, CancellationToken cancellationToken = default)
+        {
+            var checkpoint = proof?.Substring(proof.IndexOf("\n\n", StringComparison.Ordinal) + 2);
+            try
+            {
+                return await (proof == null
+                    ? http.GetAsync<Recovery>("/v1/recovery", cancellationToken)
+                    : PostRecoveryAsync("checkpoint", new Dictionary<string, object> { ["checkpoint"] = checkpoint }, cancellationToken))
+                    .ConfigureAwait(false);
+            }
+            catch (AxisException older) when (older.Status == 404)
+            {
+                return new Recovery();
+            }
+        }
+
+        /// <summary>Reports that we have resubmitted a gap's packages, except the lost documents.</summary>
+        public Task ReportRepairAsync(long log, IEnumerable<string> lost, CancellationToken cancellationToken = default) =>
+            PostRecoveryAsync("repaired", new Dictionary<string, object> { ["log"] = log, ["lost"] = lost }, cancellationToken);
+
         // --- internal ---
+
+        private async Task<Recovery> PostRecoveryAsync(string name, object value, CancellationToken cancellationToken)
+        {
+            var headers = new Dictionary<string, string> { ["Content-Type"] = "application/json" };
+            var json = System.Text.Encoding.UTF8.GetBytes(Json.Format(value));
+            var answer = await http.SendAsync("POST", "/v1/recovery/" + name, cancellationToken, headers, json).ConfigureAwait(false);
+            return answer.Json<Recovery>();
+        }
 
         private async Task<Document> ReadAsync(string kind, string id, string folder, CancellationToken cancellationToken)
         {

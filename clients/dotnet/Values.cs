@@ -133,6 +133,32 @@ namespace Axis.Client
         [DataMember(Name = "receipt")] public string Proof { get; private set; }
     }
 
+    /// <summary>What the axis has lost in restores from a backup.</summary>
+    [DataContract]
+    public sealed class Recovery
+    {
+        /// <summary>Whether the axis refuses packages until its operators resume it.</summary>
+        [DataMember(Name = "is_stopped")] public bool IsStopped { get; private set; }
+
+        /// <summary>The periods whose packages may be lost, oldest first.</summary>
+        [DataMember(Name = "gaps")] public Gap[] Gaps { get; private set; } = new Gap[0];
+
+        /// <summary>Our packages whose content is lost, with only their IDs and digests. Submit their bytes again.</summary>
+        [DataMember(Name = "missing")] public Submission[] Missing { get; private set; } = new Submission[0];
+    }
+
+    /// <summary>A period whose packages the axis may have lost.</summary>
+    [DataContract]
+    public sealed class Gap
+    {
+        [DataMember(Name = "log")] public long Log { get; private set; }
+        [DataMember(Name = "since")] public string Since { get; private set; }
+        [DataMember(Name = "until")] public string Until { get; private set; }
+
+        /// <summary>Whether this system has reported its repair.</summary>
+        [DataMember(Name = "is_repaired")] public bool IsRepaired { get; private set; }
+    }
+
     /// <summary>An office of the directory.</summary>
     [DataContract]
     public sealed class Office

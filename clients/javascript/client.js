@@ -194,6 +194,22 @@ export class AxisClient {
     }
   }
 
+  // --- after a restore of the axis ---
+
+  async recovery(proof) {
+    const headers = { "content-type": "application/json" };
+    const body = JSON.stringify({ checkpoint: proof?.slice(proof.indexOf("\n\n") + 2) });
+    const answer = await (proof
+      ? this.#http.send("POST", "/v1/recovery/checkpoint", { headers, body, expect: [404] })
+      : this.#http.send("GET", "/v1/recovery", { expect: [404] }));
+    return answer.status === 404 ? { isStopped: false, gaps: [], missing: [] } : named(JSON.parse(answer.body));
+  }
+
+  async reportRepair(log, lost = []) {
+    const headers = { "content-type": "application/json" };
+    await this.#http.send("POST", "/v1/recovery/repaired", { headers, body: JSON.stringify({ log, lost }) });
+  }
+
   // --- internal ---
 
   async #list(waitSeconds) {

@@ -151,6 +151,16 @@ export interface Document {
   attachments: Attachment[];
 }
 
+/** What the axis has lost in restores from a backup. */
+export interface Recovery {
+  /** Whether the axis refuses packages until its operators resume it. */
+  isStopped: boolean;
+  /** The periods whose packages may be lost, oldest first. */
+  gaps: { log: number; since: string; until: string; receipt: string; isRepaired: boolean }[];
+  /** Our packages whose content is lost. Submit their bytes again. */
+  missing: { packageId: string; sha256: string }[];
+}
+
 /** The axis's signed proof of one step. Keep `proof`: `axis receipt verify` reads it. */
 export interface Receipt {
   event: string;
@@ -220,4 +230,9 @@ export class AxisClient {
   search(words: string): Promise<Office[]>;
   /** Returns all offices (`since` 0), or those that changed after a version. */
   offices(since?: number): Promise<{ items: Office[]; version: number }>;
+
+  /** Returns what the axis has lost in restores. The proof of our newest receipt lets it detect one. */
+  recovery(proof?: string): Promise<Recovery>;
+  /** Reports that we have resubmitted a gap's packages, except the lost documents. */
+  reportRepair(log: number, lost?: string[]): Promise<void>;
 }

@@ -284,6 +284,25 @@ final class AxisClient
         }
     }
 
+    /** Returns what the axis has lost in restores. The proof of our newest receipt lets it detect one. */
+    public function recovery(?string $proof = null): Recovery
+    {
+        $headers = ['content-type' => 'application/json'];
+        $body = json_encode(['checkpoint' => explode("\n\n", $proof ?? '', 2)[1] ?? ''], JSON_THROW_ON_ERROR);
+        $answer = $proof === null
+            ? $this->http->send('GET', '/v1/recovery', expect: [404])
+            : $this->http->send('POST', '/v1/recovery/checkpoint', $headers, $body, [404]);
+        $json = $answer->status === 404 ? [] : json_decode($answer->body, true);
+        return new Recovery($json ?? throw AxisException::of($answer->status, null));
+    }
+
+    /** Reports that we have resubmitted a gap's packages, except the lost documents. */
+    public function reportRepair(int $log, array $lost = []): void
+    {
+        $body = json_encode(['log' => $log, 'lost' => array_values($lost)], JSON_THROW_ON_ERROR);
+        $this->http->send('POST', '/v1/recovery/repaired', ['content-type' => 'application/json'], $body);
+    }
+
     /** @return list<Delivery> */
     private function list(int $waitSeconds): array
     {

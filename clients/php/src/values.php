@@ -221,3 +221,20 @@ final readonly class OfficeList
     {
     }
 }
+
+/** What the axis has lost in restores from a backup. */
+final readonly class Recovery
+{
+    public bool $isStopped;
+    /** @var list<array{log: int, since: string, until: string, is_repaired: bool}> oldest first */
+    public array $gaps;
+    /** @var list<string> the IDs of our packages whose content is lost; submit their bytes again */
+    public array $missing;
+
+    public function __construct(array $json)
+    {
+        $this->isStopped = $json['is_stopped'] ?? false;
+        $this->gaps = $json['gaps'] ?? [];
+        $this->missing = array_column($json['missing'] ?? [], 'package_id');
+    }
+}

@@ -11,6 +11,7 @@ import sys
 import threading
 import venv
 from collections.abc import Iterator, Sequence
+from datetime import UTC, datetime
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 from pathlib import Path
 from typing import ClassVar
@@ -21,6 +22,8 @@ from msgspec import structs
 
 from axis.ledger.note import parse_verifier_key
 from axis.ledger.receipt import verify_receipt
+from axis.store.engine import transaction
+from axis.store.recovery import find_held_checkpoint
 from tests.adapters.client.unreliable_proxy import BadLine
 from tests.support.client_programs import (
     QUICK_JAVA,
@@ -34,6 +37,7 @@ from tests.support.documents import G22, document, package
 from tests.support.installation import Installation
 from tests.support.paths import CHECKOUT
 from tests.support.ports import REFUSING
+from tests.support.restorable_axis import list_lost_documents, state_gap
 from tests.support.running_axis import Running, running, write_key_of
 
 pytestmark = pytest.mark.system
@@ -49,6 +53,7 @@ PREFIX = "/truc"
 def world(axis: Installation) -> Iterator[Running]:
     gateway = structs.replace(axis.settings.gateway, url=f"https://truc.example.vn{PREFIX}/")
     axis.settings = structs.replace(axis.settings, gateway=gateway)
+    state_gap(axis, since=datetime.now(UTC))
     with running(axis) as found:
         yield found
 
@@ -132,7 +137,10 @@ def journey(world: Running, busy: str, folder: Path, program: Sequence[str], lin
             "client.plain-http",
         )
     ]
-    assert said[-1] == "left 0"
+    assert said[-2:] == [f"gap {datetime.now(UTC).year + 100} 0 repaired", "left 0"]
+    assert list_lost_documents(world.axis) == ['9/"CV"']
+    with transaction(world.axis.engine) as connection:
+        assert find_held_checkpoint(connection, "vpcp") > (0, 0)
     assert Later.waits == []
     assert line.cut == 1
     assert {path.partition("/v1/")[0] for path in line.paths} == {PREFIX}

@@ -44,6 +44,10 @@ public static class BadDays
         {
             Console.WriteLine($"refused: {refusal.Code}");
         }
+        var recovery = await client.RecoveryAsync((await client.ReceiptsAsync(resumed))[0].Proof);
+        await client.ReportRepairAsync(recovery.Gaps[0].Log, new[] { "9/\"CV\"" });
+        var isRepaired = !recovery.IsStopped && !recovery.Gaps[0].IsRepaired && (await client.RecoveryAsync()).Gaps[0].IsRepaired;
+        Console.WriteLine($"gap {recovery.Gaps[0].Log} {recovery.Missing.Length}{(isRepaired ? " repaired" : "")}");
         Console.WriteLine($"left {(await client.ResumeAsync()).Count}");
     }
 

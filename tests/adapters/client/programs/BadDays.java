@@ -32,6 +32,10 @@ public class BadDays {
         } catch (AxisException refusal) {  // such a package is not kept
             System.out.println("refused: " + refusal.code);
         }
+        Recovery recovery = client.recovery(client.receipts(resumed).get(0).proof);
+        client.reportRepair(recovery.gaps.get(0).log, java.util.Arrays.asList("9/\"CV\""));
+        System.out.println("gap " + recovery.gaps.get(0).log + " " + recovery.missing.size()
+            + (recovery.isStopped || recovery.gaps.get(0).isRepaired || !client.recovery(null).gaps.get(0).isRepaired ? "" : " repaired"));
         System.out.println("left " + client.resume().size());
     }
 

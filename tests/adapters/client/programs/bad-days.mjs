@@ -36,4 +36,8 @@ await code(() => new AxisClient("http://truc.example.vn", token, memory));
 await new AxisClient(busy, token, memory)
   .submit(Buffer.from("too large"))
   .catch((refusal) => console.log("refused:", refusal.code)); // such a package is not kept
+const { isStopped, gaps, missing } = await client.recovery((await client.receipts(resumed))[0].proof);
+await client.reportRepair(gaps[0].log, ['9/"CV"']);
+const isRepaired = !isStopped && !gaps[0].isRepaired && (await client.recovery()).gaps[0].isRepaired;
+console.log(`gap ${gaps[0].log} ${missing.length}${isRepaired ? " repaired" : ""}`);
 console.log("left", (await client.resume()).length);

@@ -39,4 +39,9 @@ try {
 } catch (AxisException $refusal) { // such a package is not kept
     echo "refused: $refusal->code\n";
 }
+$recovery = $client->recovery($client->receipts($resumed)[0]->proof);
+[$gap] = $recovery->gaps;
+$client->reportRepair($gap['log'], ['9/"CV"']);
+$isRepaired = !$recovery->isStopped && !$gap['is_repaired'] && $client->recovery()->gaps[0]['is_repaired'];
+echo "gap {$gap['log']} ", count($recovery->missing), $isRepaired ? ' repaired' : '', "\n";
 echo 'left ', count($client->resume()), "\n";

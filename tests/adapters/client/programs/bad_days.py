@@ -43,4 +43,11 @@ code(lambda: sender.sign(b"<edXML>"))
 form = {"sender": "P", "recipients": ["Q"], "number": "Số: 9/CV", "subject": "a", "signer": "b"}
 code(lambda: client.compose(form))
 code(lambda: Client("http://truc.example.vn", token=token))
+client = Client(url, token=token, log_key=(files / "axis.vkey").read_text().strip())
+client.checkpoint()
+state = client.recovery()
+(gap,) = state.gaps
+client.report_repair(gap.log, ['9/"CV"'])
+is_repaired = not state.is_stopped and not gap.is_repaired and client.recovery().gaps[0].is_repaired
+print(f"gap {gap.log} {len(state.missing)}{' repaired' if is_repaired else ''}")
 print("left 0")

@@ -293,7 +293,27 @@ public final class AxisClient {
         }
     }
 
+    // --- after a restore of the axis ---
+
+    /** Returns what the axis has lost in restores. The proof of our newest receipt lets it detect one; it may be null. */
+    public Recovery recovery(String proof) throws IOException {
+        Http.Answer answer = http.send((proof == null
+            ? new Http.Request("GET", "/v1/recovery")
+            : post("/v1/recovery/checkpoint", "{\"checkpoint\": " + Json.quote(proof.substring(proof.indexOf("\n\n") + 2)) + "}"))
+            .expect(404));
+        return new Recovery(answer.status == 404 ? Collections.emptyMap() : answer.json());
+    }
+
+    /** Reports that we have resubmitted a gap's packages, except the lost documents. */
+    public void reportRepair(long log, List<String> lost) throws IOException {
+        http.send(post("/v1/recovery/repaired", "{\"log\": " + log + ", \"lost\": " + Json.write(lost) + "}"));
+    }
+
     // --- internal ---
+
+    private static Http.Request post(String path, String json) {
+        return new Http.Request("POST", path).body("application/json", json.getBytes(StandardCharsets.UTF_8));
+    }
 
     private Map<String, Object> get(String path) throws IOException {
         return http.send(new Http.Request("GET", path)).json();
@@ -333,8 +353,7 @@ public final class AxisClient {
     private void end(Delivery delivery, String how, String json) throws IOException {
         boolean before = failed;
         failed = true;  // until the axis knows it
-        http.send(new Http.Request("POST", "/v1/deliveries/" + delivery.deliveryId + how)
-            .body("application/json", json.getBytes(StandardCharsets.UTF_8)));
+        http.send(post("/v1/deliveries/" + delivery.deliveryId + how, json));
         failed = before;
     }
 
