@@ -11,9 +11,11 @@ from msgspec.structs import replace
 from adapters.agent.register import DocumentRegister, RegisterEntry, ReportedStatus
 from adapters.agent.spool import AgentSpool, SendJob, SpooledDelivery
 from adapters.agent.summary import list_removed_offices, summarize_envelope
-from adapters.client import Delivery, Received
+from adapters.client import Client, Delivery, Received
+from adapters.client.flows import find_ledger_entry
 from axis.delivery.status_rules import REGISTERED_STATUSES
 from axis.envelope.values import StatusCode
+from axis.ledger.events import LedgerEvent
 
 
 def list_sent_statuses(spool: AgentSpool, entry: RegisterEntry) -> list[ReportedStatus]:
@@ -44,6 +46,17 @@ def is_given_back(spool: AgentSpool, entry: RegisterEntry) -> bool:
     """Return whether this office has returned a document, or has agreed to its withdrawal."""
     return StatusCode.REFUSED in list_sent_codes(spool, entry) or any(
         change.is_withdrawal for change in list_agreed_changes(spool, entry)
+    )
+
+
+def is_repeated_offer(client: Client, known: SpooledDelivery, item: Delivery) -> bool:
+    """Return whether the axis offers a delivery again without having reopened it.
+
+    A restored axis routes a resubmitted package anew, but has no record of the first handover.
+    """
+    return not _is_routed_later(item, known.facts) or not any(
+        client.run(find_ledger_entry(item.delivery_id, event, of="deliveries"))
+        for event in (LedgerEvent.CONTENT_FETCH, LedgerEvent.CONTENT_HANDOVER_FAILURE)
     )
 
 

@@ -99,9 +99,8 @@ def _mark_accepted(spool: AgentSpool, job: SendJob, sent: Submission) -> SendJob
             job = unsigned
             break
     at = job.made_at or (sent.decided_at or datetime.now(UTC)).astimezone(UTC).isoformat()
-    return replace(
-        job, state="accepted", sha256=sent.sha256, package_id=str(sent.package_id), made_at=at
-    )
+    job = replace(job, state="accepted", sha256=sent.sha256, package_id=str(sent.package_id))
+    return replace(job, made_at=at, accepted_at=sent.decided_at)
 
 
 def _record_status(

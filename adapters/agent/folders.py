@@ -76,6 +76,11 @@ class AgentFolders:
         return self.state / "bytes"
 
     @property
+    def copies(self) -> Path:
+        """The folder for recently sent packages, in case the axis loses them."""
+        return self.state / "copies"
+
+    @property
     def staging(self) -> Path:
         """The temporary folder in which new document folders are assembled.
 
@@ -102,6 +107,7 @@ class AgentFolders:
             restrict_to_owner_and_group(folder)
         create_folder(self.state, mode=0o700)
         create_folder(self.bytes)
+        create_folder(self.copies)
         create_folder(self.staging)
 
     def remove_unfinished(self) -> None:

@@ -25,7 +25,7 @@ import msgspec
 from msgspec.structs import replace
 
 from adapters.agent import staff_notes
-from adapters.agent.arrivals import follow_mailbox_item, record_arrival
+from adapters.agent.arrivals import follow_mailbox_item, is_repeated_offer, record_arrival
 from adapters.agent.attachment_notes import AttachmentNoteUpdater, delete_attachment_summary
 from adapters.agent.compose import build_staff_note
 from adapters.agent.file_names import format_local_date, make_safe_file_name
@@ -46,13 +46,19 @@ from adapters.agent.reporting import (
 )
 from adapters.agent.retry import compute_retry_time
 from adapters.agent.settings import AgentSettings
-from adapters.agent.spool import AgentSpool, SendJob, SpooledDelivery, SpooledDeliveryState
-from adapters.agent.tracking import find_office_names
+from adapters.agent.spool import (
+    LAST_GAP,
+    AgentSpool,
+    SendJob,
+    SpooledDelivery,
+    SpooledDeliveryState,
+)
+from adapters.agent.tracking import find_office_names, name_receipts
 from adapters.agent.unpack import extract_attachments
 from adapters.client import Client, Delivery, Received
 from adapters.client.errors import ProblemError
 from adapters.client.files import get_reporting_office
-from adapters.client.flows import poll_mailbox
+from adapters.client.flows import poll_mailbox, repeat_fetch
 from adapters.client.verification import WEAK_REFUSED_PROBLEM
 from axis.delivery.lanes import PriorityLane
 from axis.envelope.values import (
@@ -85,6 +91,7 @@ _STATE_WHEN_OFFERED: Final[Mapping[str, SpooledDeliveryState]] = {
     "gone": "known",
     "refused": "known",
     "suspect": "known",
+    "confirmed": "agreed",
     "done": "agreed",
     "stored": "agreed",
 }
@@ -120,6 +127,7 @@ class InboxReceiver:
         self._client = client
         self._open_signer = open_signer
         self._cursor: str | None = None
+        self._last_gap: str | None = None
         self._relist_at = math.inf  #: when to read the whole mailbox again
         self._failed_refusals = 0
         self._offers = offers
@@ -132,8 +140,9 @@ class InboxReceiver:
         """Process all due deliveries, waiting up to ``wait_s`` seconds for new ones."""
         self._notes.refresh()
         wait_s = self._notes.limit_wait(wait_s)
-        if self._relist_at <= time.time():
-            self._cursor, self._relist_at = None, math.inf
+        gap = self._spool.get_value(LAST_GAP)  # a restore puts deliveries back behind the cursor
+        if self._relist_at <= time.time() or gap != self._last_gap:
+            self._cursor, self._relist_at, self._last_gap = None, math.inf, gap
         retry_at = min(self._spool.find_next_due(SpooledDelivery, self._open), self._relist_at)
         retry_in_s = retry_at - time.time()
         if retry_in_s < wait_s:  # a long poll must not delay a retry
@@ -202,18 +211,28 @@ class InboxReceiver:
     def _poll_mailbox(self, wait_s: float) -> int:
         """Poll the mailbox and record new deliveries in the spool (step 1)."""
         page = self._client.run(poll_mailbox(self._cursor, wait_s=wait_s, limit=100))
-        new = 0
+        known = (self._spool.find(SpooledDelivery, str(item.delivery_id)) for item in page.items)
+        repeated = [
+            each is not None and is_repeated_offer(self._client, each, item)
+            for each, item in zip(known, page.items, strict=True)
+        ]
         with self._spool.transaction():
-            for item in page.items:
-                new += self._record_item(item)
+            new = sum(map(self._record_item, page.items, repeated))
         self._cursor = page.cursor
         return new
 
-    def _record_item(self, item: Delivery) -> bool:
+    def _record_item(self, item: Delivery, is_repeated: bool = False) -> bool:
         """Save a mailbox item, and return whether that has changed the spool."""
         known = self._spool.find(SpooledDelivery, str(item.delivery_id))
         if known is None:
             delivery = SpooledDelivery(id=str(item.delivery_id), facts=msgspec.to_builtins(item))
+        elif is_repeated:
+            delivery = replace(known, facts=msgspec.to_builtins(item))
+            resumed: dict[str, SpooledDeliveryState | None]
+            resumed = {"refused": "declined", "gone": known.state_when_gone}
+            if state := resumed.get(known.state):  # so that nobody gets it a second time
+                self._spool.put(replace(delivery, state=state, tries=0, told=None))
+                return True
         else:
             delivery = follow_mailbox_item(self._spool, known, item)
         if state := _STATE_WHEN_OFFERED.get(delivery.state):
@@ -232,7 +251,8 @@ class InboxReceiver:
             delivery = self._spool.find(SpooledDelivery, delivery.id) or delivery
             if error.problem.code in _DELIVERY_ENDED_CODES and delivery.state != "confirmed":
                 reason = build_staff_note(error, self._settings.lang)
-                self._spool.put(replace(delivery, state="gone", told=reason))
+                gone = replace(delivery, state="gone", told=reason, state_when_gone=delivery.state)
+                self._spool.put(gone)
                 return True
             self._schedule_retry(delivery, error)
         except AxisError as error:
@@ -271,7 +291,13 @@ class InboxReceiver:
             return
         if delivery.state in ("shown", "agreed"):
             # 4. Confirming again is idempotent.
-            self._client.confirm(UUID(delivery.id))
+            try:
+                self._client.confirm(UUID(delivery.id))
+            except ProblemError as error:
+                if error.code != "delivery.transition":
+                    raise
+                self._client.run(repeat_fetch(UUID(delivery.id)))
+                self._client.confirm(UUID(delivery.id))
             delivery = replace(delivery, state="confirmed", tries=0, told=None)
             self._spool.put(delivery)
         if delivery.state == "confirmed":
@@ -390,10 +416,8 @@ class InboxReceiver:
         receipts = self._client.receipts(announced)
         folder = self._places.inbox / delivery.target if delivery.target else None
         if folder is not None and folder.is_dir():  # otherwise staff have moved it
-            for number, receipt in enumerate(receipts, 1):
-                event = receipt.event.rsplit("/", 1)[-1].rsplit(":", 1)[-1]
-                name = f"bien-nhan-{number:02}-{event}.tlog-proof"
-                write_file_atomically(folder / name, receipt.proof.encode())
+            for name, proof in name_receipts(receipts, folder).items():
+                write_file_atomically(folder / name, proof)
         report = None
         if delivery.about and self._settings.arrived:
             job_id = delivery.arrival_job_id

@@ -16,6 +16,7 @@ from __future__ import annotations
 import errno
 import logging
 import math
+import os
 import shutil
 import time
 from collections.abc import Callable
@@ -23,7 +24,6 @@ from contextlib import suppress
 from datetime import UTC, datetime, timedelta
 from pathlib import Path
 from typing import Final
-from uuid import UUID
 
 from msgspec.structs import replace
 
@@ -61,10 +61,22 @@ from adapters.agent.reporting import (
     name_unambiguously,
     queue_status_job,
 )
+from adapters.agent.resubmission import PackageResubmitter
 from adapters.agent.retry import compute_retry_time, is_permanent_error
 from adapters.agent.settings import AgentSettings
-from adapters.agent.spool import OPEN_JOB_STATES, AgentSpool, SendJob, SpooledDelivery
-from adapters.agent.tracking import RESULT_FILE_NAME, fetch_office_names
+from adapters.agent.spool import (
+    CHECK_REQUESTED,
+    OPEN_JOB_STATES,
+    AgentSpool,
+    SendJob,
+    SpooledDelivery,
+)
+from adapters.agent.tracking import (
+    RESULT_FILE_NAME,
+    fetch_office_names,
+    find_accepted_package,
+    name_receipts,
+)
 from adapters.client import Client
 from adapters.client.digests import hash_content
 from adapters.client.errors import ProblemError
@@ -75,6 +87,10 @@ from axis.trust.sign import Signer
 log = logging.getLogger(__name__)
 
 _UNSUBMITTED_STATES: Final = ("taken", "ready")
+#: Errors after which the recovery state is checked without waiting for the usual interval.
+_RESTORE_SYMPTOMS: Final = (
+    *("client.unreachable", "client.ledger-gap", "intake.busy", "agent.package-unknown"),
+)
 
 
 class OutboxSender:
@@ -93,6 +109,7 @@ class OutboxSender:
         self._spool = spool
         self._client = client
         self._open_signer = open_signer
+        self._resubmitter = PackageResubmitter(settings, places, spool, client)
         self._blocked: list[BlockedOutboxItem] = []
         self._scanner = OutboxScanner(places.outbox, settle_s=settings.settle_s)
         self._statuses = StatusFileScanner(
@@ -131,9 +148,13 @@ class OutboxSender:
 
         Jobs with large files are processed last.
         """
-        jobs = self._spool.list_due(SendJob, OPEN_JOB_STATES, time.time())
-        jobs.sort(key=lambda job: bool(job.parts))
-        return sum(self._process_job(job) for job in jobs if not self._awaits_earlier_status(job))
+        self._resubmitter.check_if_due()
+        due = self._spool.list_due(SendJob, OPEN_JOB_STATES, time.time())
+        jobs = self._resubmitter.iter_in_order(sorted(due, key=lambda job: bool(job.parts)))
+        count = sum(self._process_job(job) for job in jobs if not self._awaits_earlier_status(job))
+        with suppress(AxisError):  # the report is repeated after the next check
+            self._resubmitter.report_if_due()
+        return count
 
     def _awaits_earlier_status(self, job: SendJob) -> bool:
         """Return whether an earlier status about the same document has not been submitted yet.
@@ -231,6 +252,12 @@ class OutboxSender:
             if job.state in ("accepted", "refused"):
                 self._finish_job(job)
         except AxisError as error:
+            if self._resubmitter.is_premature(job, error):
+                error = AxisError("agent.status-waits")
+            elif job.state == "ready" and job.is_resubmitted and is_permanent_error(error):
+                self._resubmitter.give_up(job, error)
+                self._release_files(job)
+                return True
             if job.state in _UNSUBMITTED_STATES and is_permanent_error(error):
                 more = _format_other_errors(error)
                 if job.sha256 is not None:
@@ -263,6 +290,8 @@ class OutboxSender:
 
     def _submit_job(self, job: SendJob) -> SendJob:
         assert job.sha256 is not None  # noqa: S101  only refused jobs have no package
+        if self._resubmitter.obstacle is not None:
+            raise self._resubmitter.obstacle.with_traceback(None)
         # 2. Upload the attachments. Completed uploads are kept, and the spool records partial ones.
         for part in job.parts:
             self._client.bring(self._places.bytes / part)
@@ -271,6 +300,7 @@ class OutboxSender:
         if sent.state != "accepted":
             raise AxisError("agent.not-judged", package_id=str(sent.package_id))
         job = replace(job, state="accepted", package_id=str(sent.package_id), told=None, tries=0)
+        job = replace(job, accepted_at=sent.decided_at, is_stale=job.is_resubmitted)
         self._spool.put(job)
         return job
 
@@ -297,11 +327,19 @@ class OutboxSender:
         with self._spool.transaction():
             self._spool.put(replace(job, state="done", told=reason))
             DocumentRegister(self._spool).refresh_rank(job.id)
+        self._release_files(job)
+
+    def _release_files(self, job: SendJob) -> None:
+        """Remove an ended job's files from the spool, but keep a copy of an accepted package."""
         for digest in {
             sha256 for sha256 in (job.sha256, job.came, *job.parts) if sha256 is not None
         }:
             with self._spool.transaction():  # the eOffice may submit the same file again now
                 if not self._spool.is_file_needed(digest):
+                    if digest == job.sha256 and job.state == "accepted":
+                        with suppress(FileNotFoundError):
+                            (self._places.bytes / digest).replace(self._places.copies / digest)
+                            os.utime(self._places.copies / digest)
                     remove_path(self._places.bytes / digest)
 
     def _collect_result_files(self, job: SendJob) -> dict[str, bytes | Path]:
@@ -330,11 +368,16 @@ class OutboxSender:
             return earlier | files | repaired
         assert job.package_id is not None  # noqa: S101  an accepted job has one
         assert job.sha256 is not None  # noqa: S101  likewise
-        sent = self._client.verdict(UUID(job.package_id), job.sha256)
+        if (sent := find_accepted_package(self._client, job)) is None:
+            package_id = job.package_id if job.is_resubmitted else None
+            self._spool.put(replace(job, state="ready", package_id=package_id))
+            raise AxisError("agent.package-unknown", name=job.name)
         body = (self._places.bytes / job.sha256).read_bytes()
-        for number, receipt in enumerate(self._client.receipts(sent, body=body), 1):
-            event = receipt.event.rsplit("/", 1)[-1].rsplit(":", 1)[-1]
-            files[f"bien-nhan-{number:02}-{event}.tlog-proof"] = receipt.proof.encode()
+        receipts = self._client.receipts(sent, body=body)
+        if job.target and (folder := self._places.sent / job.target).is_dir():
+            for name, proof in name_receipts(receipts, folder).items():  # it was resubmitted
+                write_file_atomically(folder / name, proof)
+        files |= name_receipts(receipts)
         files[SENT_PACKAGE_NAME] = body
         codes = [recipient.address for recipient in sent.recipients]
         names = fetch_office_names(self._client, self._spool, codes)
@@ -384,6 +427,8 @@ class OutboxSender:
             self._spool.find(SendJob, job.id) or job
         )  # keep the steps that were recorded meanwhile
         tries = job.tries + 1
+        if error.code in _RESTORE_SYMPTOMS and error is not self._resubmitter.obstacle:
+            self._spool.set_value(CHECK_REQUESTED, "1")
         reason = build_staff_note(error, self._settings.lang)
         self._spool.put(
             replace(job, tries=tries, told=reason if job.state != "refused" else job.told),

@@ -9,6 +9,7 @@ from __future__ import annotations
 import sqlite3
 from collections.abc import Iterator, Mapping, Sequence
 from contextlib import contextmanager
+from datetime import datetime
 from functools import lru_cache
 from pathlib import Path
 from types import TracebackType
@@ -123,6 +124,9 @@ class SendJob(msgspec.Struct, frozen=True, kw_only=True):
     document_state: tuple[dict[str, Any], ...] = ()
     tracked_at: float = 0.0  #: when that state was requested (seconds since the epoch)
     is_stale: bool = False  #: whether something has happened to the document since then
+    accepted_at: datetime | None = None  #: by the clock of the axis
+    is_resubmitted: bool = False  #: whether it was queued again because the axis had lost it
+    is_lost: bool = False  #: whether the axis has lost it, and it cannot be resubmitted
 
     @property
     def is_refused(self) -> bool:
@@ -144,6 +148,7 @@ class SpooledDelivery(msgspec.Struct, frozen=True, kw_only=True):
     declined_why: str | None = None  #: the reason that the local eOffice gave for refusing it
     arrival: int = 1  #: increases when the axis reopens it and the office's work starts again
     is_reopened: bool = False  #: whether the office has had a folder for it before
+    state_when_gone: SpooledDeliveryState | None = None  #: its state before ``gone``
 
     @property
     def entry_id(self) -> str:
@@ -156,6 +161,9 @@ class SpooledDelivery(msgspec.Struct, frozen=True, kw_only=True):
         return uuid5(NAMESPACE_URL, f"{self.entry_id}/01").hex
 
 
+#: Keys of the request to present the checkpoint, and of the name of the latest gap in the ledger.
+CHECK_REQUESTED: Final = "recovery check"
+LAST_GAP: Final = "recovery gap"
 #: States of jobs and deliveries whose bytes are still needed.
 OPEN_JOB_STATES: Final = ("taken", "ready", "accepted", "refused")
 _UNFINISHED_DELIVERY_STATES: Final = ("known", "kept", "shown", "agreed", "declined", "confirmed")
@@ -237,6 +245,14 @@ class AgentSpool:
         )
         return [msgspec.json.decode(row[0], type=prepare_struct_type(kind)) for row in rows]
 
+    def list_resubmitted_jobs(self) -> list[SendJob]:
+        """Return the jobs that wait to be submitted again, in their original order."""
+        rows = self.connection.execute(
+            "select value from job where state = 'ready' "
+            "and json_extract(cast(value as text), '$.is_resubmitted') order by +rowid"
+        )
+        return [decode_record(row[0], SendJob) for row in rows]
+
     def find_next_due(self, kind: type[T], states: Sequence[str]) -> float:
         """Return when the next job or delivery in the given states is due, or infinity."""
         marks = ", ".join("?" * len(states))
@@ -269,6 +285,7 @@ class AgentSpool:
 
     def retry_now(self) -> None:
         """Make all unfinished work due, because the axis or the key has become available."""
+        self.set_value(CHECK_REQUESTED, "1")  # the axis may have been restored meanwhile
         for table, states in (("job", OPEN_JOB_STATES), ("delivery", _UNFINISHED_DELIVERY_STATES)):
             marks = ", ".join("?" * len(states))
             self.connection.execute(f"update {table} set due = 0 where state in ({marks})", states)  # noqa: S608
@@ -276,7 +293,9 @@ class AgentSpool:
     def list_by_field(
         self,
         kind: type[T],
-        field: Literal["target", "document_id", "report_of", "about.sign", "about.document_id"],
+        field: Literal[
+            "target", "document_id", "report_of", "sha256", "about.sign", "about.document_id"
+        ],
         value: str,
     ) -> list[T]:
         """Return the jobs or deliveries whose field has the given value, newest first."""

@@ -32,6 +32,7 @@ _LABELS: Final[Mapping[Lang, Mapping[str, str]]] = {
         "refused": "KHÔNG gửi được văn bản.",
         "undelivered": "Trục đã tiếp nhận văn bản nhưng KHÔNG chuyển được tới các nơi nhận "
         "dưới đây.",
+        "lost": "Trục đã tiếp nhận nhưng sau đó bị MẤT gói tin này.",
         "unreported": "KHÔNG gửi được trạng thái xử lý này.",
         "waiting": "Văn bản CHƯA được gửi. Tệp thông báo này sẽ tự động bị xóa sau khi gửi xong.",
         "suspect": "KHÔNG sử dụng văn bản này vì không xác thực được nguồn gốc hoặc nơi nhận "
@@ -74,6 +75,7 @@ _LABELS: Final[Mapping[Lang, Mapping[str, str]]] = {
         "refused": "The document was NOT sent.",
         "undelivered": "The axis accepted the document but did NOT deliver it to the "
         "recipients below.",
+        "lost": "The axis accepted this package but has LOST it since.",
         "unreported": "This status report was NOT sent.",
         "waiting": "The document has NOT been sent yet. This file is deleted automatically "
         "once the "

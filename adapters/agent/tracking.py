@@ -6,6 +6,7 @@ Staff rarely open that folder again, so a failed delivery also gets a note in ``
 
 from __future__ import annotations
 
+import hashlib
 import logging
 import math
 import sys
@@ -31,7 +32,7 @@ from adapters.agent.folders import (
 from adapters.agent.register import DocumentRegister
 from adapters.agent.settings import AgentSettings
 from adapters.agent.spool import AgentSpool, SendJob, SpooledDelivery, StaffNote
-from adapters.client import Client
+from adapters.client import Client, Receipt
 from adapters.client.errors import ProblemError
 from adapters.client.values import RecipientStatus, Submission
 from axis.delivery.states import FINAL_STATES, DeliveryState
@@ -84,6 +85,32 @@ def find_office_names(client: Client, spool: AgentSpool, codes: Sequence[str]) -
     return {code: name or fetched.get(code, "") for code, name in known.items()}
 
 
+def find_accepted_package(client: Client, job: SendJob) -> Submission | None:
+    """Return the state of a job's package, or None if the axis no longer knows its acceptance."""
+    try:
+        sent = client.verdict(UUID(job.package_id))
+    except ProblemError as error:
+        if error.code != "package.unknown":
+            raise
+        return None
+    return sent if sent.state == "accepted" else None
+
+
+def name_receipts(receipts: Sequence[Receipt], folder: Path | None = None) -> dict[str, bytes]:
+    """Return the receipts that a folder lacks by file name. No earlier receipt is overwritten."""
+    files = {}
+    for number, receipt in enumerate(receipts, 1):
+        event, proof = receipt.event.rsplit("/", 1)[-1].rsplit(":", 1)[-1], receipt.proof.encode()
+        entry = b"\n".join(proof.split(b"\n", 3)[:3])  # the rest depends on the checkpoint
+        for suffix in ("", f"-{hashlib.sha256(entry).hexdigest()[:8]}"):
+            name = f"bien-nhan-{number:02}-{event}{suffix}.tlog-proof"
+            if folder is None or not (folder / name).exists():
+                files[name] = proof
+            if name in files or (folder and (folder / name).read_bytes().startswith(entry)):
+                break
+    return files
+
+
 def _list_needing_delivery(sent: Submission) -> list[RecipientStatus]:
     """Return the recipients, except those for which a change has taken effect without them."""
     settled = {
@@ -111,6 +138,10 @@ def list_recipient_states(sent: Submission) -> tuple[dict[str, Any], ...]:
         }
         for each in sent.recipients
     )
+
+
+def _is_delivered(states: Mapping[str, int]) -> bool:
+    return set(states) == {DeliveryState.CONFIRMED}
 
 
 def _has_new_cause(job: SendJob, sent: Submission) -> bool:
@@ -199,7 +230,8 @@ class DeliveryTracker:
                 is_recent = now - datetime.fromisoformat(job.made_at) < _MAXIMUM_AGE
                 has_ended = FINAL_STATES.issuperset(job.shown_states)
                 is_tracked = is_recent or job.is_stale or not has_ended
-                if job.package_id is not None and is_tracked and not is_automatic:
+                is_shown = job.is_lost or job.notice or not is_automatic
+                if job.package_id is not None and is_tracked and is_shown:
                     jobs.append(job)
                 else:
                     self._spool.put(job, due=math.inf)
@@ -208,12 +240,13 @@ class DeliveryTracker:
     def _update_job(self, job: SendJob, now: datetime) -> None:
         started_at, register = time.time(), DocumentRegister(self._spool)
         statuses = len(register.list_statuses(job.id))
-        try:
-            sent = self._client.verdict(UUID(job.package_id), job.sha256)
-        except ProblemError as error:
-            if error.code != "package.unknown":
-                raise
-            self._save_job(job, due=math.inf)  # the office now uses another system id
+        sent = find_accepted_package(self._client, job)
+        if sent is None or (job.is_lost and not _is_delivered(sent.recipient_states)):
+            with self._spool.transaction():  # the sending thread may be resubmitting it
+                if self._spool.find(SendJob, job.id) == job:
+                    is_settled = not job.is_lost and _is_delivered(job.shown_states)
+                    job = job if is_settled else self._write_loss(job)
+                    self._save_job(job, due=now.timestamp() + _RECHECK_S)
             return
         states = sent.recipient_states
         state = tuple(sent.document["recipients"]) if sent.document else ()
@@ -262,7 +295,22 @@ class DeliveryTracker:
             )
         return replace(job, told=note, shown_states=sent.recipient_states)
 
-    def _write_notice(self, job: SendJob, told: StaffNote) -> SendJob:
+    def _write_loss(self, job: SendJob) -> SendJob:
+        """Tell staff that the axis has lost a package, and return the updated job."""
+        lang = self._settings.lang
+        unknown = build_staff_note(AxisError("agent.package-unknown", name=job.name), lang)
+        told = job.told if job.is_lost and job.told else unknown
+        if job.shown_states == (states := {"failed" if job.is_lost else "unknown": 1}):
+            return job  # staff may have removed the notice
+        job = self._write_notice(job, told, head="lost")
+        if job.target and (folder := self._places.sent / job.target).is_dir():
+            text = staff_notes.render_refusal_note(told, lang, head="lost")
+            write_file_atomically(folder / RESULT_FILE_NAME, text)
+        failed = {"state": DeliveryState.UNDELIVERABLE.value} if job.is_lost else {}
+        ended = tuple(r if r["state"] in FINAL_STATES else r | failed for r in job.recipients)
+        return replace(job, told=told, shown_states=states, recipients=ended, document_state=())
+
+    def _write_notice(self, job: SendJob, told: StaffNote, head: str = "undelivered") -> SendJob:
         if job.notice is None:
             # Record the name first, so that after a crash the folder is not created twice.
             job = replace(
@@ -273,7 +321,7 @@ class DeliveryTracker:
         folder.mkdir(exist_ok=True)
         write_file_atomically(
             folder / _REASON_FILE_NAME,
-            staff_notes.render_refusal_note(told, self._settings.lang, head="undelivered"),
+            staff_notes.render_refusal_note(told, self._settings.lang, head=head),
         )
         return job
 
@@ -293,6 +341,8 @@ class DeliveryTracker:
     def _save_job(self, job: SendJob, *, due: float) -> None:
         with self._spool.transaction():  # the VXP API saves other fields of the same job
             current = self._spool.find(SendJob, job.id) or job
+            if current.state != "done" or current.is_lost != job.is_lost:
+                return  # the sending thread has just found out that the axis has lost it
             tracked = {name: getattr(job, name) for name in _TRACKED_FIELDS}
             self._spool.put(replace(current, is_stale=False, **tracked), due=due)
             DocumentRegister(self._spool).refresh_rank(job.id)

@@ -7,13 +7,12 @@ from __future__ import annotations
 
 import time
 from typing import Final
-from uuid import UUID
 
 from msgspec.structs import replace
 
 from adapters.agent.context import AgentContext
 from adapters.agent.spool import SendJob
-from adapters.agent.tracking import list_recipient_states
+from adapters.agent.tracking import find_accepted_package, list_recipient_states
 from axis.delivery.states import FINAL_STATES
 from axis.errors import AxisError, FaultCategory
 
@@ -48,9 +47,9 @@ class RecipientStateCache:
                 self._agent.create_client(spool, patience_s=2.0) as client,
             ):
                 for job in old:
-                    recipients = list_recipient_states(
-                        client.verdict(UUID(job.package_id), job.sha256)
-                    )
+                    if (sent := find_accepted_package(client, job)) is None:
+                        continue
+                    recipients = list_recipient_states(sent)
                     with spool.transaction():  # the sending thread may have changed the job
                         found = spool.find(SendJob, job.id) or job
                         fresh[job.id] = replace(found, recipients=recipients, asked_at=now)
@@ -61,7 +60,7 @@ class RecipientStateCache:
         return [fresh.get(job.id, job) for job in jobs]
 
     def _is_stale(self, job: SendJob, now: float) -> bool:
-        if job.package_id is None or job.state != "done":
+        if job.package_id is None or job.state != "done" or job.is_lost:
             return False
         ended = bool(job.recipients) and all(
             recipient["state"] in FINAL_STATES for recipient in job.recipients

@@ -104,12 +104,12 @@ def to_sent_package(job: SendJob) -> VxpSentPackage:
 def get_job_error(job: SendJob) -> VxpErrorInfo | None:
     """Return the VXP error of a permanently refused job, or None."""
     has_ended = job.state == "refused" or (job.state == "done" and job.package_id is None)
-    return _note_to_vxp_error(job.told) if has_ended and job.told is not None else None
+    return _note_to_vxp_error(job.told) if (has_ended or job.is_lost) and job.told else None
 
 
 def can_resubmit_job(job: SendJob) -> bool:
     """Return whether a job was refused for a reason that may have been resolved since."""
-    has_ended = job.state == "done" and job.package_id is None
+    has_ended = job.state == "done" and (job.package_id is None or job.is_lost)
     return has_ended and job.told is not None and not is_permanent_refusal_code(job.told.code)
 
 

@@ -76,7 +76,8 @@ class OutgoingProgress:
             return {"cancelled" if self.entry.paper_state == "cancelled" else "paper": 0}
         if self.job.package_id is None:
             return {"unsent" if self.job.is_refused else "queued": 0}
-        return Counter(each.state for each in self.recipients) or {"accepted": 0}
+        own = "failed" if self.job.is_lost else "accepted"
+        return Counter(each.state for each in self.recipients) or {own: 0}
 
 
 def load_outgoing_progress(spool: AgentSpool, entry: RegisterEntry) -> OutgoingProgress:

@@ -54,8 +54,9 @@ async def test_a_client_stops_a_restored_axis_and_repairs_the_gap_as_its_guide_s
         world.resume()
         options = {"token": world.tokens["vpcp"], "log_key": world.log_key, "memory": memory}
         async with AsyncClient(world.url, **options) as asynchronous:
-            with pytest.raises(LedgerGapError):
+            with pytest.raises(LedgerGapError) as caught:
                 await asynchronous.receipts(kept)
+            assert caught.value.code == "client.ledger-gap"
             assert await asynchronous.receipts(kept)
             assert [gap.is_repaired for gap in (await asynchronous.recovery()).gaps] == [False]
 
