@@ -33,7 +33,7 @@ from axis.store.checkpoints import (
     list_final_checkpoints,
 )
 from axis.store.engine import transaction
-from axis.store.ledger import find_latest_log
+from axis.store.ledger import find_latest_log, find_log_size
 from axis.trust.extensions import strip_malformed_extensions
 
 log = logging.getLogger(__name__)
@@ -84,6 +84,8 @@ def _iter_closed_logs(
     with transaction(engine) as connection:
         latest = find_latest_log(connection) or 0
         finals = [each for each in list_final_checkpoints(connection) if each.log < latest]
+        # After a gap, the notary may still have to sign the last entries of a closed log.
+        finals = [each for each in finals if each.size == find_log_size(connection, each.log)]
         stamp = find_last_timestamp(connection, latest, only_tokens=True)
     newest = read_token(extract_timestamp_token(stamp.token)) if stamp and stamp.token else None
     for checkpoint in finals:
