@@ -20,7 +20,7 @@ from tests.support.project import commands
 FREE = """
 init,
 completion, demo, serve, console account list, relay, hub, gateway, reach, doctor, metrics, clock,
-notary, type list, type show, type test, type frame, type day,
+notary, recovery scan, type list, type show, type test, type frame, type day,
 report hours, report deadlines, report daily, report weekly, report monthly, report weak-signatures,
 envelope new, envelope show, envelope lint, envelope mend, envelope sign, envelope verify,
 cert init-ca, cert issue, cert crl, cert list, cert show, cert expiring, cert check, cert fetch,
