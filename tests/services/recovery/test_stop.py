@@ -7,6 +7,7 @@ import runpy
 import shutil
 import sqlite3
 from contextlib import closing
+from dataclasses import replace
 from datetime import UTC, datetime, timedelta
 from uuid import UUID
 
@@ -45,6 +46,9 @@ from axis.trust.roles import AdminRole
 from axis.workers.notary.process import sequence_pending_entries
 from tests.support.paths import CHECKOUT
 from tests.support.witness import SIGNER, Served
+from tests.workers.notary.test_readers import go, run
+
+__all__ = ["go"]
 
 SEALER = EntrySealer(b"k" * 32)
 SCRIPT = runpy.run_path(str(CHECKOUT / "docs/verify_receipt.py"))
@@ -354,3 +358,20 @@ def test_a_monitor_follows_a_new_year_and_reports_a_gap(machine):
     machine.append()
     assert watch(2127).gap.common_size == gap.common_size
     assert {path.name for path in machine.folder.glob("seen.*")} == {"seen.2026", "seen.2027"}
+
+
+@pytest.mark.system
+def test_go_accepts_every_year_and_segment_with_the_first_key(machine, go):
+    machine.back_up()
+    receipts = [machine.append()]
+    machine.restore(files=False)
+    machine.resume()
+    receipts.append(machine.append())
+    machine.now += timedelta(days=3)
+    receipts.append(machine.append())
+    assert [get_note(each).split("\n")[0][-4:] for each in receipts] == ["2026", "2126", "2127"]
+    file, other = machine.folder / "a.tlog-proof", replace(machine.key, name="other/2026")
+    for receipt in receipts:
+        file.write_text(receipt)
+        assert run(go, file, machine.key).returncode == 0
+        assert run(go, file, other).returncode == 1
