@@ -63,10 +63,10 @@ def select_synchronous_standbys(connection: sa.Connection) -> str:
 
 
 def select_slot_lags(connection: sa.Connection) -> dict[str, int | None]:
-    """Return the bytes of WAL that each replication slot holds back, or None if it has lost WAL."""
+    """Return the bytes of WAL that each replication slot holds back, or None if it is broken."""
     if connection.dialect.name != "postgresql":
         return {}
-    query = """select slot_name, case when wal_status is distinct from 'lost' then
+    query = """select slot_name, case when active and wal_status <> 'lost' then
         coalesce(pg_current_wal_lsn() - restart_lsn, 0)::bigint end
         from pg_replication_slots where not temporary"""
     return {row[0]: row[1] for row in connection.execute(sa.text(query))}

@@ -19,6 +19,7 @@ from axis.operations.backup import files, postgresql
 from axis.operations.backup.folder import BackupFolder, act_as, create_timestamp
 from axis.services.audit.consistency import InvariantViolation, check_consistency
 from axis.services.installation.resources import open_body_store, open_sealer, use_database
+from axis.services.ledger.rollback import find_rollback
 from axis.services.ledger.signing import (
     get_log_origin,
     get_tile_folder,
@@ -34,8 +35,15 @@ from axis.store.retention import iter_content_digests
 
 
 def create_generation(backup: BackupFolder, config: Path | None) -> str:
-    """Back up the database and all files, prune old generations, and return the new one's name."""
+    """Back up the database and all files, prune old generations, and return the new one's name.
+
+    Raises:
+        AxisError: the axis is stopped. Its database must not displace complete generations.
+    """
     files.back_up_files(backup, config)
+    with backup.open_files(), use_database(backup.settings.database_url) as engine:
+        if stop := find_rollback(engine, backup.settings):
+            raise stop
     with backup.open_generations() as generations:
         # Only a complete generation gets a name. The next run clears what a crash leaves here.
         with _open_scratch_folder(backup.base) as scratch:

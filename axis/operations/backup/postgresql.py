@@ -67,7 +67,8 @@ def replay_generation(
     Only the service's account can connect, and only during the block.
 
     Raises:
-        AxisError: ``backup.tool-failed``: the backup is damaged, or its WAL ends before ``until``.
+        AxisError: ``backup.tool-failed``: the backup is damaged.
+        AxisError: ``backup.too-late``: its WAL ends before ``until``.
     """
     shutil.copytree(generation / "data", data, dirs_exist_ok=True)
     data.chmod(0o700)
@@ -102,6 +103,8 @@ def replay_generation(
             try:
                 if not _wait_for_recovery(server, private_url, backup.service):
                     reason = "\n".join((run / "log").read_text().splitlines()[-8:])
+                    if until and "before configured recovery target" in reason:
+                        raise AxisError("backup.too-late", time=until.isoformat())
                     raise AxisError("backup.tool-failed", tool="postgres", reason=reason)
                 yield private_url
             finally:

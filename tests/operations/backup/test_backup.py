@@ -48,6 +48,7 @@ from axis.workers.serve.prepare import prepare_installation
 from tests.support.bulk_deliveries import put
 from tests.support.ledger import sealed
 from tests.support.mailbox import wait_for
+from tests.support.restorable_axis import state_gap
 
 
 class Site:
@@ -91,6 +92,11 @@ class Site:
             sequence_pending_entries(engine, self.settings)
         self.count += 1
         return PurgeableBody(package_id=delivery.package_id, digest=stored.digest, size_bytes=6)
+
+    def resume(self) -> None:
+        with self.connect() as engine:
+            state_gap(SimpleNamespace(engine=engine, settings=self.settings))
+            sequence_pending_entries(engine, self.settings)
 
     def rotate(self) -> None:
         with self.connect() as engine:
@@ -175,6 +181,7 @@ def test_a_lost_machine_gets_back_its_newest_files_and_is_stopped(site: Site, se
     assert (after, site.config.read_bytes()) == before
     assert site.inspect() == (site.count - 1, True)
     assert keys <= set(read_tree(site.backup).values())
+    site.resume()
     assert (site.run("backup"), site.run("backup", "verify")) == ("ok", "ok")
 
 
@@ -262,6 +269,7 @@ def test_purged_content_leaves_the_backup_but_lost_content_stays(site: Site) -> 
 
     assert (site.run("backup"), find(site.backup)) == ("ok", [True, True])
     assert (site.run("restore", site.backup, "--yes"), find(site.home)) == ("ok", [False, True])
+    site.resume()
     open_body_store(site.settings).remove(lost.digest)
     assert [site.run("backup") for _ in range(2)] == ["ok"] * 2
     assert find(site.backup) == [False, True]
@@ -313,6 +321,15 @@ def test_an_interrupted_backup_or_restore_changes_no_database(
     (aside,) = site.home.glob("axis.db.before-*Z")
     with closing(sqlite3.connect(aside)) as database:
         assert database.execute("select count(*) from package").fetchone() == (2,)
+
+
+def test_an_emptied_database_displaces_no_generation(site: Site) -> None:
+    assert site.run("backup") == "ok"
+    before = site.list_generations()
+    for file in site.home.glob("axis.db*"):
+        file.unlink()
+    assert site.run("db", "upgrade") == "ok"
+    assert (site.run("backup"), site.list_generations()) == ("notary.rolled-back", before)
 
 
 def test_a_restore_is_refused_while_the_axis_runs(site: Site) -> None:
@@ -408,7 +425,7 @@ def test_postgresql_is_restored_to_its_last_commit_or_to_a_time(
         server.stop()
         assert site.run("restore", site.backup, "--data-folder", root) == "backup.data-folder"
         late = (until + timedelta(days=1)).isoformat()
-        assert site.run("restore", site.backup, "--yes", "--until", late) == "backup.tool-failed"
+        assert site.run("restore", site.backup, "--yes", "--until", late) == "backup.too-late"
         assert site.run("restore", site.backup, "--yes", "--until", until.isoformat()) == "ok"
         start()
         assert site.inspect() == (4, True)
@@ -424,6 +441,7 @@ def test_postgresql_is_restored_to_its_last_commit_or_to_a_time(
         assert {path.owner() for path in site.home.rglob("*")} == {site.owner or root.owner()}
         start()
         assert (site.inspect(), read_tree(site.home)) == ((6, True), before)
+        site.resume()
         for words in (["backup"], ["backup", "verify"], ["backup"]):
             assert site.run(*words) == "ok"
         assert (len(site.list_generations()), list(site.backup.glob("wal/*Z"))) == (2, [])
