@@ -53,7 +53,7 @@ def find_stop(connection: sa.Connection) -> AxisError | None:
     """Return the error for a stored contradiction that stops the axis, or None."""
     for found in list_open_contradictions(connection):
         if found.source == RESTORE_SOURCE:
-            return AxisError("notary.restored", time=f"{found.found_at:%Y-%m-%d %H:%M} UTC")
+            return AxisError("notary.restored", time=found.found_at.isoformat())
         return _build_error(connection, found.log, found.size, found.source)
     return None
 
@@ -159,7 +159,7 @@ def record_contradiction(
     log = parse_log_number(signed.origin)
     if not is_contradicted(connection, settings, log, signed):
         return signed
-    common = find_signed_position(connection) if common is None else common
+    common = common or _find_local_bound(connection)
     insert_contradiction(
         connection, Contradiction(log, signed.size, source, signed.root, note, now, *common)
     )
@@ -175,7 +175,7 @@ def record_objection(
     common: tuple[int, int] | None = None,
 ) -> None:
     """Stop the axis for a source that can show no checkpoint."""
-    common = find_signed_position(connection) if common is None else common
+    common = common or _find_local_bound(connection)
     insert_contradiction(connection, Contradiction(log, size, source, None, None, now, *common))
 
 
@@ -192,9 +192,15 @@ def find_signed_position(connection: sa.Connection) -> tuple[int, int]:
     return max(((c.log, c.size) for c in list_final_checkpoints(connection)), default=(0, 0))
 
 
+def _find_local_bound(connection: sa.Connection) -> tuple[int, int]:
+    """Return the database's last checkpoint, unless an earlier stop has put that one in doubt."""
+    return (0, 0) if list_open_contradictions(connection) else find_signed_position(connection)
+
+
 def _build_error(connection: sa.Connection, log: int, size: int, where: str) -> AxisError:
     have = find_log_size(connection, log) or 0
     if size > have:
+        where = where if log == find_latest_log(connection) else f"{where}, {log}"
         return AxisError("notary.rolled-back", expected=size, got=have, where=where)
     return AxisError("notary.rewritten", size=size, where=where)
 

@@ -17,6 +17,7 @@ from axis.ledger.entry import EntrySealer, LedgerEntry, parse_leaf
 from axis.ledger.events import LedgerEvent
 from axis.ledger.handover import create_handover_line
 from axis.ledger.note import ED25519, NoteSigner, VerifierKey
+from axis.ledger.row_check import LedgerFindingKind
 from axis.ledger.tokenuri import is_token_uri
 from axis.services.installation.key_files import create_notary_key
 from axis.services.ledger.checkpoints import require_latest_checkpoint, resolve_log_year
@@ -100,7 +101,10 @@ def rotate_ledger_key(
     log = _find_signed_log(engine)
     folder, url = get_tile_folder(settings, log), settings.database_url
     result = verify_log(url, log=log, folder=folder, key=retiring, processes=1, progress=progress)
-    if not result.is_valid:
+    # After a restore, the tiles can lag behind the database until a notary has a key again.
+    lines = (folder.read_checkpoint() or "").splitlines()
+    allowed = {LedgerFindingKind.TILE} if lines[1:2] != [str(result.entries)] else set()
+    if result.root != result.checkpoint.root or {f.wrong for f in result.findings} - allowed:
         raise AxisError("notary.rewritten", size=result.entries, where="axis ledger verify")
     # The clock of the process that recorded an entry may have been ahead of this one.
     recent = list_entries(engine, log=log, limit=_RECENT_ENTRIES)
@@ -120,7 +124,7 @@ def rotate_ledger_key(
         signed_at = require_latest_checkpoint(connection, log).signed_at
         # 3. Replace the key file.
         if is_lost:
-            _move_damaged_key_aside(settings, retiring.name, now)
+            _move_unusable_key_aside(settings, retiring, now)
         _install_successor(settings, retiring)
         new, *old = _load_signers(settings, retiring.name)
         signers = [new, *(() if is_lost else (s for s in old if s.verifier == retiring))]
@@ -197,13 +201,15 @@ def _load_signers(settings: Settings, name: str) -> list[NoteSigner]:
     return signers
 
 
-def _move_damaged_key_aside(settings: Settings, name: str, now: datetime) -> None:
+def _move_unusable_key_aside(settings: Settings, retiring: VerifierKey, now: datetime) -> None:
+    """Rename a key file that is damaged, or that a restore has brought back although retired."""
     if has_signing_key(settings) and not is_token_uri(settings.notary.key):
-        try:
-            load_named_signer(settings, name)
-        except AxisError:
-            path = settings.path(settings.notary.key)
-            path.rename(f"{path}.damaged-{now:%Y%m%d%H%M%S}")
+        path, suffix = settings.path(settings.notary.key), "damaged"
+        with suppress(AxisError):
+            if load_named_signer(settings, retiring.name).verifier not in retiring.list_retired():
+                return
+            suffix = "retired"
+        path.rename(f"{path}.{suffix}-{now:%Y%m%d%H%M%S}")
 
 
 def _install_successor(settings: Settings, retiring: VerifierKey) -> None:

@@ -3,7 +3,9 @@
 from __future__ import annotations
 
 from collections.abc import Sequence
+from contextlib import suppress
 from datetime import UTC, datetime
+from functools import reduce
 from typing import Final
 
 import sqlalchemy as sa
@@ -12,6 +14,7 @@ from axis.directory.values import SystemState
 from axis.errors import AxisError
 from axis.ledger.gap import GapStatement, build_gap_entry
 from axis.ledger.logs import get_log_year, get_segment, make_log_number
+from axis.ledger.note import ED25519, VerifierKey
 from axis.services.ledger.cosigning import record_witness_objections
 from axis.services.ledger.rollback import (
     RESTORE_SOURCE,
@@ -34,7 +37,13 @@ from axis.store.checkpoints import (
 )
 from axis.store.directory import load_latest_directory
 from axis.store.engine import open_read_connection, transaction
-from axis.store.ledger import claim_notary_role, find_latest_log, insert_log, list_logs
+from axis.store.ledger import (
+    claim_notary_role,
+    find_latest_log,
+    find_log_size,
+    insert_log,
+    list_logs,
+)
 from axis.store.peers import select_peers
 from axis.store.recovery import (
     Contradiction,
@@ -90,10 +99,15 @@ def plan_gap(
         raise find_rollback(engine, settings) or AxisError("recovery.not-stopped")
     with open_read_connection(engine) as connection:
         logs = list_logs(connection) or [now.year]
-        # Each source proves a lower bound. A restore of the database alone proves the exact end.
-        log, size = max(((c.common_log, c.common_size) for c in found), default=(0, 0))
-        if since is not None:
-            log, size = find_position_before(connection, since)
+        # Each source gives a lower bound, but no shared checkpoint can lie beyond a proven fork.
+        forks = [
+            (c.log, c.size)
+            for c in found
+            if c.root and c.size <= (find_log_size(connection, c.log) or 0)
+        ]
+        stated = [find_position_before(connection, since)] if since else []
+        bounds = sorted(((c.common_log, c.common_size) for c in found), reverse=True)
+        log, size = next(b for b in (*stated, *bounds, (0, 0)) if all(b < fork for fork in forks))
         common = find_last_checkpoint(connection, log, below=size)
         kept = find_last_checkpoint(connection, find_signed_position(connection)[0])
     known = [f"{c.log} {c.size} {c.root.hex() if c.root else '-'}" for c in found if c.note]
@@ -115,7 +129,7 @@ def resume_service(engine: sa.Engine, settings: Settings, gap: GapStatement, *, 
     The approved command of ``who`` must be on record. Everything is one transaction.
 
     Raises:
-        AxisError: ``ledger.key-retired``: this machine does not have the ledger's newest key.
+        AxisError: ``ledger.key-retired``: this machine has a key that the ledger never had.
         AxisError: ``admin.request-lapsed``: the gap is no longer the one that was planned.
     """
     origin = get_log_origin(settings, gap.log)
@@ -147,18 +161,18 @@ def _record_lost_key_changes(
 ) -> None:
     """Record the key changes of the period again. Every later checkpoint has their handovers."""
     records = select_key_records(connection)
-    try:
-        own = load_named_signer(settings, settings.notary.origin).verifier
-    except AxisError:
-        return  # a lost key is replaced afterwards, and a token may be on another machine
-    notes = [*(note for *_, note in iter_checkpoint_files(settings)), *(c.note for c in found)]
-    key = own.follow("\n".join(record.handover or "" for record in records))
-    for note in notes:
-        key = key.follow(note or "")
-    current = records[-1].public if records else own.public
-    for handover in key.handovers:
-        if handover.retired == current:
-            current = handover.successor
-            insert_key_record(connection, KeyRecord(current, now, handover.line))
-    if not current == key.public == own.public:
+    texts = [note for *_, note in iter_checkpoint_files(settings)] + [c.note or "" for c in found]
+    texts.insert(0, "\n".join(record.handover or "" for record in records))
+    name, own = settings.notary.origin, []
+    with suppress(AxisError):  # a lost key is replaced afterwards
+        own.append(load_named_signer(settings, name).verifier.public)
+    # The recorded key leads to planned changes, and only this machine's key to the others.
+    known = [record.public for record in records] or list(own)
+    for public in (*known[-1:], *own):
+        key = reduce(VerifierKey.follow, texts, VerifierKey(name=name, kind=ED25519, public=public))
+        for handover in key.handovers:
+            if handover.retired == known[-1]:
+                known.append(handover.successor)
+                insert_key_record(connection, KeyRecord(handover.successor, now, handover.line))
+    if not set(own) <= set(known):
         raise AxisError("ledger.key-retired")

@@ -14,7 +14,7 @@ from axis.ledger.gap import GapStatement
 from axis.ledger.logs import parse_log_number
 from axis.services.ledger.gaps import select_gaps
 from axis.services.ledger.receipts import ReceiptSource
-from axis.services.ledger.rollback import find_stop, record_contradiction
+from axis.services.ledger.rollback import find_stop, record_contradiction, record_objection
 from axis.services.recovery.items import find_missing_digests, make_item
 from axis.settings import Settings
 from axis.store.engine import open_read_connection, transaction
@@ -24,6 +24,7 @@ from axis.store.recovery import (
     insert_items,
     save_held_checkpoint,
     save_item,
+    select_contradictions,
     select_items,
 )
 
@@ -76,6 +77,14 @@ def present_checkpoint(
         )
         if signed and (position := (parse_log_number(signed.origin), signed.size)) > held:
             save_held_checkpoint(connection, system_id, *position)
+        # A fork before the beginning of every gap shows that their statements are too narrow.
+        gaps = [gap for gap, _ in select_gaps(connection)]
+        for found in select_contradictions(connection) if gaps and not signed else ():
+            at = found.log, found.size
+            is_stated = any(g.covers(at[0]) and (g.common_log, g.common_size) < at for g in gaps)
+            if found.note == note and found.log < gaps[-1].log and not is_stated:
+                common = held if held < at else (0, 0)
+                record_objection(connection, gaps[-1].log, found.size, source, now, common)
 
 
 def report_repair(

@@ -312,25 +312,52 @@ def test_a_key_change_in_the_gap_is_recorded_again(machine, is_lost):
         assert SCRIPT["verify"](receipt.encode(), "\n".join(key.list_lines()))
 
 
-def test_service_does_not_resume_with_a_key_that_was_retired_in_the_gap(machine):
+@pytest.mark.parametrize("loss", ["only key", "newest key", "newest key and its record"])
+def test_a_key_that_was_lost_with_the_machine_is_replaced_after_the_gap(machine, loss):
     machine.back_up()
-    machine.rotate()
+    if loss != "only key":
+        machine.rotate()
+    machine.append()
+    machine.back_up("wal")
     lost = machine.append()
     machine.restore(files=True)
-    machine.present(lost)
-    assert get_code(machine.resume) == "ledger.key-retired"
-
-
-def test_a_key_that_was_lost_with_the_machine_is_replaced_after_the_gap(machine):
-    machine.back_up()
-    lost = machine.append()
-    machine.restore(files=True)
-    (machine.home / "notary.key").unlink()
+    if loss == "newest key":  # the database is newer than the key file and the tiles
+        machine.restore("wal", files=False)
+    elif loss == "only key":
+        (machine.home / "notary.key").unlink()
     machine.present(lost)
     machine.resume()
+    assert get_code(machine.sign) == "ledger.key-retired"
     key = "\n".join(machine.rotate(is_lost=True).list_lines())
-    for receipt in (lost, machine.append()):
+    receipts = [lost, machine.append(), *filter(None, map(machine.find_receipt, machine.receipts))]
+    for receipt in receipts:
         assert SCRIPT["verify"](receipt.encode(), key)
+
+
+def test_service_does_not_resume_with_a_foreign_key(machine):
+    (machine.home / "notary.key").unlink()
+    create_notary_key(machine.home / "notary.key")
+    assert get_code(machine.resume, since=machine.now) == "ledger.key-retired"
+
+
+@pytest.mark.parametrize("claim", ["restore", "late time", "late time, stated first"])
+def test_no_statement_calls_a_forked_range_complete(machine, claim):
+    machine.present(machine.append())
+    machine.back_up()
+    lost = machine.append()
+    machine.restore(files=True)
+    machine.append()
+    machine.append()
+    if claim == "late time, stated first":
+        assert machine.resume(since=machine.now).common_size == 4
+    machine.present(lost)
+    assert machine.is_stopped
+    if claim == "restore":
+        record_restore(machine.engine, machine.settings, is_proven=False, now=machine.now)
+    gap = machine.resume(since=machine.now if claim == "late time" else None)
+    assert (gap.common_log, gap.common_size) == (2026, 2)
+    machine.present(lost)
+    assert not machine.is_stopped
 
 
 def test_a_witness_that_shows_no_checkpoint_still_stops_the_signing(machine, witness, monkeypatch):
