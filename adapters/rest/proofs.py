@@ -299,7 +299,10 @@ OPERATIONS: Final = (
                 default=0,
             ),
             make_integer_parameter(
-                "log", "Year of the ledger. Defaults to the latest year.", most=9999, default=0
+                "log",
+                "Number at the end of the origin. Default: the latest log.",
+                most=9999,
+                default=0,
             ),
         ),
         answers={200: ApiContent(meaning="The consistency proof", shape=Growth)},

@@ -8,15 +8,31 @@ from uuid import UUID
 import click
 
 from axis.commands.support.language import translate
-from axis.commands.support.ledger_files import print_gap, required_reason_option
+from axis.commands.support.ledger_files import print_gap
 from axis.commands.support.output import (
     json_option,
     print_json_object,
+    print_line,
     print_message,
     print_refusal,
     print_table,
 )
 from axis.commands.support.session import CommandSession
+from axis.errors import AxisError
+
+
+def _require_reason(context: click.Context, _option: click.Parameter, why: str) -> str:
+    if not why.strip():
+        raise AxisError("admin.no-reason", command=f"recovery {context.info_name}")
+    return why
+
+
+required_reason_option = click.option(
+    "--why",
+    required=True,
+    callback=_require_reason,
+    help="Reason for the action, which is recorded in the ledger.",
+)
 
 
 @click.command
@@ -92,11 +108,14 @@ def resume(session: CommandSession, since: str | None, why: str, yes: bool) -> N
     """
     from axis.commands.office.directory import parse_time_option
     from axis.services.accounts.os_account import get_os_account
+    from axis.services.ledger.signing import load_current_signer
     from axis.services.recovery.items import RECENT_PACKAGES, record_lost_content
     from axis.services.recovery.stop import plan_gap, resume_service
 
     engine, settings = session.engine, session.settings
     start = parse_time_option(since) if since else None
+    if start and start > datetime.now(UTC):
+        raise click.UsageError(translate("--from must not be in the future"))
     gap = plan_gap(engine, settings, since=start, now=datetime.now(UTC))
     if yes:
         resume_service(engine, settings, gap, who=get_os_account())
@@ -107,6 +126,10 @@ def resume(session: CommandSession, since: str | None, why: str, yes: bool) -> N
         "again, and repeat its enrollments and its changes to offices, systems, roles and holds"
     )
     if yes:
+        try:
+            load_current_signer(engine, settings, settings.notary.origin)
+        except AxisError as error:  # the notary cannot sign the statement on this machine yet
+            print_refusal(error.refusal, session.lang)
         print_message("the axis accepts packages again; see `axis recovery status`")
     else:
         print_message("run the command again with --yes to proceed")
@@ -149,9 +172,11 @@ def close(session: CommandSession, ids: tuple[UUID, ...], why: str, yes: bool) -
       axis recovery close 3f2b8c1e-5a47-5d09-9c61-7e0d2a4b6f18 --why "bên gửi không còn tệp"
     """
     from axis.services.accounts.os_account import get_os_account
-    from axis.services.recovery.items import close_listed_items
+    from axis.services.recovery.items import close_listed_items, select_open_items
 
     if not yes:
+        for item in select_open_items(session.engine, session.settings, ids):
+            print_line(f"{item.id} {item.kind} {item.system_id} {item.subject}")
         print_message("run the command again with --yes to proceed")
         return
     engine, who, now = session.engine, get_os_account(), datetime.now(UTC)

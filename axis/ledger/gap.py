@@ -44,9 +44,9 @@ class GapStatement:
             for at in (self.since, self.until)
         )
         return BilingualText(
-            en=f"The axis was restored from a backup. Ledger entries from {since} to {until} may "
-            f"be missing. Log {self.common_log} is complete up to {self.common_size} entries, and "
-            f"the ledger continues in log {self.log}.",
+            en=f"The axis was restored from a backup. Ledger entries from {since} to {until} "
+            f"(Vietnam time) may be missing. Log {self.common_log} is complete up to "
+            f"{self.common_size} entries, and the ledger continues in log {self.log}.",
             vi=f"Trục đã được khôi phục từ bản sao lưu. Sổ cái có thể thiếu các bản ghi từ {since} "
             f"đến {until}. Sổ {self.common_log} đầy đủ đến bản ghi thứ {self.common_size} và được "
             f"nối tiếp bằng sổ {self.log}.",

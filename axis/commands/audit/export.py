@@ -73,7 +73,7 @@ _FORMATS = ("csv", "jsonl", "parquet", "xlsx")
 @click.option(
     "--log",
     type=int,
-    help="Year of the ledger to use; default: the year of --until, or else the most recent year.",
+    help="Number of the log, usually its year. Default: the last log in the year of --until.",
 )
 @json_option
 @click.pass_obj

@@ -25,7 +25,9 @@ if TYPE_CHECKING:
 
 
 @click.command("list")
-@click.option("--log", type=int, help="Year of the ledger. Default: the latest year.")
+@click.option(
+    "--log", type=int, help="Number of the log, usually its year. Default: the latest log."
+)
 @click.option(
     "--from", "start", type=click.IntRange(min=0), help="Index of the first entry to show."
 )
@@ -64,7 +66,9 @@ def list_entries(
 
 @click.command
 @click.argument("entry", metavar="NAME")
-@click.option("--log", type=int, help="Year of the ledger. Default: the latest year.")
+@click.option(
+    "--log", type=int, help="Number of the log, usually its year. Default: the latest log."
+)
 @json_option
 @click.pass_obj
 def show(session: CommandSession, entry: str, log: int | None, as_json: bool) -> None:

@@ -19,7 +19,7 @@ from axis.commands.support.ledger_files import (
     show_progress_bar,
     verifier_key_option,
 )
-from axis.commands.support.output import json_option, print_json_object, print_line
+from axis.commands.support.output import json_option, print_json_object, print_line, print_refusal
 from axis.commands.support.renamed_options import RenamedOption
 from axis.commands.support.session import CommandSession
 
@@ -69,6 +69,7 @@ def verify_(
     import os
 
     from axis.services.ledger.gaps import list_gaps
+    from axis.services.ledger.rollback import find_rollback
     from axis.services.ledger.signing import get_tile_folder
     from axis.services.ledger.verification import verify_log
 
@@ -76,6 +77,8 @@ def verify_(
     if tiles is not None:
         _verify_tiles(context, tiles, key, as_json=as_json)
         return
+    if stop := find_rollback(session.engine, session.settings):  # it explains what follows
+        print_refusal(stop.refusal, session.lang)
     year = resolve_log_year(session.engine, log)
     vkey = load_verifier_key(key) if key else get_local_verifier_key(session, year)
     with show_progress_bar(translate("verify")) as progress:
@@ -150,14 +153,13 @@ def export_(
       axis ledger export --output export/2026
       axis ledger export --output mirror --source https://axis.example/ledger/2026 --key axis.vkey
     """
-    from axis.services.ledger.exporting import export_tiles
-    from axis.services.ledger.gaps import list_gaps
+    from axis.services.ledger.exporting import export_gaps, export_tiles
     from axis.services.ledger.tilefolder import TileFolder
 
     opened, vkey, _, _ = open_ledger_log(session, log, source, key)
     with show_progress_bar(translate("export")) as progress:
         checkpoint = export_tiles(opened, TileFolder(folder), vkey, log=log or 0, progress=progress)
-    for gap in list_gaps(session.engine) if source is None else ():
+    for gap in export_gaps(session.engine, session.settings, folder) if source is None else ():
         print_gap(gap)
     print_fields(
         {"origin": checkpoint.origin, "size": checkpoint.size, "root": checkpoint.root.hex()},
@@ -222,6 +224,8 @@ def watch(
 
 
 def _verify_tiles(context: click.Context, tiles: str, key: str | None, *, as_json: bool) -> None:
+    from axis.formats.bounded import read_file
+    from axis.ledger.gap import verify_gap
     from axis.ledger.tilecheck import check_exported_tiles
     from axis.services.ledger.gaps import read_published_gap
 
@@ -232,7 +236,7 @@ def _verify_tiles(context: click.Context, tiles: str, key: str | None, *, as_jso
                 "verification key"
             )
         )
-    source, _, _, checkpoint = open_ledger_log(context.obj, None, tiles, key)
+    source, vkey, _, checkpoint = open_ledger_log(context.obj, None, tiles, key)
     wrong = 0
     with show_progress_bar(translate("verify")) as progress:
         for file in check_exported_tiles(
@@ -243,7 +247,11 @@ def _verify_tiles(context: click.Context, tiles: str, key: str | None, *, as_jso
                 print_json_object({"path": file.path, "index": file.entry})
             else:
                 print_line(file.path + (f" #{file.entry}" if file.entry is not None else ""))
-    if gap := None if wrong else read_published_gap(source, checkpoint):
+    files = sorted(Path(tiles).glob("gap-*.tlog-proof"))
+    stated = [verify_gap(read_file(file), vkey) for file in files]
+    first = None if wrong else read_published_gap(source, checkpoint)
+    gaps = {gap.log: gap for gap in (*stated, first) if gap}
+    for gap in gaps.values():
         print_gap(gap)
     print_fields(
         {
@@ -251,7 +259,7 @@ def _verify_tiles(context: click.Context, tiles: str, key: str | None, *, as_jso
             "entries": checkpoint.size,
             "findings": wrong,
             "root": checkpoint.root.hex(),
-            **({"gaps": [gap.log]} if gap else {}),
+            **({"gaps": list(gaps)} if gaps else {}),
         },
         as_json=as_json,
     )

@@ -28,7 +28,7 @@ if TYPE_CHECKING:
     from axis.services.ledger.tilesource import TileSource
 
 log_year_option = click.option(
-    "--log", type=int, help="Year of the ledger to use; default: the most recent year."
+    "--log", type=int, help="Number of the log, usually its year. Default: the latest log."
 )
 verifier_key_option = click.option(
     "--key",

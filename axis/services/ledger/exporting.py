@@ -4,13 +4,22 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterator
 from itertools import islice
+from pathlib import Path
 
+import sqlalchemy as sa
+
+from axis.durable import write_durably
 from axis.errors import AxisError
 from axis.ledger.checkpoint import Checkpoint, verify_checkpoint
+from axis.ledger.gap import GapStatement
 from axis.ledger.note import VerifierKey
 from axis.ledger.tiles import LedgerTile, iter_new_tiles
+from axis.services.ledger.gaps import select_gaps
+from axis.services.ledger.receipts import ReceiptSource
 from axis.services.ledger.tilefolder import TileFolder
 from axis.services.ledger.tilesource import TileSource
+from axis.settings import Settings
+from axis.store.engine import open_read_connection
 
 _BATCH_SIZE = 64
 
@@ -48,6 +57,18 @@ def export_tiles(
         progress(done, total)
     target.write_checkpoint(note)
     return checkpoint
+
+
+def export_gaps(engine: sa.Engine, settings: Settings, folder: Path) -> list[GapStatement]:
+    """Write the receipt of each gap's statement into an export, and return the gaps."""
+    with open_read_connection(engine) as connection:
+        gaps = select_gaps(connection)
+    for receipt in ReceiptSource(engine, settings).iter_receipts(entry for _, entry in gaps):
+        if receipt.proof is not None:
+            write_durably(
+                folder / f"gap-{receipt.entry.log}.tlog-proof", str(receipt.proof).encode()
+            )
+    return [gap for gap, _ in gaps]
 
 
 def _batch_tiles(tiles: Iterator[LedgerTile]) -> Iterator[list[LedgerTile]]:

@@ -88,6 +88,16 @@ def find_missing_digests(
     return missing
 
 
+def select_open_items(
+    engine: sa.Engine, settings: Settings, ids: Collection[UUID]
+) -> list[RecoveryItem]:
+    """Return the items with the given IDs, or raise ``recovery.item-unknown``."""
+    items = {item.id: item for item in list_items(engine, settings)}
+    if unknown := [str(each) for each in ids if each not in items]:
+        raise AxisError("recovery.item-unknown", name=unknown[0])
+    return [items[each] for each in ids]
+
+
 def close_listed_items(
     engine: sa.Engine,
     settings: Settings,
@@ -103,10 +113,8 @@ def close_listed_items(
     Raises:
         AxisError: ``recovery.item-unknown``: an item is not open. Nothing was changed.
     """
-    items = {item.id: item for item in list_items(engine, settings) if item.id in ids}
-    if unknown := [str(each) for each in ids if each not in items]:
-        raise AxisError("recovery.item-unknown", name=unknown[0])
-    packages = [UUID(item.subject) for item in items.values() if item.kind == ItemKind.CONTENT]
+    items = select_open_items(engine, settings, ids)
+    packages = [UUID(item.subject) for item in items if item.kind == ItemKind.CONTENT]
     with open_read_connection(engine) as connection:
         deliveries = list_package_deliveries(connection, packages)
     if pending := [delivery.id for delivery in deliveries if delivery.state not in FINAL_STATES]:
@@ -116,7 +124,7 @@ def close_listed_items(
             engine, sealer, order, pending, chosen=chosen, act_id=uuid4(), now=now
         )
     with transaction(engine) as connection:
-        for item in items.values():
+        for item in items:
             save_item(connection, item._replace(closed_at=now, closed_by=who, why=why))
 
 

@@ -79,9 +79,13 @@ def test_systems_and_the_operator_close_the_entries_of_a_gap(axis, http, monkeyp
     for log in (gap["log"] - 100, gap["log"]):
         verified = json.loads(call(axis, "ledger", "verify", "--log", str(log), "--json").stdout)
         assert (verified["good"], verified["gaps"]) == (True, [gap["log"]])
+    folder, key = str(tmp_path / "closed"), call(axis, "ledger", "key").stdout.strip()
+    call(axis, "ledger", "export", "--log", str(log - 100), "-o", folder)
+    offline = call(axis, "ledger", "verify", "--source", folder, "--key", key, "--json")
+    assert json.loads(offline.stdout)["gaps"] == [log]
     assert call(axis, "audit", "export", str(tmp_path / "audit"), "--why", "check").exit_code == 0
     assert json.loads((tmp_path / "audit/manifest.json").read_text())["gaps"][0]["log"] == log
-    file, key = str(tmp_path / "a.asice"), call(axis, "ledger", "key").stdout.strip()
+    file = str(tmp_path / "a.asice")
     call(axis, "evidence", "make", sent["package_id"], "-o", file, "--why", "check")
     shown = call(axis, "evidence", "verify", file, "--key", key)
     assert shown.exit_code == 0
@@ -100,6 +104,8 @@ def test_lost_content_is_resubmitted_or_reported_to_its_sender(axis, http):
     (missing,) = http.get("/v1/recovery").json()["missing"]
     assert missing["package_id"] == sent[1]["package_id"]
     item = list_open(axis)["content", "vpcp"]["id"]
+    blank = call(axis, "recovery", "close", item, "--why", " ", "--yes")
+    assert blank.exception.code == "admin.no-reason"
     assert call(axis, "recovery", "close", item, "--why", "no copy", "--yes").exit_code == 0
     verdict = http.get(f"/v1/packages/{missing['package_id']}").json()
     assert {each["state"] for each in verdict["recipients"]} == {"undeliverable"}
