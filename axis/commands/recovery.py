@@ -23,7 +23,7 @@ from axis.errors import AxisError
 
 def _require_reason(context: click.Context, _option: click.Parameter, why: str) -> str:
     if not why.strip():
-        raise AxisError("admin.no-reason", command=f"recovery {context.info_name}")
+        raise AxisError("admin.no-reason", command=context.command_path.partition(" ")[2])
     return why
 
 

@@ -332,6 +332,13 @@ def test_an_emptied_database_displaces_no_generation(site: Site) -> None:
     assert (site.run("backup"), site.list_generations()) == ("notary.rolled-back", before)
 
 
+def test_an_unreadable_generation_is_not_restored(site: Site) -> None:
+    assert site.run("backup") == "ok"
+    next(site.backup.glob("base/2*/data")).write_bytes(b"not a database" * 100)
+    assert site.run("restore", site.backup, "--yes") == "backup.tool-failed"
+    assert site.inspect() == (site.count, False)
+
+
 def test_a_restore_is_refused_while_the_axis_runs(site: Site) -> None:
     assert site.run("backup") == "ok"
     with socket.create_server(("127.0.0.1", site.settings.gateway.port)):
