@@ -217,10 +217,25 @@ class AsyncClient:
             AxisError: ``client.no-signer``: there is no key.
             ProblemError: the axis refused it.
         """
+        signed = await self.compose_report(
+            received, code, description=description, now=now, signer=signer
+        )
+        return await self.submit(signed)
+
+    async def compose_report(
+        self,
+        received: Received,
+        code: StatusCode | str,
+        *,
+        description: str | None = None,
+        now: datetime | None = None,
+        signer: Signer | None = None,
+    ) -> bytes:
+        """Return the signed package of :meth:`report`. Keep it and pass it to :meth:`submit`."""
         about = received.envelope
         if isinstance(about, StatusEnvelope):
             raise TypeError("a status can only be reported for a document, not for another status")
-        package = build_status_package(
+        return build_status_package(
             about,
             code,
             reporter=get_reporting_office(received),
@@ -228,7 +243,6 @@ class AsyncClient:
             now=now or datetime.now(UTC),
             description=description,
         )
-        return await self.submit(package)
 
     async def recall(
         self, sent: Submission, reason: str, *, signer: Signer | None = None
@@ -246,10 +260,16 @@ class AsyncClient:
             AxisError: ``client.no-signer``: there is no key.
             ProblemError: the axis refused it.
         """
+        return await self.submit(await self.compose_recall(sent, reason, signer=signer))
+
+    async def compose_recall(
+        self, sent: Submission, reason: str, *, signer: Signer | None = None
+    ) -> bytes:
+        """Return the signed package of :meth:`recall`. Keep it and pass it to :meth:`submit`."""
         key = signer or self.setup.demand_signer()
         with tempfile.TemporaryFile() as file:
             body = await self.run(flows.fetch_sent_body(sent.package_id, file))
-        return await self.submit(build_recall_package(body, reason, key))
+        return build_recall_package(body, reason, key)
 
     # --- receiving ---
 

@@ -211,10 +211,25 @@ class Client:
             AxisError: ``client.no-signer``: there is no key.
             ProblemError: the axis refused it.
         """
+        signed = self.compose_report(
+            received, code, description=description, now=now, signer=signer
+        )
+        return self.submit(signed)
+
+    def compose_report(
+        self,
+        received: Received,
+        code: StatusCode | str,
+        *,
+        description: str | None = None,
+        now: datetime | None = None,
+        signer: Signer | None = None,
+    ) -> bytes:
+        """Return the signed package of :meth:`report`. Keep it and pass it to :meth:`submit`."""
         about = received.envelope
         if isinstance(about, StatusEnvelope):
             raise TypeError("a status can only be reported for a document, not for another status")
-        package = build_status_package(
+        return build_status_package(
             about,
             code,
             reporter=get_reporting_office(received),
@@ -222,7 +237,6 @@ class Client:
             now=now or datetime.now(UTC),
             description=description,
         )
-        return self.submit(package)
 
     def recall(self, sent: Submission, reason: str, *, signer: Signer | None = None) -> Submission:
         """Request the recall of a sent document.
@@ -238,10 +252,16 @@ class Client:
             AxisError: ``client.no-signer``: there is no key.
             ProblemError: the axis refused it.
         """
+        return self.submit(self.compose_recall(sent, reason, signer=signer))
+
+    def compose_recall(
+        self, sent: Submission, reason: str, *, signer: Signer | None = None
+    ) -> bytes:
+        """Return the signed package of :meth:`recall`. Keep it and pass it to :meth:`submit`."""
         key = signer or self.setup.demand_signer()
         with tempfile.TemporaryFile() as file:
             body = self.run(flows.fetch_sent_body(sent.package_id, file))
-        return self.submit(build_recall_package(body, reason, key))
+        return build_recall_package(body, reason, key)
 
     # --- receiving ---
 

@@ -121,6 +121,13 @@ namespace Axis.Client
             }
         }
 
+        /// <summary>Returns the state of a package by its saved id. A lost package is <c>package.unknown</c>.</summary>
+        public async Task<Submission> VerdictAsync(string packageId, CancellationToken cancellationToken = default)
+        {
+            var path = "/v1/packages/" + Uri.EscapeDataString(packageId);
+            return Judged(await http.GetAsync<Submission>(path, cancellationToken).ConfigureAwait(false));
+        }
+
         /// <summary>Waits for the axis's verdict, and returns how far the package is at each recipient.</summary>
         public async Task<Submission> VerdictAsync(Submission sent, CancellationToken cancellationToken = default)
         {
@@ -158,10 +165,17 @@ namespace Axis.Client
         public async Task<Submission> RecallAsync(
             Submission sent, string reason, Signer signer, CancellationToken cancellationToken = default)
         {
+            var signed = await ComposeRecallAsync(sent, reason, signer, cancellationToken).ConfigureAwait(false);
+            return await SubmitAsync(signed, cancellationToken).ConfigureAwait(false);
+        }
+
+        /// <summary>Returns the signed package of <see cref="RecallAsync"/>, to be kept and submitted.</summary>
+        public async Task<byte[]> ComposeRecallAsync(
+            Submission sent, string reason, Signer signer, CancellationToken cancellationToken = default)
+        {
             var answer = await http.SendAsync("GET", $"/v1/packages/{sent.PackageId}/body", cancellationToken)
                 .ConfigureAwait(false);
-            return await SubmitAsync(signer.Sign(Envelope.Recall(answer.Body, reason)), cancellationToken)
-                .ConfigureAwait(false);
+            return signer.Sign(Envelope.Recall(answer.Body, reason));
         }
 
         /// <summary>Uploads an attachment that travels apart, before the package that names it.</summary>
@@ -243,7 +257,11 @@ namespace Axis.Client
         /// <summary>Reports a status to the sender: 01 arrived, 02 refused, 03 taken in … 06 done, 13, 15, 16.</summary>
         public Task<Submission> ReportAsync(
             Delivery about, string code, string description, Signer signer, CancellationToken cancellationToken = default) =>
-            SubmitAsync(signer.Sign(Envelope.Status(about, code, description)), cancellationToken);
+            SubmitAsync(ComposeReport(about, code, description, signer), cancellationToken);
+
+        /// <summary>Returns the signed package of <see cref="ReportAsync"/>, to be kept and submitted.</summary>
+        public byte[] ComposeReport(Delivery about, string code, string description, Signer signer) =>
+            signer.Sign(Envelope.Status(about, code, description));
 
         // --- proofs and the directory ---
 

@@ -68,6 +68,7 @@ export class AxisClient {
   }
 
   async verdict(sent) {
+    if (typeof sent === "string") return this.#judged(await this.#get(`/v1/packages/${encodeURIComponent(sent)}`));
     const end = Date.now() + this.#http.patienceMs;
     let found;
     do {
@@ -90,8 +91,12 @@ export class AxisClient {
   }
 
   async recall(sent, reason, signer) {
+    return this.submit(await this.composeRecall(sent, reason, signer));
+  }
+
+  async composeRecall(sent, reason, signer) {
     const { body } = await this.#http.send("GET", `/v1/packages/${sent.packageId}/body`);
-    return this.submit(await signer.sign(recall(body, reason)));
+    return signer.sign(recall(body, reason));
   }
 
   async upload(file) {
@@ -154,7 +159,11 @@ export class AxisClient {
   }
 
   async report(about, code, description, signer) {
-    return this.submit(await signer.sign(status(about, code, description)));
+    return this.submit(await this.composeReport(about, code, description, signer));
+  }
+
+  async composeReport(about, code, description, signer) {
+    return signer.sign(status(about, code, description));
   }
 
   // --- proofs and the directory ---

@@ -201,10 +201,14 @@ export class AxisClient {
   submit(signed: Buffer): Promise<Submission>;
   /** Waits for the axis's verdict, and returns how far the package is at each recipient. */
   verdict(sent: Submission): Promise<Submission>;
+  /** Returns the state of a package by its saved id. A lost package is `package.unknown`. */
+  verdict(packageId: string): Promise<Submission>;
   /** Sends again what had no verdict when the process ended. */
   resume(): Promise<(Submission | Refused)[]>;
   /** Recalls a document: it is not delivered any more, and who has it answers 15 or 16. */
   recall(sent: Submission, reason: string, signer: Signer): Promise<Submission>;
+  /** Returns the signed package of `recall`, to be kept and submitted. */
+  composeRecall(sent: Submission, reason: string, signer: Signer): Promise<Buffer>;
   /** Uploads an attachment that travels apart; after an interruption or a crash it goes on where it was. */
   upload(file: string): Promise<void>;
 
@@ -223,6 +227,8 @@ export class AxisClient {
   refuse(delivery: Delivery, why: string): Promise<void>;
   /** Reports a status to the sender: 01 arrived, 02 refused, 03 taken in … 06 done, 13, 15, 16. */
   report(about: Delivery, code: string, description: string, signer: Signer): Promise<Submission>;
+  /** Returns the signed package of `report`, to be kept and submitted. */
+  composeReport(about: Delivery, code: string, description: string, signer: Signer): Promise<Buffer>;
 
   /** Returns the signed proof of every step of a package that we sent, or of a delivery to us. */
   receipts(about: Submission | Delivery): Promise<Receipt[]>;

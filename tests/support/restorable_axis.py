@@ -82,6 +82,12 @@ def state_gap(axis: Installation, *, since: datetime | None = None) -> None:
     record_lost_content(axis.engine, axis.settings, intact=None)
 
 
+def lose_content(world: RestorableAxis, digests: list) -> None:
+    for digest in digests:
+        next(Path(world.axis.settings.home).rglob(f"*{digest[8:]}*")).unlink()
+    record_lost_content(world.axis.engine, world.axis.settings, intact=None)
+
+
 def list_lost_documents(axis: Installation) -> list[str]:
     """Return the documents that systems have reported as lost."""
     items = list_items(axis.engine, axis.settings)

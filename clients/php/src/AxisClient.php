@@ -85,9 +85,12 @@ final class AxisClient
         }
     }
 
-    /** Waits for the axis's verdict, and returns how far the package is at each recipient. */
-    public function verdict(Submission $sent): Submission
+    /** Waits for the axis's verdict, and returns how far the package is at each recipient. It also takes a saved id. */
+    public function verdict(Submission|string $sent): Submission
     {
+        if (is_string($sent)) {
+            return $this->judged($this->http->json('/v1/packages/' . rawurlencode($sent)));
+        }
         $end = microtime(true) + $this->http->patience;
         do {
             $path = "/v1/packages/$sent->packageId?wait=20&sha256=$sent->sha256";
@@ -120,8 +123,14 @@ final class AxisClient
     /** Recalls a document: it is not delivered any more, and who has it answers 15 or 16. */
     public function recall(Submission $sent, string $reason, Signer $signer): Submission
     {
+        return $this->submit($this->composeRecall($sent, $reason, $signer));
+    }
+
+    /** Returns the signed package of recall(), to be kept and submitted. */
+    public function composeRecall(Submission $sent, string $reason, Signer $signer): string
+    {
         $body = $this->http->send('GET', "/v1/packages/$sent->packageId/body")->body;
-        return $this->submit($signer->sign(Envelope::recall($body, $reason)));
+        return $signer->sign(Envelope::recall($body, $reason));
     }
 
     /**
@@ -229,7 +238,13 @@ final class AxisClient
     /** Reports a status to the sender: 01 arrived, 02 refused, 03 taken in … 06 done, 13, 15, 16. */
     public function report(Delivery $about, string $code, string $description, Signer $signer): Submission
     {
-        return $this->submit($signer->sign(Envelope::status($about, $code, $description)));
+        return $this->submit($this->composeReport($about, $code, $description, $signer));
+    }
+
+    /** Returns the signed package of report(), to be kept and submitted. */
+    public function composeReport(Delivery $about, string $code, string $description, Signer $signer): string
+    {
+        return $signer->sign(Envelope::status($about, $code, $description));
     }
 
     /**

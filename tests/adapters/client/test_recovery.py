@@ -2,12 +2,15 @@
 
 from __future__ import annotations
 
+import ast
 import re
 from datetime import UTC, datetime
+from pathlib import Path
+from uuid import UUID
 
 import pytest
 
-from adapters.client import AsyncClient, Client, LedgerGapError, ProblemError, Submission
+from adapters.client import AsyncClient, Client, LedgerGapError, ProblemError, Signer
 from adapters.client.exchange import ClientRequest, ClientResponse, FlowResult, advance_flow
 from adapters.client.ledger import LogKey, update_trusted_checkpoint
 from adapters.client.state import FolderStateStore, InMemoryStateStore
@@ -17,20 +20,40 @@ from axis.ledger.checkpoint import Checkpoint
 from axis.ledger.note import parse_verifier_key
 from axis.ledger.receipt import verify_receipt
 from axis.services.ledger.signing import load_log_signer
-from tests.support.documents import G22, document, package
+from tests.support.documents import G22, H41, document, package
 from tests.support.installation import Installation
 from tests.support.paths import CHECKOUT
-from tests.support.restorable_axis import RestorableAxis, list_unrepaired_systems, world
-from tests.support.running_axis import prepare_keys, proxy_without_axis
+from tests.support.restorable_axis import (
+    RestorableAxis,
+    list_lost_documents,
+    list_unrepaired_systems,
+    lose_content,
+    world,
+)
+from tests.support.running_axis import prepare_keys, proxy_without_axis, write_key_of
 
 __all__ = ["world"]
 
 
-def send(world: RestorableAxis, client: Client, number: int) -> tuple[str, Submission, bytes]:
-    signed = world.axis.sign(G22, package(document(number)))
+def send(world: RestorableAxis, client: Client, number: int) -> tuple[str, UUID, bytes, list[Path]]:
+    return keep(client, world.axis.sign(G22, package(document(number))))
+
+
+def keep(client: Client, signed: bytes, *files: Path) -> tuple[str, UUID, bytes, list[Path]]:
     sent = client.submit(signed)
     client.receipts(sent, wait_s=30)
-    return str(sent.sign), sent, signed
+    return str(sent.sign), sent.package_id, signed, list(files)
+
+
+def read_program(page: str, function: str) -> str:
+    text = (CHECKOUT / page).read_text(encoding="utf-8")
+    programs = re.findall(r"```python\n(.*?)```", text, re.DOTALL)
+    return next(program for program in programs if f"def {function}(" in program)
+
+
+def repair(client: Client, archive: list) -> None:
+    exec(read_program("docs/integrate/clients.md", "repair"), program := {})
+    program["repair"](client, archive)
 
 
 async def test_a_client_stops_a_restored_axis_and_repairs_the_gap_as_its_guide_says(
@@ -41,7 +64,7 @@ async def test_a_client_stops_a_restored_axis_and_repairs_the_gap_as_its_guide_s
         archive = [send(world, client, 1)]
         world.back_up()
         archive.append(send(world, client, 2))
-        (_, kept, _), (_, lost, _) = archive
+        kept, lost = (client.verdict(each[1]) for each in archive)
         held, old_receipts = memory.checkpoint(origin), client.receipts(lost)
         world.restore(whole_home=True)
         assert not other.recovery().is_stopped
@@ -60,16 +83,58 @@ async def test_a_client_stops_a_restored_axis_and_repairs_the_gap_as_its_guide_s
             assert await asynchronous.receipts(kept)
             assert [gap.is_repaired for gap in (await asynchronous.recovery()).gaps] == [False]
 
-        guide = (CHECKOUT / "docs/integrate/clients.md").read_text(encoding="utf-8")
-        program = {"ProblemError": ProblemError}
-        exec(re.findall(r"```python\n(.*?)```", guide, re.DOTALL)[-1], program)
-        program["repair"](client, archive)
+        repair(client, archive)
         assert "vpcp" not in list_unrepaired_systems(world.axis)
         key = parse_verifier_key(world.log_key)
         for receipt in (*old_receipts, *client.receipts(lost, wait_s=30)):
             assert verify_receipt(receipt.proof.encode(), key).leaf == receipt.verified.leaf
         assert client.checkpoint().origin != origin
         assert memory.checkpoint(origin) == held
+
+
+async def test_the_guides_repair_large_files_statuses_and_content_and_report_nothing_twice(
+    world: RestorableAxis, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr("adapters.client.documents.MAX_INLINE_BYTES", 10)
+    (large := tmp_path / "large.txt").write_bytes(b"a detached attachment")
+    for code in G22, H41:
+        write_key_of(world, tmp_path, code, code)
+    ours, theirs = (Signer.load(tmp_path / f"{c}.pem", tmp_path / f"{c}.key") for c in (G22, H41))
+    form = {"sender": G22, "recipients": [H41], "number": "1/CV", "subject": "a", "signer": "b"}
+    world.back_up()
+    with (
+        world.client("vpcp", signer=ours) as sender,
+        world.client("nghean", signer=theirs) as receiver,
+    ):
+        example = ast.parse(read_program("clients/python/README.md", "take"))
+        example.body = [node for node in example.body if isinstance(node, ast.FunctionDef)]
+        exec(ast.unparse(example), program := {"client": receiver, "files": tmp_path})
+        letters = [keep(sender, sender.compose(form, [large]), large)]
+        (delivery,) = receiver.waiting().items
+        received = receiver.fetch(delivery)
+        program["take"](delivery)
+        statuses = [keep(receiver, receiver.compose_report(received, "03"))]
+        async with AsyncClient(world.url, token=world.tokens["nghean"], signer=theirs) as other:
+            statuses.append(keep(receiver, await other.compose_report(received, "05")))
+        letters.append(send(world, sender, 2))
+        letters.append(keep(sender, sender.compose_recall(sender.verdict(letters[1][1]), "nhầm")))
+
+        world.restore(whole_home=True)
+        repair(sender, letters)  # this stops the axis
+        world.resume()
+        repair(receiver, statuses)
+        assert "nghean" in list_unrepaired_systems(world.axis)
+        repair(sender, letters)
+        program["take"](receiver.waiting().items[0])
+        repair(receiver, statuses)
+        assert [each.status_code for each in receiver.sent()] == ["05", "03"]
+        assert list_unrepaired_systems(world.axis) == {"khac"}
+        assert list_lost_documents(world.axis) == []
+
+        lose_content(world, [sender.verdict(each[1]).sha256 for each in letters[:2]])
+        repair(sender, letters)
+        assert [each.package_id for each in sender.recovery().missing] == [letters[1][1]]
+        assert sender.verdict(letters[1][1]).recipient_states == {"recalled": 1}
 
 
 def test_an_older_axis_has_an_empty_state() -> None:

@@ -19,7 +19,7 @@ public class BadDays {
         code(() -> new AxisClient(nobody, token, memory).patience(Duration.ZERO).submit(signed));
         Submission resumed = client.resume().get(0);
         client.recall(resumed, "Gửi nhầm", sender);
-        System.out.println("resumed " + client.verdict(resumed));
+        System.out.println("resumed " + client.verdict(client.verdict(resumed).packageId));
 
         code(() -> client.submit(sender.sign(Files.readAllBytes(files.resolve("wrong.edxml")))));
         code(() -> new AxisClient(url, "axt_wrong", memory).search("x"));

@@ -124,6 +124,11 @@ public final class AxisClient {
         }
     }
 
+    /** Returns the state of a package by its saved id. A lost package is {@code package.unknown}. */
+    public Submission verdict(String packageId) throws IOException {
+        return judged(new Submission(get("/v1/packages/" + encode(packageId))));
+    }
+
     /** Waits for the axis's verdict, and returns how far the package is at each recipient. */
     public Submission verdict(Submission sent) throws IOException {
         long end = System.nanoTime() + TimeUnit.MILLISECONDS.toNanos(http.patienceMs);
@@ -154,8 +159,13 @@ public final class AxisClient {
 
     /** Recalls a document: it is not delivered any more, and who has it answers 15 or 16. */
     public Submission recall(Submission sent, String reason, Signer signer) throws IOException {
+        return submit(composeRecall(sent, reason, signer));
+    }
+
+    /** Returns the signed package of {@link #recall}, to be kept and submitted. */
+    public byte[] composeRecall(Submission sent, String reason, Signer signer) throws IOException {
         byte[] body = http.send(new Http.Request("GET", "/v1/packages/" + sent.packageId + "/body")).body;
-        return submit(signer.sign(Envelope.recall(body, reason)));
+        return signer.sign(Envelope.recall(body, reason));
     }
 
     /**
@@ -259,7 +269,13 @@ public final class AxisClient {
     /** Reports a status to the sender: 01 arrived, 02 refused, 03 taken in … 06 done, 13, 15, 16. */
     public Submission report(Delivery about, String code, String description, Signer signer)
             throws IOException {
-        return submit(signer.sign(Envelope.status(about, code, description)));
+        return submit(composeReport(about, code, description, signer));
+    }
+
+    /** Returns the signed package of {@link #report}, to be kept and submitted. */
+    public byte[] composeReport(Delivery about, String code, String description, Signer signer)
+            throws IOException {
+        return signer.sign(Envelope.status(about, code, description));
     }
 
     // --- proofs and the directory ---
