@@ -23,7 +23,7 @@ from unicodedata import normalize
 import msgspec
 from cryptography.fernet import Fernet, InvalidToken
 
-from adapters.agent.catch_up import INCOMPLETE_KEY, PENDING_KEY
+from adapters.agent.catch_up import INCOMPLETE_KEY, PENDING_KEY, PERIODS_KEY, add_to_list
 from adapters.agent.folders import (
     AgentFolders,
     find_unused_name,
@@ -202,6 +202,8 @@ def restore_backup(file: Path, places: AgentFolders, password: str | None = None
                 made_at = label.made_at.astimezone(VIETNAM_TIMEZONE)
                 spool.set_value(_RESTORED_KEY, f"{made_at:%d/%m/%Y %H:%M}")
                 spool.set_value(PENDING_KEY, spool.get_value(PENDING_KEY) or made_at.isoformat())
+                period = [made_at.timestamp(), datetime.now(UTC).timestamp()]
+                add_to_list(spool, PERIODS_KEY, period)
                 notice = find_restore_notice(spool)
             # The spool comes last, so that a failed run can be repeated.
             replace_durably(Path(folder, _SPOOL), places.home / _SPOOL)
@@ -210,7 +212,9 @@ def restore_backup(file: Path, places: AgentFolders, password: str | None = None
     skipped = (
         AxisError("agent.backup-skipped", names=", ".join(label.skipped)) if label.skipped else None
     )
-    return RestoredBackup(label, has_keys, [each for each in (notice, skipped, held) if each])
+    is_enrolled = resolve_saved_path(places.home / SETTINGS_FILE_NAME).exists()
+    keys = AxisError("agent.restore-has-keys") if sealed and not is_enrolled else None
+    return RestoredBackup(label, has_keys, list(filter(None, (notice, skipped, held, keys))))
 
 
 def find_restore_notice(spool: AgentSpool) -> AxisError | None:

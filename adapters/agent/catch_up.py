@@ -3,12 +3,13 @@
 from __future__ import annotations
 
 import io
+import json
 from collections import defaultdict
 from collections.abc import Iterator, Sequence
 from contextlib import contextmanager
 from datetime import UTC, datetime, timedelta
 from itertools import takewhile
-from typing import Final
+from typing import Any, Final
 
 import msgspec
 from msgspec.structs import replace
@@ -20,13 +21,33 @@ from adapters.agent.register import DocumentRegister, ReportedStatus
 from adapters.agent.spool import AgentSpool, SendJob, SpooledDelivery
 from adapters.client import Client, Submission, flows
 from adapters.client.errors import ProblemError
+from axis.delivery.ids import derive_package_id
 from axis.delivery.status_rules import ANSWER_STATUSES
 from axis.envelope.values import StatusCode, StatusEnvelope
+from axis.errors import AxisError
 
 #: The spool's keys for the time to catch up from, and for the fact that something was unavailable.
 PENDING_KEY: Final = "catch up since"
 INCOMPLETE_KEY: Final = "catch-up is incomplete"
+#: Its keys for the system's id, the periods from each backup to its restore, and the warnings.
+SYSTEM_KEY, PERIODS_KEY, WARNINGS_KEY = "system id", "restore periods", "restore warnings"
 _CLOCK_MARGIN: Final = timedelta(hours=1)
+
+
+def read_list(spool: AgentSpool, key: str) -> list[Any]:
+    """Return a list that the spool keeps under a key."""
+    return list(json.loads(spool.get_value(key) or "[]"))
+
+
+def add_to_list(spool: AgentSpool, key: str, item: object) -> None:
+    """Add a JSON value to a list in the spool, unless the list has it."""
+    if item not in (items := read_list(spool, key)):
+        spool.set_value(key, json.dumps([*items, item]))
+
+
+def list_restore_warnings(spool: AgentSpool) -> list[AxisError]:
+    """Return the losses that no agent can repair, until the clerk has dismissed them."""
+    return [AxisError(code, **facts) for code, facts in read_list(spool, WARNINGS_KEY)]
 
 
 def catch_up(spool: AgentSpool, places: AgentFolders, client: Client) -> None:
@@ -35,6 +56,8 @@ def catch_up(spool: AgentSpool, places: AgentFolders, client: Client) -> None:
     Nothing may be sent or received before this has succeeded. After a failure, call it again.
     """
     since = datetime.fromisoformat(str(spool.get_value(PENDING_KEY))) - _CLOCK_MARGIN
+    if not _is_same_system(spool, system := client.me().system_id):
+        add_to_list(spool, WARNINGS_KEY, ["agent.restored-other-system", {"system": system}])
     with _note_unavailable(spool):
         _record_deliveries(spool, client, since)
     named: dict[tuple[object, object], list[SpooledDelivery]] = defaultdict(list)
@@ -57,6 +80,16 @@ def catch_up(spool: AgentSpool, places: AgentFolders, client: Client) -> None:
                 job = SendJob(id=sent.package_id.hex, name=name, document_id=sent.document_id)
                 queue_send_job(spool, places, _mark_accepted(spool, job, sent))
     spool.set_value(PENDING_KEY, None)
+
+
+def _is_same_system(spool: AgentSpool, system_id: str) -> bool:
+    """Compare a system with the backup's. In version 1.0.0, only package ids reveal that one."""
+    if recorded := spool.get_value(SYSTEM_KEY):
+        return recorded == system_id
+    for job in spool.list_all(SendJob):
+        if job.package_id and job.sha256:
+            return str(derive_package_id(system_id, bytes.fromhex(job.sha256))) == job.package_id
+    return True
 
 
 @contextmanager

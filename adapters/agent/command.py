@@ -426,6 +426,7 @@ def list_(folder: Path, everything: bool, as_json: bool) -> None:
       axis agent list
       axis agent list --all --json
     """
+    from adapters.agent.catch_up import list_restore_warnings
     from adapters.agent.compose import build_staff_note
     from adapters.agent.outbox import count_folder_entries
     from adapters.agent.run import OfficeAgent
@@ -443,6 +444,8 @@ def list_(folder: Path, everything: bool, as_json: bool) -> None:
         jobs += [] if everything else list_undelivered_jobs(agent.places, spool)
         deliveries = spool.list_all(SpooledDelivery)
         items, blocked = list_unsent_items(agent.places, spool)
+        for warning in list_restore_warnings(spool):
+            _print_notice(warning)
     rows = [
         {
             "way": "out",

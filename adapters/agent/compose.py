@@ -52,6 +52,9 @@ MAILBOX_FORM_NAME: Final = "to-khai-hop-thu.json"
 #: Maximum total size of inline files, so that their base64 form fits the package size limit.
 _MAX_INLINE_BYTES: Final = PackageLimits().package_bytes * 2 // 3
 
+#: The axis words these errors for programmers and operators, so staff get other texts.
+_CODES_FOR_STAFF = {"access.denied": "agent.access-denied", "body.missing": "agent.content-missing"}
+
 
 def create_send_job(
     drop: OutboxItem,
@@ -187,7 +190,8 @@ def read_document_id(package: bytes) -> str | None:
 
 def build_staff_note(error: AxisError, lang: Lang, more: Sequence[str] = ()) -> StaffNote:
     """Convert an error to a localized explanation for office staff."""
-    text, hint = get_message_and_hint(error, lang)
+    own = _CODES_FOR_STAFF.get(error.code)
+    text, hint = get_message_and_hint(AxisError(own) if own else error, lang)
     return StaffNote(code=error.code, text=text, hint=hint, more=tuple(more))
 
 

@@ -43,6 +43,10 @@ def load_backup_state(agent: AgentContext, spool: AgentSpool) -> DailyBackupStat
 
 def choose_backup_folder(agent: AgentContext, spool: AgentSpool, folder: str) -> None:
     """Save the clerk's folder, which makes a backup due. Raise an AxisError if it is unsuitable."""
+    if not folder:
+        raise AxisError("agent.backup-unset")
+    if agent.settings.backup_folder not in ("", folder):
+        raise AxisError("agent.backup-fixed", path=agent.settings.backup_folder)
     _check_folder(agent, state := DailyBackupState(folder=folder))
     spool.set_value(_KEY, msgspec.json.encode(state).decode())
 
@@ -54,7 +58,9 @@ def find_backup_problem(agent: AgentContext, spool: AgentSpool, now: datetime) -
         return AxisError("agent.backup-unset") if agent.settings.backup_days else None
     if state.failure:
         return AxisError("agent.backup-failed", path=state.folder, reason=state.failure)
-    if state.made_at is None or now - state.made_at > _MAX_AGE:
+    if state.made_at is None:
+        return AxisError("agent.backup-pending", path=state.folder)
+    if now - state.made_at > _MAX_AGE:
         return AxisError("agent.backup-old", path=state.folder, days=_MAX_AGE.days)
     return (
         AxisError("agent.backup-skipped", names=", ".join(state.skipped[:10]))

@@ -14,6 +14,7 @@ from typing import Final, Literal
 import httpx
 
 from adapters.agent.backup import find_restore_notice
+from adapters.agent.compose import build_staff_note
 from adapters.agent.daily_backup import find_backup_problem, load_backup_state
 from adapters.agent.folders import AgentFolders, remove_path, write_file_atomically
 from adapters.agent.outbox import count_folder_entries
@@ -234,5 +235,6 @@ def _check_backup(agent: OfficeAgent) -> AgentCheckResult:
 def _build_failed_result(
     check: str, error: AxisError, lang: Literal["vi", "en"]
 ) -> AgentCheckResult:
-    text, hint = get_message_and_hint(error, lang)
-    return AgentCheckResult(check=check, outcome="wrong", text=f"{error.code}: {text}", hint=hint)
+    note = build_staff_note(error, lang)
+    text = f"{error.code}: {note.text}"
+    return AgentCheckResult(check=check, outcome="wrong", text=text, hint=note.hint)

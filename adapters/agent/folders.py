@@ -102,13 +102,19 @@ class AgentFolders:
 
         Only the owner can read the state folder. The owner's group can read the other folders.
         """
-        for folder in (self.outbox, self.sent, self.rejected, self.inbox, self.suspect):
-            create_folder(folder)
-            restrict_to_owner_and_group(folder)
-        create_folder(self.state, mode=0o700)
-        create_folder(self.bytes)
-        create_folder(self.copies)
-        create_folder(self.staging)
+        try:
+            for folder in (self.outbox, self.sent, self.rejected, self.inbox, self.suspect):
+                create_folder(folder)
+                restrict_to_owner_and_group(folder)
+            create_folder(self.state, mode=0o700)
+            create_folder(self.bytes)
+            create_folder(self.copies)
+            create_folder(self.staging)
+        except OSError as error:
+            unusable = AxisError(
+                "agent.folder-unusable", path=str(self.home), reason=error.strerror
+            )
+            raise self.explain_full_disk(error) or unusable from error
 
     def remove_unfinished(self) -> None:
         """Delete the incomplete folders left by a crash.

@@ -5,29 +5,30 @@ A resubmitted job is ``ready`` again, so the sender's own steps make it safe aga
 
 from __future__ import annotations
 
-import json
 import logging
 import math
 import shutil
 import time
 from collections.abc import Iterator
-from datetime import timedelta
+from datetime import datetime, timedelta
 from typing import Final
 from uuid import UUID
 
 from msgspec.structs import replace
 
+from adapters.agent.catch_up import PERIODS_KEY, SYSTEM_KEY, WARNINGS_KEY, add_to_list, read_list
 from adapters.agent.compose import build_staff_note
 from adapters.agent.folders import AgentFolders, is_link, open_regular_file, remove_path
 from adapters.agent.register import DocumentRegister
 from adapters.agent.retry import compute_retry_time
 from adapters.agent.settings import AgentSettings
 from adapters.agent.spool import CHECK_REQUESTED, LAST_GAP, AgentSpool, SendJob
-from adapters.agent.tracking import find_accepted_package
+from adapters.agent.tracking import describe_package, find_accepted_package
 from adapters.client import Client
 from adapters.client.digests import hash_content
 from adapters.client.errors import get_message_and_hint
 from adapters.client.values import LedgerGap, RecoveryState
+from axis import VIETNAM_TIMEZONE
 from axis.delivery.ids import derive_package_id
 from axis.delivery.states import ENDED_STATES, DeliveryState
 from axis.durable import open_durably
@@ -60,7 +61,7 @@ class PackageResubmitter:
         self._client = client
         self._register = DocumentRegister(spool)
         self._check_at, self._failures = -math.inf, 0
-        self._state = RecoveryState()
+        self._state, self._system_id = RecoveryState(), ""
         self.obstacle: AxisError | None = None  #: why nothing can be submitted now
 
     def check_if_due(self) -> None:
@@ -87,6 +88,9 @@ class PackageResubmitter:
     def _check(self) -> None:
         spool, state = self._spool, self._client.recovery()
         self.obstacle = AxisError("agent.axis-stopped") if state.is_stopped else None
+        if not self._system_id:  # backups record it, so that a restore notices another one
+            self._system_id = self._client.me().system_id
+            spool.set_value(SYSTEM_KEY, self._system_id)
         if new := [gap for gap in state.gaps if spool.get_value(gap.name) is None]:
             self._queue_lost_packages(new)
         for missing in set(state.missing) - set(self._state.missing):
@@ -120,15 +124,27 @@ class PackageResubmitter:
         with self._spool.transaction():
             for gap in gaps:
                 self._spool.set_value(gap.name, "checked")
+                self._warn_of_unknown_losses(gap)
             self._spool.set_value(LAST_GAP, gaps[-1].name)
             self._spool.set_value(_WAIT_UNTIL, str(time.time() + _WAIT_FOR_OTHERS_S))
             self._spool.retry_now()
+
+    def _warn_of_unknown_losses(self, gap: LedgerGap) -> None:
+        """Tell staff and the operator about a period that a restore of the mailbox has lost too."""
+        for backup_s, restore_s in read_list(self._spool, PERIODS_KEY):
+            ends = max(backup_s, gap.since.timestamp()), min(restore_s, gap.until.timestamp())
+            if ends[0] <= ends[1]:
+                times = (datetime.fromtimestamp(end, VIETNAM_TIMEZONE) for end in ends)
+                since, until = (f"{at:%d/%m/%Y %H:%M}" for at in times)
+                warning = AxisError("agent.restored-gap", since=since, until=until)
+                add_to_list(self._spool, WARNINGS_KEY, [warning.code, dict(warning.facts)])
+                add_to_list(self._spool, _LOST, warning.refusal.text(self._settings.lang))
 
     def _queue_again(self, job: SendJob) -> None:
         if job.state != "done" or job.is_lost or not job.package_id or not job.sha256:
             return
         # Under another system id, the same bytes would be a second package for the recipients.
-        own_id = derive_package_id(self._client.me().system_id, bytes.fromhex(job.sha256))
+        own_id = derive_package_id(self._system_id, bytes.fromhex(job.sha256))
         if own_id != UUID(job.package_id) or not self._restore_file(job, job.sha256):
             self.give_up(job, AxisError("agent.no-copy"))
             return
@@ -175,20 +191,19 @@ class PackageResubmitter:
 
     def give_up(self, job: SendJob, cause: AxisError) -> None:
         """End a job as lost. The tracker then tells staff, and the next report names it."""
-        entry, lang = self._register.find(job.report_of or job.id), self._settings.lang
-        sign = entry.summary.sign if entry else ""
-        name = f"{sign} [{job.name}]" if job.report_of else sign or job.name
+        lang = self._settings.lang
+        name = describe_package(self._spool, job, lang)
         reason = get_message_and_hint(cause, lang)[0]
-        told = build_staff_note(AxisError("agent.package-lost", name=name, reason=reason), lang)
+        code = "agent.status-lost" if job.report_of else "agent.package-lost"
+        told = build_staff_note(AxisError(code, name=name, reason=reason), lang)
         with self._spool.transaction():
-            lost = [*json.loads(self._spool.get_value(_LOST) or "[]"), f"{name} ({job.package_id})"]
-            self._spool.set_value(_LOST, json.dumps(lost))
+            add_to_list(self._spool, _LOST, f"{name} ({job.package_id})")
             self._spool.put(replace(job, state="done", is_lost=True, is_stale=True, told=told))
             self._register.refresh_rank(job.id)
 
     def report_if_due(self) -> None:
         """Report the repair once no document waits, and again if more packages turn out lost."""
-        lost, gaps = json.loads(self._spool.get_value(_LOST) or "[]"), self._state.gaps
+        lost, gaps = read_list(self._spool, _LOST), self._state.gaps
         due = [gap for gap in gaps if not gap.is_repaired or (lost and gap is gaps[-1])]
         if due and not any(job.document_id for job in self._spool.list_resubmitted_jobs()):
             self._state = replace(self._state, gaps=[])  # after a failure, the next check retries

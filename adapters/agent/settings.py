@@ -107,11 +107,15 @@ def load_agent_settings(folder: Path) -> AgentSettings:
 
     Raises:
         AxisError: ``agent.settings``: the file is missing or invalid.
+        AxisError: ``agent.not-enrolled``: the folder was restored without its keys.
     """
     path = resolve_saved_path(folder / SETTINGS_FILE_NAME)
     try:
         data = read_form_bytes(path)
     except OSError as error:
+        is_missing = isinstance(error, FileNotFoundError)
+        if is_missing and (AgentFolders(folder).state / "spool.db").exists():
+            raise AxisError("agent.not-enrolled", path=str(folder)) from error
         reason = error.strerror or "unreadable"
         raise AxisError("agent.settings", path=str(path), reason=reason) from error
     return read_form(AgentSettings, data, code="agent.settings", source=str(path))

@@ -37,7 +37,7 @@ from adapters.client.errors import ProblemError
 from adapters.client.values import RecipientStatus, Submission
 from axis.delivery.states import FINAL_STATES, DeliveryState
 from axis.envelope.values import StatusCode
-from axis.errors import AxisError
+from axis.errors import AxisError, Lang
 
 log = logging.getLogger(__name__)
 
@@ -94,6 +94,15 @@ def find_accepted_package(client: Client, job: SendJob) -> Submission | None:
             raise
         return None
     return sent if sent.state == "accepted" else None
+
+
+def describe_package(spool: AgentSpool, job: SendJob, lang: Lang) -> str:
+    """Return the number of a job's document, or name a status together with its document."""
+    entry = DocumentRegister(spool).find(job.report_of or job.id)
+    sign = entry.summary.sign if entry else ""
+    if job.report_of is None:
+        return sign or job.name
+    return f"{'trạng thái' if lang == 'vi' else 'status'} {job.name} [{sign or job.report_of}]"
 
 
 def name_receipts(receipts: Sequence[Receipt], folder: Path | None = None) -> dict[str, bytes]:
@@ -298,7 +307,8 @@ class DeliveryTracker:
     def _write_loss(self, job: SendJob) -> SendJob:
         """Tell staff that the axis has lost a package, and return the updated job."""
         lang = self._settings.lang
-        unknown = build_staff_note(AxisError("agent.package-unknown", name=job.name), lang)
+        name = describe_package(self._spool, job, lang)
+        unknown = build_staff_note(AxisError("agent.package-unknown", name=name), lang)
         told = job.told if job.is_lost and job.told else unknown
         if job.shown_states == (states := {"failed" if job.is_lost else "unknown": 1}):
             return job  # staff may have removed the notice

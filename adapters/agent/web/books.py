@@ -14,7 +14,7 @@ from starlette.routing import Route
 
 from adapters.agent import register_export as export
 from adapters.agent.backup import iter_backup
-from adapters.agent.catch_up import INCOMPLETE_KEY
+from adapters.agent.catch_up import INCOMPLETE_KEY, WARNINGS_KEY
 from adapters.agent.daily_backup import choose_backup_folder, load_backup_state
 from adapters.agent.register import RegisterEntry
 from adapters.agent.summary import NamedOffice
@@ -36,6 +36,7 @@ def build_book_routes() -> list[Route]:
         create_route("/backup", _download_backup, method="POST"),
         create_route("/backup/folder", _choose_backup_folder, method="POST"),
         create_route("/registers/numbers", _set_next_numbers, method="POST"),
+        create_route("/backup/warnings", _dismiss_warnings, method="POST"),
     ]
 
 
@@ -69,7 +70,13 @@ def _set_next_numbers(request: MailboxRequest) -> Response:
             request.register.set_next_number("out", year, parse_number(request.text("outgoing")))
             request.spool.set_value(INCOMPLETE_KEY, None)  # the clerk has read the notice
     except AxisError as error:
-        return _show_form(request, error)
+        is_mistyped = error.code == "agent.number-invalid"
+        return _show_form(request, AxisError("agent.next-number-invalid") if is_mistyped else error)
+    return redirect("/incoming")
+
+
+def _dismiss_warnings(request: MailboxRequest) -> Response:
+    request.spool.set_value(WARNINGS_KEY, None)
     return redirect("/incoming")
 
 

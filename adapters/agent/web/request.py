@@ -20,6 +20,7 @@ from starlette.responses import HTMLResponse, RedirectResponse, Response
 from starlette.routing import Route
 
 from adapters.agent.backup import find_restore_notice
+from adapters.agent.catch_up import list_restore_warnings
 from adapters.agent.compose import build_staff_note
 from adapters.agent.daily_backup import find_backup_problem
 from adapters.agent.register import RANK_ALARM, RANK_UNREAD, DocumentRegister, RegisterEntry
@@ -212,6 +213,7 @@ def render_page(
             "is_office_closed": own is not None and own.state == OfficeState.CLOSED,
             "backup_problem": find_backup_problem(agent, request.spool, datetime.now(UTC)),
             "restore_notice": find_restore_notice(request.spool),
+            "restore_warnings": list_restore_warnings(request.spool),
             "unread_count": request.register.count("in", up_to_rank=RANK_UNREAD),
             "problem_count": request.register.count("out", up_to_rank=RANK_ALARM),
             "urgent": request.register.list_urgent(limit=_MAX_URGENT_NOTICES),

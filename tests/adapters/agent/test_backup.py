@@ -14,7 +14,7 @@ from pathlib import Path
 import httpx
 import pytest
 
-from adapters.agent import backup, daily_backup, enrollment, folders
+from adapters.agent import backup, catch_up, daily_backup, enrollment, folders
 from adapters.agent.doctor import run_agent_checks
 from adapters.agent.errors import ApprovalPendingError
 from adapters.agent.register import DocumentRegister
@@ -257,6 +257,42 @@ def test_a_restore_without_keys_keeps_its_settings_and_its_office(world, config,
     assert (office.agent.settings.weak, office.agent.settings.proxy) == ((), "")
 
 
+@pytest.mark.parametrize("is_recorded", [True, False])
+def test_a_restore_under_another_system_is_reported(world, sender, is_recorded):
+    if not is_recorded:  # as in version 1.0.0, where only a sent package reveals the system
+        sender.drop("a.edxml", sign(world, document()))
+    send_all(sender)
+    with sender.agent.open_spool() as spool:
+        if not is_recorded:
+            spool.set_value(catch_up.SYSTEM_KEY, None)
+    file = save(sender.home)
+    for system in ("vpcp", "khac"):
+        lose_and_restore(sender.home, file)
+        (sender.home / sender.agent.settings.token_file).write_text(world.tokens[system])
+        send_all(sender)
+        with serve_offline(sender.home), sign_in(sender.home) as clerk:
+            assert ("agent.restored-other-system" in list_problems(clerk)) == (system == "khac")
+
+
+def test_a_token_that_the_axis_does_not_know_is_not_shown_as_an_outage(world, tmp_path):
+    office = open_office(tmp_path / "office", world, H41, "nghean", **QUICK)
+    (office.home / office.agent.settings.token_file).write_text("axt_lost")
+    with open_mailbox(office.home) as clerk:
+        wait_for(lambda: "access.denied" in list_problems(clerk))
+        page = clerk.page("/incoming")
+    assert not page.xpath("//*[@id='outage']")
+    assert AxisError("agent.access-denied").refusal.hint("vi") in page.text_content()
+
+
+def test_mistakes_in_a_restore_get_their_next_step(agent, tmp_path):
+    file, new = save(agent.places.home, PASSWORD), tmp_path / "new"
+    assert run("restore", file, "--folder", file / "x") == "agent.folder-unusable"
+    said = call(None, "agent", "restore", str(file), "--folder", str(new)).stderr
+    assert AxisError("agent.restore-has-keys").refusal.hint("en") in said
+    assert run("list", "--folder", new) == "agent.not-enrolled"
+    assert next(run_agent_checks(new)).text.startswith("agent.not-enrolled")
+
+
 @pytest.mark.parametrize("has_label", [True, False])
 def test_another_offices_folder_is_refused_and_left_alone(agent, clerk, tmp_path, has_label):
     enter_paper(clerk, "paper-out", sign="1/UBND").raise_for_status()
@@ -327,7 +363,7 @@ def test_no_number_is_issued_after_a_restore_until_the_clerk_states_it(tmp_path)
             spool.put(SpooledDelivery(id=key, state="done", target=key, about=about))
         run("status", key, "03", "--folder", home, "--json")
         stated = {"year": str(year), "incoming": "45", "outgoing": "x"}
-        assert get_error(clerk.post("/registers/numbers", **stated)) == "agent.number-invalid"
+        assert get_error(clerk.post("/registers/numbers", **stated)) == "agent.next-number-invalid"
         clerk.post("/registers/numbers", **stated | {"outgoing": "17"})
         assert "agent.restored" not in list_problems(clerk)
         assert "17/" in clerk.page("/compose").xpath("string(//*[@name='sign']/@placeholder)")
@@ -362,9 +398,11 @@ def test_the_daily_backup_keeps_seven_days_and_warns_when_it_fails(
     for wrong in (str(disk), "x" * 5000, "a\0b"):
         assert get_error(clerk.post("/backup/folder", folder=wrong)) == "agent.backup-folder"
     assert get_error(clerk.post("/backup/folder", folder="sent")) == "agent.backup-inside"
+    assert get_error(clerk.post("/backup/folder", folder=" ")) == "agent.backup-unset"
     disk.mkdir()
     (foreign := disk / "sao-luu-H41.1-2019-01-01-000000.zip").touch()
     clerk.post("/backup/folder", folder=f'"{disk}"')
+    assert list_problems(clerk) == ["agent.backup-pending"]
     for hours in range(0, 9 * 24, 12):
         assert back_up(agent, start + timedelta(hours=hours)) is None
     kept = sorted(disk.iterdir())
@@ -418,6 +456,7 @@ def test_a_running_agent_backs_up_to_the_folder_in_its_settings(world, tmp_path)
     with open_mailbox(office.home) as clerk:
         wait_for(lambda: list_problems(clerk) == ["agent.backup-failed"])
         assert check() == "warning"
+        assert get_error(clerk.post("/backup/folder", folder=str(tmp_path))) == "agent.backup-fixed"
         (tmp_path / "usb").mkdir()
         wait_for(lambda: list_problems(clerk) == [])
     assert check() == "ok"

@@ -18,7 +18,7 @@ from adapters.agent.spool import AgentSpool
 from adapters.agent.web.progress import load_outgoing_progress
 from axis.envelope.values import BusinessType, StatusCode
 from axis.errors import AxisError
-from axis.services.recovery.items import record_lost_content
+from tests.adapters.agent.commands import call
 from tests.adapters.agent.exchanges import (
     build_change,
     list_entries,
@@ -31,13 +31,16 @@ from tests.adapters.agent.exchanges import (
 )
 from tests.adapters.agent.local_eoffice import SETTINGS, until, working
 from tests.adapters.agent.outbox_files import WHOLE, text_of
+from tests.adapters.agent.test_backup import list_problems, lose_and_restore, save
 from tests.adapters.agent.test_tracking import list_codes
 from tests.support.agent import FORM, Office, jobs, open_office, states
 from tests.support.documents import G22, H41, document, package, status
+from tests.support.mailbox import serve_offline, sign_in
 from tests.support.restorable_axis import (
     RestorableAxis,
     list_lost_documents,
     list_unrepaired_systems,
+    lose_content,
     world,
 )
 from tests.support.running_axis import axis
@@ -75,12 +78,6 @@ def list_states(world: RestorableAxis, system: str) -> set[str]:
 
 def read_proofs(folder: Path) -> dict[Path, bytes]:
     return {path: path.read_bytes() for path in folder.rglob("*.tlog-proof")}
-
-
-def lose_content(world: RestorableAxis, digests: list) -> None:
-    for digest in digests:
-        next(Path(world.axis.settings.home).rglob(f"*{digest[8:]}*")).unlink()
-    record_lost_content(world.axis.engine, world.axis.settings, intact=None)
 
 
 class PowerCut(BaseException):
@@ -201,6 +198,63 @@ def test_a_package_that_cannot_be_resubmitted_is_reported_to_the_clerk_and_the_o
     with sender.agent.open_spool() as spool:
         shown = [load_outgoing_progress(spool, e).counts for e in list_entries(sender, "out")]
     assert [list(counts) for counts in shown] == [["failed"]] * 2 + [["moving"]] * 2
+
+
+@pytest.mark.parametrize("order", ["axis first", "mailbox first", "backup after the gap"])
+def test_a_period_that_both_the_mailbox_and_the_axis_have_lost_is_reported(
+    world: RestorableAxis, sender: Office, order: str
+) -> None:
+    world.back_up()
+    file = save(sender.home)
+    send_letter(sender, 33)
+    if order == "mailbox first":
+        lose_and_restore(sender.home, file)
+    with world.client("khac") as witness:  # the restored mailbox has no later checkpoint
+        witness.checkpoint()
+        world.restore(whole_home=True)
+        assert witness.recovery().is_stopped
+    world.resume()
+    sender.send(until=lambda: "vpcp" not in list_unrepaired_systems(world.axis))
+    has_overlap = order != "backup after the gap"
+    if order != "mailbox first":
+        lose_and_restore(sender.home, file if has_overlap else save(sender.home))
+    for _ in range(2):
+        send_all(sender)
+    assert len(list_lost_documents(world.axis)) == has_overlap
+    listed = call(None, "agent", "list", "--folder", str(sender.home)).stderr
+    assert (AxisError("agent.restored-gap").refusal.hint("en") in listed) == has_overlap
+    with serve_offline(sender.home), sign_in(sender.home) as clerk:
+        clerk.post("/registers/numbers", year="2026", incoming="1", outgoing="34")
+        assert ("agent.restored-gap" in list_problems(clerk)) == has_overlap
+        clerk.post("/backup/warnings")
+        send_all(sender)
+        assert "agent.restored-gap" not in list_problems(clerk)
+
+
+def test_a_lost_status_is_not_called_a_document(
+    world: RestorableAxis, sender: Office, receiver: Office
+) -> None:
+    send_letter(sender, 1)
+    world.back_up()
+    receive(receiver, 1)
+    shutil.rmtree(receiver.home / ".agent/copies")
+    world.restore(whole_home=True)
+    send_all(receiver)
+    world.resume()
+    send_all(receiver)
+    track(receiver)
+    assert "agent.status-lost" in text_of(receiver, "rejected/*/ly-do.txt")
+    assert list_lost_documents(world.axis)[0].startswith("trạng thái 01 [1/VPCP-TTĐT]")
+
+
+def test_missing_content_is_explained_to_the_clerk(
+    world: RestorableAxis, sender: Office, receiver: Office
+) -> None:
+    send_letter(sender, 1)
+    lose_content(world, [jobs(sender)[0].sha256])
+    receiver.take(until=lambda: list_codes(receiver) == ["body.missing"])
+    listed = call(None, "agent", "list", "--json", "--folder", str(receiver.home)).stdout
+    assert json.loads(listed)["text"] == AxisError("agent.content-missing").refusal.text("vi")
 
 
 @pytest.mark.parametrize("is_resumable", [False, True])
