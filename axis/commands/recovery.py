@@ -69,7 +69,7 @@ def status(context: click.Context, with_closed: bool, as_json: bool) -> None:
         steps = {
             "system": translate("Ask its administrator to resubmit the packages of the period."),
             "link": translate("Ask the other axis for its packages of the period."),
-            "document": translate("Ask the office to issue the document again."),
+            "document": translate("Ask the office to send it again if a recipient lacks it."),
             "content": translate("Ask the sender to submit the same package again."),
         }
         names = "ID", translate("kind"), translate("system"), translate("log"), translate("subject")
