@@ -4,7 +4,6 @@ Run one drill with ``-k database``, ``-k machine`` or ``-k snapshot``.
 """
 
 import json
-import math
 import os
 import re
 import shutil
@@ -235,7 +234,7 @@ class Traffic(threading.Thread):
 
     def __init__(self, site, nation):
         super().__init__()
-        self.site, self.nation, self.numbers, self.confirmed_at = site, nation, count(1), {}
+        self.site, self.nation, self.numbers = site, nation, count(1)
         self.ministry, self.province, self.outside = (
             EOffice(site, code) for code in (MINISTRY, PROVINCE, OUTSIDE)
         )
@@ -250,8 +249,11 @@ class Traffic(threading.Thread):
                 with office.tolerate_outage():
                     office.repair()
                     office.receive()
-            for copy in self.nation.select(to=PROVINCE, kind="edoc", status="done"):
-                self.confirmed_at.setdefault(int(copy.number.partition("/")[0]), time.time())
+
+    def list_confirmed(self):
+        """Return the numbers of the outside documents that the link has confirmed."""
+        copies = self.nation.select(sender=OUTSIDE, kind="edoc", status="done")
+        return {int(copy.number.partition("/")[0]) for copy in copies}
 
     def send_round(self):
         for code, numbers in self.from_clerks.items():
@@ -350,6 +352,7 @@ def test_no_loss_is_hidden(loss, own_postgresql, amqp_url, go):
             site.start("axis", "serve")
         else:
             site.run("backup")
+        backed_up_at, confirmed_in_backup = time.time(), traffic.list_confirmed()
         nation.fault = lambda _: None
         traffic.wait_for_receipts(3)
         traffic.is_receiving = False
@@ -367,6 +370,7 @@ def test_no_loss_is_hidden(loss, own_postgresql, amqp_url, go):
             subprocess.run(["cp", "-a", root / "backup/data", server.data], check=True)
         else:
             site.run("restore", root / "backup", "--yes")
+        restored_at, confirmed = time.time(), traffic.list_confirmed()
         site.start_database()
         site.start("axis", "serve")
         wait_for(lambda: "notary.r" in site.run("recovery", "status", check=False).stderr)
@@ -401,11 +405,7 @@ def test_no_loss_is_hidden(loss, own_postgresql, amqp_url, go):
             recipients = offices - {MINISTRY} | {OUTSIDE}
             expected |= {(n, to) for n in traffic.ministry.archive for to in recipients}
             # The national axis does not offer a confirmed package again.
-            expected |= {
-                (n, PROVINCE)
-                for n in traffic.from_outside
-                if traffic.confirmed_at.get(n, math.inf) > until
-            }
+            expected |= {(n, PROVINCE) for n in set(traffic.from_outside) - confirmed}
             arrivals = {to: traffic.count_arrivals(to) for to in (*offices, OUTSIDE)}
             return sorted((number, to) for number, to in expected if not arrivals[to][number])
 
@@ -417,7 +417,8 @@ def test_no_loss_is_hidden(loss, own_postgresql, amqp_url, go):
         twice = sum(copies > 1 for copies in traffic.count_arrivals(OUTSIDE).values())
         assert 0 < twice <= site.read_rows("peer", "status")[0]["duplicates"]
         gone = set(traffic.from_outside) - set(traffic.count_arrivals(PROVINCE))
-        assert all(since < traffic.confirmed_at[number] < until for number in gone)
+        assert gone.isdisjoint(confirmed_in_backup)
+        assert since < backed_up_at < restored_at < until
         assert {row["kind"] for row in list_open().values()} <= {"link", "document"}
         receipts = {code: traffic.list_receipts(code) for code in traffic.from_clerks}
         receipts[MINISTRY] = traffic.ministry.receipts
