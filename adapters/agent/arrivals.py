@@ -52,7 +52,7 @@ def is_given_back(spool: AgentSpool, entry: RegisterEntry) -> bool:
 def is_repeated_offer(client: Client, known: SpooledDelivery, item: Delivery) -> bool:
     """Return whether the axis offers a delivery again without having reopened it.
 
-    A restored axis routes a resubmitted package anew, but has no record of the first handover.
+    A restored axis routes a resubmitted package again, but has no record of the first handover.
     """
     return not _is_routed_later(item, known.facts) or not any(
         client.run(find_ledger_entry(item.delivery_id, event, of="deliveries"))

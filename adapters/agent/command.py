@@ -389,15 +389,15 @@ def restore(file: Path, folder: Path, password_file: Path | None, as_json: bool)
       axis agent restore truc.zip --folder /srv/truc
       axis agent restore truc.zip --folder /srv/truc --password-file password.txt
     """
-    from adapters.agent.backup import restore_backup
     from adapters.agent.folders import AgentFolders
+    from adapters.agent.restore import restore_mailbox
     from adapters.agent.run import lock_agent_folder
     from axis.formats.decoding import read_text
 
     password = read_text(password_file).strip() if password_file else None
     (places := AgentFolders(folder.absolute())).prepare()
     with lock_agent_folder(places):
-        label, has_keys, notices = restore_backup(file, places, password)
+        label, has_keys, notices = restore_mailbox(file, places, password)
     print_message("the backup is from the office {office}", office=label.office or "?")
     for notice in notices:
         _print_notice(notice)

@@ -13,11 +13,11 @@ from typing import Final, Literal
 
 import httpx
 
-from adapters.agent.backup import find_restore_notice
 from adapters.agent.compose import build_staff_note
 from adapters.agent.daily_backup import find_backup_problem, load_backup_state
 from adapters.agent.folders import AgentFolders, remove_path, write_file_atomically
 from adapters.agent.outbox import count_folder_entries
+from adapters.agent.restore import find_restore_notice
 from adapters.agent.run import OfficeAgent
 from adapters.agent.sending import list_unsent_items
 from adapters.agent.settings import load_agent_settings

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import re
 from collections.abc import Collection, Sequence
 from dataclasses import replace
 from typing import Final
@@ -15,6 +14,7 @@ from adapters.client.values import ConsistencyProofResponse, LedgerProofPage, Re
 from axis.errors import AxisError
 from axis.ledger.checkpoint import Checkpoint, parse_checkpoint, verify_checkpoint
 from axis.ledger.errors import LedgerRollbackError
+from axis.ledger.logs import get_ledger_name, parse_log_number
 from axis.ledger.note import VerifierKey, parse_note, parse_verifier_key
 from axis.ledger.proof import parse_proof
 from axis.ledger.receipt import verify_receipt, verify_receipt_body
@@ -22,13 +22,12 @@ from axis.ledger.view import accept_checkpoint
 
 PAGE_SIZE: Final = 200
 _CONTRADICTION_CODES: Final = ("ledger.split-view", "ledger.rolled-back", "ledger.not-consistent")
-_YEAR_SUFFIX: Final = re.compile(r"/[0-9]{4}\Z")
 
 
 class LogKey:
     """The public key that verifies an installation's ledger.
 
-    The log's name ends with the year; the key stays the same over the years. The object follows
+    A log's name ends with its number, and the key is the same for all logs. The object follows
     planned key changes.
     """
 
@@ -49,12 +48,12 @@ class LogKey:
 
     @property
     def name(self) -> str:
-        """The name of the ledger log without its year suffix."""
-        return _YEAR_SUFFIX.sub("", self._key.name)
+        """The name of the ledger log without its number."""
+        return get_ledger_name(self._key.name)
 
     @property
     def undated(self) -> VerifierKey:
-        """The verifier key with the year removed from its name.
+        """The verifier key with the log's number removed from its name.
 
         It verifies everything except checkpoints.
         """
@@ -68,7 +67,7 @@ class LogKey:
             AxisError: it is not a valid checkpoint.
         """
         origin = parse_checkpoint(parse_note(note).text).origin
-        if _YEAR_SUFFIX.sub("", origin) != self.name:
+        if get_ledger_name(origin) != self.name:
             raise AxisError("client.log-name", expected=self.name, got=origin)
         return replace(self._key, name=origin)
 
@@ -170,7 +169,7 @@ def update_trusted_checkpoint(
     except AxisError as error:
         if error.code in _CONTRADICTION_CODES:
             _, gaps = yield from fetch_recovery_state(key, memory, offered.origin, raises=True)
-            if any(gap.covers(int(offered.origin[-4:])) for gap in gaps):
+            if any(gap.covers(parse_log_number(offered.origin)) for gap in gaps):
                 return offered
         error.add_note(f"kept:\n{last}\noffered:\n{note}")
         raise

@@ -393,7 +393,7 @@ class Client:
     def recovery(self) -> RecoveryState:
         """Present the newest saved checkpoint, and return what the axis has lost in restores."""
         flow = recovery.fetch_recovery_state(self.setup.log_key, self.setup.memory)
-        return (self.run(flow))[0]
+        return self.run(flow)[0]
 
     def report_repair(self, log: int, lost: Sequence[str] = ()) -> None:
         """Report that a gap's packages have been resubmitted, except the ``lost`` documents."""

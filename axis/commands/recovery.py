@@ -27,7 +27,7 @@ def _require_reason(context: click.Context, _option: click.Parameter, why: str) 
     return why
 
 
-required_reason_option = click.option(
+_reason_option = click.option(
     "--why",
     required=True,
     callback=_require_reason,
@@ -92,13 +92,13 @@ def status(context: click.Context, with_closed: bool, as_json: bool) -> None:
     "since",
     help="Time of the restored backup or snapshot. Default: the last time that is proven.",
 )
-@required_reason_option
+@_reason_option
 @click.option("--yes", is_flag=True, help="Resume service. Without this option, nothing changes.")
 @click.pass_obj
 def resume(session: CommandSession, since: str | None, why: str, yes: bool) -> None:
     """State the gap in the ledger, and resume service in a new segment.
 
-    A second person must approve. The damaged log is closed for good, so restore a newer backup
+    A second person must approve. The damaged log is closed permanently, so restore a newer backup
     instead if you have one.
 
     \b
@@ -140,7 +140,7 @@ def resume(session: CommandSession, since: str | None, why: str, yes: bool) -> N
 def scan(session: CommandSession) -> None:
     """Check the content of all packages, and list what is lost.
 
-    The axis checks only the newest packages by itself.
+    The hourly check covers only the newest packages.
 
     \b
     Examples:
@@ -156,7 +156,7 @@ def scan(session: CommandSession) -> None:
 
 @click.command
 @click.argument("ids", metavar="ID...", type=click.UUID, nargs=-1, required=True)
-@required_reason_option
+@_reason_option
 @click.option(
     "--yes", is_flag=True, help="Close the entries. Without this option, nothing changes."
 )

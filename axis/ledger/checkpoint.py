@@ -10,6 +10,7 @@ from typing import Final
 
 from axis.errors import AxisError
 from axis.ledger.handover import iter_handovers
+from axis.ledger.logs import parse_log_number
 from axis.ledger.merkle import HASH_BYTES
 from axis.ledger.note import SignedNote, VerifiedNoteSignature, VerifierKey, parse_note, verify_note
 
@@ -117,8 +118,8 @@ def _choose_key(note: SignedNote, current: VerifierKey) -> VerifierKey:
         return current
     for handover, key in zip(current.handovers, current.list_retired(), strict=True):
         if (key.name, key.key_id) in signers:
-            checkpoint, year = parse_checkpoint(note.text), key.name.rpartition("/")[2]
-            at = int(year) if year.isdecimal() else 0, checkpoint.size
+            checkpoint = parse_checkpoint(note.text)
+            at = parse_log_number(key.name), checkpoint.size
             last = handover.log, handover.size
             if at < last or (at == last and checkpoint.root == handover.root):
                 return key

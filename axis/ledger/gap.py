@@ -2,18 +2,17 @@
 
 from __future__ import annotations
 
-import hashlib
 from collections.abc import Sequence
 from dataclasses import dataclass
 from datetime import datetime
-from uuid import NAMESPACE_URL, uuid5
 
 import msgspec
 
 from axis import VIETNAM_TIMEZONE
 from axis.bilingual import BilingualText
 from axis.errors import AxisError
-from axis.ledger.entry import EntrySealer, LedgerEntry, LedgerLeaf, SealedLedgerEntry
+from axis.ledger.continuation import seal_first_entry
+from axis.ledger.entry import LedgerLeaf, SealedLedgerEntry
 from axis.ledger.events import LedgerEvent
 from axis.ledger.logs import get_segment, parse_log_number
 from axis.ledger.note import VerifierKey
@@ -54,22 +53,15 @@ class GapStatement:
 
 
 def build_gap_entry(gap: GapStatement, origin: str, *, who: str, why: str) -> SealedLedgerEntry:
-    """Build the entry for a gap. As in a continuation, the salt is derived from the log's name."""
-    entry = LedgerEntry(
-        event=LedgerEvent.LEDGER_GAP,
-        at=gap.until,
-        package_id=uuid5(NAMESPACE_URL, origin),
-        facts={
-            "common_log": gap.common_log,
-            "common_size": gap.common_size,
-            "since": gap.since.isoformat(timespec="seconds"),
-            "kept": gap.kept,
-            "known": ",".join(gap.known),
-        },
-        who=who,
-        why=why,
-    )
-    return EntrySealer(hashlib.sha256(origin.encode()).digest()).seal(entry)
+    """Build the entry that states a gap."""
+    facts: dict[str, str | int] = {
+        "common_log": gap.common_log,
+        "common_size": gap.common_size,
+        "since": gap.since.isoformat(timespec="seconds"),
+        "kept": gap.kept,
+        "known": ",".join(gap.known),
+    }
+    return seal_first_entry(origin, LedgerEvent.LEDGER_GAP, gap.until, facts, who=who, why=why)
 
 
 def read_gap(leaf: LedgerLeaf, log: int) -> GapStatement | None:

@@ -35,6 +35,11 @@ def parse_log_number(origin: str) -> int:
     return int(match[1]) if match else 0
 
 
+def get_ledger_name(origin: str) -> str:
+    """Return an origin without the number of its log."""
+    return _LOG_SUFFIX.sub("", origin)
+
+
 def is_same_ledger(origin: str, other: str) -> bool:
     """Return whether two origins differ at most in the number of their log."""
-    return _LOG_SUFFIX.sub("", origin) == _LOG_SUFFIX.sub("", other)
+    return get_ledger_name(origin) == get_ledger_name(other)

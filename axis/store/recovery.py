@@ -10,12 +10,11 @@ from uuid import UUID
 
 import sqlalchemy as sa
 
-from axis.store.bulk import build_upsert
+from axis.store.bulk import build_upsert, upsert_rows
 from axis.store.tables.delivery import PACKAGE
 from axis.store.tables.ledger import LEDGER_CHECKPOINT
 from axis.store.tables.peers import PEER_SEND
 from axis.store.tables.recovery import LEDGER_CONTRADICTION, LEDGER_HOLDER, RECOVERY_ITEM
-from axis.store.vxp_links import upsert_rows
 
 
 class Contradiction(NamedTuple):

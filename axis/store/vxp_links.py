@@ -6,7 +6,7 @@ from collections.abc import Collection, Sequence
 from dataclasses import asdict, dataclass
 from datetime import datetime
 from enum import StrEnum
-from typing import Any, Final
+from typing import Final
 from uuid import UUID
 
 import msgspec
@@ -14,7 +14,7 @@ import sqlalchemy as sa
 
 from axis.delivery.values import Package
 from axis.errors import Refusal
-from axis.store.bulk import build_upsert
+from axis.store.bulk import upsert_rows
 from axis.store.tables.delivery import PACKAGE
 from axis.store.tables.peers import PEER, PEER_HELD_ITEM, PEER_SEND
 from axis.structs import prepare_struct_type
@@ -185,14 +185,3 @@ def save_office_list_state(connection: sa.Connection, system_id: str, state: obj
     """Record the result of the last synchronisation of the office list."""
     values = {"office_list": msgspec.to_builtins(state)}
     connection.execute(sa.update(PEER).where(PEER.c.system_id == system_id).values(values))
-
-
-def upsert_rows(connection: sa.Connection, table: sa.Table, rows: Sequence[dict[str, Any]]) -> None:
-    """Insert rows, or replace those with the same keys."""
-    new = build_upsert(connection, table)
-    keys = [column.name for column in table.primary_key]
-    changes = {
-        name: new.excluded[name] for name in (c.name for c in table.columns) if name not in keys
-    }
-    if rows:
-        connection.execute(new.on_conflict_do_update(index_elements=keys, set_=changes), rows)

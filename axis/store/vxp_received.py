@@ -14,10 +14,10 @@ import sqlalchemy as sa
 
 from axis.delivery.states import DeliveryState
 from axis.errors import Refusal
+from axis.store.bulk import upsert_rows
 from axis.store.deliveries import UNFINISHED_STATE_VALUES
 from axis.store.tables.delivery import DELIVERY
 from axis.store.tables.peers import PEER_RECEIVED_ITEM
-from axis.store.vxp_links import upsert_rows
 from axis.structs import prepare_struct_type
 
 _C: Final = PEER_RECEIVED_ITEM.c

@@ -19,11 +19,11 @@ from starlette.requests import Request
 from starlette.responses import HTMLResponse, RedirectResponse, Response
 from starlette.routing import Route
 
-from adapters.agent.backup import find_restore_notice
 from adapters.agent.catch_up import list_restore_warnings
 from adapters.agent.compose import build_staff_note
 from adapters.agent.daily_backup import find_backup_problem
 from adapters.agent.register import RANK_ALARM, RANK_UNREAD, DocumentRegister, RegisterEntry
+from adapters.agent.restore import find_restore_notice
 from adapters.agent.spool import AgentSpool
 from adapters.agent.web.labels import MailboxLabels
 from adapters.agent.web.sessions import SessionStore, derive_form_token

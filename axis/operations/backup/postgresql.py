@@ -33,7 +33,7 @@ _PRIVATE_OPTIONS: Final = (
 
 
 def create_base_backup(backup: BackupFolder, generation: Path) -> None:
-    """Write a base backup that is consistent by itself, and note the server's data folder."""
+    """Write a self-contained base backup, and note the server's data folder."""
     query = "select setting from pg_settings where name = 'data_directory'"  # for superusers only
     answer = _run(backup, "*", "psql", "-XAtw", "-d", "postgres", "-c", query)
     write_durably(generation / "data-folder", answer.strip().encode())

@@ -12,6 +12,7 @@ from axis.errors import AxisError
 from axis.ledger.checkpoint import verify_checkpoint
 from axis.ledger.errors import LedgerRollbackError
 from axis.ledger.gap import GapStatement
+from axis.ledger.logs import parse_log_number
 from axis.ledger.merkle import build_consistency_proof
 from axis.ledger.note import VerifierKey
 from axis.ledger.splitview import SplitViewProof, prove_split_view
@@ -84,7 +85,9 @@ def check_log_growth(source: TileSource, key: VerifierKey, memory: Path) -> LogG
         if facts.get("origin") == ended.origin and is_cut:
             write_durably(memory.with_name(memory.name + ".rolled-back"), note.encode())
             raise LedgerRollbackError(expected=ended.size, got=size)
-        write_durably(memory.with_name(f"{memory.name}.{ended.origin[-4:]}"), last.encode())
+        write_durably(
+            memory.with_name(f"{memory.name}.{parse_log_number(ended.origin)}"), last.encode()
+        )
         last = None
     old = verify_checkpoint(last, key).checkpoint if last is not None else None
     nodes = TileNodes(source.read, new.size)

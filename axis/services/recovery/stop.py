@@ -110,8 +110,8 @@ def plan_gap(
         log, size = next(b for b in (*stated, *bounds, (0, 0)) if all(b < fork for fork in forks))
         common = find_last_checkpoint(connection, log, below=size)
         kept = find_last_checkpoint(connection, find_signed_position(connection)[0])
-    known = [f"{c.log} {c.size} {c.root.hex() if c.root else '-'}" for c in found if c.note]
-    segment = get_segment(max(*logs, 0, *(c.log for c in found))) + 1
+    known = [f"{c.log} {c.size} {c.root.hex()}" for c in found if c.root]
+    segment = get_segment(max([*logs, *(c.log for c in found)])) + 1
     return GapStatement(
         log=make_log_number(now.year, segment),
         common_log=common.log if common else logs[0],
@@ -136,7 +136,7 @@ def resume_service(engine: sa.Engine, settings: Settings, gap: GapStatement, *, 
     with transaction(engine) as connection:
         claim_notary_role(connection, "recovery", gap.until)
         found = list_open_contradictions(connection)
-        newest = max(find_latest_log(connection) or 0, 0, *(c.log for c in found))
+        newest = max([find_latest_log(connection) or 0, *(c.log for c in found)])
         actions = select_admin_actions(connection, who=who, command="recovery resume", limit=1)
         if get_segment(newest) >= get_segment(gap.log) or not (actions and actions[0].approved_by):
             raise AxisError("admin.request-lapsed")

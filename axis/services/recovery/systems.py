@@ -77,14 +77,21 @@ def present_checkpoint(
         )
         if signed and (position := (parse_log_number(signed.origin), signed.size)) > held:
             save_held_checkpoint(connection, system_id, *position)
-        # A fork before the beginning of every gap shows that their statements are too narrow.
-        gaps = [gap for gap, _ in select_gaps(connection)]
-        for found in select_contradictions(connection) if gaps and not signed else ():
-            at = found.log, found.size
-            is_stated = any(g.covers(at[0]) and (g.common_log, g.common_size) < at for g in gaps)
-            if found.note == note and found.log < gaps[-1].log and not is_stated:
-                common = held if held < at else (0, 0)
-                record_objection(connection, gaps[-1].log, found.size, source, now, common)
+        if signed is None:
+            _stop_unless_stated(connection, note, source, held, now)
+
+
+def _stop_unless_stated(
+    connection: sa.Connection, note: str, source: str, held: tuple[int, int], now: datetime
+) -> None:
+    """Stop the axis again if a checkpoint of a closed log proves a fork before every stated gap."""
+    gaps = [gap for gap, _ in select_gaps(connection)]
+    for found in select_contradictions(connection) if gaps else ():
+        at = found.log, found.size
+        is_stated = any(g.covers(found.log) and (g.common_log, g.common_size) < at for g in gaps)
+        if found.note == note and found.log < gaps[-1].log and not is_stated:
+            common = held if held < at else (0, 0)
+            record_objection(connection, gaps[-1].log, found.size, source, now, common)
 
 
 def report_repair(

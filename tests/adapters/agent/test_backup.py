@@ -18,6 +18,7 @@ from adapters.agent import backup, catch_up, daily_backup, enrollment, folders
 from adapters.agent.doctor import run_agent_checks
 from adapters.agent.errors import ApprovalPendingError
 from adapters.agent.register import DocumentRegister
+from adapters.agent.restore import find_restore_notice, restore_backup, restore_mailbox
 from adapters.agent.settings import AgentVxpSettings, load_agent_settings
 from adapters.agent.spool import SpooledDelivery
 from adapters.client import flows
@@ -101,6 +102,11 @@ def describe(office: Office):
 
 
 @pytest.mark.parametrize("seed", [0, pytest.param(1, marks=pytest.mark.slow), 2])
+def test_the_released_function_still_says_whether_keys_were_restored(agent, tmp_path):
+    (places := folders.AgentFolders(tmp_path / "new")).prepare()
+    assert restore_backup(save(agent.places.home), places) is False
+
+
 def test_a_restore_brings_back_what_happened_later_and_sends_nothing_again(world, receiver, seed):
     chance, count, unfinished = random.Random(seed), 0, []
     steps = ["letter", "letter", "status", "status", "recall"]
@@ -219,7 +225,7 @@ def test_an_axis_without_the_list_leaves_a_warning(world, receiver, monkeypatch)
     submit(world, sign(world, document()))
     exchanges.receive(receiver, 1)
     with receiver.agent.open_spool() as spool:
-        assert backup.find_restore_notice(spool).code == "agent.restored-partly"
+        assert find_restore_notice(spool).code == "agent.restored-partly"
 
 
 def test_a_restore_without_keys_keeps_its_settings_and_its_office(world, config, tmp_path):
@@ -315,9 +321,11 @@ def test_a_backup_that_was_packed_again_is_restored_and_marked(agent, tmp_path, 
     key, marked = receive(agent).rpartition("/")[2], []
     agent.places.outbox.joinpath("b.pdf").write_bytes(PDF)
     file = repack(save(agent.places.home), lambda name: root + name.replace("/", root[-1]))
-    monkeypatch.setattr(backup, "mark_as_downloaded", marked.append)  # it acts only on Windows
+    monkeypatch.setattr(
+        "adapters.agent.restore.mark_as_downloaded", marked.append
+    )  # it acts only on Windows
     (places := folders.AgentFolders(tmp_path / "new")).prepare()
-    restored = backup.restore_backup(file, places)
+    restored = restore_mailbox(file, places)
     assert [each.code for each in restored.notices] == ["agent.restored", "agent.restored-unsent"]
     assert (places.inbox / key / "a.pdf").read_bytes() == PDF
     assert places.inbox / key / "a.pdf" in marked

@@ -386,7 +386,7 @@ def test_no_loss_is_hidden(loss, own_postgresql, amqp_url, go):
         traffic.wait_for_receipts(2)
         traffic.is_sending = False
 
-        # 4. Only the link and the released agent are left to the operator, who has it upgraded.
+        # 4. Only the link and the released agent stay on the list. Upgrading the agent repairs it.
         def list_open():
             return {row["system_id"]: row for row in site.read_rows("recovery", "status")}
 
