@@ -20,6 +20,7 @@ from axis.ledger.merkle import compute_root_hash
 from axis.ledger.note import ED25519, VerifierKey
 from axis.ledger.tiles import TileNodes
 from axis.services.ledger.signing import (
+    get_log_origin,
     get_signer_state_folder,
     get_tile_folder,
     load_named_signer,
@@ -121,7 +122,7 @@ def authenticate_checkpoint(
     A retired key may have been stolen. A key that is newer than the database counts if a planned
     change leads to it, or if this machine has it.
     """
-    records, name = select_key_records(connection), settings.notary.origin
+    records, name = select_key_records(connection), get_log_origin(settings, 2000)
     retired = set() if allow_retired else {record.public for record in records[:-1]}
 
     def iter_keys() -> Iterator[VerifierKey]:

@@ -57,10 +57,14 @@ SCRIPT = runpy.run_path(str(CHECKOUT / "docs/verify_receipt.py"))
 class Machine:
     """A ledger on SQLite whose database and files can be put back."""
 
-    def __init__(self, folder, engine):
+    def __init__(self, folder, engine, origin="axis.example/ledger"):
         url = engine.url.render_as_string(hide_password=False)
         self.folder, self.home, self.engine = folder, folder / "home", engine
-        self.settings = Settings(home=str(self.home), database=DatabaseSettings(url=url))
+        self.settings = Settings(
+            home=str(self.home),
+            database=DatabaseSettings(url=url),
+            notary=NotarySettings(origin=origin),
+        )
         self.now, self.ids = datetime(2026, 12, 30, tzinfo=UTC), random.Random(1)
         create_notary_key(self.home / "notary.key")
         self.key = load_log_signer(self.settings, 2026).verifier
@@ -243,6 +247,15 @@ def test_an_office_reveals_a_snapshot_and_the_statement_names_both_histories(mac
     values = verify_receipt(state.gaps[0].receipt.encode(), machine.key).values
     assert (values["who"], values["why"]) == ("an, binh", "hỏng")
     assert get_code(verify_gap, lost.encode(), machine.key) == "ledger.entry-malformed"
+
+
+def test_an_origin_that_ends_with_a_year_can_be_stopped(tmp_path, sqlite_engine):
+    machine = Machine(tmp_path, sqlite_engine, origin="truc.example/2025")
+    machine.back_up()
+    lost = machine.append()
+    machine.restore(files=True)
+    machine.present(lost)
+    assert machine.is_stopped
 
 
 def test_only_the_current_key_can_stop_the_axis(machine):
