@@ -101,12 +101,12 @@ def describe(office: Office):
     return files, statuses
 
 
-@pytest.mark.parametrize("seed", [0, pytest.param(1, marks=pytest.mark.slow), 2])
 def test_the_released_function_still_says_whether_keys_were_restored(agent, tmp_path):
     (places := folders.AgentFolders(tmp_path / "new")).prepare()
     assert restore_backup(save(agent.places.home), places) is False
 
 
+@pytest.mark.parametrize("seed", [0, pytest.param(1, marks=pytest.mark.slow), 2])
 def test_a_restore_brings_back_what_happened_later_and_sends_nothing_again(world, receiver, seed):
     chance, count, unfinished = random.Random(seed), 0, []
     steps = ["letter", "letter", "status", "status", "recall"]
