@@ -7,6 +7,7 @@ may use it: the running agent and commands.
 from __future__ import annotations
 
 import sqlite3
+import time
 from collections.abc import Iterator, Mapping, Sequence
 from contextlib import contextmanager
 from datetime import datetime
@@ -28,6 +29,8 @@ SpooledDeliveryState = Literal[
     "known", "kept", "shown", "offered", "agreed", "declined",
     "confirmed", "stored", "done", "suspect", "refused", "gone",
 ]  # fmt: skip
+
+_BUSY_TIMEOUT_S: Final = 30
 
 _SCHEMA_SQL: Final = """
 create table if not exists job (
@@ -177,6 +180,20 @@ R = TypeVar("R")
 _LARGE_RECORD_BYTES: Final = 16 * 1024
 
 
+def _enable_wal(connection: sqlite3.Connection) -> None:
+    """Switch to WAL mode. SQLite does not wait if another connection switches a new file too."""
+    deadline = time.monotonic() + _BUSY_TIMEOUT_S
+    while True:
+        try:
+            connection.execute("pragma journal_mode = wal")
+        except sqlite3.OperationalError as error:
+            if error.sqlite_errorcode != sqlite3.SQLITE_BUSY or time.monotonic() > deadline:
+                raise
+            time.sleep(0.01)
+        else:
+            return
+
+
 class AgentSpool:
     """A connection to the agent's SQLite spool database.
 
@@ -184,8 +201,8 @@ class AgentSpool:
     """
 
     def __init__(self, path: Path) -> None:
-        self.connection = sqlite3.connect(path, timeout=30, isolation_level=None)
-        self.connection.execute("pragma journal_mode = wal")
+        self.connection = sqlite3.connect(path, timeout=_BUSY_TIMEOUT_S, isolation_level=None)
+        _enable_wal(self.connection)
         self.connection.execute("pragma synchronous = full")
         self.connection.executescript(_SCHEMA_SQL)
 
