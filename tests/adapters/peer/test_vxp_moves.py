@@ -11,6 +11,7 @@ from xml.etree import ElementTree as ET
 
 import pytest
 
+from adapters.peer.process import LinkDirection
 from axis.envelope.values import BusinessType, ReceiverChange, ReceiverType, StatusCode
 from axis.services.deliveries.due import DeliveryScheduler
 from axis.services.deliveries.mailbox import (
@@ -287,10 +288,12 @@ async def test_the_link_sends_for_a_local_office_only_until_its_registration_sho
     nation.post(package(document(2, sender=H14, to=(H41,))))
     scene.register(here=True)
     await scene.send(package(document(3, sender=H14, to=(G22,))), H14)
+    # A round uploads and downloads at the same time, and only this upload shows the registration.
+    link = list_peers(scene.axis.engine)[0]
+    assert await scene.province.links._run_direction_once(link, LinkDirection.ONWARD) == 1
     nation.post(package(document(4, sender=H14, to=(H41,))))
-    nation.select(number="4/VPCP-TTĐT")[
-        0
-    ].at = f"{datetime.now(UTC) + timedelta(hours=7, minutes=5):%Y-%m-%d %H:%M:%S}"
+    (late,) = nation.select(number="4/VPCP-TTĐT")
+    late.at = f"{datetime.now(UTC) + timedelta(hours=7, minutes=5):%Y-%m-%d %H:%M:%S}"
     await scene.settle()
     assert scene.collect(H41) == {"1": 1, "2": 1}
     assert scene.province.list_held() == ["sender.not-of-system"]
