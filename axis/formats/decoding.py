@@ -10,7 +10,7 @@ from pathlib import Path
 from typing import Final
 
 from axis.formats.bounded import read_file
-from axis.formats.old_fonts import LEGACY_CONVERSIONS, has_foreign_letters, has_unicode_letters
+from axis.formats.old_fonts import LEGACY_CONVERSIONS, find_conversion, has_unicode_letters
 from axis.formats.syllables import compute_syllable_ratio
 from axis.formats.unicode import normalize_unicode
 
@@ -129,8 +129,8 @@ def _decode_code_page(data: bytes, offset: int) -> DecodedText:
         return DecodedText(western, "Windows-1252")
     scores = {"Windows-1258": _score_text(candidates["cp1258"])}
     scores["Windows-1252"] = _score_text(western)
-    if has_foreign_letters(western):
-        for name in ("TCVN3", "VNI"):
+    with suppress(ValueError):
+        if (name := find_conversion(western[:_SAMPLE_CHARS])) in ("TCVN3", "VNI"):
             scores[name] = _score_text(LEGACY_CONVERSIONS[name](western[:_SAMPLE_CHARS]))
     ranked = sorted(scores, key=lambda name: -scores[name])
     best, second = ranked[0], ranked[1]

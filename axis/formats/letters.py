@@ -7,13 +7,12 @@ from typing import Final
 
 from axis.errors import AxisError, Refusal
 from axis.formats.old_fonts import (
-    LEGACY_CONVERSIONS,
+    convert_text,
     find_conversion,
     has_foreign_letters,
     has_unicode_letters,
 )
 from axis.formats.problems import TableErrorCollector, TableLine
-from axis.formats.syllables import compute_syllable_ratio
 
 #: A file without these markers has no cell that lost characters or its value.
 _DATA_LOSS_MARKERS: Final = ("?", "\ufffd", "#", "E+")
@@ -38,25 +37,22 @@ class LegacyTextConverter:
         self._example: tuple[str, str] | None = None
         self.conversion: str | None = None
         if not text.isascii() and has_foreign_letters(text):
-            try:
-                self.conversion = find_conversion(text)
+            self._is_mixed = has_unicode_letters(text)
+            try:  # a row may have cells of both kinds
+                self.conversion = find_conversion(
+                    re.sub("[,;|]", "\t", text) if self._is_mixed else text
+                )
             except ValueError as error:
                 raise AxisError("table.misread-letters", got=str(error)[:80]) from error
-            self._is_mixed = has_unicode_letters(text)
 
     def convert(self, cell: str) -> str:
         """Convert a cell's text to Unicode.
 
         In a file with mixed encodings, cells that are already valid are left unchanged.
         """
-        if self.conversion is None or cell.isascii():
+        if self.conversion is None:
             return cell
-        if self._is_mixed and not has_foreign_letters(cell) and compute_syllable_ratio(cell) == 1:
-            return cell
-        try:
-            converted = LEGACY_CONVERSIONS[self.conversion](cell)
-        except ValueError:
-            return cell
+        converted = convert_text(cell, self.conversion, is_mixed=self._is_mixed)
         if self._example is None and converted != cell:
             self._example = cell, converted
         return converted

@@ -9,9 +9,10 @@ from __future__ import annotations
 
 import re
 from collections.abc import Callable, Mapping
+from itertools import filterfalse, islice
 from typing import Final
 
-from axis.formats.syllables import compute_syllable_ratio
+from axis.formats.syllables import compute_syllable_ratio, find_words
 from axis.formats.unicode import normalize_unicode
 
 #: Characters from 0xA1 upwards. The capitals with tones follow TCVN 5712 (VN2).
@@ -59,6 +60,10 @@ _VNI_PAIR: Final = re.compile("a[ùõâáàãêéèú]|e[ùõâáàã]|o[ùâê�
 
 #: The minimum fraction of words that a conversion must turn into valid Vietnamese.
 _MIN_VALID_RATIO: Final = 0.75
+#: Symbols and units that are valid syllables in TCVN3 by chance, such as ``Ø``, ``µm`` and ``N·m``.
+_NOTATION: Final = re.compile(r"µ?.|.[×·].")
+#: A word without symbols. The soft hyphen is the ``ư`` of TCVN3.
+_PLAIN_WORD: Final = re.compile("[A-Z]?[a-z\xadÀ-ÖÙ-öø-ÿ]+|[A-Z\xadÀ-ÖÙ-öø-ÿ]+")
 #: A symbol after a letter, in a combination that no language uses.
 _GARBLED_SEQUENCE: Final = re.compile("[^\\W\\d_][\u0080-\u009f¡-©«-¯±-¶¸¹»-¿]")
 
@@ -103,35 +108,60 @@ def has_unicode_letters(text: str) -> bool:
 
 
 def find_conversion(text: str) -> str | None:
-    """Return the name of the encoding conversion that a text needs, or None.
+    """Return the name of the encoding conversion that a text certainly needs, or None.
 
     Raises:
         ValueError: the text is garbled, but no conversion produces valid Vietnamese.
     """
-    parts = [line for line in re.split(r"[\r\n\t]+", text) if has_foreign_letters(line)][:2000]
+    lines = filter(has_foreign_letters, re.split(r"[\r\n\t]+", text))
+    parts = list(islice(filterfalse(has_unicode_letters, lines), 2000))
     while len(parts) > 1 and sum(map(len, parts)) > 200_000:  # a smaller sample is enough
         del parts[len(parts) // 2 :]
     if not parts:
         return None
-    original_share = compute_syllable_ratio("\n".join(parts))
+    original_share = compute_syllable_ratio(sample := "\n".join(parts))
     shares = {name: _score_conversion(name, parts) for name in LEGACY_CONVERSIONS}
     best = max(shares, key=lambda name: shares[name])
     if shares[best] > original_share and shares[best] >= _MIN_VALID_RATIO:
-        return best
+        words = (word for word in find_words(sample) if not _NOTATION.fullmatch(word))
+        repaired = [word for word in words if convert_text(word, best, is_mixed=True) != word]
+        # A single word that touches a symbol can become valid by chance.
+        if (
+            len(repaired) > 1
+            or any(map(_PLAIN_WORD.fullmatch, repaired))
+            or best not in ("TCVN3", "VNI")
+        ):
+            return best
     broken = next((part for part in parts if _GARBLED_SEQUENCE.search(part)), None)
     if broken is None or has_unicode_letters(text):
         return None  # foreign names
     raise ValueError(broken)
 
 
+def convert_text(text: str, conversion: str, *, is_mixed: bool) -> str:
+    """Apply the conversion of a file to one of its values, unless that value is Unicode already.
+
+    Args:
+        text: the value.
+        conversion: the result of :func:`find_conversion` for the whole file.
+        is_mixed: the file also has Unicode text, so a value that is valid either way is kept.
+    """
+    if text.isascii() or has_unicode_letters(text):
+        return text
+    converted = _try_conversion(conversion, text)
+    gain = compute_syllable_ratio(converted) - compute_syllable_ratio(text)
+    return converted if gain > 0 or (gain == 0 and not is_mixed) else text
+
+
 def _score_conversion(name: str, parts: list[str]) -> float:
-    converted = []
-    for part in parts:
-        try:
-            converted.append(LEGACY_CONVERSIONS[name](part))
-        except ValueError:
-            converted.append(part)
-    return compute_syllable_ratio("\n".join(converted))
+    return compute_syllable_ratio("\n".join(_try_conversion(name, part) for part in parts))
+
+
+def _try_conversion(name: str, text: str) -> str:
+    try:
+        return LEGACY_CONVERSIONS[name](text)
+    except ValueError:
+        return text
 
 
 def _encode_windows_1252(text: str) -> bytes:

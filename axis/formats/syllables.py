@@ -32,6 +32,8 @@ _FINAL_STOP: Final = re.compile(r"(?:c|ch|p|t)$")
 _FINAL_STOP_TONES: Final = frozenset("\u0301\u0323")  #: the tones allowed before a final stop
 #: A word ends at a space or punctuation. Non-ASCII symbols may be letters of a legacy font.
 _WORD: Final = re.compile(r"[^\s\x21-\x40\x5b-\x60\x7b-\x7e–—“”‘’…]+")
+#: The wrong conversion of ``bàn`` is ``bỔn``, which is a syllable apart from this capital.
+_INNER_CAPITAL: Final = re.compile("[a-z][ẰẲẴẮẦẨẪẤỀỂỄẾỒỔỖỐ]|.[ẰẲẴẮẦẨẪẤỀỂỄẾỒỔỖỐ][a-z]")
 
 
 def compute_syllable_ratio(text: str) -> float:
@@ -39,12 +41,15 @@ def compute_syllable_ratio(text: str) -> float:
 
     Abbreviations such as ``HĐND`` do not count. If there are no such words, the result is 1.
     """
-    words = [
-        word
-        for word in set(_WORD.findall(text))
-        if not word.isascii() and not _is_abbreviation(word)
-    ]
-    return sum(map(is_syllable, words)) / len(words) if words else 1.0
+    words = [word for word in find_words(text) if not _is_abbreviation(word)]
+    valid = [word for word in words if is_syllable(word) and not _INNER_CAPITAL.search(word)]
+    return len(valid) / len(words) if words else 1.0
+
+
+def find_words(text: str) -> set[str]:
+    """Return the non-ASCII words of a text. A symbol that stands alone is not a word."""
+    words = set(_WORD.findall(text))
+    return {word for word in words if not word.isascii() and (word[1:] or word.isalpha())}
 
 
 @lru_cache(maxsize=4096)
@@ -70,4 +75,8 @@ def is_syllable(word: str) -> bool:
 
 
 def _is_abbreviation(word: str) -> bool:
-    return word.isupper() and not set(normalize_unicode("NFD", word)) & set("AEIOUY")
+    return (
+        word.isupper()
+        and word.isalpha()
+        and not set(normalize_unicode("NFD", word)) & set("AEIOUY")
+    )
