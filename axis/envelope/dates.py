@@ -13,6 +13,7 @@ from typing import Final
 import msgspec
 
 from axis import VIETNAM_TIMEZONE
+from axis.formats.days import add_duration_clamped
 
 _DATETIME_PATTERN: Final = re.compile(
     r"(\d{4})[/-](\d{1,2})[/-](\d{1,2})"
@@ -50,13 +51,17 @@ class EdxmlTimestamp(msgspec.Struct, frozen=True, gc=False):
 def parse_date(text: str) -> EdxmlDate | None:
     """Parse an edXML date, or return None if the format is not recognised.
 
-    ``2018-09-28`` is accepted too, and so is a time after the date, which is dropped.
+    ``2018-09-28`` is accepted too. A time after the date is dropped, after a time with a UTC offset
+    has been converted to Vietnamese time.
     """
     form = _DATETIME_PATTERN.fullmatch(text)
     if form is None:
         return None
     try:
-        return EdxmlDate(text, date(int(form[1]), int(form[2]), int(form[3])))
+        day = date(int(form[1]), int(form[2]), int(form[3]))
+        if form[7] and (instant := parse_time(text)) and instant.at:
+            day = add_duration_clamped(instant.at, timedelta(0)).astimezone(VIETNAM_TIMEZONE).date()
+        return EdxmlDate(text, day)
     except ValueError:
         return EdxmlDate(text, None)
 

@@ -7,6 +7,8 @@ import unicodedata
 from datetime import date, datetime, time, timedelta
 from typing import Final
 
+from axis import VIETNAM_TIMEZONE
+
 _YEAR_FIRST: Final = re.compile(r"(\d{4})[-/.](\d{1,2})[-/.](\d{1,2})")
 _YEAR_LAST: Final = re.compile(r"(\d{1,2})[-/.](\d{1,2})[-/.](\d{4}|\d{2})")
 #: The words around the numbers in ``ngày 1 tháng 7 năm 2025`` and ``1-Thg7-2025``.
@@ -40,6 +42,12 @@ _VIETNAM_TIME_SUFFIX: Final = re.compile(r"\s*(?:UTC\+0?7|giờ Việt Nam)$", r
 _MAX_DATE_CHARS: Final = 100
 #: Excel counts days from here; 20000 is in 1954, 80000 in 2119.
 _EXCEL_EPOCH: Final = date(1899, 12, 30)
+#: An ISO 8601 date with an optional time. Java appends the name of the time zone.
+_ISO_TIMESTAMP: Final = re.compile(
+    r"(\d{4})[-/](\d\d)[-/](\d\d(?:[ T+-][^\[]+)?)(?:\[[\w/+:-]+\])?"
+)
+#: Programs write the years 1, 1753, 1899, 1900 or 1970 for a date that was never set.
+_FIRST_PLAUSIBLE_YEAR: Final = 1971
 
 
 def normalize_date(text: str, *, month_first: bool = False) -> str:
@@ -74,14 +82,33 @@ def normalize_date(text: str, *, month_first: bool = False) -> str:
     return date(year, month, day).isoformat()
 
 
+def parse_day(text: str) -> date:
+    """Return the day that a date or a timestamp means. An instant is converted to Vietnam time.
+
+    Raises:
+        ValueError: the text is no date, or the date does not exist.
+    """
+    if not (found := _ISO_TIMESTAMP.fullmatch(normalize_datetime(text).strip())):
+        raise ValueError(text)
+    at = datetime.fromisoformat("-".join(found.groups()))
+    return (
+        add_duration_clamped(at, timedelta(0)).astimezone(VIETNAM_TIMEZONE) if at.tzinfo else at
+    ).date()
+
+
+def is_plausible_date(day: date, latest: date) -> bool:
+    """Return whether a document may bear a date, given the latest day that makes sense."""
+    return day.year >= _FIRST_PLAUSIBLE_YEAR and day <= latest
+
+
 def parse_typed_date(text: str) -> date:
     """Parse a date that a person has typed into a form, with the day before the month.
 
     Raises:
         ValueError: it is no plausible date. Digits without separators are ambiguous.
     """
-    day = date.fromisoformat(normalize_date(text))
-    if text.strip().isdecimal() or "W" in text or not 1900 < day.year < 3000:
+    day = parse_day(text)
+    if text.strip().isdecimal() or not 1900 < day.year < 3000:
         raise ValueError(text)
     return day
 

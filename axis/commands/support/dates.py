@@ -17,10 +17,10 @@ class DateParamType(click.DateTime):
         self, value: Any, param: click.Parameter | None, ctx: click.Context | None
     ) -> datetime:
         """Parse a date and return midnight at the start of that day."""
-        from axis.formats.days import add_duration_clamped, normalize_date
+        from axis.formats.days import add_duration_clamped, parse_day
 
         try:
-            day = normalize_date(value) if isinstance(value, str) else value
+            day = str(parse_day(value)) if isinstance(value, str) else value
             found: datetime = super().convert(day, param, ctx)
         except (ValueError, click.BadParameter):
             self.fail(format_invalid_date_error(value), param, ctx)
