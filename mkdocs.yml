@@ -90,6 +90,7 @@ nav:
       - audit.md
   - Reference:
       - command-line.md
+      - input.md
       - commands.md
       - settings.md
       - errors.md

@@ -29,13 +29,20 @@ from adapters.client.digests import hash_content
 from adapters.client.errors import get_message_and_hint
 from axis.durable import open_durably
 from axis.envelope.diagnosis import diagnose_package
-from axis.envelope.form import DocumentReferenceForm, PackageForm, compose_envelope, parse_form
+from axis.envelope.form import (
+    DocumentReferenceForm,
+    PackageForm,
+    compose_envelope,
+    describe_repairs,
+    parse_form,
+)
 from axis.envelope.limits import PackageLimits
 from axis.envelope.package import parse_package
 from axis.envelope.values import DocumentEnvelope, Envelope
 from axis.envelope.writer import encode_package
 from axis.errors import AxisError, FaultCategory, Lang
 from axis.formats.bounded import SMALL_FILE_BYTES
+from axis.formats.mistakes import Repair
 from axis.trust.legacy import is_placeholder_signature
 from axis.trust.profile import ENVELOPE_TAG, HEADER_TAG, SIGNATURE_TAG
 from axis.trust.sign import Signer, sign_package
@@ -118,7 +125,10 @@ def build_send_job(
 ) -> SendJob:
     """Do the work of :func:`create_send_job`, but raise an AxisError for an invalid item."""
     digests = {path: each.sha256 for path, each in zip(drop.paths, sources, strict=True)}
-    package, parts = _build_signed_package(drop, digests, settings, signer, now, office_name)
+    repairs: list[Repair] = []
+    package, parts = _build_signed_package(
+        drop, digests, settings, signer, now, office_name, repairs
+    )
     document_id = read_document_id(package)
     for part in parts:
         _save_detached_attachment(part, digests[part], places)
@@ -130,6 +140,7 @@ def build_send_job(
         parts=tuple(digests[part] for part in parts),
         made_at=now.isoformat(),
         document_id=document_id,
+        repairs=tuple(each.refusal.text(settings.lang) for each in describe_repairs(repairs)),
     )
 
 
@@ -202,6 +213,7 @@ def _build_signed_package(
     signer: Signer,
     now: datetime,
     office_name: str | None,
+    repairs: list[Repair],
 ) -> tuple[bytes, list[Path]]:
     """Build and sign an outbox item's package and return it with its detached attachments.
 
@@ -213,7 +225,7 @@ def _build_signed_package(
         signed = sign_if_unsigned(data, signer, apart=bool(item.others) or None)
         return signed, list(item.others)
     assert item.form is not None  # noqa: S101  a drop is a package or a form
-    form = _read_form(item.form, settings)
+    form = _read_form(item.form, settings, repairs)
     if form.type in {"recall", "update"} and not form.about:
         form = replace(
             form, about=[DocumentReferenceForm(document_id=_find_earlier_document_id(item))]
@@ -299,11 +311,13 @@ def _build_attachment_names(paths: Sequence[Path]) -> list[str]:
     return names
 
 
-def _read_form(path: Path, settings: AgentSettings) -> PackageForm:
+def _read_form(path: Path, settings: AgentSettings, repairs: list[Repair]) -> PackageForm:
     """Read a form file, using this office as the default sender."""
     _check_size([path], SMALL_FILE_BYTES)
     defaults, is_file = {"sender": settings.office}, path.name != MAILBOX_FORM_NAME
-    return parse_form(_read_file(path), {}, source=path.name, defaults=defaults, is_file=is_file)
+    return parse_form(
+        _read_file(path), {}, source=path.name, defaults=defaults, is_file=is_file, repairs=repairs
+    )
 
 
 def _list_other_errors(item: OutboxItem, error: AxisError) -> list[str]:

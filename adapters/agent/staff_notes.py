@@ -189,6 +189,7 @@ def render_accepted_note(
     lines = [
         ("note", problem.text if problem else None),
         ("next", problem.hint if problem else None),
+        *(("note", text) for text in job.repairs),
         ("sign", sent.sign),
         ("package", str(sent.package_id)),
         ("sha256", job.sha256),

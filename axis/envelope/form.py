@@ -7,7 +7,7 @@ from __future__ import annotations
 
 import re
 from collections.abc import Mapping, Sequence
-from datetime import datetime
+from datetime import date, datetime, timedelta
 from typing import Any, Final, Literal
 
 import msgspec
@@ -15,7 +15,7 @@ import msgspec
 from axis import VIETNAM_TIMEZONE
 from axis.directory.codes import guess_code_scheme, split_codes
 from axis.directory.values import CodeScheme
-from axis.envelope.dates import EdxmlDate, format_edxml_date, format_edxml_time, parse_date
+from axis.envelope.dates import EdxmlDate, format_edxml_date, format_edxml_time
 from axis.envelope.errors import EnvelopeError
 from axis.envelope.limits import DEFAULT_LIMITS
 from axis.envelope.unzip import is_taken_for_wrapper
@@ -44,9 +44,12 @@ from axis.envelope.values import (
     TraceHeader,
     compose_document_id,
 )
-from axis.errors import Fact
-from axis.formats.days import normalize_date
+from axis.envelope.writer import find_illegal_character
+from axis.errors import AxisError, Fact
+from axis.formats.days import is_plausible_date, parse_day
 from axis.formats.forms import read_form
+from axis.formats.mistakes import Repair, iter_texts, remove_invisible_chars
+from axis.formats.sanitizing import escape_nonprintable
 from axis.formats.spelling import clean_up_text
 
 _BUSINESS_TYPES: Final = {
@@ -57,6 +60,10 @@ _BUSINESS_TYPES: Final = {
 }
 #: The default reason for a new document, as in the standard's samples.
 _NEW_DOCUMENT_REASON: Final = "Văn bản điện tử mới"
+#: A document may be dated ahead, but a later date than these is a mistyped year.
+MAX_ISSUE_AHEAD: Final = timedelta(days=180)
+_MAX_DUE_AHEAD: Final = timedelta(days=100 * 365)
+_MAX_REPORTED_REPAIRS: Final = 20
 
 
 class _FormSection(msgspec.Struct, frozen=True, kw_only=True, forbid_unknown_fields=True):
@@ -154,6 +161,8 @@ _SPACED_SEPARATOR: Final = re.compile(r"(?:(?<!\s)\s+)?([-/–])\s*")
 _NUMBER_WITH_NOTATION: Final = re.compile(r"(\w[-–.\w]*(?:/\d{4})?)/(\D.*)")
 #: A question mark inside a word, left by a program that could not encode a character.
 _LOST_CHARACTER: Final = re.compile(r"[^\W\d_]\?+[^\W\d_]")
+#: The letters that such a program loses first.
+_FRAGILE_LETTER: Final = re.compile("[\u1ea0-\u1ef9]")
 
 
 def parse_form(
@@ -163,6 +172,7 @@ def parse_form(
     source: str,
     defaults: Mapping[str, object] | None = None,
     is_file: bool = True,
+    repairs: list[Repair] | None = None,
 ) -> PackageForm:
     """Parse a package form from JSON or TOML.
 
@@ -174,11 +184,13 @@ def parse_form(
         source: the name of the form, for error messages.
         defaults: values for keys that the form does not set.
         is_file: an editor saved the text, and may have replaced letters with question marks.
+        repairs: a list to which the repairs are appended. The caller shows them to the user.
 
     Raises:
         AxisError: ``envelope.form-invalid``: it cannot be parsed, a key is unknown, or a value has
             the wrong type.
     """
+    repairs = [] if repairs is None else repairs
     form = read_form(
         PackageForm,
         text,
@@ -187,21 +199,50 @@ def parse_form(
         defaults=defaults,
         overrides=overrides,
         tidy=True,
+        repairs=repairs,
     )
     changed: dict[str, object] = {
         key: _split_codes(getattr(form, key)) for key in _OFFICE_CODE_KEYS
     }
-    for key, value in msgspec.structs.asdict(form).items() if is_file else ():
-        if isinstance(value, str) and _LOST_CHARACTER.search(value) and "://" not in value:
+    for key, value in iter_texts(msgspec.to_builtins(form)):
+        check_characters(key, value)
+        may_be_lossy = is_file and key not in overrides and not _FRAGILE_LETTER.search(value)
+        if may_be_lossy and _LOST_CHARACTER.search(value) and "://" not in value:
             raise _build_form_error("form.letters-lost", source=source, key=key, got=value[:80])
-    if form.type == "new" and form.status_code is not None:
+    if form.type == "new" and form.status_code:
         changed["type"] = "status"
     if isinstance(form.priority, str):
         changed["priority"] = [label.vi for label in PRIORITY_LABELS].index(form.priority)
-    if form.subject:
-        changed["subject"] = " ".join(form.subject.split())
-    changed["number"], changed["notation"] = _split_document_number(form)
-    return msgspec.structs.replace(form, **changed)
+    lines = (line.strip(" ") for line in re.split("[\t\r\n]", form.subject or ""))
+    subject, (number, notation) = " ".join(filter(None, lines)), _split_document_number(form)
+    sign = "/".join(filter(None, (form.number, form.notation)))
+    for repair in (
+        Repair("subject", (form.subject or "").strip(" \t\r\n"), subject),
+        Repair("number", sign, "/".join(filter(None, (number, notation)))),
+    ):
+        if repair.written != repair.repaired:
+            repairs.append(repair)
+    if isinstance(form.sender, str):
+        changed["sender"] = remove_invisible_chars(form.sender).strip()
+    return msgspec.structs.replace(
+        form, subject=subject or None, number=number, notation=notation, **changed
+    )
+
+
+def check_characters(key: str, value: str) -> None:
+    """Raise ``envelope.unwritable-text`` if a field has a character that XML does not allow."""
+    if got := find_illegal_character(value):
+        raise AxisError("envelope.unwritable-text", problem="form.character", key=key, got=got)
+
+
+def describe_repairs(repairs: Sequence[Repair]) -> list[AxisError]:
+    """Return the warnings that tell a user about the first repairs of a form."""
+    return [
+        AxisError(
+            "form.repaired", key=key, got=escape_nonprintable(written[:200]), converted=new[:200]
+        )
+        for key, written, new in repairs[:_MAX_REPORTED_REPAIRS]
+    ]
 
 
 def _split_codes(offices: Sequence[OfficeForm | str]) -> list[OfficeForm | str]:
@@ -224,10 +265,11 @@ def _split_codes(offices: Sequence[OfficeForm | str]) -> list[OfficeForm | str]:
 
 def _split_document_number(form: PackageForm) -> tuple[str | None, str | None]:
     """Split text such as ``Số: 12/BC-UBND`` into a document number and a notation."""
-    notation = _SPACED_SEPARATOR.sub(r"\1", form.notation or "").strip(" /")
-    number = _NUMBER_PREFIX.sub("", _SPACED_SEPARATOR.sub(r"\1", form.number or ""), count=1).strip(
-        " /"
+    number, notation = (
+        _SPACED_SEPARATOR.sub(r"\1", remove_invisible_chars(text or ""))
+        for text in (form.number, form.notation)
     )
+    number, notation = _NUMBER_PREFIX.sub("", number, count=1).strip(" /"), notation.strip(" /")
     whole = _NUMBER_PREFIX.sub("", notation, count=1)
     if not number and whole[:1].isdigit():  # both were entered as the notation
         number, notation = whole, ""
@@ -261,6 +303,8 @@ def compose_envelope(
         EnvelopeError: ``envelope.form-invalid``: a key that this type of package needs is missing,
             or a date or status is invalid.
     """
+    if form.type != "recall":  # a wrong date is a reason for a recall
+        _check_dates(form, now.astimezone(VIETNAM_TIMEZONE).date())
     sender = _build_organization(form.sender)
     name = sender.organ_name or sender_name or sender.organ_id
     sender = msgspec.structs.replace(sender, organ_name=name)
@@ -412,15 +456,28 @@ def _build_staff_info(form: PackageForm) -> StaffInfo:
 
 
 def _parse_form_date(text: str | None, key: str) -> EdxmlDate | None:
-    if text is None:
-        return None
     try:
-        written = parse_date(normalize_date(text.strip()))
+        return format_edxml_date(parse_day(text)) if text and text.strip() else None
     except ValueError:
-        written = None
-    if written is None or written.date is None:
-        raise _build_form_error("form.date", key=key, got=text)
-    return format_edxml_date(written.date)
+        raise _build_form_error("form.date", key=key, got=str(text)[:80]) from None
+
+
+def _check_dates(form: PackageForm, today: date) -> None:
+    """Refuse dates that no document bears, unless they identify a document that was sent."""
+    days: dict[str, date] = {}
+    known_ids = " ".join(each.document_id or "" for each in form.about)
+    for key, text, ahead in (
+        ("date", form.date, MAX_ISSUE_AHEAD),
+        ("due_date", form.due_date, _MAX_DUE_AHEAD),
+        *(("about.promulgation_date", e.promulgation_date, MAX_ISSUE_AHEAD) for e in form.about),
+    ):
+        if (parsed := _parse_form_date(text, key)) and parsed.date:
+            days[key] = parsed.date
+            if not is_plausible_date(parsed.date, today + ahead) and parsed.raw not in known_ids:
+                raise _build_form_error("form.implausible-date", key=key, got=str(parsed.date))
+    # Recipients ignore a due date that precedes the date of issue.
+    if "due_date" in days and days["due_date"] < days.get("date", today - timedelta(days=365)):
+        raise _build_form_error("form.early-due-date", key="due_date", got=str(days["due_date"]))
 
 
 def _require_value(form: PackageForm, key: str) -> str:

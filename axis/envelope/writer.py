@@ -210,12 +210,15 @@ def escape_xml_text(text: str) -> str:
         EnvelopeError: ``envelope.unwritable-text``: it contains a character that XML does not
             allow.
     """
-    illegal = _ILLEGAL_XML_CHARACTERS.search(text)
-    if illegal is not None:
-        raise EnvelopeError(
-            "envelope.unwritable-text", expected="XML 1.0 Char", got=f"U+{ord(illegal[0]):04X}"
-        )
+    if illegal := find_illegal_character(text):
+        raise EnvelopeError("envelope.unwritable-text", expected="XML 1.0 Char", got=illegal)
     return text.translate(_ESCAPES)
+
+
+def find_illegal_character(text: str) -> str | None:
+    """Return the code point of the first character that XML does not allow, such as ``U+001B``."""
+    illegal = _ILLEGAL_XML_CHARACTERS.search(text)
+    return f"U+{ord(illegal[0]):04X}" if illegal else None
 
 
 def _format_value(value: object) -> str:

@@ -1,9 +1,9 @@
 """Read hand-edited forms and settings files in TOML or JSON.
 
 Unambiguous deviations are tolerated: any Unicode encoding and Windows-1258, typographic or missing
-quotes, a number in place of a string, and a single value in place of a list. A file without such
-mistakes is read strictly as TOML or JSON. Any other file is refused with a line number and a
-message that requires no knowledge of TOML.
+quotes, a number in place of a string, and a single value in place of a list. The text of valid JSON
+is never converted. Any other file is refused with a line number and a message that requires no
+knowledge of TOML.
 """
 
 from __future__ import annotations
@@ -14,7 +14,7 @@ import tomllib
 from collections.abc import Mapping
 from contextlib import suppress
 from pathlib import Path
-from typing import Any, Final, TypeVar
+from typing import TYPE_CHECKING, Any, Final, TypeVar
 
 import msgspec
 
@@ -22,6 +22,9 @@ from axis.errors import AxisError, Fact, load_error_catalogue
 from axis.formats.file_types import detect_file_type
 from axis.formats.numbers import DOTTED_THOUSANDS
 from axis.structs import prepare_struct_type
+
+if TYPE_CHECKING:
+    from axis.formats.mistakes import Repair
 
 T = TypeVar("T")
 
@@ -32,6 +35,8 @@ _MAX_VALUES: Final = 50_000
 _MAX_DEPTH: Final = 16
 #: A quoted Windows path, whose backslashes TOML and JSON would treat as escapes.
 _WINDOWS_PATH: Final = re.compile(r'([=:\[{,]\s*)"((?:[A-Za-z]:|\\\\[\w.\-]+)\\(?!\\)[^"\n]*)"')
+#: Half of a character, which JSON can escape but no encoding can store.
+_SURROGATE: Final = re.compile("[\ud800-\udfff]")
 #: The magic bytes of Word and Excel files.
 _MS_OFFICE_MAGIC: Final = (b"PK\x03\x04", b"\xd0\xcf\x11\xe0")
 #: Two e-mail addresses in one string.
@@ -48,6 +53,7 @@ def read_form(
     overrides: Mapping[str, object] | None = None,
     prefix: str = "",
     tidy: bool = False,
+    repairs: list[Repair] | None = None,
 ) -> T:
     """Parse a form or settings file into a struct.
 
@@ -59,15 +65,17 @@ def read_form(
         defaults: values for keys that the file does not set; sections are merged key by key.
         overrides: values that take precedence over the file.
         prefix: the prefix of the environment variables that supplied the overrides.
-        tidy: also normalise invisible differences, such as no-break spaces and decomposed letters.
+        tidy: the values are a document's text. They are normalised, and none is taken for a path.
+        repairs: a list to which the repaired lines and values are appended.
 
     Raises:
         AxisError: ``code``: the file cannot be parsed, or a key or value is invalid.
     """
     refuse = _FormErrorBuilder(code, source)
-    text = data if isinstance(data, str) else _decode_form(data, refuse)
+    text, is_unicode = (data, True) if isinstance(data, str) else _decode_form(data, refuse)
     text = re.sub("\r\n?", "\n", text.removeprefix("\ufeff"))
-    if "\\" in text:
+    is_json = text.lstrip().startswith("{")
+    if "\\" in text and not (tidy or is_json):
         text = _WINDOWS_PATH.sub(lambda found: found[1] + json.dumps(found[2]), text)
     is_plain = not (DOTTED_THOUSANDS.search(text) or _MULTIPLE_EMAILS.search(text))
 
@@ -79,15 +87,22 @@ def read_form(
         return _merge_values(_merge_values(defaults or {}, values), overrides or {})
 
     # 1. Parse strictly. This is enough for most files, and most commands read a file.
-    if text.isascii() and is_plain:
+    if text.isascii() and is_plain and not tidy:
         with suppress(ValueError, RecursionError):
             return msgspec.convert(merged(parse(text)), prepare_struct_type(kind), strict=False)
     # 2. Parse leniently, repairing typing mistakes.
     from axis.formats import mistakes
 
+    repairs = [] if repairs is None else repairs
+    written = mistakes.parse_with_repairs(text, parse, refuse, repairs)
+    is_typed = bool(repairs) or not (is_json and is_unicode)  # valid JSON means what it says
+    values = mistakes.convert_legacy_text(written) if is_typed else written
+    values = merged(
+        mistakes.normalize_texts(values, is_typed=True) if tidy and is_typed else values
+    )
     if tidy:
-        text = mistakes.remove_invisible_chars(text)
-    values = merged(mistakes.convert_legacy_text(mistakes.parse_with_repairs(text, parse, refuse)))
+        values = mistakes.normalize_texts(values, is_typed=False)
+        repairs += mistakes.list_repairs(merged(written), values)
     if is_plain:
         with suppress(msgspec.ValidationError):
             return msgspec.convert(values, prepare_struct_type(kind), strict=False)
@@ -131,25 +146,27 @@ class _FormErrorBuilder:
         return AxisError(self._code, place=None, **facts)
 
 
-def _decode_form(data: bytes, refuse: _FormErrorBuilder) -> str:
+def _decode_form(data: bytes, refuse: _FormErrorBuilder) -> tuple[str, bool]:
+    """Return a file's text, and whether the file has a Unicode encoding."""
     if len(data) > MAX_FORM_BYTES:
         raise refuse("form.too-large", expected=f"≤ {MAX_FORM_BYTES // 1024} kB")
     if data.startswith(_MS_OFFICE_MAGIC) or detect_file_type(data):
         raise refuse("form.other-file", kind=detect_file_type(data) or "Word, Excel, ZIP")
     if b"\0" not in data:
         try:
-            return data.decode("utf-8")
+            return data.decode("utf-8"), True
         except UnicodeDecodeError:
             pass
     from axis.formats.decoding import UndecodableError, decode_text
 
     try:
-        text = decode_text(data).text
+        decoded = decode_text(data)
     except UndecodableError as error:
         raise refuse("form.encoding") from error
-    if re.search("[\x80-\x9f]", text):  # control characters from an unrecognised code page
+    is_unicode = decoded.encoding.startswith("UTF-")
+    if not is_unicode and re.search("[\x80-\x9f]", decoded.text):  # an unrecognised code page
         raise refuse("form.encoding")
-    return text
+    return decoded.text, is_unicode
 
 
 def _parse_toml_or_json(text: str) -> dict[str, Any]:
@@ -170,6 +187,8 @@ def _check_sizes(values: Mapping[str, Any], refuse: _FormErrorBuilder) -> None:
         if isinstance(value, dict | list):
             items = value.values() if isinstance(value, dict) else value
             pending += [(key, item, depth + 1) for item in items]
+        if half := _SURROGATE.search(key + value if isinstance(value, str) else key):
+            raise refuse("form.character", key=ascii(key[:80])[1:-1], got=f"U+{ord(half[0]):04X}")
         length = len(value) if isinstance(value, str) else 0
         sizes = (length, MAX_VALUE_CHARS), (len(pending), _MAX_VALUES), (depth, _MAX_DEPTH)
         for got, most in sizes:

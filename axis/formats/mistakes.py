@@ -1,6 +1,6 @@
 """Repair typing mistakes in forms and settings, and report the ambiguous ones.
 
-This module is used only for files that are not valid TOML or JSON or do not match their type.
+Valid settings files in ASCII do not need this module, so most commands do not import it.
 """
 
 from __future__ import annotations
@@ -12,7 +12,8 @@ from contextlib import suppress
 from dataclasses import dataclass
 from datetime import date, time, timedelta
 from difflib import get_close_matches
-from typing import Any, Final, Protocol
+from functools import partial
+from typing import Any, Final, NamedTuple, Protocol
 
 from msgspec import inspect
 
@@ -20,9 +21,8 @@ from axis.errors import AxisError, Fact
 from axis.formats.days import normalize_date
 from axis.formats.numbers import DOTTED_THOUSANDS
 from axis.formats.old_fonts import (
-    LEGACY_CONVERSIONS,
+    convert_text,
     find_conversion,
-    has_foreign_letters,
     has_unicode_letters,
 )
 from axis.formats.spelling import to_comparison_key
@@ -95,17 +95,30 @@ class FormErrorFactory(Protocol):
     def __call__(self, problem: str, **facts: Fact) -> AxisError: ...
 
 
+class Repair(NamedTuple):
+    """A value or a line of a form that was not taken as it was written."""
+
+    key: str
+    written: str
+    repaired: str
+
+
 def parse_with_repairs(
-    text: str, parse: Callable[[str], dict[str, Any]], refuse: FormErrorFactory
+    text: str,
+    parse: Callable[[str], dict[str, Any]],
+    refuse: FormErrorFactory,
+    repairs: list[Repair] | None = None,
 ) -> dict[str, Any]:
     """Parse TOML or JSON, trying to repair each line that has a syntax error.
+
+    The repaired lines are appended to ``repairs``.
 
     Raises:
         AxisError: the meaning of a line is unclear.
     """
     is_json = text.lstrip().startswith("{")
     is_trimmed = False
-    repaired: set[int] = set()
+    repaired: set[tuple[int, bool]] = set()
     while True:
         try:
             return parse(text)
@@ -122,13 +135,16 @@ def parse_with_repairs(
             line = lines[number - 1]
             if re.search("overwrite|twice", str(error)):
                 raise refuse("form.repeated-key", line=number, key=_extract_key(line)) from error
-            new = _repair_line(line, is_json)
+            new, controls = _CONTROL_CHARS.subn(" ", line)
+            new, attempt = new if controls else _repair_line(line, is_json), (number, controls > 0)
             if new == line and not is_json and (joined := _close_open_string(lines, number)):
                 new = joined
             is_over_limit = len(repaired) * len(text) > _MAX_REPARSED_CHARS
-            if new == line or number in repaired or is_over_limit:
+            if new == line or attempt in repaired or is_over_limit:
                 raise refuse("form.line", line=number, start=_extract_key(line)) from error
-            repaired.add(number)
+            repaired.add(attempt)
+            if repairs is not None:
+                repairs.append(Repair(_extract_key(line), line.strip(), new.strip()))
             lines[number - 1] = new
             text = "\n".join(lines)
 
@@ -166,7 +182,8 @@ def _repair_line(line: str, is_json: bool) -> str:
     """
     if len(line) > _MAX_LINE_CHARS:
         return line
-    line = line.translate(_INVISIBLE_CHARS).rstrip()
+    # The soft hyphen is a letter in TCVN3.
+    line = line.translate({**_INVISIBLE_CHARS, 0xAD: 0xAD}).rstrip()
     if _COMMENT_START.match(line):
         return f"#{line}"
     pair = _KEY_VALUE_PAIR.fullmatch(line)
@@ -207,32 +224,46 @@ def remove_invisible_chars(text: str) -> str:
 
 def convert_legacy_text(values: Any) -> Any:
     """Convert legacy Vietnamese encodings and wrongly decoded UTF-8 to proper Unicode."""
-    texts = "\n".join(_iter_strings(values))
+    texts = "\n".join(text for _, text in iter_texts(values))
     try:
-        name = find_conversion(texts) if has_foreign_letters(texts) else None
+        name = find_conversion(texts)
     except ValueError:  # text in another language
         name = None
     if name is None:
         return values
-    is_mixed = has_unicode_letters(texts)
-
-    def convert(text: str) -> str:
-        if text.isascii() or (is_mixed and not has_foreign_letters(text)):
-            return text
-        try:
-            return LEGACY_CONVERSIONS[name](text)
-        except ValueError:
-            return text
-
-    return _map_strings(values, convert)
+    return _map_strings(
+        values, partial(convert_text, conversion=name, is_mixed=has_unicode_letters(texts))
+    )
 
 
-def _iter_strings(value: Any) -> Iterator[str]:
+def normalize_texts(values: Any, *, is_typed: bool) -> Any:
+    """Compose the letters of all strings, and replace Word's line and page breaks with spaces.
+
+    Text that was typed into a file also loses its invisible characters.
+    """
+    if is_typed:
+        return _map_strings(values, remove_invisible_chars)
+    return _map_strings(values, lambda text: normalize_unicode("NFC", re.sub("[\v\f]", " ", text)))
+
+
+def list_repairs(written: Any, repaired: Any) -> list[Repair]:
+    """Return the strings that differ between two versions of a form, apart from normalisation."""
+    pairs = zip(iter_texts(written), iter_texts(repaired), strict=True)
+    return [
+        Repair(key, a, b) for (key, a), (_, b) in pairs if b not in (a, normalize_unicode("NFC", a))
+    ]
+
+
+def iter_texts(value: Any, key: str = "") -> Iterator[tuple[str, str]]:
+    """Yield the nested strings of a value with their keys, such as ``staff.email``."""
     if isinstance(value, str):
-        yield value
-    elif isinstance(value, list | dict):
-        for item in value.values() if isinstance(value, dict) else value:
-            yield from _iter_strings(item)
+        yield key, value
+    elif isinstance(value, dict):
+        for name, item in value.items():
+            yield from iter_texts(item, f"{key}.{name[:80]}".lstrip("."))
+    elif isinstance(value, list):
+        for item in value:
+            yield from iter_texts(item, key)
 
 
 def _map_strings(value: Any, convert: Callable[[str], str]) -> Any:
@@ -351,9 +382,9 @@ def _select_union_member(value: object, union: inspect.UnionType) -> inspect.Typ
 
 
 def _match_field_name(written: str, unused_fields: Set[str]) -> str:
-    """Return the field name that matches a key, ignoring case and treating ``-`` as ``_``."""
-    key = written.lower().replace("-", "_")
-    return key if key in unused_fields else written
+    """Return the field name that matches a key, such as ``due_date`` for ``dueDate``."""
+    key = re.sub("[-_]", "", written.lower())
+    return next((name for name in unused_fields if name.replace("_", "") == key), written)
 
 
 def get_nested_value(values: object, path: list[str]) -> object:

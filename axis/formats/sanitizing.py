@@ -9,19 +9,22 @@ from typing import Final
 
 #: The Unicode categories of control, format, surrogate and private-use characters.
 _INVISIBLE_CATEGORIES: Final = frozenset({"Cc", "Cf", "Cs", "Co"})
+_EMOJI_JOINER: Final = re.compile("(?<=[^\0-\u25ff])\u200d[\u2190-\u2bff\U0001f000-\U0001faff]")
 
 
 def strip_control_chars(text: str) -> str:
     """Remove terminal control characters, direction marks and other invisible characters.
 
-    Line breaks and tabs are kept.
+    Line breaks and tabs are kept, and so is the joiner within an emoji sequence.
     """
     if text.isprintable():
         return text
     return "".join(
         char
-        for char in text
-        if char in "\t\n" or unicodedata.category(char) not in _INVISIBLE_CATEGORIES
+        for at, char in enumerate(text)
+        if char in "\t\n"
+        or unicodedata.category(char) not in _INVISIBLE_CATEGORIES
+        or _EMOJI_JOINER.match(text, at)
     )
 
 

@@ -26,6 +26,7 @@ if TYPE_CHECKING:
     from axis.envelope.limits import PackageLimits
     from axis.envelope.remarks import LintWarning
     from axis.errors import Refusal
+    from axis.formats.mistakes import Repair
 
 _EXISTING_FILE_TYPE = click.Path(exists=True, dir_okay=False, path_type=Path)
 
@@ -130,7 +131,7 @@ def new(
     from datetime import UTC, datetime
 
     from axis.envelope.composing import FileToAttach, compose_package
-    from axis.envelope.form import parse_form
+    from axis.envelope.form import describe_repairs, parse_form
     from axis.envelope.writer import SdkProfile
     from axis.formats.forms import read_form_bytes
 
@@ -141,7 +142,10 @@ def new(
         named = {"document_id": about, "organ_id": about_office}
         given["about"] = [{key: value for key, value in named.items() if value}]
     text = read_form_bytes(form_file) if form_file else b""
-    form = parse_form(text, given, source=str(form_file or "axis envelope new"))
+    repairs: list[Repair] = []
+    form = parse_form(text, given, source=str(form_file or "axis envelope new"), repairs=repairs)
+    for warning in describe_repairs(repairs):
+        print_refusal(warning.refusal, session.lang)
     contents = read_files(files, _get_package_limits(session).package_bytes)
     attached = [FileToAttach(file.name, data) for file, data in zip(files, contents, strict=True)]
     limits, now = _get_package_limits(session), datetime.now(UTC)

@@ -4,6 +4,7 @@ import asyncio
 import base64
 import hashlib
 import io
+import json
 import random
 import zipfile
 from urllib.parse import unquote
@@ -21,7 +22,9 @@ from tests.support.documents import G22, H14, H41
 from tests.support.edxml import bare_document_bytes
 from tests.support.gateway import EDXML
 from tests.support.paths import CHECKOUT
+from tests.support.random_text import read_element
 
+JSON = {"content-type": "application/json"}
 FORM = {"sender": G22, "recipients": [H14, H41], "number": "12-CV/ĐU", "signer": "Lê Văn B"}
 FORM |= {"subject": "Sao?A & <b>", "date": "2026-01-05", "due_date": "2099-05-01", "priority": 2}
 
@@ -133,6 +136,31 @@ async def test_composing_names_the_wrong_field_and_stores_nothing(gateway, monke
     assert gateway.axis.count("package") == 0
     monkeypatch.setattr("tempfile.tempdir", "/nonexistent")
     assert (await compose(gateway, a=bytes(300_000))).json()["code"] == "http.no-temporary-space"
+
+
+async def test_composing_accepts_json_as_programs_write_it(quiet):
+    client, content = quiet.of("vpcp"), random.Random(2).randbytes(1000)
+    lines = base64.encodebytes(content).decode()
+    form = FORM | {"number": 1.10, "notation": "CV", "content": "a\vb", "place": None}
+    for text in (
+        lines,
+        lines.replace("\n", "\r\n"),
+        base64.urlsafe_b64encode(content).decode().rstrip("="),
+        f"data:application/pdf;base64,{base64.b64encode(content).decode()}",
+    ):
+        request = {"form": form, "attachments": [{"name": "a", "content": text, "sha256": ""}]}
+        body = json.dumps(request).replace("1.1,", "1.10,").encode("utf-8-sig")
+        composed = await client.post("/v1/compose", content=body, headers=JSON)
+        assert composed.headers["axis-corrected"] == "content"
+        assert base64.b64decode(read_element(composed.content, "ContentTransferEncoded")) == content
+        assert read_element(composed.content, "CodeNumber") == "1.10"
+    for request, name in (
+        ({"form": FORM, "attachments": [{"name": "a", "content": "Q!"}]}, "attachments[0].content"),
+        ({"form": FORM, "attachments": [{"name": "\0", "content": "QQ"}]}, "attachments[0].name"),
+        ({"form": FORM | {"signer": "\ud83d"}, "attachments": None}, "signer"),
+    ):
+        refused = await client.post("/v1/compose", content=json.dumps(request), headers=JSON)
+        assert name in refused.json()["title"]
 
 
 async def test_composing_refuses_oversized_input_before_it_writes_anything(quiet, monkeypatch):
