@@ -25,6 +25,7 @@ from adapters.agent.folders import open_regular_file
 from adapters.agent.offices import RecipientChoice
 from adapters.agent.spool import SendJob
 from adapters.agent.summary import CHANGE_ACTIONS, DocumentSummary
+from adapters.agent.web.doubts import find_doubts
 from adapters.agent.web.drafts import Draft, DraftFields, list_drafts
 from adapters.agent.web.files import serve_document_file
 from adapters.agent.web.incoming import list_incoming_files
@@ -131,6 +132,7 @@ def render_form(
         base=saved.version if saved else "",
         tab=uuid4().hex,
         registered=request.register.find(draft.id),
+        doubts=find_doubts(request, draft.id, fields) if error and fields.is_paper else None,
         next_number=request.register.suggest_outgoing_number(),
         max_bytes=min(MAX_FILE_BYTES, free // _COPIES_ON_DISK),
         earlier=load_earlier_document(request, fields),

@@ -9,7 +9,7 @@ import shutil
 import threading
 import time
 from collections.abc import Mapping
-from datetime import date
+from datetime import UTC, date, datetime
 from pathlib import Path
 from typing import Final
 
@@ -23,7 +23,9 @@ from adapters.agent.summary import DocumentSummary
 from adapters.agent.web.files import DocumentFile, list_document_files
 from adapters.agent.web.labels import DOCUMENT_TYPES
 from axis.durable import create_folder, sync_folder
+from axis.envelope.form import MAX_ISSUE_AHEAD
 from axis.errors import AxisError
+from axis.formats.days import is_plausible_date
 from axis.structs import prepare_struct_type
 
 _FILES_LOCK: Final = threading.Lock()
@@ -202,10 +204,11 @@ def build_package_form(
 def _refer_to(earlier: DocumentSummary, fields: DraftFields) -> dict[str, object]:
     if fields.action == "replace":
         return {"replaces": [{"document_id": earlier.document_id}]}
+    day, latest = earlier.issued_on, datetime.now(UTC).date() + MAX_ISSUE_AHEAD
     reference = {
         "organ_id": earlier.sender.code,
         "code": earlier.sign,
-        "promulgation_date": earlier.issued_on,
+        "promulgation_date": day if day and is_plausible_date(day, latest) else None,
         "document_id": earlier.document_id,
     }
     keys: dict[str, object] = {"about": [{k: v for k, v in reference.items() if v}]}

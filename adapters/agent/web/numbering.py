@@ -10,6 +10,7 @@ from starlette.responses import Response
 
 from adapters.agent.register import RegisterEntry
 from adapters.agent.summary import DocumentSummary, NamedOffice
+from adapters.agent.web.doubts import find_doubts
 from adapters.agent.web.drafts import Draft, DraftFields
 from adapters.agent.web.request import MailboxRequest, redirect
 from axis import VIETNAM_TIMEZONE
@@ -80,7 +81,7 @@ def save_paper_entry(request: MailboxRequest, draft: Draft, fields: DraftFields)
     """Add a document on paper to its register, or correct its details.
 
     Raises:
-        AxisError: the form is incomplete, or its number is refused.
+        AxisError: the form is incomplete, its number is refused, or a doubt is not confirmed.
     """
     now, is_incoming = datetime.now(VIETNAM_TIMEZONE), fields.action == "paper-in"
     if (
@@ -90,6 +91,8 @@ def save_paper_entry(request: MailboxRequest, draft: Draft, fields: DraftFields)
         raise AxisError("agent.paper-incomplete")
     if fields.due_on and fields.issued_on and fields.due_on < fields.issued_on:
         raise AxisError("agent.due-date")
+    if find_doubts(request, draft.id, fields).key not in ("", request.text("confirmed_doubts")):
+        raise AxisError("agent.paper-doubtful")
     office = NamedOffice("", fields.offices)
     names = ("sign", "type_name", "issued_on", "place", "subject", "signer", "position", "due_on")
     summary = DocumentSummary(

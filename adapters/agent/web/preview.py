@@ -2,35 +2,51 @@
 
 from __future__ import annotations
 
+import hashlib
 import threading
 from datetime import UTC, datetime
-from typing import Final
+from typing import Final, NamedTuple
 
 import msgspec
+from msgspec.structs import replace
 from starlette.responses import Response
 from starlette.routing import Route
 
-from adapters.agent.compose import build_send_job, hash_source_files, queue_send_job
+from adapters.agent.compose import PARSE_LIMITS, build_send_job, hash_source_files, queue_send_job
 from adapters.agent.folders import write_file_atomically
 from adapters.agent.outbox import OutboxItem
 from adapters.agent.signature_check import check_attachment
 from adapters.agent.spool import SendJob
+from adapters.agent.summary import DocumentSummary, summarize_envelope
 from adapters.agent.web.compose import (
     find_recipients,
     get_draft,
     load_earlier_document,
     render_form,
 )
+from adapters.agent.web.doubts import find_doubts
 from adapters.agent.web.drafts import Draft, DraftFields, build_package_form
 from adapters.agent.web.labels import find_type_in_number
 from adapters.agent.web.listing import find_office_names
 from adapters.agent.web.request import MailboxRequest, create_route, redirect, render_page
 from axis.directory.listing import Entry
-from axis.envelope.form import compose_envelope, parse_form
+from axis.envelope.composing import compose_package
+from axis.envelope.form import describe_repairs, parse_form
+from axis.envelope.package import parse_package
 from axis.errors import AxisError
+from axis.formats.mistakes import Repair
 
 #: A second click waits here until the first has queued the job, and then finds that job.
 _SEND_LOCK: Final = threading.Lock()
+
+
+class _ComposedDraft(NamedTuple):
+    """A draft's package form, and the details that a recipient reads from its package."""
+
+    form: bytes
+    document: DocumentSummary
+    repairs: list[Repair]
+    version: str  #: changes with the details and the files, so that only a previewed state is sent
 
 
 def build_preview_routes() -> list[Route]:
@@ -48,11 +64,12 @@ def _show_preview(request: MailboxRequest, error: AxisError | None = None) -> Re
         return redirect(f"/drafts/{draft.id}")
     if fields.is_paper and not fields.mistyped:
         return redirect(f"/drafts/{draft.id}")
-    version = draft.compute_version()
     try:
-        _encode_form(request, draft, fields)
+        _, document, repairs, version = _compose_draft(request, draft, fields)
     except AxisError as problem:
         return render_form(request, draft, fields, problem)
+    codes = tuple(office.code for office in document.recipients)
+    fields = replace(fields, sign=document.sign, issued_on=document.issued_on, recipients=codes)
     earlier = load_earlier_document(request, fields)
     before = earlier.recipients if earlier and fields.action == "update" else ()
     return render_page(
@@ -62,6 +79,8 @@ def _show_preview(request: MailboxRequest, error: AxisError | None = None) -> Re
         error=error,
         draft=draft,
         fields=fields,
+        document=document,
+        repairs=describe_repairs(repairs),
         version=version,
         earlier=earlier,
         removed=find_office_names(
@@ -72,12 +91,12 @@ def _show_preview(request: MailboxRequest, error: AxisError | None = None) -> Re
         recipients=find_recipients(request, fields),
         files=draft.describe_files(),
         reports=[check_attachment(p, agent.settings, agent.places) for p in draft.list_files()],
-        same_number=_find_same_number(request, fields),
+        doubts=find_doubts(request, draft.id, fields),
     )
 
 
-def _encode_form(request: MailboxRequest, draft: Draft, fields: DraftFields) -> bytes:
-    """Return a draft's package form.
+def _compose_draft(request: MailboxRequest, draft: Draft, fields: DraftFields) -> _ComposedDraft:
+    """Write a draft's package as it will be signed, apart from the files, and read it again.
 
     Raises:
         AxisError: the draft is incomplete or invalid.
@@ -95,11 +114,19 @@ def _encode_form(request: MailboxRequest, draft: Draft, fields: DraftFields) -> 
         raise AxisError("agent.due-date")
     data = msgspec.json.format(msgspec.json.encode(keys))
     defaults = {"sender": request.agent.settings.office}
-    form = parse_form(data, {}, source=fields.sign, defaults=defaults, is_file=False)
+    repairs: list[Repair] = []
+    form = parse_form(
+        data, {}, source=fields.sign, defaults=defaults, is_file=False, repairs=repairs
+    )
     if not form.notation:
         raise AxisError("agent.document-number", got=fields.sign)
-    compose_envelope(form, [], now=datetime.now(UTC))
-    return data
+    package = compose_package(form, [], PARSE_LIMITS, now=datetime.now(UTC))
+    document = summarize_envelope(parse_package(package, PARSE_LIMITS).envelope)
+    # The directory may fill in the recipients' names at any time.
+    shown = (replace(document, recipients=()), fields, draft.compute_version())
+    return _ComposedDraft(
+        data, document, repairs, hashlib.sha256(msgspec.json.encode(shown)).hexdigest()
+    )
 
 
 def _list_unreachable(request: MailboxRequest, fields: DraftFields) -> list[Entry]:
@@ -107,18 +134,6 @@ def _list_unreachable(request: MailboxRequest, fields: DraftFields) -> list[Entr
     directory = request.agent.directory
     codes = [each.code for each in directory.find_recipients(fields.recipients).values()]
     return [entry for entry in directory.find_entries(codes).values() if entry.system is None]
-
-
-def _find_same_number(request: MailboxRequest, fields: DraftFields) -> str | None:
-    """Return the id of a document that was sent with the same number in the same year."""
-    if fields.action in ("recall", "update") or fields.issued_on is None:
-        return None
-    for entry in request.register.find_documents("out", fields.sign):
-        issued_on, job = entry.summary.issued_on, request.spool.find(SendJob, entry.id)
-        is_sent = not job.is_refused if job else entry.paper_state != "cancelled"
-        if issued_on and issued_on.year == fields.issued_on.year and is_sent:
-            return entry.id
-    return None
 
 
 def _send_draft(request: MailboxRequest) -> Response:
@@ -135,12 +150,13 @@ def _send_draft(request: MailboxRequest) -> Response:
 def _queue_draft(request: MailboxRequest, draft: Draft) -> None:
     """Sign the package and add its job. Until the job is saved, a crash leaves only the draft."""
     agent, fields = request.agent, draft.load_fields()
-    if fields is None or draft.compute_version() != request.text("version"):
+    composed = _compose_draft(request, draft, fields) if fields else None
+    if not (fields and composed and composed.version == request.text("version")):
         raise AxisError("agent.draft-changed")
     if agent.needs_pin:
         agent.unlock_token(request.fields.get("pin", [""])[0])
         request.spool.retry_now()
-    write_file_atomically(draft.form_path, _encode_form(request, draft, fields))
+    write_file_atomically(draft.form_path, composed.form)
     files = tuple(draft.list_files())
     name = fields.sign.replace("/", "-")
     item = OutboxItem(
@@ -155,5 +171,5 @@ def _queue_draft(request: MailboxRequest, draft: Draft) -> None:
         now=datetime.now(UTC),
         office_name=request.spool.find_office_name(agent.settings.office),
     )
-    if not queue_send_job(request.spool, agent.places, msgspec.structs.replace(job, id=draft.id)):
+    if not queue_send_job(request.spool, agent.places, replace(job, id=draft.id)):
         raise AxisError("agent.draft-changed")

@@ -3,14 +3,19 @@
 from __future__ import annotations
 
 import io
+import json
 import math
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import ExitStack
 from datetime import UTC, datetime
+from random import Random
 
+import httpx
 import pytest
+from click.testing import CliRunner
 from openpyxl import load_workbook
 
+from cli import axis
 from tests.adapters.agent.commands import UNSERVED, call
 from tests.support.agent import FORM, is_done, jobs, open_office
 from tests.support.documents import G22, H41
@@ -22,9 +27,11 @@ from tests.support.mailbox import (
     ImpatientAgent,
     get_error,
     open_mailbox,
+    parse,
     wait_for,
 )
 from tests.support.ports import free_port
+from tests.support.random_text import compose_letters, make_text, read_element
 from tests.support.running_axis import Running, add_tokens, gateway, notary, prepare_keys
 
 pytestmark = pytest.mark.system
@@ -54,6 +61,55 @@ def download_register(clerk, register: str) -> list[tuple]:
     period = {"from": "2020-01-01", "until": "2099-01-01"}
     response = clerk.http.get("/registers/file", params={"register": register, **period})
     return [row for sheet in load_workbook(io.BytesIO(response.content)) for row in sheet.values]
+
+
+def test_the_recipient_reads_the_text_that_was_sent_in_any_way(clerks, world):
+    (sender, receiver), chance = clerks, Random(5)
+    expected = {str(n): (make_text(chance), make_text(chance)) for n in range(1, 21)}
+    for number, (subject, signer) in expected.items():
+        form = {"number": f"{number}/CV", "subject": subject, "signer": signer}
+        way = int(number) % 4
+        if way == 0:
+            preview = sender.draft(recipients=H41, sign=form.pop("number"), **form)
+            assert (
+                parse(preview)
+                .xpath("string(//*[@class='lead'])")
+                .endswith(compose_letters(subject))
+            )
+            sender.confirm(preview).raise_for_status()
+        elif way == 1:
+            lines = [f"{k} = {json.dumps(v, ensure_ascii=False)}\n" for k, v in form.items()]
+            drop(sender, f"{number}.pdf", PDF)
+            drop(sender, f"{number}.toml", "".join(lines) + f'recipients = "{H41}"')
+        elif way == 2:
+            options = ["--from", G22, "--to", H41, *(f"--{k}={v}" for k, v in form.items())]
+            drop(
+                sender,
+                f"{number}.edxml",
+                CliRunner().invoke(axis, ["envelope", "new", *options]).stdout_bytes,
+            )
+        else:
+            composed = httpx.post(
+                f"{world.url}/v1/compose",
+                json={"form": form | {"sender": G22, "recipients": [H41]}},
+                headers={"authorization": f"Bearer {world.tokens['vpcp']}"},
+                timeout=60,
+            )
+            drop(sender, f"{number}.edxml", composed.raise_for_status().content)
+    inbox = receiver.home / "inbox"
+    wait_for(lambda: len(list(inbox.glob("*/*.edxml"))) == len(expected))
+    read = {
+        read_element(package, "CodeNumber"): [
+            read_element(package, n) for n in ("Subject", "FullName")
+        ]
+        for package in (path.read_bytes() for path in inbox.glob("*/*.edxml"))
+    }
+    assert read == {number: list(map(compose_letters, texts)) for number, texts in expected.items()}
+
+    drop(sender, "cu.pdf", PDF)
+    drop(sender, "cu.toml", FORM.replace("thử nghiệm", "thö nghiÖm"))
+    (note,) = wait_for(lambda: list(sender.home.glob("sent/* cu/ket-qua.txt")))
+    assert all(text in note.read_text() for text in ("thö nghiÖm", "thử nghiệm"))
 
 
 def test_the_folders_and_the_pages_show_the_same_state(clerks):

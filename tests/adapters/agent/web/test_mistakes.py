@@ -24,6 +24,13 @@ from tests.support.mailbox import PDF, get_error, parse, serve_offline, sign_in,
 
 __all__ = ["browser"]
 
+PAPER = {
+    "action": "paper-in",
+    "offices": "Ông Nguyễn Văn A",
+    "subject": "Đê điều",
+    "sign": "15/BC-UBND",
+}
+
 
 def now() -> datetime:
     return datetime.now(VIETNAM_TIMEZONE)
@@ -68,8 +75,14 @@ def print_register(clerk, register="incoming"):
 
 
 def enter_paper(clerk, action="paper-in", files=None, **fields):
-    usual = {"offices": "Ông Nguyễn Văn A", "subject": "Đê điều", "booked_on": today()}
-    return clerk.draft(files or {}, action=action, **usual | fields)
+    return clerk.draft(files or {}, **PAPER | {"action": action, "booked_on": today()} | fields)
+
+
+def confirm_paper(clerk, asked, **fields):
+    """Submit a paper entry again, with the confirmation that its page offered."""
+    (key,) = parse(asked).xpath("//*[@name='confirmed_doubts']/@value")
+    usual = PAPER | {"booked_on": today(), "confirmed_doubts": key}
+    return clerk.post(asked.url.path, **usual | fields)
 
 
 @pytest.mark.parametrize("seed", range(3))
@@ -131,10 +144,71 @@ def test_paper_and_electronic_documents_share_one_corrected_register(agent, cler
 
 def test_a_corrected_year_gives_a_paper_document_the_next_number_of_that_year(clerk):
     enter_paper(clerk)
-    paper = enter_paper(clerk, booked_on=f"01/01/{now().year - 1}").url.path
+    old = {"sign": "16/BC", "booked_on": f"01/01/{now().year - 1}"}
+    paper = confirm_paper(clerk, enter_paper(clerk, **old), **old).url.path
+    assert paper.startswith("/incoming/")
     edit = {"action": "paper-in", "offices": "Bà B", "subject": "Đê điều", "booked_on": today()}
     clerk.post(paper.replace("incoming", "drafts"), **edit)
     assert [row[1] for row in print_register(clerk)] == [1, 2]
+
+
+def typed(days: int) -> str:
+    return f"{now() + timedelta(days):%d/%m/%Y}"
+
+
+@pytest.mark.parametrize("action", ["paper-in", "paper-out"])
+@pytest.mark.parametrize(
+    ("days", "questioned"),
+    [
+        ({"booked_on": -3650, "issued_on": 0}, ["booked_on", "issued_on"]),
+        ({"booked_on": -365, "issued_on": -366}, ["booked_on"]),
+        ({"booked_on": -3, "issued_on": -2}, ["issued_on"]),
+        ({"issued_on": -365}, ["issued_on"]),
+        ({"due_on": 3650}, ["due_on"]),
+    ],
+)
+def test_a_doubtful_date_on_paper_is_registered_only_when_it_is_confirmed(
+    clerk, action, days, questioned
+):
+    fields = {"action": action} | {name: typed(count) for name, count in days.items()}
+    asked = enter_paper(clerk, **fields)
+    assert get_error(asked) == "agent.paper-doubtful"
+    ids = parse(asked).xpath("//@id[starts-with(., 'unusual-')]")
+    assert ids == [f"unusual-{name}" for name in questioned]
+    assert clerk.list("/incoming") == clerk.list("/outgoing") == []
+    other = fields | {questioned[0]: typed(-5000)}
+    assert get_error(confirm_paper(clerk, asked, **other)) == "agent.paper-doubtful"
+    path = confirm_paper(clerk, asked, **fields).url.path
+    assert clerk.list("/incoming") + clerk.list("/outgoing") == [path]
+    corrected = PAPER | {"booked_on": today()} | fields | {"subject": "Sửa"}
+    assert clerk.post(asked.url.path, **corrected).url.path == path
+
+
+def test_the_register_questions_a_repeated_number_or_letter(agent, clerk):
+    def find_link(response):
+        return parse(response).xpath("string(//*[@id='repeated']//@href)")
+
+    first = enter_paper(clerk, "paper-out", sign="905/QĐ-UBND", issued_on=today()).url.path
+    for sign in ("905/QĐ-UBND", "Số: 905 / qd-ubnd"):
+        assert find_link(enter_paper(clerk, "paper-out", sign=sign, subject="Khác")) == first
+        assert (
+            find_link(clerk.draft(recipients="G22", sign=sign.replace("qd-ubnd", "QĐ-UBND")))
+            == first
+        )
+    paper, electronic = enter_paper(clerk, sign="7/BC").url.path, receive(agent, sign="8/BC")
+    assert find_link(enter_paper(clerk, sign="7/BC", subject="Khác")) == paper
+    assert find_link(enter_paper(clerk, sign="8/BC")) == electronic
+    assert enter_paper(clerk, sign="7/BC", subject="Khác", offices="Bà B").status_code == 200
+
+
+def test_the_preview_shows_the_package_and_says_what_was_corrected(clerk):
+    preview = clerk.draft(recipients="G22", sign="Số: 15 / BC - UBND", issued_on=typed(-400))
+    page = parse(preview)
+    assert page.xpath("string(//*[@class='lead']/strong)") == "15/BC-UBND"
+    assert page.xpath("//@data-repair") == ["number"]
+    assert page.xpath("//*[@id='unusual-issued_on']")
+    sent = clerk.confirm(preview)
+    assert parse(sent).xpath("string(//h1)").endswith("15/BC-UBND")
 
 
 def test_a_question_mark_inside_a_word_is_sent(clerk):
