@@ -241,9 +241,8 @@ def normalize_texts(values: Any, *, is_typed: bool) -> Any:
 
     Text that was typed into a file also loses its invisible characters.
     """
-    if is_typed:
-        return _map_strings(values, remove_invisible_chars)
-    return _map_strings(values, lambda text: normalize_unicode("NFC", re.sub("[\v\f]", " ", text)))
+    table = {0x0B: " ", 0x0C: " ", **(_INVISIBLE_CHARS if is_typed else {})}
+    return _map_strings(values, lambda text: normalize_unicode("NFC", text.translate(table)))
 
 
 def list_repairs(written: Any, repaired: Any) -> list[Repair]:

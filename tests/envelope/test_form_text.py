@@ -88,7 +88,8 @@ def test_a_symbol_in_a_windows_code_page_is_not_taken_for_a_legacy_font():
 
 @pytest.mark.parametrize("data", [json.dumps({"content": "một\vhai"}), 'content = """một\vhai"""'])
 def test_a_line_break_from_word_becomes_a_space_and_is_reported(data):
-    assert read_element(compose(data, {}, repairs := []), "Content") == "một hai"
+    package = compose(data, {}, repairs := [])
+    assert read_element(package, "Content") == "một hai"
     (warning,) = describe_repairs(repairs)
     assert (warning.code, warning.facts["key"]) == ("form.repaired", "content")
     assert refuse(content="một\x1bhai")["problem"] == "form.character"
