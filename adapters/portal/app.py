@@ -5,6 +5,7 @@ from __future__ import annotations
 import asyncio
 import logging
 from collections.abc import Callable
+from contextlib import AsyncExitStack
 from typing import Final, TypeVar
 from urllib.parse import parse_qs, parse_qsl
 
@@ -15,7 +16,7 @@ from adapters.gateway.identity import get_client_address
 from adapters.gateway.installation import GatewayServices
 from adapters.gateway.limits import GatewayRateLimiter
 from adapters.gateway.refusals import as_refusal, redact_refusal
-from adapters.gateway.request_body import read_whole_body
+from adapters.gateway.request_body import read_body_chunks
 from adapters.gateway.response import ApiResponse
 from adapters.portal import requests, responses
 from adapters.portal.dossiers import Destination, DossierService, parse_destination
@@ -31,6 +32,11 @@ LOGIN_PATH: Final = "/XrdAdapter/RestService/forward/mapi/login"
 SERVICE_PATH: Final = "/XrdAdapter/RestService/forward/mapi/g"
 #: Every call is answered this long after its body has arrived, whichever server is down.
 RESPONSE_LIMIT_S: Final = 5.2
+#: Only calls that are passed through may exceed ``MAX_REQUEST_BYTES``. Their session may come last,
+#: so few of them are read at once, and each for a limited time.
+MAX_LARGE_CALL_BYTES: Final = 8 * 1024 * 1024
+MAX_LARGE_CALLS: Final = 2
+_LARGE_UPLOAD_S: Final = 60
 #: Larger requests are parsed in a thread, so that they do not delay other callers.
 _MAX_INLINE_BYTES: Final = 64 * 1024
 #: The facts of a refusal that contain no personal data.
@@ -52,11 +58,13 @@ class PortalApp:
         self._limits = limits
         self._dossiers = DossierService(installation, limits)
         self._services = PortalServices(installation, self._dossiers)
+        self._large_calls = asyncio.Semaphore(MAX_LARGE_CALLS)
 
     async def __call__(self, scope: Scope, receive: Receive, send: Send) -> None:
         """Handle one request, converting any error to a refusal in the Portal's form."""
         try:
-            response = await self._handle(scope, receive)
+            async with AsyncExitStack() as stack:
+                response = await self._handle(scope, await self._read_body(scope, receive, stack))
         except Exception as error:
             refusal = as_refusal(error)
             if refusal.fault is FaultCategory.AXIS:
@@ -71,13 +79,12 @@ class PortalApp:
             response = responses.make_refusal_response(redact_refusal(refusal))
         await response.send(send, patience_s=self._patience_s, with_body=scope["method"] != "HEAD")
 
-    async def _handle(self, scope: Scope, receive: Receive) -> ApiResponse:
+    async def _handle(self, scope: Scope, body: bytes) -> ApiResponse:
         # Clients join a configured address and a path, which often doubles a slash.
         path, address = (
             "/" + "/".join(filter(None, scope["path"].split("/"))),
             get_client_address(scope),
         )
-        body = await self._read_body(scope, receive)
         until = asyncio.get_running_loop().time() + RESPONSE_LIMIT_S
         try:
             async with asyncio.timeout_at(until):
@@ -116,14 +123,26 @@ class PortalApp:
         answer = await self._services.call(call, until=until - _ANSWER_MARGIN_S)
         return responses.make_raw_response(answer)
 
-    async def _read_body(self, scope: Scope, receive: Receive) -> bytes:
-        limit = requests.MAX_REQUEST_BYTES
+    async def _read_body(self, scope: Scope, receive: Receive, stack: AsyncExitStack) -> bytes:
+        limit = MAX_LARGE_CALL_BYTES if self._settings.services else requests.MAX_REQUEST_BYTES
+        chunks = read_body_chunks(scope, receive, limit=limit, patience_s=self._patience_s)
+        body = bytearray()
         try:
-            return await read_whole_body(scope, receive, limit=limit, patience_s=self._patience_s)
+            async with asyncio.timeout(None) as deadline:
+                async for chunk in chunks:
+                    body += chunk
+                    if len(body) > requests.MAX_REQUEST_BYTES and deadline.when() is None:
+                        if self._large_calls.locked():
+                            raise AxisError("http.too-many", retry_after_s=5)
+                        await stack.enter_async_context(self._large_calls)
+                        deadline.reschedule(asyncio.get_running_loop().time() + _LARGE_UPLOAD_S)
+        except TimeoutError as error:
+            raise AxisError("http.too-slow", limit=_LARGE_UPLOAD_S) from error
         except AxisError as error:
             if error.code == "http.body-too-large":
                 raise AxisError("portal.too-large", limit=limit) from error
             raise
+        return bytes(body)
 
     async def _log_in(self, scope: Scope, body: bytes) -> ApiResponse:
         address = get_client_address(scope)
@@ -143,6 +162,8 @@ class PortalApp:
     async def _call_service(
         self, scope: Scope, system_id: str, request: requests.JsonObject, body: bytes
     ) -> ApiResponse:
+        if len(body) > requests.MAX_REQUEST_BYTES:
+            raise AxisError("portal.too-large", limit=requests.MAX_REQUEST_BYTES)
         service, destination = requests.read_text(request, "service"), self._read_destination(scope)
         if service == requests.LOOKUP_SERVICE:
             code = requests.read_code(request, "mahoso")

@@ -30,6 +30,27 @@ async def test_a_catalogue_is_cached_and_outlasts_an_outage(axis, portal, connec
         assert unknown["code"] == "portal.endpoint-unavailable"
 
 
+async def test_only_calls_that_are_passed_through_may_be_large(axis, portal, connect):
+    answers = ["x" * 2000] * 1000
+    async with connect(axis) as (_, province, _):
+        for _ in range(app.MAX_LARGE_CALLS + 1):  # each call gives its place back
+            await province.call("DongBoDanhGia", data=answers)
+        refused = [
+            await province.call("DongBoHoSoMC", data=answers),
+            await province.call("DongBoDanhGia", data="x" * app.MAX_LARGE_CALL_BYTES),
+        ]
+    assert len(portal.other_calls) == app.MAX_LARGE_CALLS + 1
+    assert [answer["code"] for answer in refused] == ["portal.too-large"] * 2
+
+
+async def test_a_large_call_needs_a_free_place(axis, portal, connect, monkeypatch):
+    monkeypatch.setattr(app, "MAX_LARGE_CALLS", 0)
+    async with connect(axis) as (_, province, _):
+        refused = await province.call("DongBoDanhGia", data="x" * 2_000_000)
+        await province.call("DongBoDanhGia", data="x")
+    assert (refused["code"], len(portal.other_calls)) == ("http.too-many", 1)
+
+
 async def test_a_refused_call_causes_no_request(axis, portal, connect):
     async with connect(axis) as (_, province, other):
         body, headers = province.encode("LayThuTuc"), {"dstcode": DSTCODE}
