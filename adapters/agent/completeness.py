@@ -11,6 +11,7 @@ from typing import Final
 from adapters.agent.file_names import normalize_file_name
 from adapters.agent.folders import is_link
 from axis.envelope.file_formats import is_pdf
+from axis.envelope.unzip import is_volume
 from axis.errors import AxisError
 
 #: Extensions of the temporary files that programs write while they copy or download.
@@ -66,6 +67,8 @@ def _is_valid_unicode(name: str) -> bool:
 
 
 def _is_complete_file(path: Path, size: int, head: bytes) -> bool:
+    if is_volume(path.name):  # it may begin and end anywhere in the archive
+        return True
     if not head.strip(b"\0"):
         return False
     if _PDF_HEADER.search(head) and is_pdf(path.name, head):

@@ -6,8 +6,9 @@ import hashlib
 import io
 import re
 import struct
-from collections.abc import Callable, Iterable, Iterator, Sequence
+from collections.abc import Callable, Iterable, Iterator
 from contextlib import AbstractContextManager
+from functools import partial
 from tempfile import SpooledTemporaryFile
 from typing import IO, Final
 
@@ -22,6 +23,7 @@ from axis.envelope.unzip import (
     BoundedZipArchive,
     ZipEntry,
     ZipLimits,
+    is_volume,
     read_table_size,
 )
 from axis.envelope.values import Attachment
@@ -42,6 +44,10 @@ _CHUNK_BYTES: Final = 1024 * 1024
 #: The headers of an entry before its data and in the table, each up to the length of its name.
 _HEADER: Final = re.compile(rb"PK\x03\x04.{22}(..)..|PK\x01\x02.{24}(..).{16}", re.DOTALL)
 _END_OF_TABLE: Final = b"PK\x05\x06"
+_END_RECORD_BYTES: Final = 22
+#: Archive tools look for the table of contents near the end of a file, whatever it starts with.
+TAIL_BYTES: Final = 256 * 1024
+_LEGACY_OFFICE: Final = b"\xd0\xcf\x11\xe0"
 _MAX_HEADER_BYTES: Final = 4096
 #: Entries that identify Office and OpenDocument files, whose entries are not separate files.
 _DOCUMENT_ENTRIES: Final = frozenset({"[Content_Types].xml", "mimetype"})
@@ -64,8 +70,8 @@ def screen_package(package: ParsedPackage) -> tuple[ScreenedAttachment, ...]:
     screener = AttachmentScreener(sum(attachment.size_bytes for attachment in envelope.attachments))
     contents = iter_inline_contents(envelope.attachments, package.tree, package.skeleton)
     return tuple(
-        screener.screen(attachment, names.get(attachment.content_id), head, _create_opener(decode))
-        for attachment, (head, decode) in zip(envelope.attachments, contents, strict=True)
+        screener.screen(a, names.get(a.content_id), head, _create_opener(decode), decode())
+        for a, (head, decode) in zip(envelope.attachments, contents, strict=True)
     )
 
 
@@ -87,6 +93,7 @@ class AttachmentScreener:
         listed_name: str | None,
         head: bytes,
         open_file: Callable[[], AbstractContextManager[IO[bytes]]],
+        chunks: Iterable[bytes] | None = None,
     ) -> ScreenedAttachment:
         """Screen one attachment for executable content and return the result.
 
@@ -94,7 +101,8 @@ class AttachmentScreener:
             attachment: its id, digest, size and own name.
             listed_name: its name in the manifest; receivers may use either name.
             head: its first ``FILE_HEAD_BYTES`` bytes.
-            open_file: opens the whole content; it is called only for archives.
+            open_file: opens the whole content.
+            chunks: at least its last ``TAIL_BYTES``; with them, only archives are opened.
         """
         name = listed_name or attachment.attachment_name
         finding = _screen_file(name, head)
@@ -102,9 +110,10 @@ class AttachmentScreener:
             finding = _screen_file(attachment.attachment_name, b"")
         members: list[bytes] = []
         pdf = is_pdf(name, head)
-        if is_zip(name, head):
+        is_archive = is_zip(name, head) or is_volume(name)
+        if is_archive or chunks is None or _find_end_record(_read_tail(chunks)):
             with open_file() as file:
-                inside, wraps_pdf = self._screen_archive(file, head, members, depth=1)
+                inside, wraps_pdf = self._screen_content(file, name, head, members, depth=1)
             finding, pdf = _choose_finding([finding, inside]), pdf or wraps_pdf
         return ScreenedAttachment(
             content_id=attachment.content_id,
@@ -116,19 +125,48 @@ class AttachmentScreener:
             members=tuple(dict.fromkeys(members)),
         )
 
+    def _screen_content(
+        self, file: IO[bytes], name: str | None, head: bytes, members: list[bytes], *, depth: int
+    ) -> tuple[AttachmentFinding | None, bool]:
+        """Screen a ZIP archive, a volume of a split archive, or an archive at the end of a file."""
+        file.seek(max(0, file.seek(0, io.SEEK_END) - TAIL_BYTES))
+        end = _find_end_record(tail := file.read())
+        screen = partial(self._screen_archive, file, name, head, members, depth=depth)
+        if is_volume(name) and not has_known_format(head):
+            return _choose_finding([screen(is_partial=True)[0], _UNSUPPORTED]), False
+        if is_zip(name, head):  # the last volume of "zip -s" differs only by its disk number
+            disk = tail.rpartition(_END_OF_TABLE)[2][:2] if _END_OF_TABLE in tail else b""
+            return screen(is_partial=bool(disk.strip(b"\0\xff")))
+        if not end:
+            return None, False
+        # A document may store an embedded archive in pieces, as legacy Office files do with themes.
+        is_embedded = len(end) != _END_RECORD_BYTES + int.from_bytes(end[20:22], "little")
+        finding, _ = screen(is_partial=is_embedded)
+        is_usual = is_embedded and head.startswith(_LEGACY_OFFICE) and finding == _UNSUPPORTED
+        return None if is_usual else finding, False
+
     def _screen_archive(
-        self, file: IO[bytes], head: bytes, members: list[bytes], *, depth: int
+        self,
+        file: IO[bytes],
+        own_name: str | None,
+        head: bytes,
+        members: list[bytes],
+        *,
+        depth: int,
+        is_partial: bool,
     ) -> tuple[AttachmentFinding | None, bool]:
         """Check the files in an archive for executable content.
 
-        Return the most serious finding, and whether the archive wraps a single PDF file.
+        Return the most serious finding, and whether the archive wraps a single PDF file. If the
+        archive ``is_partial``, missing data is no sign of damage.
         """
         findings: list[AttachmentFinding | None] = []
-        errors, wraps_pdf = [], False
         try:
             archive = self._open_archive(file, depth)
         except EnvelopeError as error:
-            return _choose_finding(_explain_errors([error], file, head)), False
+            causes = {_describe_zip_error(error)}
+            return _choose_finding(_explain_errors(causes, file, head, is_partial)), False
+        causes, wraps_pdf = {""} if archive.has_hidden_content() else set(), False
         is_document = any(entry.written_name in _DOCUMENT_ENTRIES for entry in archive.entries)
         # With this order, the result does not depend on that of the entries.
         for entry in sorted(archive.entries, key=lambda e: (e.unpacked_bytes, e.written_name)):
@@ -139,22 +177,29 @@ class AttachmentScreener:
             try:
                 if entry.is_supported:
                     start = archive.read_head(entry, FILE_HEAD_BYTES)
-                    if is_zip(name, start):
-                        found.append(self._screen_nested(archive, entry, start, members, depth))
-                    elif not is_part and entry.unpacked_bytes <= self._hashed_bytes_left:
+                    # A wrapper has the name of its file.
+                    known = own_name if len(archive.entries) == 1 and is_volume(own_name) else name
+                    is_nested = is_zip(name, start) or is_volume(known)
+                    fits = not is_part and entry.unpacked_bytes <= self._hashed_bytes_left
+                    if fits and not is_nested:
                         self._hashed_bytes_left -= entry.unpacked_bytes
-                        members.append(_hash_chunks(archive.unpack(entry)))
+                        tail = _read_tail(_hash_chunks(archive.unpack(entry), members))
+                        is_nested = bool(_find_end_record(tail))
+                    if is_nested:
+                        nested = self._screen_nested(archive, entry, known, start, members, depth)
+                        found.append(nested)
             except EnvelopeError as error:
-                errors.append(error)
+                causes.add(_describe_zip_error(error))
             findings.append(_add_name(_choose_finding([_screen_file(name, start), *found]), name))
             wraps_pdf = len(archive.entries) == 1 and bool(start) and is_pdf(name, start)
-        findings += _explain_errors(errors, file, head, is_unusual=archive.has_hidden_content())
+        findings += _explain_errors(causes, file, head, is_partial)
         return _choose_finding(findings), wraps_pdf
 
     def _screen_nested(
         self,
         archive: BoundedZipArchive,
         entry: ZipEntry,
+        name: str | None,
         head: bytes,
         members: list[bytes],
         depth: int,
@@ -162,14 +207,11 @@ class AttachmentScreener:
         if entry.unpacked_bytes > self._nested_bytes_left:
             return AttachmentFinding(FindingCode.ARCHIVE_UNREADABLE, _TOO_LARGE)
         self._nested_bytes_left -= entry.unpacked_bytes
-        hasher = hashlib.sha256()
         try:
             with SpooledTemporaryFile(_MAX_BYTES_IN_MEMORY) as file:
-                for piece in archive.unpack(entry):
-                    hasher.update(piece)
+                for piece in _hash_chunks(archive.unpack(entry), members):
                     file.write(piece)
-                members.append(hasher.digest())
-                return self._screen_archive(file, head, members, depth=depth + 1)[0]
+                return self._screen_content(file, name, head, members, depth=depth + 1)[0]
         except OSError:  # there is no room for a temporary file
             return AttachmentFinding(FindingCode.ARCHIVE_UNREADABLE, _TOO_LARGE)
 
@@ -217,15 +259,15 @@ def _choose_finding(findings: Iterable[AttachmentFinding | None]) -> AttachmentF
 
 
 def _explain_errors(
-    errors: Sequence[EnvelopeError], file: IO[bytes], head: bytes, *, is_unusual: bool = False
+    causes: set[str], file: IO[bytes], head: bytes, is_partial: bool
 ) -> Iterator[AttachmentFinding | None]:
     """Yield the findings for the parts of an archive that could not be read.
 
     Common tools extract many archives that Python refuses. Their names are checked at least.
     """
-    causes = {_describe_zip_error(error) for error in errors}
+    causes = {"" if is_partial and cause == "damaged" else cause for cause in causes}
     yield from (AttachmentFinding(FindingCode.ARCHIVE_UNREADABLE, c) for c in causes if c)
-    if "" not in causes and not is_unusual:
+    if "" not in causes:
         return
     is_complete, count, rest = False, 0, b""
     file.seek(0)
@@ -237,7 +279,10 @@ def _explain_errors(
             if len(written := data[header.end() : header.end() + min(length, 1024)]) == length:
                 name = written.decode(errors="replace")
                 yield _add_name(_screen_file(name, b""), name)
-    if is_complete and 0 < count <= 2 * MAX_ENTRIES:
+                # Random bytes can look like a header, but hardly like one with a name.
+                if header[0][6 if header[1] else 8] & 1 and min(written, default=0) >= 32:
+                    yield AttachmentFinding(FindingCode.ARCHIVE_UNREADABLE, "password-protected")
+    if (is_partial or (is_complete and count)) and count <= 2 * MAX_ENTRIES:
         yield _UNSUPPORTED
     elif count or not has_known_format(head):  # otherwise only its name is that of an archive
         yield AttachmentFinding(FindingCode.ARCHIVE_UNREADABLE, "damaged")
@@ -255,11 +300,26 @@ def _describe_zip_error(error: EnvelopeError) -> str:
     }.get(rule, _TOO_LARGE)
 
 
-def _hash_chunks(pieces: Iterator[bytes]) -> bytes:
+def _hash_chunks(pieces: Iterator[bytes], digests: list[bytes]) -> Iterator[bytes]:
+    """Yield the chunks of a file, and then add its digest to a list."""
     hasher = hashlib.sha256()
     for piece in pieces:
         hasher.update(piece)
-    return hasher.digest()
+        yield piece
+    digests.append(hasher.digest())
+
+
+def _read_tail(pieces: Iterable[bytes]) -> bytes:
+    tail = b""
+    for piece in pieces:
+        tail = (tail + piece[-TAIL_BYTES:])[-TAIL_BYTES:]
+    return tail
+
+
+def _find_end_record(tail: bytes) -> bytes:
+    """Return the bytes from the end of the last ZIP table of contents onwards, if there is one."""
+    before, mark, after = tail.rpartition(_END_OF_TABLE)
+    return mark + after if b"PK\x01\x02" in before else b""
 
 
 def _create_opener(decode: Callable[[], Iterator[bytes]]) -> Callable[[], IO[bytes]]:

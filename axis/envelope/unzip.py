@@ -33,10 +33,12 @@ _SUPPORTED_METHODS: Final = frozenset({zipfile.ZIP_STORED, zipfile.ZIP_DEFLATED}
 #: Extensions of formats that are ZIP files themselves.
 _ZIP_BASED_EXTENSIONS: Final = (
     *(".zip", ".jar", ".apk", ".epub", ".asice", ".odt", ".ods", ".odp"),
-    *(".docx", ".xlsx", ".pptx", ".docm", ".xlsm", ".pptm", ".kmz"),
+    *(".docx", ".xlsx", ".pptx", ".docm", ".xlsm", ".pptm", ".kmz", ".zip.001"),
 )
 #: The name of the entry in the SDK's wrapper, without its extension.
 _UUID: Final = re.compile(r"[0-9a-f]{8}(?:-[0-9a-f]{4}){3}-[0-9a-f]{12}")
+#: The names of volumes from ``zip -s``, WinZip and 7-Zip. Each RAR volume has its own signature.
+_VOLUME_NAME: Final = re.compile(r"(?i)\.(?:zx?\d{2,}|0\d\d|(?:zip|7z|rar)\.\d{3,})$")
 #: Exceptions that the library raises for broken archives.
 _ZIP_ERRORS: Final = (
     *(zipfile.BadZipFile, zlib.error, struct.error, EOFError, OSError),
@@ -273,6 +275,11 @@ def read_table_size(file: IO[bytes]) -> int:
     return int(record[5]) if record else 0
 
 
+def is_volume(name: str | None) -> bool:
+    """Return whether a file is named like one part of a split archive."""
+    return _VOLUME_NAME.search(name or "") is not None
+
+
 def is_zip_wrapped(head: bytes, name: str | None) -> bool:
     """Return whether an attachment is an ordinary file that was wrapped in a ZIP archive.
 
@@ -308,6 +315,16 @@ def is_taken_for_wrapper(name: str, content_type: str | None) -> bool:
 def is_attached_unchanged(content_id: str, sha256: bytes) -> bool:
     """Return whether the axis's own writer, which never wraps a file, named an attachment."""
     return content_id.endswith(f"-{sha256.hex()[:24]}")
+
+
+def name_wrapper(name: str, error: EnvelopeError | None = None, *, is_zip: bool = False) -> str:
+    """Return the name of an attachment that is handed out in its ZIP wrapper.
+
+    ``error`` says why it could not be unwrapped. An archive of several files keeps its name unless
+    the sender declared that it ``is_zip``, because it may be a document in a format based on ZIP.
+    """
+    is_document = error is not None and error.facts["rule"] == "zip: entries" and not is_zip
+    return name if is_document else f"{name.removesuffix('.zip')}.zip"
 
 
 def unwrap_zip(

@@ -6,10 +6,13 @@ import hashlib
 import io
 import random
 import re
+import shutil
+import subprocess
 import zipfile
 
 import pytest
 
+from adapters.agent.completeness import find_file_problem
 from axis.envelope.executables import describe_executable
 from axis.envelope.lint import lint_package
 from axis.envelope.package import parse_package
@@ -232,3 +235,82 @@ def test_a_file_that_the_table_of_an_archive_hides_is_not_called_clean(kind):
 def test_a_block_finds_a_file_in_an_archive_that_poses_as_a_document():
     (screened,) = screen({"a.zip": build_zip({"mimetype": b"x", "Chi thi.doc": b"blocked"})})
     assert hashlib.sha256(b"blocked").digest() in screened.members
+
+
+SPLITTERS = {
+    "zip": "zip -q -s 64k a.zip",
+    "zip64": "zip -q -fz -s 64k a.zip",
+    "7-Zip's zip": "7z a -v64k a.zip",
+    "7z": "7z a -v64k a.7z",
+}
+
+
+def split(folder, command, last_name="c.pdf"):
+    """Return the volumes that a real program makes of three files."""
+    if shutil.which(program := command.split()[0]) is None:
+        pytest.skip(f"needs {program}")
+    files = {"b.docx": WORKBOOK, "b.pdf": random.Random(1).randbytes(150_000), last_name: b"x"}
+    for name, content in files.items():
+        (folder / name).write_bytes(content)
+    subprocess.run([*command.split(), *files], cwd=folder, check=True, capture_output=True)
+    return {path.name: path.read_bytes() for path in sorted(folder.glob("a.*"))}
+
+
+@pytest.mark.parametrize("command", SPLITTERS.values(), ids=SPLITTERS)
+def test_the_volumes_of_a_split_archive_are_uninspected_and_not_damaged(tmp_path, command):
+    volumes = split(tmp_path, command)
+    assert len(volumes) == 3
+    for name, content in volumes.items():
+        assert find_file_problem(tmp_path / name) is None
+        assert find(name, content) == "attachment.archive-unsupported"
+        if name != "a.zip":  # the Java SDK never wraps this extension
+            assert find(name, build_zip({"wrapped": content})) == "attachment.archive-unsupported"
+    assert find("all.zip", build_zip(volumes)) == "attachment.archive-unsupported"
+
+
+@pytest.mark.parametrize("command", [SPLITTERS["zip"], SPLITTERS["7-Zip's zip"]])
+def test_splitting_does_not_hide_a_script(tmp_path, command):
+    findings = {find(*volume) for volume in split(tmp_path, command, "c.bat").items()}
+    assert "attachment.executable" in findings
+
+
+@pytest.mark.parametrize("command", ["zip -q -P x -s 64k a.zip", "7z a -px -v64k a.zip"])
+def test_splitting_does_not_hide_encryption(tmp_path, command):
+    first, *_ = split(tmp_path, command).items()
+    assert find(*first) == "attachment.archive-unreadable"
+
+
+def test_volumes_from_outside_are_uninspected(shared):
+    files = sorted((shared / "cases/reports/files").glob("ho-so.z*"))
+    if not files:
+        pytest.skip("needs the volumes in the external test data")
+    assert {find(f.name, f.read_bytes()) for f in files} == {"attachment.archive-unsupported"}
+
+
+def test_an_archive_that_poses_as_a_volume_is_still_inspected():
+    archive = build_zip({"a.pdf": PROGRAM})
+    assert find("a.z01", archive) == find("a.zip.002", archive) == "attachment.executable"
+    assert find("a.zip", archive[:-18] + b"\1" + archive[-17:]) == "attachment.executable"
+    assert find("a.z01", PROGRAM) == "attachment.executable"
+
+
+@pytest.mark.parametrize("lean", [True, False])
+@pytest.mark.parametrize("after", [b"", b"\n%%EOF\n"])
+@pytest.mark.parametrize("head", [b"%PDF-1.4\n", b"\xff\xd8\xff", b"\xd0\xcf\x11\xe0", b"text"])
+def test_an_archive_that_is_appended_to_another_file_is_inspected(head, after, lean):
+    host = head + b"x" * 9000
+    harmful, clean = (host + build_zip({"a.pdf": c}) + after for c in (PROGRAM, b"%PDF-1.4"))
+    locked = host + _encrypt(build_zip({"a": b"x"})) + after
+    files = {"a": harmful, "b": build_zip({"b": harmful}), "c": locked, "d": clean}
+    *refused, passed = screen(files, lean=lean)
+    details = ["a.pdf: Windows program", "b: a.pdf: Windows program", "password-protected"]
+    assert [each.finding.detail for each in refused] == details
+    assert (passed.finding, passed.is_pdf) == (None, head.startswith(b"%PDF"))
+    assert passed.members == (hashlib.sha256(b"%PDF-1.4").digest(),)
+
+
+def test_a_document_that_stores_an_archive_in_pieces_is_not_damaged():
+    theme = build_zip({"theme.xml": random.Random(1).randbytes(2000)})
+    pieces = theme[:500] + b"record" + theme[500:] + bytes(512)
+    assert find("a.xls", b"\xd0\xcf\x11\xe0" + pieces) is None
+    assert find("a.pdf", b"%PDF-1.4\n" + pieces) == "attachment.archive-unsupported"
