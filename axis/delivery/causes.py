@@ -260,8 +260,9 @@ DELIVERY_CAUSES: Final[Mapping[str, DeliveryCause]] = {
     ),
     "quarantined": DeliveryCause(
         owner=ResponsibleParty.OPERATOR,
-        en="quarantined because an attachment may be harmful",
-        vi="bị cách ly vì tệp đính kèm có thể gây hại",
+        en="quarantined because an attachment may be harmful; the operator can release a safe one",
+        vi="bị cách ly vì tệp đính kèm có thể gây hại; nếu tệp an toàn, hãy đề nghị đơn vị vận "
+        "hành Trục cho chuyển tiếp",
         next_en="check the attachment, then release or cancel the delivery",
         next_vi="kiểm tra tệp đính kèm, sau đó cho chuyển tiếp hoặc hủy lượt chuyển phát",
     ),

@@ -162,6 +162,17 @@ async def test_an_executable_is_quarantined_until_it_is_released_deliberately(ax
     assert list(check_consistency(axis.engine, axis.bodies, axis.sealer)) == []
 
 
+async def test_an_export_with_a_script_gets_through_as_the_manual_says(axis_on_postgresql):
+    axis, invoice = axis_on_postgresql, {"invoice.xml": b"<HDon/>", "invoice.html": b"<html>"}
+    export = build_zip(invoice | {"details.js": b"show()"})
+    package = await send(axis, document(1), {"hoa-don.zip": export})
+    assert states(axis, package) == {H41: "quarantined"}
+    run(axis, "release", "--document", package.sign, "--why", "e-invoice", "--yes")
+    assert states(axis, package) == {H41: "open"}
+    assert reports(axis, package)[0].finding_detail == "details.js: .js"
+    assert states(axis, await send(axis, document(2), invoice)) == {H41: "open"}
+
+
 def take(axis, delivery_id):
     key, now = UUID(str(delivery_id)), datetime.now(UTC)
     fetch_delivery(
