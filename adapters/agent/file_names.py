@@ -16,6 +16,7 @@ from pathvalidate import sanitize_filename
 
 from axis import VIETNAM_TIMEZONE
 from axis.envelope.executables import EXECUTABLE_EXTENSIONS, find_extension
+from axis.envelope.filenames import shorten_in_the_middle
 from axis.formats.unicode import normalize_unicode
 
 MAX_NAME_LENGTH: Final = 100
@@ -43,7 +44,8 @@ def make_safe_file_name(
         most: maximum number of characters before the extension.
     """
     last = re.split(r"[/\\]", name or "")[-1]
-    clean = sanitize_filename(normalize_file_name(last), platform="universal")
+    last = shorten_in_the_middle(normalize_file_name(last), 255, 255)  # the library cuts the end
+    clean = sanitize_filename(last, platform="universal")
     # Removing a character can leave two spaces next to each other.
     clean = normalize_file_name(clean).strip(" .") or otherwise
     stem, dot, suffix = clean.rpartition(".")
@@ -64,14 +66,6 @@ def make_safe_file_name(
         if _casefold_name(candidate) not in known:
             return candidate
         number += 1
-
-
-def shorten_in_the_middle(name: str) -> str:
-    """Shorten a long name so that its end, which often tells annexes apart, is kept."""
-    name = normalize_file_name(name)
-    if len(name) <= MAX_NAME_LENGTH and len(name.encode()) <= MAX_NAME_BYTES:
-        return name
-    return f"{name[:55].encode()[:80].decode(errors='ignore')}…{name[-30:]}"
 
 
 def format_local_date(instant: object) -> str:
@@ -96,7 +90,7 @@ def normalize_file_name(name: str) -> str:
 
 def _truncate_name(stem: str, count: str, ending: str, letters: int, size_bytes: int) -> str:
     available = size_bytes - len((count + ending).encode())
-    stem = stem[:letters].encode()[:available].decode("utf-8", "ignore").rstrip(" .") or "_"
+    stem = shorten_in_the_middle(stem, letters, available).rstrip(" .") or "_"
     return f"{stem}{count}{ending}"
 
 

@@ -24,6 +24,7 @@ from axis.envelope.unzip import (
     ZipLimits,
     is_attached_unchanged,
     is_zip_wrapped,
+    name_wrapper,
 )
 from axis.envelope.values import Attachment, CustomMessage, DocumentEnvelope, ManifestReference
 
@@ -69,10 +70,8 @@ def extract_attachments(
             try:
                 deque(trial.unwrap(file) if is_packed else (), maxlen=0)
             except EnvelopeError as error:
-                is_packed = False
-                # An archive of several files may be a document in a format that is based on ZIP.
-                if error.facts["rule"] != "zip: entries" or content_id in declared_zips:
-                    name = f"{(name or f'tep-{number}').removesuffix('.zip')}.zip"
+                is_packed, is_zip = False, content_id in declared_zips
+                name = name_wrapper(name or f"tep-{number}", error, is_zip=is_zip)
         safe = make_safe_file_name(
             name, otherwise=f"tep-{number}", taken=[*taken, *found], most=most
         )

@@ -63,6 +63,7 @@ from axis.delivery.states import (
     get_next_state,
 )
 from axis.envelope.diagnosis import diagnose_package
+from axis.envelope.filenames import format_content_disposition
 from axis.envelope.package import parse_package
 from axis.envelope.values import DocumentEnvelope, Envelope, StatusEnvelope
 from axis.errors import AxisError, Refusal
@@ -211,7 +212,7 @@ class SpoolVxpBackend:
     ) -> tuple[int, ApiResponse]:
         """Mark a delivery as fetched and return its size and content."""
         size = await self.in_thread(self._mark_fetched, delivery_id)
-        name = f'attachment; filename="{delivery_id}.edxml"'
+        name = format_content_disposition(f"{delivery_id}.edxml")
         answer = ApiResponse(
             body=self._stream_body(delivery_id),
             length=size,

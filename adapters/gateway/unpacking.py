@@ -25,7 +25,12 @@ from axis.envelope.filenames import make_safe_filenames
 from axis.envelope.limits import DEFAULT_LIMITS
 from axis.envelope.package import parse_package
 from axis.envelope.reader import iter_inline_contents
-from axis.envelope.unzip import AttachmentUnwrapper, is_attached_unchanged, is_zip_wrapped
+from axis.envelope.unzip import (
+    AttachmentUnwrapper,
+    is_attached_unchanged,
+    is_zip_wrapped,
+    name_wrapper,
+)
 from axis.errors import AxisError
 from axis.services.deliveries.detached_attachments import list_attachments_by_package
 
@@ -68,7 +73,7 @@ class TemporaryContent:
         return hasher.digest()
 
     def append_unwrapped(self, unwrapper: AttachmentUnwrapper, pieces: Iterable[bytes]) -> bytes:
-        """Add the file in a ZIP wrapper, or the wrapper itself if it cannot be opened."""
+        """Add the file in a ZIP wrapper, or add nothing and raise its ``EnvelopeError``."""
         size, position = self.size, self._file.tell()
         with SpooledTemporaryFile(MAX_BUFFERED_BYTES) as wrapper:
             for piece in pieces:
@@ -78,8 +83,7 @@ class TemporaryContent:
             except EnvelopeError:
                 self.size = size
                 self._file.truncate(self._file.seek(position))
-                wrapper.seek(0)
-                return self.append(iter(lambda: wrapper.read(_PIECE_BYTES), b""))
+                raise
 
     def read(self, first: int, end: int) -> bytes:
         """Return a range of the bytes."""
@@ -202,28 +206,33 @@ class PackageUnpacker:
         listed = [e for e in named if e.content_id in inline or e.content_id in detached]
         first = {entry.content_id: entry for entry in reversed(listed)}
         entries = [first[key] for key in dict.fromkeys(entry.content_id for entry in listed)]
-        names, files = make_safe_filenames([entry.attachment_name for entry in entries]), []
-        for entry, file_name in zip(entries, names, strict=True):
-            name, start = entry.attachment_name, content.size
+        files = []
+        for entry in entries:
+            name, start, sha256 = entry.attachment_name, content.size, None
             part = None if entry.content_id in inline else detached[entry.content_id]
             head, read = self._open_part(part) if part else inline[entry.content_id]
             written = part.digest if part else digests[entry.content_id]
             if is_zip_wrapped(head, name) and not is_attached_unchanged(entry.content_id, written):
-                sha256, part = content.append_unwrapped(unwrapper, read()), None
-            else:
-                sha256 = part.digest if part else content.append(read())
+                try:
+                    sha256, part = content.append_unwrapped(unwrapper, read()), None
+                except EnvelopeError as error:
+                    is_zip = entry.content_type == "application/zip"
+                    name = name_wrapper(name or "attachment", error, is_zip=is_zip)
+            sha256 = sha256 or (part.digest if part else content.append(read()))
             files.append(
                 UnpackedFile(
                     content_id=entry.content_id,
-                    name=name,
+                    name=entry.attachment_name,
                     content_type=entry.content_type,
                     description=entry.description,
-                    file_name=file_name,
+                    file_name=name or "",
                     digest=sha256,
                     size_bytes=part.size_bytes if part else content.size - start,
                     offset=None if part else start,
                 )
             )
+        names = make_safe_filenames([file.file_name for file in files])
+        files = [replace(file, file_name=name) for file, name in zip(files, names, strict=True)]
         directory, now = installation.offices.current().directory, installation.now()
         codes = (envelope.sender.organ_id, *envelope.addresses)
         known = {str(code): found.name for code in codes if (found := directory.find(code, now))}

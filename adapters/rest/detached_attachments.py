@@ -21,9 +21,13 @@ from adapters.rest.uploads import (
     get_extra_digest_names,
     make_attachment_response,
 )
+from axis.envelope.filenames import format_content_disposition
 from axis.errors import AxisError
 from axis.services.attachments import find_attachment, store_attachment
-from axis.services.deliveries.detached_attachments import list_delivery_attachments
+from axis.services.deliveries.detached_attachments import (
+    choose_file_name,
+    list_delivery_attachments,
+)
 from axis.trust.access.values import AccessScope
 
 if TYPE_CHECKING:
@@ -109,12 +113,15 @@ async def download_attachment(call: RestRequest) -> ApiResponse:
     delivery_id, content_id = call.get_path_uuid("delivery_id"), call.get_path_text("content_id")
     # As with the body: not available after a recall, refusal or purge.
     await call.installation.find_body(call.caller.system_id, delivery_id)
-    for part in await _load_attachments(call):
+    for number, part in enumerate(await _load_attachments(call), 1):
         if part.content_id == content_id:
             if has_matching_etag(call, format_etag(part.digest)):
                 return ApiResponse(status=304, headers={"etag": format_etag(part.digest)})
+            bodies = call.installation.bodies
+            name = await call.installation.in_thread(choose_file_name, bodies, part, number)
+            headers = {"content-disposition": format_content_disposition(name)}
             return await make_body_response(
-                call, part.digest, part.size_bytes, media_type=BINARY_MEDIA_TYPE
+                call, part.digest, part.size_bytes, media_type=BINARY_MEDIA_TYPE, headers=headers
             )
     raise AxisError("part.unknown", delivery_id=str(delivery_id), content_id=content_id)
 

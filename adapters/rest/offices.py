@@ -30,6 +30,7 @@ from axis.directory.listing import Entry, build_listing_entry, build_listing_pag
 from axis.directory.snapshot import Directory
 from axis.directory.values import HeldAddress, ResolvedAddress
 from axis.durable import write_durably
+from axis.envelope.filenames import format_content_disposition
 from axis.errors import AxisError
 from axis.services.offices.signed_list import sign_office_list
 from axis.trust.access.values import AccessScope
@@ -171,7 +172,7 @@ async def download_snapshot(call: RestRequest) -> ApiResponse:
     headers = {
         "etag": etag,
         "content-type": "application/octet-stream",
-        "content-disposition": f'attachment; filename="directory-{version}.axis"',
+        "content-disposition": format_content_disposition(f"directory-{version}.axis"),
     }
     if has_matching_etag(call, etag):
         return ApiResponse(status=304, headers=headers)

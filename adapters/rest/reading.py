@@ -7,7 +7,6 @@ from collections.abc import Awaitable, Callable, Sequence
 from datetime import date, datetime, timedelta
 from functools import partial
 from typing import Any, Final, NamedTuple
-from urllib.parse import quote
 from uuid import UUID
 
 from adapters.gateway.admission import get_ticket
@@ -30,6 +29,7 @@ from adapters.rest.schemas import ApiSchema
 from adapters.rest.sending import load_own_package
 from adapters.rest.sending_table import BODY_RESPONSES
 from axis.delivery.states import DeliveryEvent
+from axis.envelope.filenames import format_content_disposition
 from axis.envelope.values import (
     CustomMessage,
     DocumentEnvelope,
@@ -174,7 +174,7 @@ async def _download_file(find: _Finder, call: RestRequest) -> ApiResponse:
     if has_matching_etag(call, format_etag(file.digest)):
         return ApiResponse(status=304, headers={"etag": format_etag(file.digest)})
     headers = {
-        "content-disposition": f"attachment; filename*=UTF-8''{quote(file.file_name, safe='')}",
+        "content-disposition": format_content_disposition(file.file_name),
         "content-security-policy": "sandbox; default-src 'none'",
     }
     response = await make_body_response(

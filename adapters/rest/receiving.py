@@ -50,6 +50,7 @@ from axis.delivery.values import Delivery as StoredDelivery
 from axis.delivery.values import DeliveryWithBody, ListedDelivery
 from axis.directory.records import get_code_at
 from axis.directory.values import to_micros
+from axis.envelope.filenames import format_content_disposition
 from axis.errors import AxisError
 from axis.services.deliveries import BodyMissingError
 from axis.services.deliveries.mailbox import list_confirmed_page, list_pending_page
@@ -144,7 +145,7 @@ async def download_delivery_body(call: RestRequest) -> ApiResponse:
     headers = {
         "axis-delivery-id": str(delivery_id),
         "axis-package-id": str(known.package_id),
-        "content-disposition": f'attachment; filename="{delivery_id}.edxml"',
+        "content-disposition": format_content_disposition(f"{delivery_id}.edxml"),
     }
     if has_matching_etag(call, format_etag(known.digest)):
         return ApiResponse(status=304, headers=headers | {"etag": format_etag(known.digest)})

@@ -39,6 +39,7 @@ from adapters.rest.schemas import (
     to_api_receipts,
 )
 from axis.delivery.ids import derive_package_id
+from axis.envelope.filenames import format_content_disposition
 from axis.errors import AxisError, Lang, Refusal
 from axis.services.ledger.gaps import may_have_lost_package
 from axis.services.ledger.receipts import ReceiptsRequest
@@ -189,8 +190,9 @@ async def download_package_body(call: RestRequest) -> ApiResponse:
     if has_matching_etag(call, format_etag(package.digest)):
         return ApiResponse(status=304, headers={"etag": format_etag(package.digest)})
     await call.installation.in_thread(check_body_retained, call.installation.engine, package.id)
+    headers = {"content-disposition": format_content_disposition(f"{package.id}.edxml")}
     return await make_body_response(
-        call, package.digest, package.size_bytes, media_type=EDXML_MEDIA_TYPE
+        call, package.digest, package.size_bytes, media_type=EDXML_MEDIA_TYPE, headers=headers
     )
 
 

@@ -9,6 +9,7 @@ from adapters.gateway.request import RestRequest
 from adapters.gateway.response import ApiResponse, make_json_response
 from adapters.rest.operation import ApiContent, ApiOperation, ApiParameter
 from adapters.rest.schemas import ApiSchema
+from axis.envelope.filenames import format_content_disposition
 from axis.errors import AxisError
 from axis.formats.days import add_duration_clamped, is_date_only
 from axis.formats.writing import BYTE_ORDER_MARK
@@ -68,7 +69,7 @@ async def get_statistics(call: RestRequest) -> ApiResponse:
     headers = {"content-type": "text/csv; charset=utf-8", "cache-control": "no-store"}
     if form:  # a download for Excel; programs use Accept and expect no byte order mark
         name = f"statistics-{since:%Y%m%dT%H}-{until:%Y%m%dT%H}.csv"
-        headers["content-disposition"] = f'attachment; filename="{name}"'
+        headers["content-disposition"] = format_content_disposition(name)
         return ApiResponse(
             body=BYTE_ORDER_MARK.encode() + format_statistics_csv(rows), headers=headers
         )

@@ -33,6 +33,7 @@ from axis.delivery.lanes import PriorityLane
 from axis.delivery.states import DeliveryEvent
 from axis.delivery.values import DeliveryWithBody, ListedDelivery
 from axis.directory.snapshot import Directory
+from axis.envelope.filenames import format_content_disposition
 from axis.errors import AxisError
 from axis.services.attachments.inspection.reports import list_attachment_reports
 from axis.services.deliveries.detached_attachments import list_attachments_by_package
@@ -271,7 +272,7 @@ class AxisVxpBackend:
         parts = await self.in_thread(self._load_detached_attachments, held)
         # 2. Compare the bytes with their digest, before recording that they were fetched.
         call, size_bytes = self._build_request(scope), held.size_bytes
-        headers = {"content-disposition": f'attachment; filename="{delivery_id}.edxml"'}
+        headers = {"content-disposition": format_content_disposition(f"{delivery_id}.edxml")}
         if parts:
             headers["content-type"] = EDXML_MEDIA_TYPE
             size_bytes, answer = await make_inlined_response(

@@ -10,6 +10,7 @@ from typing import Final
 
 from starlette.types import Send
 
+from axis.envelope.filenames import format_content_disposition
 from axis.errors import AxisError
 
 #: Only the console's own resources may be loaded or run, and forms go only to the console.
@@ -107,8 +108,4 @@ def build_download_response(
 
 def build_attachment_header(name: str) -> tuple[str, str]:
     """Return the header that makes a browser save a response under a sanitised file name."""
-    safe_name = "".join(
-        letter if letter.isascii() and (letter.isalnum() or letter in "-_.") else "-"
-        for letter in name
-    )
-    return "content-disposition", f'attachment; filename="{safe_name}"'
+    return "content-disposition", format_content_disposition(name)

@@ -263,8 +263,8 @@ def _download_attachments(
     """
     from datetime import UTC, datetime
 
-    from axis.envelope.filenames import make_safe_filename
     from axis.services.deliveries.detached_attachments import (
+        choose_file_name,
         fetch_delivery_attachment,
         list_delivery_attachments,
     )
@@ -281,7 +281,7 @@ def _download_attachments(
             content_id=attachment.content_id,
             now=datetime.now(UTC),
         )
-        target = folder / make_safe_filename(attachment.name, number)
+        target = folder / choose_file_name(bodies, attachment, number)
         with open_durably(target) as opened:
             opened.writelines(chunks)
         downloaded.append(

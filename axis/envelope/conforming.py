@@ -20,6 +20,7 @@ from axis.envelope.cardinality import OCCURS_BY_PARENT
 from axis.envelope.dates import parse_date
 from axis.envelope.elements import EDXML_PREFIX, get_text
 from axis.envelope.errors import EnvelopeError
+from axis.envelope.filenames import shorten_in_the_middle
 from axis.envelope.limits import PackageLimits
 from axis.envelope.package import parse_package
 from axis.envelope.prescan import prescan_package
@@ -277,4 +278,4 @@ def _convert_file_name(name: str, limits: PackageLimits) -> str:
     if not dot or len(extension) > 10:
         stem, dot, extension = clean, "", ""
     ending = f"~{_compute_fingerprint(name)}{dot}{extension}"
-    return stem.encode()[: most - len(ending.encode())].decode(errors="ignore") + ending
+    return shorten_in_the_middle(stem, most, most - len(ending.encode())) + ending

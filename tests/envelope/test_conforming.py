@@ -109,7 +109,7 @@ def test_other_dates_are_converted_or_omitted(text: str, day: date | None):
 
 def test_long_and_unsafe_file_names_keep_their_extension():
     [long], [unsafe] = (read(rename(n)).attachments for n in ("ộ" * 99 + ".pdf", "a\u202efdp.exe"))
-    assert re.fullmatch(r"ộ+~\w{16}\.pdf", long.attachment_name)
+    assert re.fullmatch(r"ộ+…ộ+~\w{16}\.pdf", long.attachment_name)
     assert re.fullmatch(r"a_fdp~\w{16}\.exe", unsafe.attachment_name)
 
 

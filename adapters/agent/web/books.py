@@ -24,6 +24,7 @@ from adapters.agent.web.numbering import parse_number
 from adapters.agent.web.progress import get_incoming_state, load_outgoing_progress
 from adapters.agent.web.request import MailboxRequest, create_route, redirect, render_page
 from axis import VIETNAM_TIMEZONE
+from axis.envelope.filenames import format_content_disposition
 from axis.errors import AxisError
 from axis.trust.weaknesses import mark_sender
 
@@ -108,7 +109,7 @@ def _download_backup(request: MailboxRequest) -> Response:
     return StreamingResponse(
         iter_backup(request.agent.places, request.agent.settings),
         media_type="application/zip",
-        headers={"content-disposition": f'attachment; filename="{name}"'},
+        headers={"content-disposition": format_content_disposition(name)},
     )
 
 

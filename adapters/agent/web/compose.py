@@ -20,7 +20,7 @@ from starlette.routing import Route
 
 from adapters.agent.completeness import find_file_problem
 from adapters.agent.compose import MAX_FILE_BYTES
-from adapters.agent.file_names import make_safe_file_name, shorten_in_the_middle
+from adapters.agent.file_names import make_safe_file_name
 from adapters.agent.folders import open_regular_file
 from adapters.agent.offices import RecipientChoice
 from adapters.agent.spool import SendJob
@@ -298,7 +298,7 @@ def _search_recipients(request: MailboxRequest) -> Response:
 async def _receive_file(request: MailboxRequest) -> None:
     """Stream the request's body into the draft, with constant memory."""
     places, http = request.agent.places, request.http
-    name = make_safe_file_name(shorten_in_the_middle(request.text("name")), otherwise="tep")
+    name = make_safe_file_name(request.text("name"), otherwise="tep")
     draft = await run_in_threadpool(_check_upload, request, name)
     with tempfile.TemporaryDirectory(dir=places.staging) as folder:
         path = Path(folder, name)

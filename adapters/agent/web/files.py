@@ -7,13 +7,13 @@ from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
 from pathlib import Path
 from typing import IO, Final
-from urllib.parse import quote
 
 from starlette.responses import Response, StreamingResponse
 
 from adapters.agent.file_names import make_safe_file_name
 from adapters.agent.folders import is_link, open_regular_file
 from adapters.agent.outbox import FORM_SUFFIXES, is_generated_by_agent
+from axis.envelope.filenames import format_content_disposition
 from axis.errors import AxisError
 
 _CHUNK_BYTES: Final = 1 << 20
@@ -85,7 +85,7 @@ def stream_file(file: IO[bytes], name: str, shown_as: str | None = None) -> Resp
     """Stream an open file and close it. Without a media type, the browser saves it."""
     disposition = "inline" if shown_as else "attachment"
     headers = {
-        "content-disposition": f"{disposition}; filename*=UTF-8''{quote(name, safe='')}",
+        "content-disposition": format_content_disposition(name, disposition),
         "content-length": str(file.seek(0, os.SEEK_END)),
         "content-security-policy": _FILE_POLICY,
         "x-frame-options": "SAMEORIGIN",

@@ -15,6 +15,8 @@ from uuid import UUID
 import sqlalchemy as sa
 
 from axis.delivery.states import DeliveryEvent, get_next_state
+from axis.envelope.filenames import make_safe_filename
+from axis.envelope.unzip import is_attached_unchanged, is_zip_wrapped, name_wrapper
 from axis.errors import AxisError
 from axis.ledger.entry import EntrySealer
 from axis.services.deliveries.mailbox import (
@@ -103,3 +105,11 @@ def fetch_delivery_attachment(
             connection, delivery, DeliveryEvent.FETCH, sealer, now=now, digest=digest
         )
     return attachment, bodies.stream(attachment.digest)
+
+
+def choose_file_name(bodies: BodyStore, part: PackageAttachmentRecord, number: int) -> str:
+    """Return the file name for the exact bytes of a detached attachment, which may be wrapped."""
+    head, name = next(bodies.stream(part.digest, verify=False), b""), part.name or "attachment"
+    if is_zip_wrapped(head, name) and not is_attached_unchanged(part.content_id, part.digest):
+        name = name_wrapper(name)
+    return make_safe_filename(name, number)

@@ -40,7 +40,7 @@ NAMES = {
     "COM¹.pdf": "COM¹_.pdf",
     "mở.application": "mở.application_",
     "mở.SettingContent-ms": "mở.SettingContent-ms_",
-    f"{'a' * 96}.exe.và chữ sau đó": f"{'a' * 96}.exe_",
+    f"{'a' * 96}.exe.và chữ sau đó": f"{'a' * 65}…{'a' * 16}.exe.và chữ sau đó",
 }
 
 
@@ -52,6 +52,13 @@ def test_a_name_is_safe_and_stays_readable(name: str) -> None:
 def test_a_name_is_written_in_composed_letters() -> None:
     decomposed = unicodedata.normalize("NFD", "Quyết định.pdf")
     assert make_safe_file_name(decomposed, otherwise="tep") == "Quyết định.pdf"
+
+
+@pytest.mark.parametrize("most", [16, 100])
+def test_a_long_name_keeps_its_end(most: int) -> None:
+    name = make_safe_file_name(f"{'Quyết định ' * 20}IV.pdf", otherwise="tep", most=most)
+    assert (name[:5], name[-7:]) == ("Quyết", " IV.pdf")
+    assert len(name) <= most + len(".pdf")
 
 
 def test_names_that_a_disk_takes_for_one_are_told_apart() -> None:

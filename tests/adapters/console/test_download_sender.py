@@ -79,7 +79,7 @@ async def test_file_is_sent_in_chunks_and_deleted() -> None:
     client = Client(DownloadSender(patience_s=30), producer.download)
     await client.finished
     headers = dict(client.messages[0]["headers"])
-    assert headers[b"content-disposition"] == b'attachment; filename="b-o--c-o-.zip"'
+    assert headers[b"content-disposition"].startswith(b'attachment; filename="bao _cao_.zip"; ')
     assert int(headers[b"content-length"]) == len(CONTENT)
     assert b"".join(client.chunks) == CONTENT
     assert max(map(len, client.chunks)) <= len(CONTENT) // 4

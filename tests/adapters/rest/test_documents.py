@@ -7,7 +7,6 @@ import io
 import json
 import random
 import zipfile
-from urllib.parse import unquote
 from xml.etree import ElementTree
 
 import pytest
@@ -16,9 +15,11 @@ from adapters.client import AsyncClient, documents
 from adapters.client.exchange import ClientResponse, advance_flow
 from adapters.gateway import unpacking
 from axis.envelope import composing
-from axis.envelope.filenames import make_safe_filenames
+from axis.envelope.filenames import format_content_disposition, make_safe_filenames
+from axis.envelope.unzip import AttachmentUnwrapper, ZipLimits
 from axis.errors import AxisError
-from tests.support.documents import G22, H14, H41
+from tests.support.attachments import build_package, build_zip
+from tests.support.documents import G22, H14, H41, document
 from tests.support.edxml import bare_document_bytes
 from tests.support.gateway import EDXML
 from tests.support.paths import CHECKOUT
@@ -73,14 +74,28 @@ async def test_what_is_composed_is_read_and_unpacked_once(gateway, monkeypatch):
             assert (
                 header["attachments"][number - 1]["sha256"] == hashlib.sha256(content).hexdigest()
             )
-            disposition = unquote(got.headers["content-disposition"])
-            assert disposition == f"attachment; filename*=UTF-8''{name}"
+            assert got.headers["content-disposition"] == format_content_disposition(name)
             assert got.headers["content-type"] == "application/octet-stream"
             assert got.headers["x-content-type-options"] == "nosniff"
         part = await client.get(f"{path}/files/2", headers={"range": "bytes=-10"})
         assert (part.status_code, part.content) == (206, files["scan.tif"][-10:])
         assert (await client.get(f"{path}/files/4")).json()["code"] == "attachment.no-such-number"
     assert parsed == [1]
+
+
+async def test_a_file_that_stays_wrapped_is_named_as_an_archive(gateway, monkeypatch):
+    limits, scan = ZipLimits(compressible_bytes=3_000_000), bytes(2_000_000)
+    monkeypatch.setattr(unpacking, "AttachmentUnwrapper", lambda: AttachmentUnwrapper(limits))
+    volume, several = wrap(b"volume")[:50], build_zip({"a": b"1", "b": b"2"})
+    files = {"1.bmp": wrap(scan), "2.bmp": wrap(scan), "a.zip.001": volume, "b.ofd": several}
+    signed = gateway.axis.sign(G22, build_package(document(to=(H14,)), files))
+    client = gateway.of("vpcp")
+    sent = (await client.post("/v1/packages", content=signed, headers=EDXML)).json()
+    header = (await client.get(f"/v1/packages/{sent['package_id']}/header")).json()
+    assert [each["name"] for each in header["attachments"]] == list(files)
+    got = {f["file_name"]: (await client.get(f["href"])).content for f in header["attachments"]}
+    kept = {"2.bmp.zip": files["2.bmp"], "a.zip.001": volume, "b.ofd": several}
+    assert got == {"1.bmp": scan, **kept}
 
 
 async def test_a_document_with_only_the_required_elements_is_read(gateway):
