@@ -1,5 +1,6 @@
 """A faulty ClamAV daemon delays files, and the doctor finds out what a real one cannot scan."""
 
+import re
 import shutil
 import signal
 import socket
@@ -15,6 +16,7 @@ from axis.sections import AttachmentSettings
 from axis.services.attachments.inspection.clamd import ClamdScanner
 from axis.services.attachments.inspection.scanner_samples import build_samples
 from axis.settings import Settings
+from tests.support.paths import CHECKOUT
 
 PROGRAM = shutil.which("clamd") or shutil.which("clamd", path="/usr/sbin")
 pytestmark = pytest.mark.skipif(PROGRAM is None, reason="needs clamd from clamav-daemon")
@@ -56,11 +58,15 @@ def test_the_doctor_names_what_the_daemon_would_pass_unscanned(tmp_path_factory)
     assert scanned - {"rar"} == {"plain", "zip", "7z"}
     assert problems - {"RAR"} == {"AlertEncryptedArchive", "AlertExceedsMax"}
     assert ("rar" in scanned) != ("RAR" in problems)  # Debian's build lacks the unpacker
-    options = "AlertEncryptedArchive yes\nAlertExceedsMax yes\n"
-    with running_clamd(tmp_path_factory.mktemp("clam"), options) as (_, address):
-        assert diagnose(address)[1] <= {"RAR"}
     with running_clamd(tmp_path_factory.mktemp("clam"), "ScanArchive no\n") as (_, address):
         assert diagnose(address)[0] == {"plain"}
+
+
+def test_the_settings_in_the_manual_start_the_daemon_and_satisfy_the_doctor(tmp_path_factory):
+    manual = (CHECKOUT / "docs/attachments.md").read_text(encoding="utf-8")
+    (options,) = re.findall(r"(?s)`clamd.conf`:\s+```text\n(.*?)```", manual)
+    with running_clamd(tmp_path_factory.mktemp("clam"), options) as (_, address):
+        assert diagnose(address)[1] <= {"RAR"}
 
 
 def test_the_doctor_reports_a_daemon_that_finds_nothing(tmp_path_factory):
