@@ -90,7 +90,7 @@ def normalize_file_name(name: str) -> str:
 
 def _truncate_name(stem: str, count: str, ending: str, letters: int, size_bytes: int) -> str:
     available = size_bytes - len((count + ending).encode())
-    stem = shorten_in_the_middle(stem, letters, available).rstrip(" .") or "_"
+    stem = shorten_in_the_middle(stem, letters - len(count), available).rstrip(" .") or "_"
     return f"{stem}{count}{ending}"
 
 
