@@ -18,6 +18,14 @@ _OTHER_ARCHIVE: Final = re.compile(
     rb"|[^\0].{98}\0(?:[ 0-7]{7}\0){3}[ 0-7]{11}[ \0]",
     re.DOTALL,
 )
+#: CMS in DER or PEM, OpenPGP, XML, PostScript, web archives and e-mail.
+_CONTAINER: Final = re.compile(
+    rb"\x30.{1,5}\x06[\x09\x0b]\x2a\x86\x48\x86\xf7\x0d\x01[\x07\x09]"
+    rb"|(?:\xef\xbb\xbf)?(?:-----BEGIN |<\?xml|%!PS|WARC/|From "
+    rb"|(?:[\w-]+:[^\n]*\n(?:[ \t][^\n]*\n)*+)*?"
+    rb"(?i:from:|received:|subject:|mime-version:|content-type: *(?:multipart|message)/))",
+    re.DOTALL,
+)
 _MAC_METADATA: Final = b"\x00\x05\x16\x07"  #: AppleDouble, which has the name of the real file
 #: Legacy Microsoft Office, RTF, JPEG, PNG, TIFF and GIF.
 _OTHER_FORMATS: Final = (
@@ -31,11 +39,15 @@ _LATER_PDF_HEADER: Final = re.compile(rb"%PDF-\d\.\d *[\r\n]")
 
 def is_pdf(name: str | None, head: bytes) -> bool:
     """Return whether a file has PDF content, or is named so and has no other known format."""
-    if is_other_archive(head) or head.startswith(_ZIP_STARTS):
+    if is_other_archive(head) or head.startswith(_ZIP_STARTS) or _CONTAINER.match(head):
         return False
-    has_header = head.startswith(_PDF_HEADER) or _LATER_PDF_HEADER.search(head) is not None
-    is_named, is_other = find_extension(name or "") == "pdf", head.startswith(_OTHER_FORMATS)
-    return (has_header and is_named) if is_other else (has_header or is_named)
+    extension = find_extension(name or "")
+    has_header = _LATER_PDF_HEADER.search(head) is not None
+    if head.startswith(_OTHER_FORMATS):
+        return has_header and extension == "pdf"
+    # In a file that is named as another type, a later header belongs to a file inside it.
+    is_first = head.removeprefix(b"\xef\xbb\xbf").lstrip().startswith(_PDF_HEADER)
+    return is_first or extension == "pdf" or (has_header and not extension[:1].isalpha())
 
 
 def is_other_archive(head: bytes) -> bool:
