@@ -97,6 +97,15 @@ class RevisionComparison:
         is_name = isinstance(old, generic.NameObject)
         return bool(old == new) and is_name == isinstance(new, generic.NameObject)
 
+    def has_same_data(self, old: generic.StreamObject, new: generic.StreamObject) -> bool:
+        """Return whether two streams hold the same data. A deep comparison assumes so in doubt."""
+        before, after = read_stream(old), read_stream(new)
+        if before is not None and after is not None:
+            return before == after
+        was, now = get(self.old, old, "/Filter"), get(self.new, new, "/Filter")
+        was, now = list_items(was) or [was], list_items(now) or [now]
+        return self._is_deep and not self.is_same(was, now)
+
     def has_same_annotations(self, old: Any, new: Any) -> bool:
         """Return whether two annotation lists are equal, ignoring new signature widgets."""
         old, new = resolve(self.old, old) or [], resolve(self.new, new) or []
@@ -116,8 +125,7 @@ class RevisionComparison:
         widget = resolve(self.new, value)
         if not isinstance(widget, dict) or isinstance(widget, generic.StreamObject):
             return False
-        field = find_field(self.new, widget)
-        number = getattr(dict.get(field, "/V"), "idnum", None)
+        number = getattr(locate_value(find_field(self.new, widget)), "idnum", None)
         return dict.get(widget, "/Subtype", "/Widget") == "/Widget" and (
             number in self._signatures
             or (number in self._stamps and is_invisible(self.new, widget) and "/Kids" not in widget)
@@ -127,7 +135,7 @@ class RevisionComparison:
         keys = old.keys() | new.keys()
         if isinstance(old, generic.StreamObject) and isinstance(new, generic.StreamObject):
             if old.encoded_data != new.encoded_data:
-                if (data := read_stream(old)) is None or data != read_stream(new):
+                if not self.has_same_data(old, new):
                     return False
                 keys -= _STREAM_KEYS
         elif isinstance(old, generic.StreamObject) or isinstance(new, generic.StreamObject):
@@ -169,10 +177,18 @@ def is_invisible(resolver: HistoricalResolver, annotation: dict[str, Any]) -> bo
 
 def find_field(resolver: HistoricalResolver, widget: dict[str, Any]) -> dict[str, Any]:
     """Return the form field of a widget, which is the widget itself or its parent."""
-    if "/FT" in widget or dict.get(widget, "/Subtype") != "/Widget":
+    if "/FT" in widget or get(resolver, widget, "/Subtype") != "/Widget":
         return widget
     parent = get(resolver, widget, "/Parent")
     return parent if isinstance(parent, dict) else widget
+
+
+def locate_value(field: dict[str, Any]) -> Any:
+    """Return a reference to the object that holds a field's value, or None if it has no value."""
+    value = dict.get(field, "/V")
+    if value is None or isinstance(value, generic.IndirectObject):
+        return getattr(value, "reference", None)
+    return getattr(field, "container_ref", None)
 
 
 def read_stream(stream: generic.StreamObject) -> bytes | None:

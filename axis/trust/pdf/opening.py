@@ -17,12 +17,12 @@ from pyhanko.pdf_utils.reader import PdfFileReader
 
 #: Bytes that programs and transfers add, and that mean nothing.
 PADDING: Final = b"\x00\t\n\x0c\r\x1a "
+HEX_STRING: Final = re.compile(rb"<([0-9A-Fa-f\s]*+)>")
 _BYTE_ORDER_MARK: Final = b"\xef\xbb\xbf"
 _HEADER, _PLAIN_HEADER = b"%PDF-", b"%PDF-1.7\n"
-_MAX_HEADER_OFFSET: Final = 1024
 _END: Final = re.compile(rb"startxref\s*(\d{1,12})\s*(?:%[^%\r\n]*\s+)?%%EOF")
 _NO_PREVIOUS: Final = re.compile(rb"/Prev\s+0+(?![\d.])")
-_FIRST_GAP: Final = re.compile(rb"/ByteRange\s*\[\s*0\s+(\d{1,12})")
+_FIRST_GAP: Final = re.compile(rb"/ByteRange\s*\[\s*0\s+(\d{1,12})\s+(\d{1,12})")
 _MAX_ATTEMPTS: Final = 3
 
 
@@ -54,6 +54,7 @@ class OpenedPdf:
     data: bytes  #: from the place where the offsets of its signatures start
     leading_bytes: int  #: the bytes before that place, unless they are padding
     has_junk: bool  #: whether anything other than padding follows its last revision
+    end: int  #: the end of the last revision that could be read
     needs_password: bool
     #: Keys that a dictionary parsed so far has twice. pyHanko uses the first, readers the last.
     duplicate_keys: set[str]
@@ -62,11 +63,8 @@ class OpenedPdf:
 def open_pdf(file: bytes) -> OpenedPdf:
     """Open a file, with the empty password if it is encrypted. Any exception may be raised."""
     _DUPLICATE_KEYS.set(duplicate_keys := set[str]())
-    start = max(0, file.find(_HEADER, 0, _MAX_HEADER_OFFSET + len(_HEADER)))
-    gap = _FIRST_GAP.search(file) if start else None
-    is_signed_whole = gap is not None and file.startswith(b"<", int(gap[1]))
     failure: Exception = PdfError("the file has no cross-reference table")
-    for offset in dict.fromkeys((0, start) if is_signed_whole else (start, 0)):
+    for offset in list_origins(file):
         data = file[offset:]
         for end in islice(_iter_ends(data), _MAX_ATTEMPTS):
             try:
@@ -79,10 +77,19 @@ def open_pdf(file: bytes) -> OpenedPdf:
                 data=data,
                 leading_bytes=len(file[:offset].removeprefix(_BYTE_ORDER_MARK).strip(PADDING)),
                 has_junk=bool(data[end.end() :].strip(PADDING)),
+                end=end.end(),
                 needs_password=reader.encrypted and not _decrypt(reader),
                 duplicate_keys=duplicate_keys,
             )
     raise failure
+
+
+def list_origins(file: bytes) -> list[int]:
+    """Return the places from which a file's offsets may count, the most likely one first."""
+    start = max(0, file.find(_HEADER))
+    gap = _FIRST_GAP.search(file) if start else None
+    is_signed_whole = gap and HEX_STRING.fullmatch(file, int(gap[1]), int(gap[2]))
+    return [start, 0] if start and not is_signed_whole else [0]
 
 
 def _iter_ends(data: bytes) -> Iterator[re.Match[bytes]]:

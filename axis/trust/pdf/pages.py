@@ -87,9 +87,9 @@ class _PageComparison:
             if (index := next(others, None)) is not None:
                 del after[index]
                 before = [each for each in before if each is not annotation]
-        changed = [a for a in before if not _is_empty_signature_field(self._old, a)]
-        changed += [a for a in after if not self._values.shows_new_signature(a)]
-        kinds = {dict.get(annotation, "/Subtype") for annotation in changed}
+        changed = [(self._old, a) for a in before if not _is_empty_signature_field(self._old, a)]
+        changed += [(self._new, a) for a in after if not self._values.shows_new_signature(a)]
+        kinds = {get(*each, "/Subtype") for each in changed if _is_drawn(*each)}
         if kinds - {"/Widget"}:
             return PageChange.ANNOTATIONS
         return PageChange.FIELDS if kinds else PageChange.NONE
@@ -100,7 +100,7 @@ class _PageComparison:
             item
             for item in items
             if isinstance(item, dict) and not is_invisible(resolver, item)
-            if _is_drawn(resolver, item)
+            if _is_drawn(resolver, item) is not False
         ]
 
     def _looks_alike(self, old: dict[str, Any], new: dict[str, Any]) -> bool:
@@ -112,7 +112,7 @@ class _PageComparison:
             self._seen.clear()
             return not self._has_other_content(before, after)
         fields = find_field(self._old, old), find_field(self._new, new)
-        has_text = dict.get(old, "/Subtype") == "/FreeText"
+        has_text = get(self._old, old, "/Subtype") == "/FreeText"
         return not self._differs(*fields, ("/Contents",) if has_text else ("/V",))
 
     def _has_other_content(self, old: Any, new: Any, key: str = "") -> bool:
@@ -140,12 +140,11 @@ class _PageComparison:
     def _is_replaced(self, old: Any, new: Any, keys: tuple[str, ...]) -> bool:
         if not (isinstance(old, dict) and isinstance(new, dict)):
             return isinstance(old, dict)
-        if dict.get(old, "/Subtype") == "/Form":
+        if get(self._old, old, "/Subtype") == "/Form":
             return self._has_other_content(old, new)
         if isinstance(old, generic.StreamObject) and isinstance(new, generic.StreamObject):
-            data = (read_stream(each) or each.encoded_data for each in (old, new))
-            if old.encoded_data != new.encoded_data and next(data) != next(data):
-                return True
+            is_same = old.encoded_data == new.encoded_data or self._values.has_same_data(old, new)
+            return not is_same or self._differs(old, new, keys)
         return self._differs(old, new, keys)
 
     def _differs(self, old: dict[str, Any], new: dict[str, Any], keys: tuple[str, ...]) -> bool:
@@ -162,8 +161,8 @@ def _iter_pages(resolver: HistoricalResolver) -> Iterator[dict[str, Any]]:
         if not isinstance(node, dict) or ("/Kids" in node and id(node) in seen):
             continue
         seen.add(id(node))
-        own = inherited | dict(dict.items(node))
-        if "/Kids" not in node:
+        own = inherited | {k: v for k, v in dict.items(node) if v != generic.NullObject()}
+        if "/Kids" not in own:
             yield own
         passed: dict[str, Any] = {key: own[key] for key in _INHERITED_KEYS if key in own}
         pending += ((kid, passed) for kid in reversed(list_items(get(resolver, node, "/Kids"))))
@@ -246,18 +245,19 @@ def _find_appearance(resolver: HistoricalResolver, annotation: dict[str, Any]) -
     return normal if isinstance(normal, generic.StreamObject) else None
 
 
-def _is_drawn(resolver: HistoricalResolver, annotation: dict[str, Any]) -> bool:
-    """Return whether an annotation has an appearance, or readers create one for it."""
+def _is_drawn(resolver: HistoricalResolver, annotation: dict[str, Any]) -> bool | None:
+    """Return whether readers draw an annotation, or None if its appearance cannot be decoded."""
     if get(resolver, annotation, "/F") == _NO_VIEW_FLAG:  # it is not printed either
         return False
     if (appearance := _find_appearance(resolver, annotation)) is not None:
-        return any(_iter_drawing(_read_content(resolver, appearance, "") or b""))
-    kind, field = dict.get(annotation, "/Subtype"), find_field(resolver, annotation)
+        content = _read_content(resolver, appearance, "")
+        return None if content is None else any(_iter_drawing(content))
+    kind, field = get(resolver, annotation, "/Subtype"), find_field(resolver, annotation)
     if kind == "/Widget":
-        return dict.get(field, "/FT") in ("/Tx", "/Ch") and bool(get(resolver, field, "/V"))
+        return get(resolver, field, "/FT") in ("/Tx", "/Ch") and bool(get(resolver, field, "/V"))
     return kind not in ("/Link", "/Popup")
 
 
 def _is_empty_signature_field(resolver: HistoricalResolver, widget: dict[str, Any]) -> bool:
     field = find_field(resolver, widget)
-    return dict.get(field, "/FT") == "/Sig" and "/V" not in field
+    return get(resolver, field, "/FT") == "/Sig" and "/V" not in field

@@ -61,7 +61,7 @@ class PdfReaderProcess:
         """
         if not data.startswith(b"PK") and not is_pdf(".pdf", data[:FILE_HEAD_BYTES]):
             return PdfFacts(reasons=(SignatureReason.NOT_PDF,))
-        if not data.startswith(b"PK") and b"%%EOF" not in data:
+        if not data.startswith(b"PK") and b"%%EOF" not in data and b"/Root" not in data:
             return PdfFacts(reasons=(SignatureReason.UNREADABLE,))
         with self._lock:
             if self._child is not None and self._child.poll() is not None:
