@@ -1,12 +1,13 @@
 """Extract the signatures of a PDF file with pyHanko, and verify their integrity.
 
-The file is untrusted, and time and memory are not limited here. A signature is called broken or
-destroyed only if its digest or its value was compared and differs. A parser's error proves nothing.
+The file is untrusted: any exception may be raised, and time and memory are not limited here.
+A signature is broken or destroyed only if its digest or its value was compared and differs.
 """
 
 from __future__ import annotations
 
 import hashlib
+import zlib
 from collections.abc import Iterator
 from contextlib import suppress
 from dataclasses import dataclass, field
@@ -87,9 +88,7 @@ def read_pdf_signatures(data: bytes) -> PdfFacts:
     """Read the signatures in a PDF file and detect changes made after signing."""
     try:
         return _read_opened(open_pdf(data))
-    except MemoryError:
-        raise
-    except Exception:  # parsers raise almost any exception for a malformed file
+    except (*_PARSE_ERRORS, ArithmeticError, RecursionError, zlib.error):
         data = data[list_origins(data)[0] :]
     if is_whole_pdf(data) and not may_hold_signature(data):
         return PdfFacts(reasons=(SignatureReason.UNSIGNED,))
