@@ -17,7 +17,7 @@ from axis.delivery.quarantine import QuarantinePolicy
 from axis.envelope.executables import FILE_HEAD_BYTES
 from axis.envelope.findings import ScreenedAttachment
 from axis.envelope.library_damage import is_damaged_by_library
-from axis.envelope.screening import AttachmentScreener
+from axis.envelope.screening import TAIL_BYTES, AttachmentScreener
 from axis.envelope.values import Attachment
 from axis.errors import AxisError
 from axis.services.attachments.inspection.clamd import ClamdScanner
@@ -95,8 +95,9 @@ class AttachmentGuard:
         attachment = Attachment(
             content_id=part.content_id, sha256=part.sha256, size_bytes=part.size_bytes
         )
+        tail = self._bodies.stream(part.sha256, start=max(0, part.size_bytes - TAIL_BYTES))
         return AttachmentScreener(part.size_bytes).screen(
-            attachment, part.name, head, partial(self._open_attachment, part)
+            attachment, part.name, head, partial(self._open_attachment, part), tail
         )
 
     @contextmanager
