@@ -18,7 +18,7 @@ from axis.directory.values import CodeScheme
 from axis.envelope.dates import EdxmlDate, format_edxml_date, format_edxml_time
 from axis.envelope.errors import EnvelopeError
 from axis.envelope.limits import DEFAULT_LIMITS
-from axis.envelope.unzip import is_taken_for_wrapper
+from axis.envelope.unzip import choose_content_type
 from axis.envelope.values import (
     PRIORITY_LABELS,
     BusinessInfo,
@@ -316,20 +316,13 @@ def compose_envelope(
         ManifestReference(
             content_id=f"{index:03d}-{digest.hex()[:24]}",
             attachment_name=name,
-            content_type=_choose_content_type(name, content_type),
+            content_type=choose_content_type(name, content_type),
             description=name,
         )
         for index, (name, content_type, digest) in enumerate(files, start=1)
     )
     content_ids = [reference.content_id for reference in manifest]
     return _build_document_envelope(form, sender, manifest, now), content_ids
-
-
-def _choose_content_type(name: str, declared: str | None) -> str:
-    """Return a type with which the Government's Java library does not unpack the file."""
-    if declared is None or is_taken_for_wrapper(name, declared):
-        return "application/octet-stream"
-    return declared
 
 
 def _build_document_envelope(

@@ -312,6 +312,13 @@ def is_taken_for_wrapper(name: str, content_type: str | None) -> bool:
     return content_type in {None, "application/zip"} and not name.endswith(".zip")
 
 
+def choose_content_type(name: str, declared: str | None) -> str:
+    """Return a type with which the Government's Java library does not unpack the file."""
+    if declared is None or is_taken_for_wrapper(name, declared):
+        return "application/octet-stream"
+    return declared
+
+
 def is_attached_unchanged(content_id: str, sha256: bytes) -> bool:
     """Return whether the axis's own writer, which never wraps a file, named an attachment."""
     return content_id.endswith(f"-{sha256.hex()[:24]}")

@@ -132,8 +132,9 @@ def _build_attachment_file(path: Path, data: bytes) -> MessageAttachmentFile:
     import mimetypes
 
     from axis.envelope.types.compose import MessageAttachmentFile
+    from axis.envelope.unzip import choose_content_type
 
-    kind = mimetypes.guess_type(path.name)[0] or "application/octet-stream"
+    kind = choose_content_type(path.name, mimetypes.guess_type(path.name)[0])
     return MessageAttachmentFile(content_id=path.stem, name=path.name, content_type=kind, data=data)
 
 
