@@ -218,6 +218,40 @@ def test_a_file_that_was_signed_with_a_flaw_is_checked_but_never_valid(authority
     assert authority.reason(pdf.replace(b"Pay 100", b"Pay 1000")) == "pdf.signature-destroyed"
 
 
+@needs_poppler
+@pytest.mark.parametrize(
+    ("old", "new"),
+    [
+        (b"BT", b"1.0 0.0 0.0 1.0 0.0 0.0 cm 0 g 0 G BT"),
+        (b"BT", b"0 0 200 200 re W n /Ocr Do BT"),
+        (b"20 160 Td (Pay 100) Tj", b"1 0 0 1 20 160 Tm [(Pay )(100)] TJ () Tj"),
+        (b"/F1", b"/F2"),
+        (b"(Pay 100) Tj", b"[(Pay )(900)] TJ"),
+        (b"BT", b"1 g BT"),
+        (b"BT", b"2 0 0 2 0 0 cm BT"),
+        (b"BT", b"90 0 0 90 0 0 cm /Fm Do BT"),
+        (b"160 Td", b"60 Td"),
+    ],
+)
+def test_rewritten_content_is_invalid_only_if_it_looks_different(authority, sign, old, new):
+    signed = sign(write_revision(INDIRECT))
+    content = INDIRECT[4].partition(b"stream\n")[2].rpartition(b"endstream")[0]
+    hidden = write_stream(b"BT 3 Tr /F1 9 Tf (Pay) Tj ET", b"/Subtype/Form/BBox[0 0 99 99]")
+    page = INDIRECT[3].replace(b"/Im 9", b"/Ocr 19 0 R/Im 9").replace(b"/F1", b"/F2 5 0 R/F1")
+    objects = {3: page, 4: write_stream(content.replace(old, new)), 19: hidden}
+    pdf = write_revision(objects, signed, size=20)
+    expected = "indeterminate" if render(pdf) == render(signed) else "invalid"
+    assert authority.validate(pdf).report.status == expected
+
+
+@pytest.mark.parametrize("key", [b"", b"/Outlines", b"/PageLabels", b"/AF"])
+def test_validation_data_does_not_cover_new_bookmarks_or_labels(authority, sign, key):
+    catalog = INDIRECT[1][:-2] + b"/DSS 18 0 R" + (key and key + b" 19 0 R") + b">>"
+    objects = {1: catalog, 18: b"<</Certs[]>>", 19: b"<</Title(Pay 900)>>"}
+    pdf = write_revision(objects, sign(write_revision(INDIRECT)), size=20)
+    assert authority.validate(pdf).report.status == ("indeterminate" if key else "valid")
+
+
 def test_a_signature_without_a_field_is_invalid_only_if_the_pages_have_changed(authority, sign):
     signed = sign(write_revision(INDIRECT | {6: INDIRECT[6].replace(b"9 9 40 30", b"0 0 0 0")}))
     removed = {1: UNSIGNED[1], 6: b"null"}

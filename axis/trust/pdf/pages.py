@@ -8,9 +8,10 @@ from __future__ import annotations
 
 import io
 import re
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from enum import IntEnum
-from itertools import zip_longest
+from functools import partial
+from itertools import chain, zip_longest
 from typing import Any, Final
 
 from pyhanko.pdf_utils import generic
@@ -39,8 +40,14 @@ _OPERATOR: Final = re.compile(rb"[A-Za-z'\"][A-Za-z01*]{0,2}")
 _WRAPPERS: Final = frozenset({b"BMC", b"BDC", b"EMC", b"MP", b"DP", b"BT", b"ET"})
 _TEXT_OPERATORS: Final = frozenset({b"Tj", b"TJ", b"'", b'"'})
 _PAINTING_OPERATORS: Final = _TEXT_OPERATORS | set(b"S s f F f* B B* b b* sh Do BI ID EI".split())
-_IDENTITY: Final = (b"1", b"0", b"0", b"1", b"0", b"0", b"cm")
-_NO_VIEW_FLAG: Final = 32
+#: Operators that change the look of later drawing, with the operands that a page starts with.
+_INITIAL_STATE: Final = {
+    b"cm": b"1 0 0 1 0 0",
+    **dict.fromkeys((b"g", b"G"), b"0"),
+    **dict.fromkeys((b"rg", b"RG"), b"0 0 0"),
+    **dict.fromkeys((b"k", b"K"), b"0 0 0 1"),
+}
+_PRINT_FLAG, _NO_VIEW_FLAG = 4, 32
 #: The entries of a resource that decide what is drawn, by the kind of resource.
 _DRAWN_KEYS: Final = {
     "/XObject": ("/Width", "/Height", "/Decode", "/SMask", "/Mask", "/ColorSpace"),
@@ -73,6 +80,7 @@ class _PageComparison:
     def __init__(self, comparison: RevisionComparison) -> None:
         self._values, self._old, self._new = comparison, comparison.old, comparison.new
         self._seen: set[tuple[int, int]] = set()
+        self._blank_forms: dict[int, bool] = {}
 
     def draws_differently(self, old: dict[str, Any], new: dict[str, Any]) -> bool:
         """Return whether two pages differ in their size or content."""
@@ -100,7 +108,7 @@ class _PageComparison:
             item
             for item in items
             if isinstance(item, dict) and not is_invisible(resolver, item)
-            if _is_drawn(resolver, item) is not False
+            if _is_drawn(resolver, item) is not False and not _is_outside(resolver, item, page)
         ]
 
     def _looks_alike(self, old: dict[str, Any], new: dict[str, Any]) -> bool:
@@ -123,19 +131,38 @@ class _PageComparison:
         before, after = _read_content(self._old, old, key), _read_content(self._new, new, key)
         if before is None or after is None:
             return False
-        if before != after and not all(
-            _is_same_token(*pair) for pair in zip_longest(*map(_iter_drawing, (before, after)))
+        if before != after and _is_other_drawing(
+            lambda: _iter_drawing(before, partial(self._is_blank, self._old, old)),
+            lambda: _iter_drawing(after, partial(self._is_blank, self._new, new)),
         ):
             return True
         resources = get(self._old, old, "/Resources"), get(self._new, new, "/Resources")
         for kind, keys in _DRAWN_KEYS.items():
             known, current = get(self._old, resources[0], kind), get(self._new, resources[1], kind)
             for name in known if isinstance(known, dict) else ():
-                if re.search(re.escape(name.encode()) + rb"[\s/]", before) and self._is_replaced(
-                    get(self._old, known, name), get(self._new, current, name), keys
+                use = re.compile(re.escape(name.encode()) + rb"[\s/]")
+                if (
+                    use.search(before)
+                    and use.search(after)
+                    and self._is_replaced(
+                        get(self._old, known, name), get(self._new, current, name), keys
+                    )
                 ):
                     return True
         return False
+
+    def _is_blank(self, resolver: HistoricalResolver, owner: Any, name: bytes) -> bool:
+        """Return whether a name is that of a form without visible content, such as an OCR layer."""
+        objects = get(resolver, get(resolver, owner, "/Resources"), "/XObject")
+        form = get(resolver, objects, name.decode("latin-1"))
+        if get(resolver, form, "/Subtype") == "/Form" and id(form) not in self._blank_forms:
+            self._blank_forms[id(form)] = False  # it may refer to itself
+            content, is_blank = (
+                _read_content(resolver, form, ""),
+                partial(self._is_blank, resolver, form),
+            )
+            self._blank_forms[id(form)] = not any(_iter_drawing(content or b"", is_blank))
+        return self._blank_forms.get(id(form), False)
 
     def _is_replaced(self, old: Any, new: Any, keys: tuple[str, ...]) -> bool:
         if not (isinstance(old, dict) and isinstance(new, dict)):
@@ -145,6 +172,12 @@ class _PageComparison:
         if isinstance(old, generic.StreamObject) and isinstance(new, generic.StreamObject):
             is_same = old.encoded_data == new.encoded_data or self._values.has_same_data(old, new)
             return not is_same or self._differs(old, new, keys)
+        if not any(
+            isinstance(get(*e, "/Encoding"), dict) for e in ((self._old, old), (self._new, new))
+        ):
+            keys = tuple(
+                key for key in keys if key != "/Encoding"
+            )  # named ones share their letters
         return self._differs(old, new, keys)
 
     def _differs(self, old: dict[str, Any], new: dict[str, Any], keys: tuple[str, ...]) -> bool:
@@ -180,6 +213,13 @@ def _measure_page(resolver: HistoricalResolver, page: dict[str, Any]) -> list[fl
     ]
 
 
+def _is_outside(resolver: HistoricalResolver, annotation: dict[str, Any], page: Any) -> bool:
+    box, area = read_numbers(resolver, annotation, "/Rect"), _measure_page(resolver, page)
+    return len(box) == 4 and any(
+        max(box[a::2]) < area[a] or min(box[a::2]) > area[a + 2] for a in (0, 1)
+    )
+
+
 def _is_shifted(old: list[float], new: list[float]) -> bool:
     return any(abs(a - b) > _MAX_SHIFT for a, b in zip_longest(old, new, fillvalue=0.0))
 
@@ -192,10 +232,12 @@ def _read_content(resolver: HistoricalResolver, owner: Any, key: str) -> bytes |
     return None if None in decoded else b"\n".join(filter(None, decoded))
 
 
-def _iter_drawing(content: bytes) -> Iterator[bytes]:
-    """Yield the operands and operators that draw something, or that prepare for it."""
+def _iter_drawing(
+    content: bytes, is_blank: Callable[[bytes], bool] = lambda _: False
+) -> Iterator[list[bytes]]:
+    """Yield the operations that draw something or prepare for it, each with its operator last."""
     operands: list[bytes] = []
-    prepared: list[bytes] = []
+    prepared: list[list[bytes]] = []
     saved: list[tuple[int, int, bool]] = []  #: for each q: things drawn, prepared, text hidden
     drawn, is_text_hidden = 0, False
     for match in _TOKEN.finditer(content):
@@ -209,13 +251,37 @@ def _iter_drawing(content: bytes) -> Iterator[bytes]:
         elif token == b"Q" and saved:
             drawn_before, length, is_text_hidden = saved.pop()
             del prepared[length if drawn == drawn_before else 0 :]
+        elif token == b"Do" and is_blank(operands[0]):
+            pass
         elif token in _PAINTING_OPERATORS and not (is_text_hidden and token in _TEXT_OPERATORS):
-            yield from (*prepared, *operands)
+            yield from (*prepared, operands)
             drawn, prepared = drawn + 1, []
-        elif token not in _WRAPPERS and tuple(operands) != _IDENTITY:
-            prepared += operands
+        elif token not in _WRAPPERS:
+            prepared.append(operands[-2:] if token == b"Tf" else operands)  # fonts can be renamed
             is_text_hidden = operands[0] == b"3" if token == b"Tr" else is_text_hidden
         operands = []
+
+
+def _is_other_drawing(*drawings: Callable[[], Iterator[list[bytes]]]) -> bool:
+    """Return whether two contents certainly differ. Other operators can give the same picture."""
+    old, new = drawings
+    if all(a and b and (len(a), a[-1]) == (len(b), b[-1]) for a, b in zip_longest(old(), new())):
+        pairs = zip(chain.from_iterable(old()), chain.from_iterable(new()), strict=True)
+        return not all(_is_same_token(*pair) for pair in pairs)
+    marks = zip_longest(_iter_marks(old()), _iter_marks(new()))
+    return not all(_is_same_token(*pair) for pair in marks)
+
+
+def _iter_marks(operations: Iterator[list[bytes]]) -> Iterator[bytes]:
+    """Yield a drawing's characters, shapes, colours and transformations, without its layout."""
+    for *operands, operator in operations:
+        if operator in _TEXT_OPERATORS:
+            strings = (_decode_string(each)[1:] for each in operands if each[:1] in b"(<")
+            yield from (b"%02x" % code + b"h" for code in chain.from_iterable(strings))
+        elif operator in _PAINTING_OPERATORS:
+            yield operator
+        elif not all(map(_is_same_token, operands, _INITIAL_STATE.get(operator, b"").split())):
+            yield from operands
 
 
 def _is_same_token(old: bytes | None, new: bytes | None) -> bool:
@@ -247,7 +313,8 @@ def _find_appearance(resolver: HistoricalResolver, annotation: dict[str, Any]) -
 
 def _is_drawn(resolver: HistoricalResolver, annotation: dict[str, Any]) -> bool | None:
     """Return whether readers draw an annotation, or None if its appearance cannot be decoded."""
-    if get(resolver, annotation, "/F") == _NO_VIEW_FLAG:  # it is not printed either
+    flags = get(resolver, annotation, "/F")
+    if isinstance(flags, int) and flags & (_NO_VIEW_FLAG | _PRINT_FLAG) == _NO_VIEW_FLAG:
         return False
     if (appearance := _find_appearance(resolver, annotation)) is not None:
         content = _read_content(resolver, appearance, "")

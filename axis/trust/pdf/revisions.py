@@ -28,7 +28,8 @@ from axis.trust.pdf.comparison import (
 #: Entries of the catalog that affect what is displayed.
 _CATALOG_KEYS: Final = (
     *("/Pages", "/OCProperties", "/OpenAction", "/AA", "/Names", "/Collection"),
-    *("/OutputIntents", "/NeedsRendering"),
+    *("/OutputIntents", "/NeedsRendering", "/Outlines", "/PageMode", "/PageLabels"),
+    *("/ViewerPreferences", "/AF"),
 )
 #: Entries of the form from which readers draw text fields, buttons and lists.
 _FIELD_DEFAULT_KEYS: Final = ("/DA", "/DR", "/Q", "/NeedAppearances")
