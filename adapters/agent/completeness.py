@@ -26,8 +26,10 @@ _CHUNK_BYTES: Final = 64 * 1024
 _PDF_END: Final = b"%%EOF"
 #: After an end marker, this shows that another part of the PDF data has begun.
 _MORE_PDF_DATA: Final = re.compile(
-    rb"(?:\s|%[^\r\n]*+)*+(?:\d+\s+\d+\s+obj|xref|endstream|\d[\d\sob]*+\0*+\Z)"
+    rb"(?:\s|%[^\r\n]*+)*+(?:\d+\s+\d+\s+obj|xref|endstream|\d[\d ob]*+\0*+\Z)"
 )
+#: A complete trailer whose end marker is missing or misspelled. Readers open such files.
+_BARE_TRAILER: Final = re.compile(rb"startxref\s+\d+\s+(?:%EOF\s*)?\Z")
 #: The first line of a PDF. A file that merely starts with ``%PDF`` is not checked as a PDF.
 _PDF_HEADER: Final = re.compile(rb"%PDF-\d\.\d *[\r\n]")
 _OLE_SIGNATURE: Final = b"\xd0\xcf\x11\xe0\xa1\xb1\x1a\xe1"  #: .doc, .xls and .ppt
@@ -83,6 +85,9 @@ def _is_complete_file(path: Path, size: int, head: bytes) -> bool:
 def _has_pdf_end(path: Path, size: int) -> bool:
     """Return whether the last revision of a PDF file is complete, whatever follows it."""
     with path.open("rb") as file:
+        file.seek(max(0, size - 256))
+        if _BARE_TRAILER.search(file.read()):
+            return True
         for start in reversed(range(0, size, _CHUNK_BYTES)):
             file.seek(start)
             chunk = file.read(_CHUNK_BYTES + 256)

@@ -43,7 +43,10 @@ def make_safe_file_name(
             one of them on any file system.
         most: maximum number of characters before the extension.
     """
-    last = re.split(r"[/\\]", name or "")[-1]
+    # Some systems send a whole path, but other slashes belong to a number such as 12/UBND-VP.
+    parts = re.split(r"[/\\]", name or "")
+    is_path = "\\" in (name or "") or parts[0] in ("", ".", "..") or parts[0].endswith(":")
+    last = parts[-1] if is_path else "_".join(parts)
     last = shorten_in_the_middle(normalize_file_name(last), 255, 255)  # the library cuts the end
     clean = sanitize_filename(last, platform="universal")
     # Removing a character can leave two spaces next to each other.

@@ -33,12 +33,12 @@ _SUPPORTED_METHODS: Final = frozenset({zipfile.ZIP_STORED, zipfile.ZIP_DEFLATED}
 #: Extensions of formats that are ZIP files themselves.
 _ZIP_BASED_EXTENSIONS: Final = (
     *(".zip", ".jar", ".apk", ".epub", ".asice", ".odt", ".ods", ".odp"),
-    *(".docx", ".xlsx", ".pptx", ".docm", ".xlsm", ".pptm", ".kmz", ".zip.001"),
+    *(".docx", ".xlsx", ".pptx", ".docm", ".xlsm", ".pptm", ".kmz"),
 )
 #: The name of the entry in the SDK's wrapper, without its extension.
 _UUID: Final = re.compile(r"[0-9a-f]{8}(?:-[0-9a-f]{4}){3}-[0-9a-f]{12}")
-#: The names of volumes from ``zip -s``, WinZip and 7-Zip. Each RAR volume has its own signature.
-_VOLUME_NAME: Final = re.compile(r"(?i)\.(?:zx?\d{2,}|0\d\d|(?:zip|7z|rar)\.\d{3,})$")
+#: The names of volumes from ``zip -s``, WinZip, 7-Zip and ``split``. RAR volumes have a signature.
+_VOLUME_NAME: Final = re.compile(r"(?i)\.(?:zx?\d{2,}|0\d\d|(?:zip|7z|rar)\.(?:\d{2,}|a[a-z]))$")
 #: Exceptions that the library raises for broken archives.
 _ZIP_ERRORS: Final = (
     *(zipfile.BadZipFile, zlib.error, struct.error, EOFError, OSError),
@@ -293,7 +293,7 @@ def is_zip_wrapped(head: bytes, name: str | None) -> bool:
     if not head.startswith(ZIP_SIGNATURE):
         return False
     name = (name or "").strip().lower()
-    if not name.endswith(_ZIP_BASED_EXTENSIONS):
+    if not (name.endswith(_ZIP_BASED_EXTENSIONS) or is_volume(name)):
         return True
     if len(head) < _LOCAL_HEADER.size:
         return False

@@ -17,6 +17,7 @@ from axis.envelope.executables import describe_executable
 from axis.envelope.lint import lint_package
 from axis.envelope.package import parse_package
 from axis.envelope.screening import MAX_ENTRIES, MAX_UNPACKED_BYTES, screen_package
+from axis.envelope.unzip import is_zip_wrapped
 from tests.support.attachments import PROGRAM, build_package, build_zip
 from tests.support.documents import document
 
@@ -285,6 +286,15 @@ def test_volumes_from_outside_are_uninspected(shared):
     if not files:
         pytest.skip("needs the volumes in the external test data")
     assert {find(f.name, f.read_bytes()) for f in files} == {"attachment.archive-unsupported"}
+
+
+@pytest.mark.parametrize("pattern", ["a.{:03d}", "a.zip.{:02d}"])
+def test_volumes_that_were_cut_from_an_archive_keep_their_names(pattern):
+    archive = build_zip({"a.pdf": random.Random(1).randbytes(9000)})
+    for number, start in enumerate(range(0, len(archive), 4000), 1):
+        name, content = pattern.format(number), archive[start : start + 4000]
+        assert find(name, content) == "attachment.archive-unsupported"
+        assert not is_zip_wrapped(content, name)
 
 
 def test_an_archive_that_poses_as_a_volume_is_still_inspected():

@@ -322,6 +322,12 @@ def test_bytes_around_the_pdf_data_do_not_hide_its_signatures(
     assert find_file_problem(path).code == "agent.incomplete"
 
 
+@pytest.mark.parametrize("end", [b"", b"%EOF\n", b"%%EOF\n0\r\n\r\n"])
+def test_the_agent_sends_a_file_with_an_unusual_end(signed, tmp_path, end):
+    (path := tmp_path / "a.pdf").write_bytes(signed.rpartition(b"%%EOF")[0] + end)
+    assert find_file_problem(path) is None
+
+
 def test_an_object_that_only_a_repairing_reader_finds_is_not_validation_data(authority, signed):
     hidden = b"\n%d 0 obj <</Length 0>> stream\nendstream endobj\n" % content_number(signed)
     stream = io.BytesIO(append_xref(signed, 900, b"0000000000 00001 f", hidden))

@@ -18,6 +18,7 @@ NAMES = {
     "../../etc/passwd": "passwd",
     "..\\..\\Windows\\win.ini": "win.ini",
     "/": "tep",
+    "CV 12/UBND-VP.txt": "CV 12_UBND-VP.txt",
     "..": "tep",
     "": "tep",
     ".bashrc": "bashrc",
