@@ -189,7 +189,7 @@ def parse_retry_after(headers: Mapping[str, str]) -> timedelta | None:
     else:
         try:
             wait = email.utils.parsedate_to_datetime(text) - datetime.now(UTC)
-        except (ValueError, TypeError):
+        except (ValueError, TypeError, OverflowError):
             return None
     return min(max(wait, timedelta(0)), MAX_RETRY_WAIT)
 

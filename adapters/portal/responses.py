@@ -42,7 +42,12 @@ def make_refusal_response(refusal: Refusal) -> ApiResponse:
         code, message = DUPLICATE_CODE, f"Hồ sơ {DUPLICATE_WORDS}: {text}"
     else:
         code, message = FAILURE_CODE, text[:1].upper() + text[1:]
-    return _make_response({"error_code": code, "message": message, "code": refusal.code})
+    response = _make_response({"error_code": code, "message": message, "code": refusal.code})
+    if wait_s := refusal.facts.get("retry_after_s"):
+        return ApiResponse(
+            body=response.body, headers={**response.headers, "retry-after": str(wait_s)}
+        )
+    return response
 
 
 def make_raw_response(body: bytes) -> ApiResponse:
