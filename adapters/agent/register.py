@@ -46,6 +46,8 @@ WORK_LISTS: Final = {
     "due": "due_on >= ?",
     "overdue": "due_on < ?",
 }
+#: SQL for the leading digits of a document number. On paper, the label "Số:" may precede them.
+_SERIAL_NUMBER: Final = "cast(ltrim(sign, 'SsỐốOo: ') as integer)"
 
 
 class Correction(msgspec.Struct, frozen=True, array_like=True):
@@ -173,6 +175,13 @@ class DocumentRegister:
                 return found
         return []
 
+    def find_same_number(self, direction: Direction, sign: str) -> list[RegisterEntry]:
+        """Return the latest entries with a number, however it is spaced, accented or padded."""
+        key = _fold_number(sign)
+        where = f"where direction = ? and {_SERIAL_NUMBER} = cast(? as integer) order by at desc"
+        entries = self._select(f"{where} limit 1000", direction, key) if key else ()
+        return [entry for entry in entries if _fold_number(entry.summary.sign) == key]
+
     def list_targets(self, entry_id: str) -> list[RegisterEntry]:
         """Return the documents that an entry changes or answers."""
         where = "where id in (select target_id from register_link where entry_id = ?) order by at"
@@ -239,7 +248,7 @@ class DocumentRegister:
         """Return the number after this year's latest outgoing documents, or None if unknown."""
         year = datetime.now(VIETNAM_TIMEZONE).year
         query = (
-            "select max(cast(sign as integer)) from (select sign, year "
+            f"select max({_SERIAL_NUMBER}) from (select sign, year "  # noqa: S608  a constant
             "from register where direction = 'out' order by at desc limit 10) where year = ?"
         )
         return self._find_free_number("out", year, query)
@@ -535,3 +544,7 @@ def _build_search_text(entry: RegisterEntry) -> str:
         *(f"{each.name} {each.code}" for each in offices),
     ]
     return " " + fold_diacritics(" ".join(texts)[:_MAX_SEARCH_TEXT])
+
+
+def _fold_number(sign: str) -> str:
+    return fold_diacritics(sign).removeprefix("so").lstrip(" 0")

@@ -235,7 +235,10 @@ def _read_fields(request: MailboxRequest) -> DraftFields:
     fields = replace(fields, **typed, **days)
     earlier = load_earlier_document(request, fields)
     if earlier is not None and fields.action in ("recall", "update"):
-        return replace(fields, sign=earlier.sign, issued_on=earlier.issued_on)
+        mistyped.pop("issued_on", None)  # the clerk cannot edit it, and a recall has no due date
+        if fields.action == "recall":
+            fields, mistyped = replace(fields, due_on=None), {}
+        return replace(fields, sign=earlier.sign, issued_on=earlier.issued_on, mistyped=mistyped)
     return fields
 
 

@@ -12,7 +12,7 @@ from adapters.agent.summary import DocumentSummary
 from adapters.agent.web.drafts import DraftFields
 from adapters.agent.web.request import MailboxRequest
 from axis import VIETNAM_TIMEZONE
-from axis.formats.spelling import is_same_name, list_number_spellings
+from axis.formats.spelling import is_same_name
 
 #: Shorter than a year, so that last year's number is noticed in January.
 _USUAL_AGE: Final = timedelta(days=300)
@@ -82,19 +82,18 @@ def _find_repeated_entry(
 ) -> RegisterEntry | None:
     """Return an outgoing document with this number in the same year, or the same incoming one."""
     is_incoming, day = fields.action == "paper-in", fields.issued_on or fields.booked_on
-    for sign in list_number_spellings(fields.sign):
-        for entry in request.register.find_documents("in" if is_incoming else "out", sign):
-            other, job = entry.summary, request.spool.find(SendJob, entry.id)
-            is_void = job.is_refused if job else entry.paper_state == "cancelled"
-            year = other.issued_on.year if other.issued_on else entry.year
-            if entry.id == draft_id or is_void or not day or year != day.year:
-                continue
-            # Different senders use the same numbers.
-            is_same = (
-                is_same_name(other.sender.name, fields.offices)
-                or is_same_name(other.subject, fields.subject)
-                or (other.issued_on and other.issued_on == fields.issued_on)
-            )
-            if is_same or not is_incoming:
-                return entry
+    for entry in request.register.find_same_number("in" if is_incoming else "out", fields.sign):
+        other, job = entry.summary, request.spool.find(SendJob, entry.id)
+        is_void = job.is_refused if job else entry.paper_state == "cancelled"
+        year = other.issued_on.year if other.issued_on else entry.year
+        if entry.id == draft_id or is_void or not day or year != day.year:
+            continue
+        # Different senders use the same numbers.
+        is_same = (
+            is_same_name(other.sender.name, fields.offices)
+            or is_same_name(other.subject, fields.subject)
+            or (other.issued_on and other.issued_on == fields.issued_on)
+        )
+        if is_same or not is_incoming:
+            return entry
     return None

@@ -112,6 +112,23 @@ def test_the_recipient_reads_the_text_that_was_sent_in_any_way(clerks, world):
     assert all(text in note.read_text() for text in ("thö nghiÖm", "thử nghiệm"))
 
 
+def test_a_misdated_document_can_be_recalled(clerks):
+    sender, _ = clerks
+    options = ["--from", G22, "--to", H41, "--number=1/CV", "--subject=A", "--signer=B"]
+    options += ["--date=2020-01-01", "--due=2020-02-02"]
+    package = CliRunner().invoke(axis, ["envelope", "new", *options]).stdout_bytes
+    drop(
+        sender,
+        "a.edxml",
+        package.replace(b"2020/01/01", b"1900/01/01").replace(b"2020/02", b"9999/02"),
+    )
+    wait_for(lambda: list(sender.home.glob("sent/*")))
+    entry = get_id(sender.wait_for_documents(1, "/outgoing")[0])
+    (form,) = sender.page(f"/compose?action=recall&entry={entry}").xpath("//*[@id='compose']")
+    preview = sender.http.post(form.action, data=dict(form.form_values()) | {"reason": "Sai ngày"})
+    assert sender.confirm(preview).url.path.startswith("/outgoing/")
+
+
 def test_the_folders_and_the_pages_show_the_same_state(clerks):
     sender, receiver = clerks
     subject = "<script>Đê điều</script>"

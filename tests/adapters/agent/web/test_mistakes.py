@@ -97,7 +97,9 @@ def test_an_upload_never_replaces_another(clerk, seed):
     assert moved == [names[-1], *names[:-1]]
 
 
-@pytest.mark.parametrize("sign", ["123-CV/ĐU", "05-NQ/TW", "12a/QĐ-UBND", "7/2027/NĐ-CP"])
+@pytest.mark.parametrize(
+    "sign", ["123-CV/ĐU", "05-NQ/TW", "12a/QĐ-UBND", "7/2027/NĐ-CP", "3/389-BCĐ"]
+)
 def test_a_number_is_sent_as_it_was_typed(clerk, sign):
     path = clerk.send(recipients="G22", sign=sign, issued_on="05/01/2027")
     assert clerk.page(path).xpath("string(//h1)").endswith(sign)
@@ -195,7 +197,7 @@ def test_the_register_questions_a_repeated_number_or_letter(agent, clerk):
             find_link(clerk.draft(recipients="G22", sign=sign.replace("qd-ubnd", "QĐ-UBND")))
             == first
         )
-    paper, electronic = enter_paper(clerk, sign="7/BC").url.path, receive(agent, sign="8/BC")
+    paper, electronic = enter_paper(clerk, sign="Số: 07 / bc").url.path, receive(agent, sign="8/BC")
     assert find_link(enter_paper(clerk, sign="7/BC", subject="Khác")) == paper
     assert find_link(enter_paper(clerk, sign="8/BC")) == electronic
     assert enter_paper(clerk, sign="7/BC", subject="Khác", offices="Bà B").status_code == 200
