@@ -485,7 +485,7 @@ def _apply_env_override(values: dict[str, Any], name: str, value: str) -> None:
             if value.startswith("["):
                 text = f"value = {value}"
                 form = read_form(_ListVariable, text, code="settings.invalid", source=name)
-                given: object = form.value
+                given: object = list(form.value)
             else:
                 given = value
             values.setdefault(section.name, {})[name.removeprefix(prefix).lower()] = given
@@ -497,4 +497,4 @@ def _apply_env_override(values: dict[str, Any], name: str, value: str) -> None:
 class _ListVariable(msgspec.Struct):
     """A wrapper for parsing a list value from an environment variable."""
 
-    value: list[str]
+    value: tuple[str, ...]

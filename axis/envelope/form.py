@@ -158,9 +158,12 @@ _NAMED_CODE: Final = re.compile(r"[^()]*\((?=\S*\d)(\S+)\)")
 #: Patterns for the prefix ``Số:``, for ``12 / BC - UBND`` and for ``12/2025/NQ-HĐND``.
 _NUMBER_PREFIX: Final = re.compile(r"\s*(?:số\s*:?)?\s*", re.IGNORECASE)
 _SPACED_SEPARATOR: Final = re.compile(r"(?:(?<!\s)\s+)?([-/–])\s*")
-_NUMBER_WITH_NOTATION: Final = re.compile(r"(\w[-–.\w]*(?:/\d{4})?)/(\D.*)")
-#: A question mark inside a word, left by a program that could not encode a character.
-_LOST_CHARACTER: Final = re.compile(r"[^\W\d_]\?+[^\W\d_]")
+_NUMBER_WITH_NOTATION: Final = re.compile(r"(\w[-–.\w]*(?:/\d{4})?)/(\d*[^\d/].*)")
+#: A question mark in place of a letter that a program could not encode: inside a word unless it
+#: starts the query of an address, at its start, or after its initial consonant.
+_LOST_CHARACTER: Final = re.compile(
+    r"[^\W\d_]\?+[^\W\d_](?!\w{0,40}=)|(?<!\S)\?+[a-z]|\b(?:[Tt][hr]?|[Cc]h?|[Nn]g?h?|[KkPp]h|[bdhlsvx])\?"
+)
 #: The letters that such a program loses first.
 _FRAGILE_LETTER: Final = re.compile("[\u1ea0-\u1ef9]")
 
@@ -303,7 +306,7 @@ def compose_envelope(
         EnvelopeError: ``envelope.form-invalid``: a key that this type of package needs is missing,
             or a date or status is invalid.
     """
-    if form.type != "recall":  # a wrong date is a reason for a recall
+    if form.type not in ("recall", "update"):  # they repeat the dates of a sent document
         _check_dates(form, now.astimezone(VIETNAM_TIMEZONE).date())
     sender = _build_organization(form.sender)
     name = sender.organ_name or sender_name or sender.organ_id
@@ -466,8 +469,11 @@ def _check_dates(form: PackageForm, today: date) -> None:
     ):
         if (parsed := _parse_form_date(text, key)) and parsed.date:
             days[key] = parsed.date
-            if not is_plausible_date(parsed.date, today + ahead) and parsed.raw not in known_ids:
-                raise _build_form_error("form.implausible-date", key=key, got=str(parsed.date))
+            # In "26/12/01", the year may come first.
+            is_guess = parsed.date.year < today.year - 1 and not re.search(r"\d{4}", str(text))
+            is_plausible = is_plausible_date(parsed.date, today + ahead) and not is_guess
+            if not is_plausible and parsed.raw not in known_ids:
+                raise _build_form_error("form.implausible-date", key=key, got=str(text).strip())
     # Recipients ignore a due date that precedes the date of issue.
     if "due_date" in days and days["due_date"] < days.get("date", today - timedelta(days=365)):
         raise _build_form_error("form.early-due-date", key="due_date", got=str(days["due_date"]))
@@ -475,7 +481,7 @@ def _check_dates(form: PackageForm, today: date) -> None:
 
 def _require_value(form: PackageForm, key: str) -> str:
     value: str | None = getattr(form, key)
-    if not value:
+    if not value or value.isspace():
         raise _build_missing_key_error(key)
     return value
 

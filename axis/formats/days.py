@@ -90,6 +90,8 @@ def parse_day(text: str) -> date:
     """
     if not (found := _ISO_TIMESTAMP.fullmatch(normalize_datetime(text).strip())):
         raise ValueError(text)
+    if text.endswith("AM") and is_ambiguous_date(text):  # American programs put the month first
+        raise ValueError(text)
     at = datetime.fromisoformat("-".join(found.groups()))
     return (
         add_duration_clamped(at, timedelta(0)).astimezone(VIETNAM_TIMEZONE) if at.tzinfo else at
@@ -154,7 +156,7 @@ def _strip_date_words(text: str) -> str:
     plain = _WEEKDAY.sub("", _MIDNIGHT.sub("", unicodedata.normalize("NFC", text.strip())), 1)
     plain = _MONTH_VI.sub(lambda found: found[1] + str(_MONTH_NUMBERS_VI[found[2].lower()]), plain)
     plain, count = _DATE_WORDS.subn("/", plain)
-    return re.sub(r"[\s/]+", "/", plain).strip("/") if count else plain
+    return re.sub(r"[\s/,]+", "/", plain).strip("/") if count else plain
 
 
 def _expand_year(year: str) -> int:

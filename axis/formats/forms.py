@@ -96,7 +96,9 @@ def read_form(
     repairs = [] if repairs is None else repairs
     written = mistakes.parse_with_repairs(text, parse, refuse, repairs)
     is_typed = bool(repairs) or not (is_json and is_unicode)  # valid JSON means what it says
-    values = mistakes.convert_legacy_text(written) if is_typed else written
+    values = (
+        mistakes.convert_legacy_text(written, refuse if tidy else None) if is_typed else written
+    )
     values = merged(
         mistakes.normalize_texts(values, is_typed=True) if tidy and is_typed else values
     )

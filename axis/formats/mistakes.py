@@ -23,6 +23,7 @@ from axis.formats.numbers import DOTTED_THOUSANDS
 from axis.formats.old_fonts import (
     convert_text,
     find_conversion,
+    find_likely_font,
     has_unicode_letters,
 )
 from axis.formats.spelling import to_comparison_key
@@ -45,7 +46,7 @@ _QUOTED_LIST: Final = re.compile(
 )
 #: A quoted string that itself contains quotes.
 _NESTED_QUOTES: Final = re.compile(
-    rf"[{_DOUBLE_QUOTES}](.*?)[{_DOUBLE_QUOTES}](\s*#.*)?|[{_SINGLE_QUOTES}](.*?)[{_SINGLE_QUOTES}](\s*#.*)?"
+    rf"[{_DOUBLE_QUOTES}](.*)[{_DOUBLE_QUOTES}](\s*#.*)?|[{_SINGLE_QUOTES}](.*)[{_SINGLE_QUOTES}](\s*#.*)?"
 )
 #: The first and the last line of a string that spans several lines.
 _UNTERMINATED_STRING: Final = re.compile(
@@ -222,14 +223,19 @@ def remove_invisible_chars(text: str) -> str:
     return normalize_unicode("NFC", _CONTROL_CHARS.sub(" ", text.translate(_INVISIBLE_CHARS)))
 
 
-def convert_legacy_text(values: Any) -> Any:
-    """Convert legacy Vietnamese encodings and wrongly decoded UTF-8 to proper Unicode."""
+def convert_legacy_text(values: Any, refuse: FormErrorFactory | None = None) -> Any:
+    """Convert legacy Vietnamese encodings and wrongly decoded UTF-8 to proper Unicode.
+
+    With ``refuse``, text is refused if it probably has a legacy font but cannot be converted.
+    """
     texts = "\n".join(text for _, text in iter_texts(values))
     try:
         name = find_conversion(texts)
     except ValueError:  # text in another language
         name = None
     if name is None:
+        if refuse and (font := find_likely_font(texts)):
+            raise refuse("form.legacy-font", encoding=font)
         return values
     return _map_strings(
         values, partial(convert_text, conversion=name, is_mixed=has_unicode_letters(texts))
@@ -297,7 +303,7 @@ def _coerce_value(value: Any, kind: inspect.Type) -> Any:
             return shaped
         case inspect.ListType() | inspect.VarTupleType():
             items = value if isinstance(value, list | tuple) else [value] if value != "" else []
-            parts = [part for item in items for part in _split_list_item(item, kind.item_type)]
+            parts = [part for item in items for part in _split_list_item(item, kind)]
             return [_coerce_value(part, kind.item_type) for part in parts]
         case inspect.DictType() if isinstance(value, dict):
             return {key: _coerce_value(item, kind.value_type) for key, item in value.items()}
@@ -324,12 +330,12 @@ def _coerce_value(value: Any, kind: inspect.Type) -> Any:
             return value
 
 
-def _split_list_item(item: Any, kind: inspect.Type) -> list[Any]:
-    """Split a list item that contains several addresses, dates or date ranges."""
-    if not isinstance(item, str):
+def _split_list_item(item: Any, kind: inspect.ListType | inspect.VarTupleType) -> list[Any]:
+    """Split an item of a setting that contains several addresses, dates or date ranges."""
+    if not isinstance(item, str) or isinstance(kind, inspect.ListType):  # settings are tuples
         return [item]
     parts = [part.strip() for part in re.split("[,;\n]", item) if part.strip()]
-    if isinstance(kind, inspect.DateType):
+    if isinstance(kind.item_type, inspect.DateType):
         return [day for part in parts for day in _expand_date_range(part)]
     return parts if len(parts) > 1 and all(map(_ADDRESS.fullmatch, parts)) else [item]
 

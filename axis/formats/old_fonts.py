@@ -58,6 +58,7 @@ _UNICODE_ONLY_LETTERS: Final = re.compile("[ăđơưĂĐƠƯ\u1ea0-\u1ef9]")
 #: VNI diacritics that are also Vietnamese letters, but never follow these vowels.
 _VNI_PAIR: Final = re.compile("a[ùõâáàãêéèú]|e[ùõâáàã]|o[ùâêú]|u[ùõ]", re.IGNORECASE)
 
+_FONTS: Final = ("TCVN3", "VNI")
 #: The minimum fraction of words that a conversion must turn into valid Vietnamese.
 _MIN_VALID_RATIO: Final = 0.75
 #: Symbols and units that are valid syllables in TCVN3 by chance, such as ``Ø``, ``µm`` and ``N·m``.
@@ -113,29 +114,25 @@ def find_conversion(text: str) -> str | None:
     Raises:
         ValueError: the text is garbled, but no conversion produces valid Vietnamese.
     """
-    lines = filter(has_foreign_letters, re.split(r"[\r\n\t]+", text))
-    parts = list(islice(filterfalse(has_unicode_letters, lines), 2000))
-    while len(parts) > 1 and sum(map(len, parts)) > 200_000:  # a smaller sample is enough
-        del parts[len(parts) // 2 :]
+    parts = _list_suspect_lines(text)
     if not parts:
         return None
     original_share = compute_syllable_ratio(sample := "\n".join(parts))
     shares = {name: _score_conversion(name, parts) for name in LEGACY_CONVERSIONS}
     best = max(shares, key=lambda name: shares[name])
-    if shares[best] > original_share and shares[best] >= _MIN_VALID_RATIO:
-        words = (word for word in find_words(sample) if not _NOTATION.fullmatch(word))
-        repaired = [word for word in words if convert_text(word, best, is_mixed=True) != word]
-        # A single word that touches a symbol can become valid by chance.
-        if (
-            len(repaired) > 1
-            or any(map(_PLAIN_WORD.fullmatch, repaired))
-            or best not in ("TCVN3", "VNI")
-        ):
-            return best
+    is_valid = shares[best] > original_share and shares[best] >= _MIN_VALID_RATIO
+    if is_valid and (best not in _FONTS or _has_evidence(text, find_words(sample), best)):
+        return best
     broken = next((part for part in parts if _GARBLED_SEQUENCE.search(part)), None)
     if broken is None or has_unicode_letters(text):
         return None  # foreign names
     raise ValueError(broken)
+
+
+def find_likely_font(text: str) -> str | None:
+    """Return the legacy font that explains some words of a text, perhaps too few to convert it."""
+    words = find_words("\n".join(_list_suspect_lines(text)))
+    return next((name for name in _FONTS if _has_evidence(text, words, name)), None)
 
 
 def convert_text(text: str, conversion: str, *, is_mixed: bool) -> str:
@@ -151,6 +148,23 @@ def convert_text(text: str, conversion: str, *, is_mixed: bool) -> str:
     converted = _try_conversion(conversion, text)
     gain = compute_syllable_ratio(converted) - compute_syllable_ratio(text)
     return converted if gain > 0 or (gain == 0 and not is_mixed) else text
+
+
+def _list_suspect_lines(text: str) -> list[str]:
+    lines = filter(has_foreign_letters, re.split(r"[\r\n\t]+", text))
+    parts = list(islice(filterfalse(has_unicode_letters, lines), 2000))
+    while len(parts) > 1 and sum(map(len, parts)) > 200_000:  # a smaller sample is enough
+        del parts[len(parts) // 2 :]
+    return parts
+
+
+def _has_evidence(text: str, words: set[str], font: str) -> bool:
+    """Return whether a font turns enough of a text's suspect words into syllables."""
+    telling = filterfalse(_NOTATION.fullmatch, words)
+    repaired = [word for word in telling if convert_text(word, font, is_mixed=True) != word]
+    # A single word can become valid by chance if it is a foreign name or touches a symbol.
+    is_plain = any(map(_PLAIN_WORD.fullmatch, repaired)) and not has_unicode_letters(text)
+    return is_plain or len(repaired) >= max(2, len(words) / 4)
 
 
 def _score_conversion(name: str, parts: list[str]) -> float:

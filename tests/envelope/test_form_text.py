@@ -81,6 +81,30 @@ def test_a_legacy_font_is_converted_and_reported(written, quotes, encoding):
         assert read == ["120 × 60", "Hà", "Phó Mẫu"]
 
 
+@pytest.mark.parametrize(
+    ("subject", "signer", "problem"),
+    [
+        ("B¸o c¸o th¸ng 11 Kr«ng P¾k", "Y Thanh Niª K®¨m", "form.legacy-font"),
+        ("V/v phoøng Covid Kroâng", "Y Nieâ Kñaêm Ñuh", "form.legacy-font"),
+        ("V/v ?? ngh? h? tr?", "A", "form.letters-lost"),
+        ("A", "Lê Th? Hà", "form.letters-lost"),
+    ],
+)
+def test_garbled_text_without_a_certain_repair_is_refused(subject, signer, problem):
+    with pytest.raises(AxisError) as caught:
+        compose(to_toml({"subject": subject, "signer": signer}))
+    assert caught.value.facts["problem"] == problem
+
+
+@pytest.mark.parametrize(
+    "subject", ["Xem dichvucong.gov.vn/tthc?ma=12", "Ai? Khi nào?", "Loïc Lê", 'V/v "Xanh" #2 A']
+)
+def test_unusual_text_in_a_typed_form_is_kept(subject):
+    package = compose(f'subject = "{subject}"\nsigner = "Đỗ"\nto_places = "a@b.vn, c@d.vn"')
+    assert read_element(package, "Subject") == subject
+    assert read_element(package, "ToPlaces/{*}Place") == "a@b.vn, c@d.vn"
+
+
 def test_a_symbol_in_a_windows_code_page_is_not_taken_for_a_legacy_font():
     data = 'subject = "mua bàn ghê\u0301 120 × 60"'.encode("cp1258")
     assert read_element(compose(data), "Subject") == "mua bàn ghế 120 × 60"
@@ -143,6 +167,8 @@ def test_a_date_that_was_never_set_is_refused_with_its_field(text):
 
 
 def test_mistyped_years_are_refused_but_a_misdated_document_can_be_recalled():
+    assert refuse(date="26/12/01")["problem"] == "form.implausible-date"
+    assert refuse(date="1/2/2026 12:00:00 AM")["problem"] == "form.date"
     assert refuse(date="10/01/2027")["problem"] == "form.implausible-date"
     assert refuse(date="10/01/2026", due_date="20/01/2025")["problem"] == "form.early-due-date"
     about = {"document_id": "G22,0001/01/01,1/CV", "promulgation_date": "0001-01-01"}
