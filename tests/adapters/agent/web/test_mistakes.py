@@ -292,7 +292,7 @@ def test_a_draft_survives_reloading_back_and_a_second_tab(page, clerk):
     typed = {
         "sign": "123-KH/ĐU",
         "subject": "Đê điều",
-        "due_on": "05/01/2999",
+        "due_on": f"05/01/{now().year + 2}",
         "issued_on": today(),
     }
     for name, text in typed.items():
@@ -303,7 +303,7 @@ def test_a_draft_survives_reloading_back_and_a_second_tab(page, clerk):
     page.reload()
     check_page(page, "mailbox-draft")
     press(page, "Xem lại trước khi gửi")
-    expect(page.locator("dl")).to_contain_text("05/01/2999")
+    expect(page.locator("dl")).to_contain_text(typed["due_on"])
     expect(page.locator("#type-warning")).to_contain_text("Kế hoạch")
     page.go_back()
     assert {name: page.input_value(f"[name={name}]") for name in typed} == typed
