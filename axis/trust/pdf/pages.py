@@ -6,12 +6,11 @@ change for which neither finds a proof, such as an unused font or a new layer, s
 
 from __future__ import annotations
 
-import io
 import re
-from collections.abc import Callable, Iterator
+from collections.abc import Iterator
 from enum import IntEnum
 from functools import partial
-from itertools import chain, zip_longest
+from itertools import zip_longest
 from typing import Any, Final
 
 from pyhanko.pdf_utils import generic
@@ -27,26 +26,11 @@ from axis.trust.pdf.comparison import (
     read_stream,
     resolve,
 )
+from axis.trust.pdf.drawing import is_other_drawing, iter_drawing
 
 _INHERITED_KEYS: Final = ("/Resources", "/MediaBox", "/CropBox", "/Rotate")
 #: A shift of up to this many points may be rounding.
 _MAX_SHIFT: Final = 1.0
-_TOKEN: Final = re.compile(
-    rb"%[^\r\n]*|\((?:\\.|[^\\()])*+\)|<[0-9A-Fa-f\s]*+>|/?[^\s\0/%()<>\[\]]++|[^\s\0]", re.DOTALL
-)
-_NUMBER: Final = re.compile(rb"[+-]?(?:\d+(?:\.\d*)?|\.\d+)")
-_OPERATOR: Final = re.compile(rb"[A-Za-z'\"][A-Za-z01*]{0,2}")
-#: Operators without any effect on the page, with which programs wrap the existing content.
-_WRAPPERS: Final = frozenset({b"BMC", b"BDC", b"EMC", b"MP", b"DP", b"BT", b"ET"})
-_TEXT_OPERATORS: Final = frozenset({b"Tj", b"TJ", b"'", b'"'})
-_PAINTING_OPERATORS: Final = _TEXT_OPERATORS | set(b"S s f F f* B B* b b* sh Do BI ID EI".split())
-#: Operators that change the look of later drawing, with the operands that a page starts with.
-_INITIAL_STATE: Final = {
-    b"cm": b"1 0 0 1 0 0",
-    **dict.fromkeys((b"g", b"G"), b"0"),
-    **dict.fromkeys((b"rg", b"RG"), b"0 0 0"),
-    **dict.fromkeys((b"k", b"K"), b"0 0 0 1"),
-}
 _PRINT_FLAG, _NO_VIEW_FLAG = 4, 32
 #: The entries of a resource that decide what is drawn, by the kind of resource.
 _DRAWN_KEYS: Final = {
@@ -131,9 +115,9 @@ class _PageComparison:
         before, after = _read_content(self._old, old, key), _read_content(self._new, new, key)
         if before is None or after is None:
             return False
-        if before != after and _is_other_drawing(
-            lambda: _iter_drawing(before, partial(self._is_blank, self._old, old)),
-            lambda: _iter_drawing(after, partial(self._is_blank, self._new, new)),
+        if before != after and is_other_drawing(
+            lambda: iter_drawing(before, partial(self._is_blank, self._old, old)),
+            lambda: iter_drawing(after, partial(self._is_blank, self._new, new)),
         ):
             return True
         resources = get(self._old, old, "/Resources"), get(self._new, new, "/Resources")
@@ -157,11 +141,9 @@ class _PageComparison:
         form = get(resolver, objects, name.decode("latin-1"))
         if get(resolver, form, "/Subtype") == "/Form" and id(form) not in self._blank_forms:
             self._blank_forms[id(form)] = False  # it may refer to itself
-            content, is_blank = (
-                _read_content(resolver, form, ""),
-                partial(self._is_blank, resolver, form),
-            )
-            self._blank_forms[id(form)] = not any(_iter_drawing(content or b"", is_blank))
+            content = _read_content(resolver, form, "")
+            is_blank = partial(self._is_blank, resolver, form)
+            self._blank_forms[id(form)] = not any(iter_drawing(content or b"", is_blank))
         return self._blank_forms.get(id(form), False)
 
     def _is_replaced(self, old: Any, new: Any, keys: tuple[str, ...]) -> bool:
@@ -172,12 +154,9 @@ class _PageComparison:
         if isinstance(old, generic.StreamObject) and isinstance(new, generic.StreamObject):
             is_same = old.encoded_data == new.encoded_data or self._values.has_same_data(old, new)
             return not is_same or self._differs(old, new, keys)
-        if not any(
-            isinstance(get(*e, "/Encoding"), dict) for e in ((self._old, old), (self._new, new))
-        ):
-            keys = tuple(
-                key for key in keys if key != "/Encoding"
-            )  # named ones share their letters
+        encodings = get(self._old, old, "/Encoding"), get(self._new, new, "/Encoding")
+        if not any(isinstance(each, dict) for each in encodings):  # named ones share most letters
+            keys = tuple(key for key in keys if key != "/Encoding")
         return self._differs(old, new, keys)
 
     def _differs(self, old: dict[str, Any], new: dict[str, Any], keys: tuple[str, ...]) -> bool:
@@ -232,78 +211,6 @@ def _read_content(resolver: HistoricalResolver, owner: Any, key: str) -> bytes |
     return None if None in decoded else b"\n".join(filter(None, decoded))
 
 
-def _iter_drawing(
-    content: bytes, is_blank: Callable[[bytes], bool] = lambda _: False
-) -> Iterator[list[bytes]]:
-    """Yield the operations that draw something or prepare for it, each with its operator last."""
-    operands: list[bytes] = []
-    prepared: list[list[bytes]] = []
-    saved: list[tuple[int, int, bool]] = []  #: for each q: things drawn, prepared, text hidden
-    drawn, is_text_hidden = 0, False
-    for match in _TOKEN.finditer(content):
-        if (token := match[0]).startswith(b"%"):
-            continue
-        operands.append(token)
-        if not _OPERATOR.fullmatch(token):
-            continue
-        if token == b"q":
-            saved.append((drawn, len(prepared), is_text_hidden))
-        elif token == b"Q" and saved:
-            drawn_before, length, is_text_hidden = saved.pop()
-            del prepared[length if drawn == drawn_before else 0 :]
-        elif token == b"Do" and is_blank(operands[0]):
-            pass
-        elif token in _PAINTING_OPERATORS and not (is_text_hidden and token in _TEXT_OPERATORS):
-            yield from (*prepared, operands)
-            drawn, prepared = drawn + 1, []
-        elif token not in _WRAPPERS:
-            prepared.append(operands[-2:] if token == b"Tf" else operands)  # fonts can be renamed
-            is_text_hidden = operands[0] == b"3" if token == b"Tr" else is_text_hidden
-        operands = []
-
-
-def _is_other_drawing(*drawings: Callable[[], Iterator[list[bytes]]]) -> bool:
-    """Return whether two contents certainly differ. Other operators can give the same picture."""
-    old, new = drawings
-    if all(a and b and (len(a), a[-1]) == (len(b), b[-1]) for a, b in zip_longest(old(), new())):
-        pairs = zip(chain.from_iterable(old()), chain.from_iterable(new()), strict=True)
-        return not all(_is_same_token(*pair) for pair in pairs)
-    marks = zip_longest(_iter_marks(old()), _iter_marks(new()))
-    return not all(_is_same_token(*pair) for pair in marks)
-
-
-def _iter_marks(operations: Iterator[list[bytes]]) -> Iterator[bytes]:
-    """Yield a drawing's characters, shapes, colours and transformations, without its layout."""
-    for *operands, operator in operations:
-        if operator in _TEXT_OPERATORS:
-            strings = (_decode_string(each)[1:] for each in operands if each[:1] in b"(<")
-            yield from (b"%02x" % code + b"h" for code in chain.from_iterable(strings))
-        elif operator in _PAINTING_OPERATORS:
-            yield operator
-        elif not all(map(_is_same_token, operands, _INITIAL_STATE.get(operator, b"").split())):
-            yield from operands
-
-
-def _is_same_token(old: bytes | None, new: bytes | None) -> bool:
-    if not (old and new) or old == new:
-        return old == new
-    if _NUMBER.fullmatch(old) and _NUMBER.fullmatch(new):
-        return abs(float(old) - float(new)) <= 0.0051
-    return _decode_string(old) == _decode_string(new)
-
-
-def _decode_string(token: bytes) -> bytes:
-    """Return a token, with a string in the same form however it was written."""
-    if len(token) == 1 or not token.startswith((b"(", b"<")):
-        return token
-    read = (
-        generic.read_string_from_stream
-        if token[:1] == b"("
-        else generic.read_hex_string_from_stream
-    )
-    return b"(" + bytes(read(io.BytesIO(token)).original_bytes)
-
-
 def _find_appearance(resolver: HistoricalResolver, annotation: dict[str, Any]) -> Any:
     normal = get(resolver, get(resolver, annotation, "/AP"), "/N")
     if not isinstance(normal, generic.StreamObject):
@@ -318,7 +225,7 @@ def _is_drawn(resolver: HistoricalResolver, annotation: dict[str, Any]) -> bool 
         return False
     if (appearance := _find_appearance(resolver, annotation)) is not None:
         content = _read_content(resolver, appearance, "")
-        return None if content is None else any(_iter_drawing(content))
+        return None if content is None else any(iter_drawing(content))
     kind, field = get(resolver, annotation, "/Subtype"), find_field(resolver, annotation)
     if kind == "/Widget":
         return get(resolver, field, "/FT") in ("/Tx", "/Ch") and bool(get(resolver, field, "/V"))
