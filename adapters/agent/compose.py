@@ -42,7 +42,7 @@ from axis.envelope.values import DocumentEnvelope, Envelope
 from axis.envelope.writer import encode_package
 from axis.errors import AxisError, FaultCategory, Lang
 from axis.formats.bounded import SMALL_FILE_BYTES
-from axis.formats.mistakes import Repair
+from axis.formats.form_text import Repair
 from axis.trust.legacy import is_placeholder_signature
 from axis.trust.profile import ENVELOPE_TAG, HEADER_TAG, SIGNATURE_TAG
 from axis.trust.sign import Signer, sign_package

@@ -19,8 +19,8 @@ from axis.envelope.errors import NotBase64Error
 from axis.envelope.form import PackageForm, check_characters, parse_form
 from axis.envelope.limits import PackageLimits
 from axis.errors import AxisError
+from axis.formats.form_text import Repair
 from axis.formats.forms import MAX_FORM_BYTES
-from axis.formats.mistakes import Repair
 from axis.structs import describe_json_error, prepare_struct_type
 from axis.trust.access.values import AccessScope
 

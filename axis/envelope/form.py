@@ -47,8 +47,8 @@ from axis.envelope.values import (
 from axis.envelope.writer import find_illegal_character
 from axis.errors import AxisError, Fact
 from axis.formats.days import is_plausible_date, parse_day
+from axis.formats.form_text import Repair, iter_texts, remove_invisible_chars
 from axis.formats.forms import read_form
-from axis.formats.mistakes import Repair, iter_texts, remove_invisible_chars
 from axis.formats.sanitizing import escape_nonprintable
 from axis.formats.spelling import clean_up_text
 
@@ -159,10 +159,11 @@ _NAMED_CODE: Final = re.compile(r"[^()]*\((?=\S*\d)(\S+)\)")
 _NUMBER_PREFIX: Final = re.compile(r"\s*(?:số\s*:?)?\s*", re.IGNORECASE)
 _SPACED_SEPARATOR: Final = re.compile(r"(?:(?<!\s)\s+)?([-/–])\s*")
 _NUMBER_WITH_NOTATION: Final = re.compile(r"(\w[-–.\w]*(?:/\d{4})?)/(\d*[^\d/].*)")
-#: A question mark in place of a letter that a program could not encode: inside a word unless it
-#: starts the query of an address, at its start, or after its initial consonant.
+#: A question mark in place of a letter that a program could not encode.
 _LOST_CHARACTER: Final = re.compile(
-    r"[^\W\d_]\?+[^\W\d_](?!\w{0,40}=)|(?<!\S)\?+[a-z]|\b(?:[Tt][hr]?|[Cc]h?|[Nn]g?h?|[KkPp]h|[bdhlsvx])\?"
+    r"[^\W\d_]\?+[^\W\d_](?!\w{0,40}=)"  # inside a word, but not before the query of a URL
+    r"|(?<!\S)\?+[a-z]"  # at the start of a word
+    r"|\b(?:[Tt][hr]?|[Cc]h?|[Nn]g?h?|[KkPp]h|[bdhlsvx])\?"  # after its initial consonant
 )
 #: The letters that such a program loses first.
 _FRAGILE_LETTER: Final = re.compile("[\u1ea0-\u1ef9]")

@@ -10,7 +10,12 @@ from pathlib import Path
 from typing import Final
 
 from axis.formats.bounded import read_file
-from axis.formats.old_fonts import LEGACY_CONVERSIONS, find_conversion, has_unicode_letters
+from axis.formats.old_fonts import (
+    LEGACY_CONVERSIONS,
+    LEGACY_FONTS,
+    find_conversion,
+    has_unicode_letters,
+)
 from axis.formats.syllables import compute_syllable_ratio
 from axis.formats.unicode import normalize_unicode
 
@@ -130,7 +135,7 @@ def _decode_code_page(data: bytes, offset: int) -> DecodedText:
     scores = {"Windows-1258": _score_text(candidates["cp1258"])}
     scores["Windows-1252"] = _score_text(western)
     with suppress(ValueError):
-        if (name := find_conversion(western[:_SAMPLE_CHARS])) in ("TCVN3", "VNI"):
+        if (name := find_conversion(western[:_SAMPLE_CHARS])) in LEGACY_FONTS:
             scores[name] = _score_text(LEGACY_CONVERSIONS[name](western[:_SAMPLE_CHARS]))
     ranked = sorted(scores, key=lambda name: -scores[name])
     best, second = ranked[0], ranked[1]

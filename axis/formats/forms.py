@@ -24,7 +24,7 @@ from axis.formats.numbers import DOTTED_THOUSANDS
 from axis.structs import prepare_struct_type
 
 if TYPE_CHECKING:
-    from axis.formats.mistakes import Repair
+    from axis.formats.form_text import Repair
 
 T = TypeVar("T")
 
@@ -91,20 +91,20 @@ def read_form(
         with suppress(ValueError, RecursionError):
             return msgspec.convert(merged(parse(text)), prepare_struct_type(kind), strict=False)
     # 2. Parse leniently, repairing typing mistakes.
-    from axis.formats import mistakes
+    from axis.formats import form_text, mistakes
 
     repairs = [] if repairs is None else repairs
     written = mistakes.parse_with_repairs(text, parse, refuse, repairs)
-    is_typed = bool(repairs) or not (is_json and is_unicode)  # valid JSON means what it says
-    values = (
-        mistakes.convert_legacy_text(written, refuse if tidy else None) if is_typed else written
-    )
-    values = merged(
-        mistakes.normalize_texts(values, is_typed=True) if tidy and is_typed else values
-    )
+    # 3. Correct the text. Valid JSON and the overrides are only normalised.
+    values = written
+    if repairs or not (is_json and is_unicode):
+        values = form_text.convert_legacy_text(values, refuse if tidy else None)
+        values = form_text.normalize_texts(values, is_typed=True) if tidy else values
+    values = merged(values)
     if tidy:
-        values = mistakes.normalize_texts(values, is_typed=False)
-        repairs += mistakes.list_repairs(merged(written), values)
+        values = form_text.normalize_texts(values, is_typed=False)
+        repairs += form_text.list_repairs(merged(written), values)
+    # 4. Convert the values to their types.
     if is_plain:
         with suppress(msgspec.ValidationError):
             return msgspec.convert(values, prepare_struct_type(kind), strict=False)

@@ -7,27 +7,20 @@ from __future__ import annotations
 
 import json
 import re
-from collections.abc import Callable, Iterator, Mapping, Set
+from collections.abc import Callable, Mapping, Set
 from contextlib import suppress
 from dataclasses import dataclass
 from datetime import date, time, timedelta
 from difflib import get_close_matches
-from functools import partial
-from typing import Any, Final, NamedTuple, Protocol
+from typing import Any, Final, Protocol
 
 from msgspec import inspect
 
 from axis.errors import AxisError, Fact
 from axis.formats.days import normalize_date
+from axis.formats.form_text import CONTROL_CHARS, INVISIBLE_CHARS, Repair
 from axis.formats.numbers import DOTTED_THOUSANDS
-from axis.formats.old_fonts import (
-    convert_text,
-    find_conversion,
-    find_likely_font,
-    has_unicode_letters,
-)
 from axis.formats.spelling import to_comparison_key
-from axis.formats.unicode import normalize_unicode
 from axis.structs import get_type_info
 
 #: The maximum number of characters to parse again. More faulty lines are not typing mistakes.
@@ -73,12 +66,6 @@ _DATE_RANGE: Final = re.compile(
     r"(?:từ\s+)?(\S.*?)(?<!\s)\s+(?:-|–|→|đến|to)\s+(\S.*)", re.IGNORECASE
 )
 _MAX_RANGE_DAYS: Final = 60
-#: Invisible spaces and marks that come with text copied from a web page or a chat.
-_INVISIBLE_CHARS: Final = str.maketrans(
-    {"\u00a0": " ", "\u202f": " "} | dict.fromkeys("\u00ad\u200b\u2060\ufeff")
-)
-#: Control characters that no document may contain. Word processors use them as line breaks.
-_CONTROL_CHARS: Final = re.compile("[\0-\x08\x0b\x0c\x0e-\x1f\x7f\u2028\u2029]")
 
 
 @dataclass(frozen=True, slots=True)
@@ -94,14 +81,6 @@ class FormErrorFactory(Protocol):
     """A callable that creates the error for a problem in a form."""
 
     def __call__(self, problem: str, **facts: Fact) -> AxisError: ...
-
-
-class Repair(NamedTuple):
-    """A value or a line of a form that was not taken as it was written."""
-
-    key: str
-    written: str
-    repaired: str
 
 
 def parse_with_repairs(
@@ -136,7 +115,7 @@ def parse_with_repairs(
             line = lines[number - 1]
             if re.search("overwrite|twice", str(error)):
                 raise refuse("form.repeated-key", line=number, key=_extract_key(line)) from error
-            new, controls = _CONTROL_CHARS.subn(" ", line)
+            new, controls = CONTROL_CHARS.subn(" ", line)
             new, attempt = new if controls else _repair_line(line, is_json), (number, controls > 0)
             if new == line and not is_json and (joined := _close_open_string(lines, number)):
                 new = joined
@@ -184,7 +163,7 @@ def _repair_line(line: str, is_json: bool) -> str:
     if len(line) > _MAX_LINE_CHARS:
         return line
     # The soft hyphen is a letter in TCVN3.
-    line = line.translate({**_INVISIBLE_CHARS, 0xAD: 0xAD}).rstrip()
+    line = line.translate({**INVISIBLE_CHARS, 0xAD: 0xAD}).rstrip()
     if _COMMENT_START.match(line):
         return f"#{line}"
     pair = _KEY_VALUE_PAIR.fullmatch(line)
@@ -216,71 +195,6 @@ def _repair_value(value: str) -> str | None:
 
 def _quote_string(text: str) -> str:
     return json.dumps(text, ensure_ascii=False)
-
-
-def remove_invisible_chars(text: str) -> str:
-    """Remove invisible characters and normalise spaces and Unicode composition."""
-    return normalize_unicode("NFC", _CONTROL_CHARS.sub(" ", text.translate(_INVISIBLE_CHARS)))
-
-
-def convert_legacy_text(values: Any, refuse: FormErrorFactory | None = None) -> Any:
-    """Convert legacy Vietnamese encodings and wrongly decoded UTF-8 to proper Unicode.
-
-    With ``refuse``, text is refused if it probably has a legacy font but cannot be converted.
-    """
-    texts = "\n".join(text for _, text in iter_texts(values))
-    try:
-        name = find_conversion(texts)
-    except ValueError:  # text in another language
-        name = None
-    if name is None:
-        if refuse and (font := find_likely_font(texts)):
-            raise refuse("form.legacy-font", encoding=font)
-        return values
-    return _map_strings(
-        values, partial(convert_text, conversion=name, is_mixed=has_unicode_letters(texts))
-    )
-
-
-def normalize_texts(values: Any, *, is_typed: bool) -> Any:
-    """Compose the letters of all strings, and replace Word's line and page breaks with spaces.
-
-    Text that was typed into a file also loses its invisible characters.
-    """
-    table = {0x0B: " ", 0x0C: " ", **(_INVISIBLE_CHARS if is_typed else {})}
-    return _map_strings(values, lambda text: normalize_unicode("NFC", text.translate(table)))
-
-
-def list_repairs(written: Any, repaired: Any) -> list[Repair]:
-    """Return the strings that differ between two versions of a form, apart from normalisation."""
-    pairs = zip(iter_texts(written), iter_texts(repaired), strict=True)
-    return [
-        Repair(key, a, b) for (key, a), (_, b) in pairs if b not in (a, normalize_unicode("NFC", a))
-    ]
-
-
-def iter_texts(value: Any, key: str = "") -> Iterator[tuple[str, str]]:
-    """Yield the nested strings of a value with their keys, such as ``staff.email``."""
-    if isinstance(value, str):
-        yield key, value
-    elif isinstance(value, dict):
-        for name, item in value.items():
-            yield from iter_texts(item, f"{key}.{name[:80]}".lstrip("."))
-    elif isinstance(value, list):
-        for item in value:
-            yield from iter_texts(item, key)
-
-
-def _map_strings(value: Any, convert: Callable[[str], str]) -> Any:
-    match value:
-        case dict():
-            return {key: _map_strings(item, convert) for key, item in value.items()}
-        case list():
-            return [_map_strings(item, convert) for item in value]
-        case str():
-            return convert(value)
-        case _:
-            return value
 
 
 def coerce_values(values: dict[str, Any], kind: type) -> Any:

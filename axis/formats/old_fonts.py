@@ -58,7 +58,7 @@ _UNICODE_ONLY_LETTERS: Final = re.compile("[ăđơưĂĐƠƯ\u1ea0-\u1ef9]")
 #: VNI diacritics that are also Vietnamese letters, but never follow these vowels.
 _VNI_PAIR: Final = re.compile("a[ùõâáàãêéèú]|e[ùõâáàã]|o[ùâêú]|u[ùõ]", re.IGNORECASE)
 
-_FONTS: Final = ("TCVN3", "VNI")
+LEGACY_FONTS: Final = ("TCVN3", "VNI")
 #: The minimum fraction of words that a conversion must turn into valid Vietnamese.
 _MIN_VALID_RATIO: Final = 0.75
 #: Symbols and units that are valid syllables in TCVN3 by chance, such as ``Ø``, ``µm`` and ``N·m``.
@@ -121,7 +121,7 @@ def find_conversion(text: str) -> str | None:
     shares = {name: _score_conversion(name, parts) for name in LEGACY_CONVERSIONS}
     best = max(shares, key=lambda name: shares[name])
     is_valid = shares[best] > original_share and shares[best] >= _MIN_VALID_RATIO
-    if is_valid and (best not in _FONTS or _has_evidence(text, find_words(sample), best)):
+    if is_valid and (best not in LEGACY_FONTS or _has_evidence(text, find_words(sample), best)):
         return best
     broken = next((part for part in parts if _GARBLED_SEQUENCE.search(part)), None)
     if broken is None or has_unicode_letters(text):
@@ -132,7 +132,7 @@ def find_conversion(text: str) -> str | None:
 def find_likely_font(text: str) -> str | None:
     """Return the legacy font that explains some words of a text, perhaps too few to convert it."""
     words = find_words("\n".join(_list_suspect_lines(text)))
-    return next((name for name in _FONTS if _has_evidence(text, words, name)), None)
+    return next((name for name in LEGACY_FONTS if _has_evidence(text, words, name)), None)
 
 
 def convert_text(text: str, conversion: str, *, is_mixed: bool) -> str:

@@ -34,7 +34,7 @@ from axis.envelope.composing import compose_package
 from axis.envelope.form import describe_repairs, parse_form
 from axis.envelope.package import parse_package
 from axis.errors import AxisError
-from axis.formats.mistakes import Repair
+from axis.formats.form_text import Repair
 
 #: A second click waits here until the first has queued the job, and then finds that job.
 _SEND_LOCK: Final = threading.Lock()

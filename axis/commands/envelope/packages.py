@@ -26,7 +26,7 @@ if TYPE_CHECKING:
     from axis.envelope.limits import PackageLimits
     from axis.envelope.remarks import LintWarning
     from axis.errors import Refusal
-    from axis.formats.mistakes import Repair
+    from axis.formats.form_text import Repair
 
 _EXISTING_FILE_TYPE = click.Path(exists=True, dir_okay=False, path_type=Path)
 
