@@ -307,7 +307,7 @@ def compose_envelope(
         EnvelopeError: ``envelope.form-invalid``: a key that this type of package needs is missing,
             or a date or status is invalid.
     """
-    if form.type not in ("recall", "update"):  # they repeat the dates of a sent document
+    if form.type != "recall":
         _check_dates(form, now.astimezone(VIETNAM_TIMEZONE).date())
     sender = _build_organization(form.sender)
     name = sender.organ_name or sender_name or sender.organ_id
@@ -462,6 +462,8 @@ def _parse_form_date(text: str | None, key: str) -> EdxmlDate | None:
 def _check_dates(form: PackageForm, today: date) -> None:
     """Refuse dates that no document bears, unless they identify a document that was sent."""
     days: dict[str, date] = {}
+    if form.type == "update":  # only its due date can be new
+        form = msgspec.structs.replace(form, date=None, about=[])
     known_ids = " ".join(each.document_id or "" for each in form.about)
     for key, text, ahead in (
         ("date", form.date, MAX_ISSUE_AHEAD),
@@ -476,7 +478,8 @@ def _check_dates(form: PackageForm, today: date) -> None:
             if not is_plausible and parsed.raw not in known_ids:
                 raise _build_form_error("form.implausible-date", key=key, got=str(text).strip())
     # Recipients ignore a due date that precedes the date of issue.
-    if "due_date" in days and days["due_date"] < days.get("date", today - timedelta(days=365)):
+    earliest = days.get("date", today - timedelta(days=365))
+    if form.type != "update" and days.get("due_date", earliest) < earliest:
         raise _build_form_error("form.early-due-date", key="due_date", got=str(days["due_date"]))
 
 

@@ -171,6 +171,7 @@ def test_mistyped_years_are_refused_but_a_misdated_document_can_be_recalled():
     assert refuse(date="1/2/2026 12:00:00 AM")["problem"] == "form.date"
     assert refuse(date="10/01/2027")["problem"] == "form.implausible-date"
     assert refuse(date="10/01/2026", due_date="20/01/2025")["problem"] == "form.early-due-date"
+    assert refuse(type="update", due_date="0001-01-01")["problem"] == "form.implausible-date"
     about = {"document_id": "G22,0001/01/01,1/CV", "promulgation_date": "0001-01-01"}
     for kind in ("recall", "update"):
         fields = {
