@@ -5,6 +5,7 @@ from __future__ import annotations
 import shutil
 import time
 from collections.abc import Callable, Iterator, Mapping
+from datetime import UTC
 from pathlib import Path
 from typing import Final
 
@@ -130,8 +131,10 @@ def _write_audit_export(
     if order.scope is not None:
         branch = build_province_branch(directory, order.scope, is_restricted=bool(visit.scope))
     with open_audit_database(visit.installation.settings, visit.installation.engine) as engine:
-        logs = list_logs_of_year(engine, order.first.year) or [order.first.year]
-        for log in logs:  # a gap divides a year
+        # Logs follow UTC, so the first hours of 1 January in Vietnam are in the previous year's.
+        years = range(order.bounds[0].astimezone(UTC).year, order.last.year + 1)
+        logs = [log for year in years for log in list_logs_of_year(engine, year)]
+        for log in logs or [order.first.year]:  # a gap divides a year
             export_audit_rows(
                 engine,
                 visit.installation.settings,

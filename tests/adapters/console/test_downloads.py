@@ -10,6 +10,7 @@ import zipfile
 from dataclasses import replace
 from datetime import UTC, datetime, timedelta
 from pathlib import Path
+from uuid import uuid4
 
 import openpyxl
 import pytest
@@ -170,6 +171,25 @@ def test_export_verifies_and_is_recorded_for_the_account(
     assert (access.who, access.action, access.why) == ("mai", "audit export", "12/QĐ-TTr")
     assert [parse_leaf(row.leaf).event for row in recorded] == [LedgerEvent.LEDGER_EXPORT] * 2
     assert {json.loads(row.opening)["who"] for row in recorded} == {"mai"}
+
+
+def test_an_export_has_every_hour_of_new_years_day(
+    console: AdminConsole, time_machine: TimeMachineFixture
+) -> None:
+    engine, settings, ids = console.axis.engine, console.axis.settings, []
+    for hours in (-1, 1, 8):
+        at = datetime(2027, 1, 1, tzinfo=VIETNAM_TIMEZONE) + timedelta(hours=hours)
+        time_machine.move_to(at.timestamp())
+        ids.append(uuid4())
+        with transaction(engine) as connection:
+            sealed = console.axis.sealer.seal(entry(0, at=at, package_id=ids[-1]))
+            append_ledger_entries(connection, [sealed])
+        sequence_pending_entries(engine, settings)
+        period = {"from": "2027-01-01", "until": "2027-01-01"}
+        client = console.sign_in(f"lan{hours}", "auditor")
+        page = download(client, "audit-export", format="jsonl", **period)
+        assert page.status == 200
+        assert [key for key in ids if str(key) in read_text(page.content)] == ids[1:]
 
 
 def test_audit_files_need_an_appointed_auditor(console: AdminConsole) -> None:
