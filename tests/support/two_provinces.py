@@ -297,11 +297,13 @@ def post(client: Client, path: str, **values: str) -> Page:
 
 def download_records(country: TwoProvinces, client: Client) -> list[bytes]:
     """Return the unpacked evidence file of A's held document, and the audit export."""
-    period = {"from": day(-1), "until": day(1), "format": "jsonl"}
+    year = day(0)[:4]  # an export covers only one year
+    period = {"from": f"{year}-01-01", "until": f"{year}-12-31", "format": "jsonl"}
     pages = (
         post(client, f"/document/{country.held_id}/evidence"),
         post(client, "/downloads", file="audit-export", **period),
     )
+    assert {page.status for page in pages} <= {200, 403}  # accounts other than auditors get 403
     return [_unpack(page.content) for page in pages if page.status == 200]
 
 
