@@ -22,8 +22,10 @@ FRAMES: Final = (("1", "2/A"), ("", "!"), ('a="', '"'))
 _MAX_GROWTH: Final = 8
 #: Less additional work than this (s) cannot be told from noise.
 _MIN_EXTRA_S: Final = 0.02
-#: Noise only adds time, so the lowest of this many measurements counts.
-_ROUNDS: Final = 5
+#: A text is cheap if the lowest of this many measurements is.
+_ROUNDS: Final = 2
+#: If one comparison in seven is wrong, this lead gives about one wrong result in 8,000.
+_DECISIVE_LEAD: Final = 5
 _SHORT: Final = 16
 
 
@@ -49,7 +51,7 @@ def _check_field(field: TextField, is_sample: bool) -> Iterator[str]:
     texts.insert(0, (COMMON_UNITS, FRAMES[0]))
     usual_s = 0.0  # the cost of a short text, which is measured only when it is needed
     for units, frame in texts:
-        measure, small_s = partial(_measure, field, units, frame), math.inf
+        measure = partial(_measure, field, units, frame)
         large_s, short_s = measure(field.size), math.inf
         for _ in range(_ROUNDS):
             if large_s - usual_s < _MIN_EXTRA_S:
@@ -57,18 +59,39 @@ def _check_field(field: TextField, is_sample: bool) -> Iterator[str]:
             usual_s = short_s = min(short_s, measure(_SHORT))
             if large_s - short_s < _MIN_EXTRA_S:
                 break
-            small_s = min(small_s, measure(field.size // 4))
             large_s = min(large_s, measure(field.size))
         else:
-            extra_s = large_s - short_s
-            if extra_s < max(_MIN_EXTRA_S, _MAX_GROWTH * (small_s - short_s), small_s):
-                continue
-            # A slower but linear path may begin between the two sizes. A text of twice the size
-            # then costs at most twice as much, instead of four times as much or being refused.
-            double_s = min(measure(2 * field.size) for _ in range(3))
-            if not extra_s / 2 < double_s - short_s < 3 * extra_s:
-                yield f"{field.name}: {units!a} in {frame}: {small_s:.3f} s, then {large_s:.3f} s"
+            checks = (_grows_fast, _keeps_growing)
+            if all(_usually_holds(partial(each, measure, field.size, short_s)) for each in checks):
+                yield f"{field.name}: {units!a} in {frame}: {short_s:.3f} s, then {large_s:.3f} s"
                 return
+
+
+def _grows_fast(measure: Callable[[int], float], size: int, short_s: float) -> bool:
+    small_s, extra_s = measure(size // 4), measure(size) - short_s
+    return extra_s >= max(_MIN_EXTRA_S, _MAX_GROWTH * (small_s - short_s), small_s)
+
+
+def _keeps_growing(measure: Callable[[int], float], size: int, short_s: float) -> bool:
+    """Rule out a slower but linear path that begins between the small and the large size.
+
+    A text of twice the size then costs at most twice as much, instead of four times as much or
+    being refused.
+    """
+    extra_s = measure(size) - short_s
+    return not extra_s / 2 < measure(2 * size) - short_s < 3 * extra_s
+
+
+def _usually_holds(compare: Callable[[], bool]) -> bool:
+    """Repeat a comparison of two adjacent measurements until one outcome clearly leads.
+
+    A shared core changes its speed by a factor of two for seconds at a time, which changes CPU
+    times too. Times from different moments, such as minima, are therefore not comparable.
+    """
+    lead = 0
+    while abs(lead) < _DECISIVE_LEAD:
+        lead += 1 if compare() else -1
+    return lead > 0
 
 
 def _measure(field: TextField, units: Sequence[str], frame: tuple[str, str], size: int) -> float:
