@@ -134,7 +134,7 @@ def _write_audit_export(
         # Logs follow UTC, so the first hours of 1 January in Vietnam are in the previous year's.
         years = range(order.bounds[0].astimezone(UTC).year, order.last.year + 1)
         logs = [log for year in years for log in list_logs_of_year(engine, year)]
-        for log in logs or [order.first.year]:  # a gap divides a year
+        for log in logs or [order.first.year]:  # without a log, the export raises the error
             export_audit_rows(
                 engine,
                 visit.installation.settings,
