@@ -96,7 +96,7 @@ namespace Axis.Client
             return signer.Sign(answer.Body, detached);
         }
 
-        /// <summary>Sends a signed package. Its state may still be <c>waiting</c>: see <see cref="VerdictAsync"/>.</summary>
+        /// <summary>Sends a signed package. Its state may still be <c>waiting</c>: see <see cref="VerdictAsync(Submission, CancellationToken)"/>.</summary>
         public async Task<Submission> SubmitAsync(byte[] signed, CancellationToken cancellationToken = default)
         {
             var digest = Memory.Sha256(signed);

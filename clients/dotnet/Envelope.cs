@@ -4,7 +4,6 @@ using System.Globalization;
 using System.IO;
 using System.Linq;
 using System.Security;
-using System.Security.Cryptography.Xml;
 using System.Text;
 using System.Xml;
 
@@ -14,7 +13,6 @@ namespace Axis.Client
     internal static class Envelope
     {
         private const string Qcvn = "http://www.mic.gov.vn/TBT/QCVN_102_2016";
-        private const string Xmlns = "http://www.w3.org/2000/xmlns/";
 
         /// <summary>Returns a package without what the axis refuses: comments and processing instructions.</summary>
         internal static XmlDocument Parse(byte[] xml)
@@ -42,30 +40,7 @@ namespace Axis.Client
         }
 
         /// <summary>Returns a document in exclusive C14N.</summary>
-        internal static byte[] Write(XmlDocument document)
-        {
-            var canonical = new XmlDsigExcC14NTransform();
-            canonical.LoadInput(document);
-            return ((MemoryStream)canonical.GetOutput(typeof(Stream))).ToArray();
-        }
-
-        /// <summary>Returns an element of a document in exclusive C14N.</summary>
-        internal static byte[] Write(XmlElement element)
-        {
-            var alone = New();
-            var root = (XmlElement)alone.AppendChild(alone.ImportNode(element, true));
-            for (var above = element.ParentNode as XmlElement; above != null; above = above.ParentNode as XmlElement)
-            {
-                foreach (XmlAttribute declared in above.Attributes)
-                {
-                    if (declared.NamespaceURI == Xmlns && !root.HasAttribute(declared.Name))
-                    {
-                        root.SetAttributeNode((XmlAttribute)alone.ImportNode(declared, true));
-                    }
-                }
-            }
-            return Write(alone);
-        }
+        internal static byte[] Write(XmlDocument document) => Canonical.Write(document.DocumentElement);
 
         internal static AxisException Unsignable(string reason) => new AxisException(
             "signature.not-signable",

@@ -112,7 +112,7 @@ namespace Axis.Client
             }
             var envelope = Envelope.Only(document, "edXMLEnvelope");
             envelope.SetAttribute("Id", "envelope"); // the only id in the whole package
-            var references = new StringBuilder(Reference("#envelope", Memory.Sha256(Envelope.Write(envelope)), Transforms));
+            var references = new StringBuilder(Reference("#envelope", Memory.Sha256(Canonical.Write(envelope)), Transforms));
             foreach (var id in Envelope.All(document, "Reference").Select(ContentId))
             {
                 references.Append(digests.TryGetValue(id, out var digest)

@@ -32,7 +32,7 @@ namespace Axis.Client
 
         [DataMember(Name = "document_id")] public string DocumentId { get; private set; }
 
-        /// <summary>Whom it goes to. With more than 100 recipients only <see cref="AxisClient.VerdictAsync"/> lists them.</summary>
+        /// <summary>Whom it goes to. With more than 100 recipients only <see cref="AxisClient.VerdictAsync(Submission, System.Threading.CancellationToken)"/> lists them.</summary>
         public IReadOnlyList<Recipient> Recipients => recipients ?? new Recipient[0];
 
         /// <summary>Why it was refused, or null.</summary>
