@@ -4,6 +4,7 @@ Usage: bundle.py SITE_PACKAGES WHEEL...
 """
 
 import sys
+from functools import cache
 from importlib.metadata import distributions
 from pathlib import Path
 from zipfile import ZipFile
@@ -28,6 +29,7 @@ def unpack_wheel(wheel: str, site: Path) -> None:
             path.write_bytes(content)
 
 
+@cache
 def check_requirements(site: Path, wanted: Requirement, python: str) -> None:
     """Exit if a dependency is missing. pip evaluates markers only for its own Python version."""
     found = next(iter(distributions(name=canonicalize_name(wanted.name), path=[str(site)])), None)

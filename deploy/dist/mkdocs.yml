@@ -2,3 +2,11 @@
 INHERIT: ../../mkdocs.yml
 docs_dir: ../../docs
 hooks: [../../docs/.site.py]
+theme: {custom_dir: theme}
+plugins: [search: {lang: [vi, en]}, offline]
+extra: {polyfills: [vendor/iframe-worker.js]}  # otherwise the offline plugin links to a CDN
+exclude_docs: |
+  .site.py
+  *.map
+  tinyseg.js
+  wordcut.js
