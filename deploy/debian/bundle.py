@@ -1,6 +1,6 @@
 """Unpack the wheels of all supported Python versions into one folder, and check the result.
 
-Usage: bundle.py SITE_PACKAGES WHEEL...
+Usage: bundle.py SITE_PACKAGES EXTRAS WHEEL...
 """
 
 import sys
@@ -43,9 +43,9 @@ def check_requirements(site: Path, wanted: Requirement, python: str) -> None:
 
 
 if __name__ == "__main__":
-    for file in sys.argv[2:]:
+    for file in sys.argv[3:]:
         unpack_wheel(file, Path(sys.argv[1]))
+    server = Requirement("axis")
+    server.extras = set(sys.argv[2].split(","))
     for version in ("3.11.2", "3.13.5"):
-        check_requirements(
-            Path(sys.argv[1]), Requirement("axis[pkcs11,redis,s3,telemetry]"), version
-        )
+        check_requirements(Path(sys.argv[1]), server, version)
