@@ -15,7 +15,7 @@ import aiormq
 from aiormq.abc import DeliveredMessage
 from aiormq.channel import Channel
 
-from axis.broker.connection import CONNECTION_ERRORS, open_channel, open_connection
+from axis.broker.connection import open_channel, open_connection
 from axis.broker.errors import BusUnavailableError, NoticeUnreadableError, UnsafeQueueError
 from axis.broker.notices import VerdictBatchNotice, VerdictNotice, parse_notice
 from axis.broker.outage import add_jitter
@@ -101,8 +101,10 @@ class BrokerConnection:
             try:
                 await self._run_connection()
                 pause_s = INITIAL_RECONNECT_DELAY_S
-            except (BusUnavailableError, *CONNECTION_ERRORS) as error:
-                log.warning("RabbitMQ is unavailable", extra={"reason": str(error)})
+            except BusUnavailableError as error:
+                log.warning(
+                    "RabbitMQ is unavailable", extra={"code": error.code, "facts": error.facts}
+                )
             except UnsafeQueueError as error:
                 log.error(
                     "a RabbitMQ queue or exchange has an unsafe configuration",

@@ -10,6 +10,7 @@ from __future__ import annotations
 
 import asyncio
 import logging
+import re
 from collections.abc import AsyncIterator
 from contextlib import asynccontextmanager, suppress
 from typing import Final
@@ -21,6 +22,7 @@ from aiormq.channel import Channel
 
 from axis.broker.errors import BusUnavailableError
 from axis.errors import describe_io_error
+from axis.outages import end_outage, find_connection_problem
 
 CONNECT_TIMEOUT_S = 15.0
 #: Time-out for each node of a cluster, after which the next one is tried.
@@ -39,7 +41,9 @@ CONNECTION_ERRORS: Final = (
 
 
 @asynccontextmanager
-async def open_connection(url: str, *, name: str) -> AsyncIterator[AbstractConnection]:
+async def open_connection(
+    url: str, *, name: str, timeout_s: float = CONNECT_TIMEOUT_S
+) -> AsyncIterator[AbstractConnection]:
     """Open a named connection to RabbitMQ.
 
     The name appears in RabbitMQ's connection list.
@@ -49,7 +53,8 @@ async def open_connection(url: str, *, name: str) -> AsyncIterator[AbstractConne
     Raises:
         BusUnavailableError: RabbitMQ cannot be reached or refuses the credentials.
     """
-    connection = await _connect(url, name)
+    connection = await _connect(url, name, timeout_s)
+    end_outage("RabbitMQ")
     try:
         yield connection
     except CONNECTION_ERRORS as error:
@@ -60,17 +65,25 @@ async def open_connection(url: str, *, name: str) -> AsyncIterator[AbstractConne
                 await connection.close()
 
 
-async def _connect(url: str, name: str) -> AbstractConnection:
+async def _connect(url: str, name: str, timeout_s: float) -> AbstractConnection:
     reasons: list[str] = []
     nodes = split_node_urls(url)
     for node in nodes:
         try:
-            async with asyncio.timeout(NODE_TIMEOUT_S if len(nodes) > 1 else CONNECT_TIMEOUT_S):
+            async with asyncio.timeout(NODE_TIMEOUT_S if len(nodes) > 1 else timeout_s):
                 return await aiormq.connect(node, client_properties={"connection_name": name})
         except (OSError, TimeoutError, StopAsyncIteration, *CONNECTION_ERRORS) as error:
             # The library raises StopAsyncIteration if a node goes away during the handshake.
             reasons.append(_describe_error(error))
-    raise BusUnavailableError(reason="; ".join(reasons))
+    reason = "; ".join(dict.fromkeys(reasons))
+    raise BusUnavailableError(
+        problem=find_connection_problem(reason, "bus.not-running"),
+        server="RabbitMQ",
+        setting="[amqp] url",
+        # A URL parser would mistake part of a password with an unescaped "/" for the address.
+        address=re.split("[?#]", url.rpartition("@")[2].split("://")[-1])[0].removesuffix("/"),
+        reason=reason,
+    )
 
 
 def split_node_urls(url: str) -> list[str]:
@@ -94,13 +107,16 @@ async def open_channel(connection: AbstractConnection, *, confirms: bool) -> Cha
 
 
 def _describe_error(error: BaseException) -> str:
-    if isinstance(error, aiormq.exceptions.InvalidFrameError):
-        # The library provides only the repr of RabbitMQ's response to the handshake.
-        return (
-            "RabbitMQ closed the connection because the virtual host does not exist or this "
-            "user cannot access it"
-        )
+    if isinstance(error, aiormq.exceptions.ProtocolSyntaxError):
+        # The library provides only the repr of the server's response to the handshake.
+        if "Connection.OpenOk" in str(error):
+            return "the virtual host does not exist or this user cannot access it"
+        return "the server did not respond with AMQP 0-9-1"
+    if isinstance(error, aiormq.exceptions.ProbableAuthenticationError):
+        return "the user name or password was refused"
     cause = error.__cause__ or error
+    if isinstance(cause, EOFError | StopAsyncIteration):
+        cause = ConnectionError()
     if isinstance(cause, OSError) and not isinstance(cause, aiormq.exceptions.AMQPError):
         return describe_io_error(cause)
     return str(error) or type(error).__name__  # RabbitMQ's own reply

@@ -10,15 +10,18 @@ from typing import TYPE_CHECKING, Final
 
 import click
 
-from axis.commands.support.output import print_message
+from axis.commands.support.output import print_message, print_refusal
 from axis.commands.support.session import CommandSession
 
 if TYPE_CHECKING:
+    from axis.errors import AxisError
     from axis.settings import Settings
     from axis.workers.serve.processes import AdapterProcesses
 
 #: Number of consecutive ports to try, starting at the default port.
 _MAX_PORT_ATTEMPTS: Final = 20
+#: Without RabbitMQ no package is in progress, so a process that hangs while connecting is killed.
+_WAITING_STOP_TIMEOUT_S: Final = 3.0
 
 
 @click.command
@@ -46,7 +49,7 @@ def serve(session: CommandSession, private_broker: bool) -> None:
     from axis.workers.serve.logs import configure_logging
     from axis.workers.serve.prepare import prepare_installation, write_running_settings
     from axis.workers.serve.processes import get_on_demand_targets, get_process_targets
-    from axis.workers.serve.startup import initialize_process, wait_for_database
+    from axis.workers.serve.startup import ServerWaiter, initialize_process
     from axis.workers.serve.supervise import ProcessSupervisor
 
     restrict_file_permissions()
@@ -60,39 +63,44 @@ def serve(session: CommandSession, private_broker: bool) -> None:
         if private_broker:
             settings = _start_private_broker(settings, stack)
         configure_logging(settings.logs, "serve")
-        wait_for_database(settings, "serve", tables=False)
+        engine = open_database(settings.database_url)
+        stack.callback(engine.dispose)
+        waiter = ServerWaiter(stop, partial(_print_outage, lang=session.lang))
+        if not waiter.wait_for_database(engine):
+            return
         prepare_installation(settings)
-        _check_queues_if_reachable(settings)
+        # The processes start even without RabbitMQ, to answer health checks and send alerts.
+        broker = waiter.start_queue_check(settings)
         config = write_running_settings(settings) if private_broker else None
         if config is None:
             settings.path(RUNNING_SETTINGS_FILE).unlink(missing_ok=True)
-        engine = open_database(settings.database_url)
-        stack.callback(engine.dispose)
         listening = multiprocessing.get_context("spawn").Event()
         supervisor = ProcessSupervisor(
             settings,
             get_process_targets(settings, session.adapters, listening=listening),
-            before=initialize_process,
+            before=partial(initialize_process, is_waiting=waiter.is_waiting),
             on_demand=partial(get_on_demand_targets, adapters=session.adapters, engine=engine),
         )
         supervisor.start()
-        stack.callback(supervisor.stop)
-        print_message(
-            "the axis is running these processes: {names}",
-            names=", ".join(supervisor.process_ids()),
+        stack.callback(
+            lambda: supervisor.stop(_WAITING_STOP_TIMEOUT_S if waiter.is_waiting else None)
         )
         told = False
 
         def tell_address() -> None:
-            """Print the console's URL once the gateway is listening.
+            """Announce the axis once RabbitMQ has answered and the gateway is listening.
 
-            Fail if the gateway's port is already in use.
+            Fail if a queue is unsafe or the gateway's port is already in use.
             """
             nonlocal told
             if told:
                 return
-            if listening.is_set():
+            if broker.done() and broker.result() and listening.is_set():
                 told = True
+                print_message(
+                    "the axis is running these processes: {names}",
+                    names=", ".join(supervisor.process_ids()),
+                )
                 print_message(
                     "the console is available at {console_url}",
                     console_url=get_console_url(settings),
@@ -110,18 +118,9 @@ def serve(session: CommandSession, private_broker: bool) -> None:
     print_message("the axis has stopped; no accepted packages were lost")
 
 
-def _check_queues_if_reachable(settings: Settings) -> None:
-    """Fail early if the RabbitMQ queues are configured unsafely.
-
-    If RabbitMQ is down, the check is skipped and the processes wait for it.
-    """
-    import asyncio
-
-    from axis.broker.errors import BusUnavailableError
-    from axis.workers.serve.startup import check_queues
-
-    with suppress(BusUnavailableError, TimeoutError):
-        asyncio.run(check_queues(settings))
+def _print_outage(error: AxisError, lang: str) -> None:
+    print_refusal(error.refusal, lang)
+    print_message("the axis is waiting, and will start as soon as it can connect")
 
 
 def _install_stop_handlers() -> threading.Event:
@@ -187,7 +186,6 @@ def _assign_free_ports(settings: Settings, lang: str) -> Settings:
     """
     import msgspec
 
-    from axis.commands.support.output import print_refusal
     from axis.operations.embedded.ports import find_free_ports
     from axis.workers.serve.errors import MetricsAddressError
     from axis.workers.serve.metrics import check_metrics_address

@@ -17,6 +17,7 @@ from dataclasses import dataclass
 from functools import cache
 from importlib.resources import files
 from pathlib import Path
+from socket import gaierror
 from typing import Any, Final
 from urllib.parse import quote
 
@@ -24,6 +25,7 @@ import sqlalchemy as sa
 from sqlalchemy.exc import DBAPIError, OperationalError
 
 from axis.errors import AxisError, describe_io_error
+from axis.outages import end_outage, find_connection_problem
 from axis.store.bulk import get_driver_error_class
 from axis.store.errors import DatabaseUnavailableError, SchemaOutdatedError
 from axis.store.review import ACTIVE_GUARD
@@ -41,8 +43,9 @@ _DEAD_CLIENT_PARAMETERS: Final = {
     "tcp_user_timeout": "12000",
 }
 #: With these, a process that awaits the answer of a vanished server gives up after a minute instead
-#: of two hours. The same parameters in the URL take precedence.
+#: of two hours, and sooner if it is connecting. The same parameters in the URL take precedence.
 _DEAD_SERVER_PARAMETERS: Final = {
+    "connect_timeout": "15",
     "keepalives_idle": "30",
     "keepalives_interval": "10",
     "keepalives_count": "3",
@@ -83,6 +86,7 @@ def _open_postgresql(url: str, parameters: Mapping[str, str], **options: Any) ->
             given.update(_DEAD_SERVER_PARAMETERS | given)
 
     sa.event.listen(engine, "do_connect", add_keepalives)
+    sa.event.listen(engine, "connect", lambda *_: end_outage("PostgreSQL"))
     _install_idle_check(engine)
     _set_session_parameters(engine, {**_DEAD_CLIENT_PARAMETERS, **parameters})
     return engine
@@ -245,12 +249,29 @@ def _translate_database_error(engine: sa.Engine, error: DBAPIError) -> None:
     if text == "file is not a database":
         raise DatabaseUnavailableError(reason="the file is not an SQLite database") from error
     if isinstance(error, OperationalError) or error.connection_invalidated:
-        raise DatabaseUnavailableError(reason=describe_database_error(error)) from error
+        raise build_unavailable_error(engine, error) from error
+
+
+def build_unavailable_error(engine: sa.Engine, error: DBAPIError) -> DatabaseUnavailableError:
+    """Convert a driver error. A failure to connect also names the address and has a remedy."""
+    reason, url = describe_database_error(error), engine.url
+    if not re.match("connection (failed|is bad|timeout)|failed to resolve", str(error.orig)):
+        return DatabaseUnavailableError(reason=reason)
+    hosts = url.normalized_query.get("host") or [f"{url.host or 'localhost'}:{url.port or 5432}"]
+    return DatabaseUnavailableError(
+        problem=find_connection_problem(reason, "store.not-running"),
+        server="PostgreSQL",
+        setting="[database] url",
+        address=",".join(url.normalized_query.get("service") or hosts).rpartition("@")[2],
+        reason=reason,
+    )
 
 
 def describe_database_error(error: DBAPIError) -> str:
     """Return the reason why the database is unavailable, in the server's words if it has any."""
     text = str(error.orig).strip()
+    if text.startswith(("failed to resolve", "connection timeout")):
+        return describe_io_error(gaierror() if text.startswith("failed") else TimeoutError())
     is_refused = text.count("Connection refused") >= max(1, text.count("connection to server"))
     return describe_io_error(ConnectionRefusedError()) if is_refused else text
 

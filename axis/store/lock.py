@@ -18,12 +18,11 @@ from sqlalchemy.exc import DBAPIError
 
 from axis.ledger.errors import NotaryBusyError
 from axis.store.engine import (
-    describe_database_error,
+    build_unavailable_error,
     open_pooled_connection,
     open_read_connection,
     transaction,
 )
-from axis.store.errors import DatabaseUnavailableError
 
 T = TypeVar("T")
 
@@ -69,7 +68,7 @@ class RoleLock:
         try:
             return query(self._connection)
         except DBAPIError as error:
-            raise DatabaseUnavailableError(reason=describe_database_error(error)) from error
+            raise build_unavailable_error(self._engine, error) from error
 
 
 @contextmanager
@@ -146,7 +145,7 @@ def _hold_advisory_lock(engine: sa.Engine, number: int) -> Iterator[RoleLock]:
     try:
         connection = open_pooled_connection(engine).execution_options(isolation_level="AUTOCOMMIT")
     except DBAPIError as error:
-        raise DatabaseUnavailableError(reason=describe_database_error(error)) from error
+        raise build_unavailable_error(engine, error) from error
     try:
         key = {"key": number}
         if not connection.scalar(sa.text("select pg_try_advisory_lock(:key)"), key):
@@ -157,7 +156,7 @@ def _hold_advisory_lock(engine: sa.Engine, number: int) -> Iterator[RoleLock]:
             if not connection.invalidated:
                 connection.execute(sa.text("select pg_advisory_unlock(:key)"), key)
     except DBAPIError as error:
-        raise DatabaseUnavailableError(reason=describe_database_error(error)) from error
+        raise build_unavailable_error(engine, error) from error
     finally:
         connection.close()
 

@@ -143,6 +143,8 @@ _NOT_PROSE = {
     "read.id | order",
     "yyyy-MM-dd | yyyy-MM-ddTHH:mm:ss+07:00",
     "[audit] people",
+    "[amqp] url",
+    "[database] url",
     "vi, en",
     "axis relay",
     "axis ledger verify",

@@ -67,7 +67,8 @@ def run_notary(
                 raise
             # Work in progress was committed either fully or not at all. The next takeover continues
             # from the database.
-            _LOG.warning("this notary is no longer the active notary", extra={"code": error.code})
+            extra = {"code": error.code, "facts": error.facts}
+            _LOG.warning("this notary is no longer the active notary", extra=extra)
             stop.wait(_STANDBY_RETRY_S)
 
 

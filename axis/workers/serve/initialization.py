@@ -52,7 +52,4 @@ def initialize_installation(settings: Settings, *, wait_s: float = 0) -> list[Pa
 
 
 def _declare_queues(settings: Settings) -> None:
-    try:
-        asyncio.run(check_queues(settings))
-    except TimeoutError as error:
-        raise BusUnavailableError(reason="timed out waiting for a response") from error
+    asyncio.run(check_queues(settings))

@@ -9,14 +9,16 @@ from __future__ import annotations
 
 import logging
 import sys
+from ctypes import c_bool
 from datetime import UTC, datetime
 from textwrap import indent
 from typing import Final, TextIO
 
 import msgspec
 
-from axis.errors import AxisError
+from axis.errors import AxisError, FaultCategory, Refusal
 from axis.formats.sanitizing import escape_nonprintable, strip_control_chars, to_single_line
+from axis.outages import LOGGED_OUTAGES
 from axis.sections import LogSettings
 
 _LOG_FORMATS: Final = ("text", "json")
@@ -40,8 +42,12 @@ _BRIEF_TRACEBACK_LOGGERS: Final = (
 )
 
 
-def configure_logging(settings: LogSettings, process: str) -> None:
+def configure_logging(
+    settings: LogSettings, process: str, is_waiting: c_bool | None = None
+) -> None:
     """Configure logging for this process, labelling each line with the process name.
+
+    While ``is_waiting`` is true, the supervisor reports RabbitMQ's outage for this process.
 
     Raises:
         AxisError: ``settings.invalid``: the format or level is unknown.
@@ -56,6 +62,7 @@ def configure_logging(settings: LogSettings, process: str) -> None:
             )
             raise AxisError("settings.invalid", source="[logs]", reason=reason)
     handler = _AxisLogHandler(sys.stderr)
+    handler.addFilter(lambda record: _filter_outage(record, is_waiting))
     handler.setFormatter(
         _JsonLogFormatter(process) if settings.format == "json" else _TextLogFormatter(process)
     )
@@ -66,6 +73,20 @@ def configure_logging(settings: LogSettings, process: str) -> None:
     root.setLevel(settings.level.upper())
     for name in _BRIEF_TRACEBACK_LOGGERS:  # below warnings they only log their internals
         logging.getLogger(name).setLevel(max(root.level, logging.WARNING))
+
+
+def _filter_outage(record: logging.LogRecord, is_waiting: c_bool | None) -> bool:
+    """Pass a failed connection only once for each outage and cause, and add its remedy."""
+    facts = getattr(record, "facts", {})
+    if not {"server", "problem"} <= facts.keys() or hasattr(record, "request"):
+        return True
+    server, problem = facts["server"], facts["problem"]
+    if LOGGED_OUTAGES.get(server) == problem or (is_waiting and server == "RabbitMQ"):
+        return False
+    LOGGED_OUTAGES[server] = problem
+    refusal = Refusal(code=problem, fault=FaultCategory.OUTAGE, facts=vars(record).pop("facts"))
+    vars(record).update(reason=refusal.text(), next=refusal.hint())
+    return True
 
 
 class _AxisLogHandler(logging.StreamHandler[TextIO]):

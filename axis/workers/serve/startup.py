@@ -9,15 +9,22 @@ from __future__ import annotations
 
 import asyncio
 import sys
+import threading
 import time
 from collections.abc import Callable
+from concurrent.futures import Future
 from contextlib import suppress
+from ctypes import c_bool
+from multiprocessing import RawValue
 from typing import Final
 
+import sqlalchemy as sa
+
+from axis.background import BackgroundCall
 from axis.broker.connection import open_channel, open_connection
 from axis.broker.errors import BusUnavailableError
 from axis.broker.topology import declare_topology
-from axis.errors import Refusal
+from axis.errors import AxisError, Refusal, describe_io_error
 from axis.formats.sanitizing import to_single_line
 from axis.metrics import start_metrics
 from axis.services.ledger.rollback import find_rollback
@@ -38,11 +45,58 @@ _STOP_CHECK_INTERVAL_S: Final = 2.0
 _QUEUE_CHECK_TIMEOUT_S: Final = 5.0
 
 
+class ServerWaiter:
+    """The supervisor's wait for its servers, which reports each cause of an outage once.
+
+    The checks run in a thread, so that a server that hangs cannot delay a stop.
+    """
+
+    def __init__(self, stop: threading.Event, report: Callable[[AxisError], None]) -> None:
+        self._stop, self._report = stop, report
+        self.is_waiting: c_bool = RawValue(c_bool)  #: shared with the supervised processes
+
+    def wait_for_database(self, engine: sa.Engine) -> bool:
+        """Wait for a database that cannot lose commits. Return False if stopped first."""
+        result = self._start(lambda: require_durability(engine), lambda: False)
+        return result.done() and result.result()
+
+    def start_queue_check(self, settings: Settings) -> Future[bool]:
+        """Check the queues once, and repeat the check in the background until RabbitMQ answers."""
+        return self._start(
+            lambda: asyncio.run(check_queues(settings)), lambda: self.is_waiting.value
+        )
+
+    def _start(self, check: Callable[[], None], may_return: Callable[[], bool]) -> Future[bool]:
+        result = BackgroundCall[bool]("server check").start(lambda: self._repeat(check))
+        while not (result.done() or may_return() or self._stop.is_set()):
+            time.sleep(0.05)
+        if result.done():
+            result.result()  # an unsafe setting is refused before any process starts
+        return result
+
+    def _repeat(self, check: Callable[[], None]) -> bool:
+        reported = set()
+        while not self._stop.is_set():
+            try:
+                check()
+            except (BusUnavailableError, DatabaseUnavailableError) as error:
+                if (problem := error.facts.get("problem")) not in reported:
+                    self._report(error)
+                reported.add(problem)
+                self.is_waiting.value = True
+                self._stop.wait(_STOP_CHECK_INTERVAL_S)
+            else:
+                self.is_waiting.value = False
+                return True
+        return False
+
+
 def initialize_process(
     settings: Settings,
     process: str,
     *,
     sleep: Callable[[float], None] = time.sleep,
+    is_waiting: c_bool | None = None,
 ) -> None:
     """Set up logging and metrics, wait for the database, and check that storage is safe.
 
@@ -50,6 +104,7 @@ def initialize_process(
         settings: the settings of the installation.
         process: the name of this process in the log.
         sleep: waits between two attempts.
+        is_waiting: true while the supervisor waits for RabbitMQ and reports its outage.
 
     Raises:
         SchemaOutdatedError: the database schema is of another version.
@@ -62,7 +117,7 @@ def initialize_process(
         AxisError: ``telemetry.absent``: tracing is enabled, but the library is not installed.
     """
     restrict_file_permissions()
-    configure_logging(settings.logs, process)
+    configure_logging(settings.logs, process, is_waiting)
     if settings.metrics.port:
         start_metrics(settings.path(settings.metrics.folder), process)
     if settings.telemetry.endpoint:
@@ -72,7 +127,7 @@ def initialize_process(
         _wait_for_current_database(settings, process, sleep)
     with suppress(BodyStoreFullError):  # an outage is reported when the store is used
         check_bucket_safety(settings)
-    with suppress(BusUnavailableError, TimeoutError):
+    with suppress(BusUnavailableError):
         asyncio.run(check_queues(settings))
 
 
@@ -106,28 +161,27 @@ async def check_queues(settings: Settings) -> None:
 
     Raises:
         UnsafeQueueError: a queue could lose messages.
-        BusUnavailableError, TimeoutError: RabbitMQ is unavailable.
+        BusUnavailableError: RabbitMQ is unavailable.
     """
-    async with (
-        asyncio.timeout(_QUEUE_CHECK_TIMEOUT_S),
-        open_connection(settings.amqp.url, name="axis: queue check") as connection,
-    ):
-        await declare_topology(await open_channel(connection, confirms=False))
+    url, timeout_s = settings.amqp.url, _QUEUE_CHECK_TIMEOUT_S
+    try:
+        async with (
+            open_connection(url, name="axis: queue check", timeout_s=timeout_s) as connection,
+            asyncio.timeout(timeout_s),
+        ):
+            await declare_topology(await open_channel(connection, confirms=False))
+    except TimeoutError as error:
+        raise BusUnavailableError(reason=describe_io_error(error)) from error
 
 
 def wait_for_database(
-    settings: Settings,
-    process: str,
-    *,
-    tables: bool = True,
-    sleep: Callable[[float], None] = time.sleep,
+    settings: Settings, process: str, *, sleep: Callable[[float], None] = time.sleep
 ) -> None:
     """Wait until the database responds, and check that it cannot lose commits.
 
     Args:
         settings: the settings of the installation.
         process: the name of this process in the log, where an outage is reported once.
-        tables: whether the schema must be of this version.
         sleep: waits between two attempts.
 
     Raises:
@@ -140,8 +194,7 @@ def wait_for_database(
         while True:
             try:
                 require_durability(engine)
-                if tables:
-                    check_schema_revision(engine)
+                check_schema_revision(engine)
             except DatabaseUnavailableError as error:
                 if not is_waiting:
                     _print_error_line(process, "waiting", error.refusal)

@@ -119,11 +119,11 @@ class ProcessSupervisor:
                 target=target, process=self._spawn(name, target), started=time.monotonic()
             )
 
-    def stop(self) -> None:
-        """Stop all processes: first with SIGTERM, then with SIGKILL."""
+    def stop(self, timeout_s: float | None = None) -> None:
+        """Stop all processes: first with SIGTERM, and after ``timeout_s`` with SIGKILL."""
         for child in self._children.values():
             child.process.terminate()
-        until = time.monotonic() + STOP_TIMEOUT_S
+        until = time.monotonic() + (timeout_s or STOP_TIMEOUT_S)
         for child in self._children.values():
             child.process.join(max(0.1, until - time.monotonic()))
             if child.process.is_alive():

@@ -74,7 +74,8 @@ class WebhookQueueListener:
             try:
                 await self._listen(self._systems, stop)
             except (BusUnavailableError, UnsafeQueueError, OSError) as error:
-                log.warning("cannot consume from the webhook queues", extra={"reason": str(error)})
+                extra = {"reason": str(error), "facts": getattr(error, "facts", {})}
+                log.warning("cannot consume from the webhook queues", extra=extra)
                 await asyncio.sleep(_RETRY_DELAY_S)
 
     async def _listen(self, systems: frozenset[str], stop: asyncio.Event) -> None:
@@ -124,7 +125,9 @@ class WebhookQueueListener:
         try:
             await asyncio.to_thread(self.record_notifications, system_id, notices)
         except AxisError as error:
-            log.warning("waiting for the database", extra={"code": error.code})
+            log.warning(
+                "waiting for the database", extra={"code": error.code, "facts": error.facts}
+            )
             return False
         except Exception:
             # The deliveries are found in the database later; other systems are not held up.

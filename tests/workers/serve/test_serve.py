@@ -12,8 +12,10 @@ from collections.abc import Iterator
 from contextlib import ExitStack, contextmanager, suppress
 from pathlib import Path
 from secrets import token_urlsafe
+from urllib.parse import urlsplit
 from urllib.request import urlopen
 
+import httpx
 import msgspec
 import pytest
 from click.testing import CliRunner
@@ -21,6 +23,7 @@ from click.testing import CliRunner
 import cli
 from adapters import processes
 from adapters.amqp.management import RabbitManagementClient
+from adapters.tools.chaos.proxy import FaultInjectingProxy, ProxyMode
 from axis.commands.serve import _avoid_default_port_conflict
 from axis.operations.embedded.errors import NoRabbitMQError
 from axis.operations.embedded.ports import find_free_ports
@@ -29,6 +32,7 @@ from axis.settings import RUNNING_SETTINGS_FILE, Settings, load_settings
 from axis.workers.serve import initialization
 from axis.workers.serve.prepare import write_running_settings
 from tests.support.paths import CHECKOUT
+from tests.support.ports import REFUSING
 from tests.workers.serve.waiting import until
 
 WRITTEN = """\
@@ -39,15 +43,17 @@ name = "Trục thử của tỉnh Mẫu"  # our name
 
 
 @contextmanager
-def serving(home: Path, **settings: str) -> Iterator[tuple[subprocess.Popen[bytes], Path]]:
-    """Run ``axis serve --private-broker``; yields the process and its output."""
+def serving(
+    home: Path, *options: str, **settings: str
+) -> Iterator[tuple[subprocess.Popen[bytes], Path]]:
+    """Run ``axis serve``; yields the process and its output."""
     log = home.with_suffix(".log")
     environment = {
         name: value for name, value in os.environ.items() if not name.startswith("AXIS_")
     }
     with log.open("wb") as output:
         process = subprocess.Popen(
-            [sys.executable, CHECKOUT / "cli.py", "--lang", "en", "serve", "--private-broker"],
+            [sys.executable, CHECKOUT / "cli.py", "--lang", "en", "serve", *options],
             cwd=home.parent,
             env=environment | {"AXIS_HOME": str(home), "PYTHONPATH": str(CHECKOUT)} | settings,
             stdin=subprocess.DEVNULL,
@@ -64,12 +70,63 @@ def serving(home: Path, **settings: str) -> Iterator[tuple[subprocess.Popen[byte
 def test_a_taken_port_is_named_and_no_address_is(tmp_path: Path) -> None:
     with socket.create_server(("127.0.0.1", 0)) as other:
         port = str(other.getsockname()[1])
-        with serving(tmp_path / "home", AXIS_GATEWAY_PORT=port) as (process, log):
+        with serving(tmp_path / "home", "--private-broker", AXIS_GATEWAY_PORT=port) as (
+            process,
+            log,
+        ):
             assert process.wait(120) == 3
     said = log.read_text("utf-8")
     assert "gateway.address" in said
     assert port in said
     assert "://" not in said
+
+
+@pytest.mark.system
+@pytest.mark.slow
+def test_without_rabbitmq_the_axis_reports_once_and_starts_when_it_appears(
+    tmp_path: Path, amqp_url: str
+) -> None:
+    real = urlsplit(amqp_url)
+    proxy = FaultInjectingProxy(lambda: real.port or 0)
+    proxy.mode = ProxyMode.CUT
+    (gateway,), broker = find_free_ports(1), proxy.port
+    with (
+        proxy,
+        serving(
+            tmp_path / "home",
+            AXIS_AMQP_URL=amqp_url.replace(f":{real.port}/", f":{broker}/"),
+            AXIS_GATEWAY_PORT=str(gateway),
+            AXIS_METRICS_PORT="0",
+        ) as (process, log),
+    ):
+        until(lambda: _get_status(f"http://127.0.0.1:{gateway}/health") == 200)
+        assert _get_status(f"http://127.0.0.1:{gateway}/ready") == 503
+        said = log.read_text("utf-8")
+        assert said.count(f"127.0.0.1:{broker}") == 1
+        assert "relay-0" not in said
+        assert str(real.password) not in said
+        proxy.mode = ProxyMode.PASS
+        until(lambda: "relay-0" in log.read_text("utf-8"))
+        until(lambda: _get_status(f"http://127.0.0.1:{gateway}/ready") == 200)
+    assert process.returncode == 0
+
+
+def test_the_axis_stops_while_it_waits_for_the_database(tmp_path: Path) -> None:
+    with serving(
+        tmp_path / "home",
+        AXIS_DATABASE_URL=f"postgresql://axis@127.0.0.1:{REFUSING}/axis",
+        AXIS_AMQP_URL=f"amqp://127.0.0.1:{REFUSING}/",
+        AXIS_GATEWAY_PORT="0",
+        AXIS_METRICS_PORT="0",
+    ) as (process, log):
+        until(lambda: "store.unavailable" in log.read_text("utf-8"))
+    assert process.returncode == 0
+
+
+def _get_status(url: str) -> int | None:
+    with suppress(httpx.TransportError):
+        return httpx.get(url, trust_env=False).status_code
+    return None
 
 
 def test_a_small_axis_takes_the_next_port_and_leaves_a_chosen_one() -> None:
@@ -98,7 +155,7 @@ def test_settings_files_of_people_are_used_and_kept(tmp_path: Path, monkeypatch)
     with socket.create_server(("127.0.0.1", 0)) as other:
         taken = str(other.getsockname()[1])
         changed = {"AXIS_GATEWAY_PORT": "0", "AXIS_METRICS_PORT": taken}
-        with serving(home, **changed) as (process, log):
+        with serving(home, "--private-broker", **changed) as (process, log):
             until(lambda: "AXIS_CONFIG=" in log.read_text("utf-8") or process.poll() is not None)
             said = log.read_text("utf-8")
             (console,) = re.findall(r"the console is available at (\S+)", said)
