@@ -35,10 +35,12 @@ _BY_NAME = (
     r"implementation\W+axis:",
     r'<PackageReference Include="Axis\.',
 )
-#: Composer and Maven always need the name, so the source must be declared before it.
+#: Composer, Maven and NuGet always need the name, so the source must be declared before it.
 _WITH_SOURCE = re.compile(
-    r"composer config repositories\.axis (?:vcs|path) \S+\ncomposer require \S+"
+    r"composer config repositories\.axis (?:vcs|path|artifact) \S+\ncomposer require \S+"
     r"|<module>\S*clients/java</module>[^`]*?</dependency>"
+    r"|install-file -Dfile=\S+\n```\s+```xml[^`]*?</dependency>"
+    r'|<package pattern="Axis\.Client" />[^#]*?dotnet add package \S+'
 )
 
 
@@ -92,6 +94,8 @@ def test_an_install_by_name_is_detected(text: str):
             "composer config repositories.axis vcs https://git.example.vn/axis.git\n"
             "composer require axis/client:dev-main"
         ),
+        "composer config repositories.axis artifact packages\ncomposer require axis/client:1.0.0",
+        '<package pattern="Axis.Client" />\n```\n```sh\ndotnet add package Axis.Client',
     ],
 )
 def test_an_install_from_a_path_or_url_is_allowed(text: str):

@@ -26,19 +26,21 @@ from axis.store.engine import transaction
 from axis.store.recovery import find_held_checkpoint
 from tests.adapters.client.unreliable_proxy import BadLine
 from tests.support.client_programs import (
+    JAVAC,
     QUICK_JAVA,
     command,
-    demand_php,
     install_javascript,
+    install_php,
     run,
+    write_practice_files,
     write_programs,
 )
-from tests.support.documents import G22, document, package
+from tests.support.documents import document, package
 from tests.support.installation import Installation
 from tests.support.paths import CHECKOUT
 from tests.support.ports import REFUSING
 from tests.support.restorable_axis import list_lost_documents, state_gap
-from tests.support.running_axis import Running, running, write_key_of
+from tests.support.running_axis import Running, running
 
 pytestmark = pytest.mark.system
 
@@ -95,17 +97,10 @@ def busy() -> Iterator[str]:
 
 
 def prepare(world: Running, folder: Path) -> Path:
-    """Write what ``clients/practice.sh`` writes; two offices of one system write to each other."""
-    files = folder / "var" / "practice"
-    files.mkdir(parents=True)
+    """Write the files that the programs of the pages and of ``programs/`` read."""
+    files = write_practice_files(world, folder)
     (folder / "clients").symlink_to(CHECKOUT / "clients")
-    write_key_of(world, files, G22, "sender")
-    write_key_of(world, files, A80, "receiver")
-    shutil.copytree(world.anchors, files / "ca")
-    (files / "axis.vkey").write_text(f"{world.log_key}\n")
-    (files / "token.txt").write_text(f"{world.tokens['vpcp']}\n")
     (files / "attachment.txt").write_bytes(os.urandom(6 * MIB))
-    (files / "letter.txt").write_bytes(os.urandom(1000))
     (files / "third.edxml").write_bytes(package(document(3, to=(A80,))))
     (files / "wrong.edxml").write_bytes(package(document(4, to=("000.99.99.X99",))))
     return files
@@ -173,7 +168,7 @@ def test_the_python_client_installs_without_the_axis_and_does_all_that_its_page_
     venv.create(home, with_pip=False, symlinks=True)  # the pip of the tests does as well
     python = home / "bin/python"
     pip = [sys.executable, "-m", "pip", "--python", python, "--disable-pip-version-check"]
-    install = command(page, "var/python/bin/pip install")[1:]
+    install = ["install", CHECKOUT / "clients/python"]
     once = ["--no-compile", "--retries=0", "--timeout=20", "-c", CHECKOUT / "constraints.txt"]
     got = subprocess.run(
         [*pip, *install, *once], cwd=tmp_path, capture_output=True, text=True, check=False
@@ -202,7 +197,7 @@ def test_the_java_client_does_all_that_its_page_says(
         write_programs(page, "java", r"`(\w+\.java)`", line.url + PREFIX, tmp_path)
         also = ["AllCalls.java", PROGRAMS / "BadDays.java"]
         strict = ["--release", "8", "-Xlint:all,-options", "-Werror"]
-        run([*command(page, "javac"), *also, *strict], tmp_path)
+        run([*JAVAC, "FirstDocument.java", *also, *strict], tmp_path)
         journey(world, busy, tmp_path, [*QUICK_JAVA, "-cp", "var/java", "BadDays"], line)
 
 
@@ -213,16 +208,16 @@ def test_the_javascript_client_does_all_that_its_page_says(
     page = CHECKOUT / "clients/javascript/README.md"
     prepare(world, tmp_path)
     install_javascript(tmp_path)
-    shutil.copy(PROGRAMS / "bad-days.mjs", tmp_path / "var")
+    shutil.copy(PROGRAMS / "bad-days.mjs", tmp_path)
     with BadLine(urlsplit(world.url).port or 0, up=5 * MIB, cuts=1) as line:
-        write_programs(page, "js", r"`(var/[\w-]+\.mjs)`", line.url + PREFIX, tmp_path)
-        journey(world, busy, tmp_path, ["node", "var/bad-days.mjs"], line)
+        write_programs(page, "js", r"`([\w-]+\.mjs)`", line.url + PREFIX, tmp_path)
+        journey(world, busy, tmp_path, ["node", "bad-days.mjs"], line)
 
 
 def test_the_php_client_does_all_that_its_page_says(
     world: Running, busy: str, tmp_path: Path
 ) -> None:
-    demand_php(tmp_path)
+    install_php(tmp_path)
     prepare(world, tmp_path)
     shutil.copy(PROGRAMS / "bad-days.php", tmp_path)
     with BadLine(urlsplit(world.url).port or 0, up=5 * MIB, cuts=1) as line:
@@ -243,3 +238,26 @@ def test_the_dotnet_client_does_all_that_its_page_says(
         also = ["AllCalls.cs", PROGRAMS / "BadDays.cs", "-main:BadDays", "-warnaserror"]
         run([*command(page, "mcs"), *also], tmp_path)
         journey(world, busy, tmp_path, ["mono", "var/first.exe"], line)
+
+
+@pytest.mark.slow
+def test_the_dotnet_client_does_the_same_as_a_project_of_the_dotnet_sdk(
+    world: Running, busy: str, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    if shutil.which("dotnet") is None:
+        pytest.skip("the .NET SDK is not on this machine")
+    monkeypatch.setenv("DOTNET_CLI_TELEMETRY_OPTOUT", "1")
+    monkeypatch.setenv("DOTNET_CLI_WORKLOAD_UPDATE_NOTIFY_DISABLE", "true")
+    page = CHECKOUT / "clients/dotnet/README.md"
+    prepare(world, tmp_path)
+    project = tmp_path / "project"
+    # The build writes into the client's folder, so it gets a copy.
+    library = shutil.copytree(page.parent, tmp_path / "source/clients/dotnet")
+    run(["dotnet", "new", "console", "--no-restore", "--output", project], tmp_path)
+    run(["dotnet", "add", "reference", library / "Axis.Client.csproj"], project)
+    shutil.copy(PROGRAMS / "BadDays.cs", project / "Program.cs")
+    with BadLine(urlsplit(world.url).port or 0, up=5 * MIB, cuts=1) as line:
+        write_programs(page, "csharp", r"`(\w+\.cs)`", line.url + PREFIX, project)
+        offline = ["--source", str(project), "--disable-build-servers"]
+        run(["dotnet", "build", *offline, "-p:StartupObject=BadDays", "--output", "out"], project)
+        journey(world, busy, tmp_path, ["dotnet", "project/out/project.dll"], line)

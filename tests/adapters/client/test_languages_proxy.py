@@ -8,7 +8,7 @@ import pytest
 from cryptography import x509
 from cryptography.hazmat.primitives.serialization import BestAvailableEncryption, pkcs12
 
-from tests.support.client_programs import QUICK_JAVA, command, demand_php, install_javascript, run
+from tests.support.client_programs import QUICK_JAVA, command, install_javascript, install_php, run
 from tests.support.outgoing_proxy import EXCEPTIONS, VARIABLES, run_https_server, run_proxy
 from tests.support.paths import CHECKOUT
 from tests.support.ports import REFUSING
@@ -35,12 +35,11 @@ def build_java(folder, monkeypatch):
 def build_javascript(folder, monkeypatch):
     install_javascript(folder)
     monkeypatch.setenv("NODE_EXTRA_CA_CERTS", str(folder / "ca.pem"))
-    return ["node", shutil.copy(PROGRAMS / "through-proxy.mjs", folder / "var")]
+    return ["node", shutil.copy(PROGRAMS / "through-proxy.mjs", folder)]
 
 
 def build_php(folder, monkeypatch):
-    demand_php(folder)
-    (folder / "clients").symlink_to(CHECKOUT / "clients")
+    install_php(folder)
     return ["php", "-d", "curl.cainfo=ca.pem", PROGRAMS / "through-proxy.php"]
 
 

@@ -1,7 +1,7 @@
 <?php
 
 // Arguments: a server and proxy options.
-require 'clients/php/autoload.php';
+require 'vendor/autoload.php';
 
 foreach (array_slice($argv, 2) as $proxy) {
     try {

@@ -31,10 +31,11 @@ from axis.operations.embedded.rabbitmq import PrivateRabbitMQ
 from tests.adapters.tools.ready.offices import PythonOffice, VxpOffice
 from tests.adapters.tools.ready.vendor import Vendor, VxpVendor, connected, has_asked_often
 from tests.support.client_programs import (
+    JAVAC,
     QUICK_JAVA,
     command,
-    demand_php,
     install_javascript,
+    install_php,
     run,
     write_programs,
 )
@@ -191,9 +192,8 @@ def java(axis: PracticeAxis, folder: Path) -> AbstractContextManager[Clerk]:
     if shutil.which("java") is None or shutil.which("javac") is None:
         pytest.skip("there is no JDK on this machine")
     page = CHECKOUT / "clients/java/README.md"
-    (folder / "clients").symlink_to(CHECKOUT / "clients")
     write_programs(page, "java", r"`(\w+\.java)`", axis.url, folder)
-    run([*command(page, "javac")[:-1], "EOffice.java"], folder)
+    run([*JAVAC, "EOffice.java"], folder)
     return program(axis, folder, *QUICK_JAVA, "-cp", "var/java", "EOffice")
 
 
@@ -201,15 +201,14 @@ def javascript(axis: PracticeAxis, folder: Path) -> AbstractContextManager[Clerk
     """Install the client and the program of the JavaScript page."""
     install_javascript(folder)
     page = CHECKOUT / "clients/javascript/README.md"
-    write_programs(page, "js", r"`(var/[\w-]+\.mjs)`", axis.url, folder)
-    return program(axis, folder, "node", "var/eoffice.mjs")
+    write_programs(page, "js", r"`([\w-]+\.mjs)`", axis.url, folder)
+    return program(axis, folder, "node", "eoffice.mjs")
 
 
 def php(axis: PracticeAxis, folder: Path) -> AbstractContextManager[Clerk]:
     """Write the program of the PHP page."""
-    demand_php(folder)
+    install_php(folder)
     page = CHECKOUT / "clients/php/README.md"
-    (folder / "clients").symlink_to(CHECKOUT / "clients")
     write_programs(page, "php", r"`([\w-]+\.php)`", axis.url, folder)
     return program(axis, folder, "php", "eoffice.php")
 
