@@ -256,8 +256,11 @@ def test_the_dotnet_client_does_the_same_as_a_project_of_the_dotnet_sdk(
     run(["dotnet", "new", "console", "--no-restore", "--output", project], tmp_path)
     run(["dotnet", "add", "reference", library / "Axis.Client.csproj"], project)
     shutil.copy(PROGRAMS / "BadDays.cs", project / "Program.cs")
+    (project / "Directory.Build.props").write_text(
+        "<Project><PropertyGroup><StartupObject>BadDays</StartupObject></PropertyGroup></Project>"
+    )
     with BadLine(urlsplit(world.url).port or 0, up=5 * MIB, cuts=1) as line:
         write_programs(page, "csharp", r"`(\w+\.cs)`", line.url + PREFIX, project)
         offline = ["--source", str(project), "--disable-build-servers"]
-        run(["dotnet", "build", *offline, "-p:StartupObject=BadDays", "--output", "out"], project)
+        run(["dotnet", "build", *offline, "--output", "out"], project)
         journey(world, busy, tmp_path, ["dotnet", "project/out/project.dll"], line)
