@@ -7,10 +7,10 @@ from collections.abc import Sequence
 from dataclasses import dataclass
 
 from adapters.console.naming import get_current_directory, make_system_name_lookup
-from adapters.console.provinces import PROVINCE_TILES, ProvinceTile
 from adapters.console.request import ConsoleRequest
 from adapters.console.visibility import get_recipient_limit
 from axis.delivery.reach import SystemReachability
+from axis.directory.provinces import PROVINCE_TILES, ProvinceTile
 from axis.directory.values import ContactFact
 from axis.services.deliveries.contacts import find_office_contact
 from axis.services.reports.locations import get_office_snapshot

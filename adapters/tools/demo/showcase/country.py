@@ -12,7 +12,7 @@ from collections.abc import Iterable, Iterator, Mapping
 from dataclasses import dataclass
 from typing import Final
 
-from adapters.console.provinces import PROVINCE_TILES
+from axis.directory.provinces import PROVINCE_TILES
 from axis.directory.values import OfficeKind, OfficeLevel
 from axis.formats.spelling import fold_diacritics
 

@@ -1,4 +1,4 @@
-"""The positions of Vietnam's 34 provinces on a tile map that approximates the geography."""
+"""Vietnam's 34 provinces, with their positions on a tile map that approximates the geography."""
 
 from __future__ import annotations
 
