@@ -31,6 +31,7 @@ from axis.errors import AxisError, FaultCategory, Lang
 COMMANDS: Final[Mapping[str, CommandTableEntry]] = {
     "demo": "adapters.tools.demo.command:demo",
     "ready": "adapters.tools.ready.command:ready",
+    "setup": "axis.commands.setup:setup",
     "init": "axis.commands.init:init",
     "serve": "axis.commands.serve:serve",
     "send": "axis.commands.send:send",
@@ -338,6 +339,7 @@ SECTIONS: Final[Mapping[str, Mapping[str, str]]] = {
         "console": "Manage the web console for administrators and auditors.",
     },
     "Operate": {
+        "setup": "Set up the axis on a machine with the Debian package.",
         "init": "Create the tables, keys and queues of an installation.",
         "serve": "Run all axis processes in a single process tree.",
         "doctor": "Check the installation for problems and suggest fixes.",

@@ -21,7 +21,7 @@ from aiormq.abc import AbstractConnection
 from aiormq.channel import Channel
 
 from axis.broker.errors import BusUnavailableError
-from axis.errors import describe_io_error
+from axis.errors import AxisError, describe_io_error
 from axis.outages import end_outage, find_connection_problem
 
 CONNECT_TIMEOUT_S = 15.0
@@ -75,6 +75,8 @@ async def _connect(url: str, name: str, timeout_s: float) -> AbstractConnection:
         except (OSError, TimeoutError, StopAsyncIteration, *CONNECTION_ERRORS) as error:
             # The library raises StopAsyncIteration if a node goes away during the handshake.
             reasons.append(_describe_error(error))
+        except ValueError:  # its message can quote a part of the password
+            raise AxisError("settings.amqp-url") from None
     reason = "; ".join(dict.fromkeys(reasons))
     raise BusUnavailableError(
         problem=find_connection_problem(reason, "bus.not-running"),

@@ -149,10 +149,7 @@ def restore(
     is_stopped = run_restore(plan)
     print_message("the backup has been restored; continue with these steps:")
     if not plan.backup.sqlite:
-        print_message(
-            "- start PostgreSQL, and set up the slot, axis-wal and synchronous replication again "
-            "(docs/operate/backup.md)"
-        )
+        print_message("- start PostgreSQL; on a new machine with the package, run `axis setup`")
     if is_stopped:
         print_message(
             "- ledger entries may be lost, so two administrators must run "
@@ -162,8 +159,11 @@ def restore(
             "- repeat the administrative changes of the lost period, such as revoked tokens, "
             "certificates and roles, because they are lost too"
         )
-    print_message("- run `axis requeue --yes --why REASON`, and start the axis")
-    print_message("- run `axis backup`, because earlier backups do not cover the new history")
+    print_message("- run `axis requeue --yes --why REASON`")
+    print_message(
+        "- start the axis and its backups with `axis setup`, or as described in "
+        "docs/operate/from-source.md; earlier backups do not cover the new history"
+    )
 
 
 def _open_backup(session: CommandSession) -> tuple[BackupFolder, Path | None]:

@@ -201,10 +201,6 @@ def _read_access_key(session: CommandSession) -> bytes:
 def _print_credentials(
     session: CommandSession, new_secrets: AccountCredentials, *, as_json: bool
 ) -> None:
-    import sys
-
-    import segno
-
     from axis.services.accounts.passwords import build_totp_uri
     from axis.services.installation.resources import get_console_url
 
@@ -219,7 +215,16 @@ def _print_credentials(
     }
     if as_json:
         print_json_object(credentials)
-        return
+    else:
+        print_credentials(credentials)
+
+
+def print_credentials(credentials: dict[str, str]) -> None:
+    """Print the credentials of a console account, and the QR code for an authenticator app."""
+    import sys
+
+    import segno
+
     print_rows(
         [{"what": key, "value": value} for key, value in credentials.items()],
         as_json=False,
@@ -229,4 +234,4 @@ def _print_credentials(
         "these credentials are shown only once; give them only to the account owner, who must "
         "scan this QR code with an authenticator app:"
     )
-    segno.make(uri, error="l").terminal(compact=True, out=sys.stderr)
+    segno.make(credentials["uri"], error="l").terminal(compact=True, out=sys.stderr)

@@ -18,7 +18,7 @@ from tests.support.project import commands
 #: before there is a table to record it in; exports, ``audit readings`` and approvals check the role
 #: themselves and record themselves.
 FREE = """
-init,
+init, setup,
 completion, demo, serve, console account list, relay, hub, gateway, reach, doctor, metrics, clock,
 notary, recovery scan, type list, type show, type test, type frame, type day,
 report hours, report deadlines, report daily, report weekly, report monthly, report weak-signatures,

@@ -6,6 +6,7 @@ import json
 import logging
 import socket
 import threading
+import traceback
 from collections.abc import Iterator
 from contextlib import contextmanager, suppress
 from urllib.parse import urlsplit
@@ -52,6 +53,14 @@ def check_error(error: AxisError, problem: str, address: str) -> None:
     assert address in error.refusal.text("en")
     assert address in error.refusal.text("vi")
     assert PASSWORD not in str(error.facts)
+
+
+async def test_a_malformed_address_is_refused_without_showing_the_password() -> None:
+    with pytest.raises(AxisError) as caught:
+        async with open_connection(f"amqp://axis.invalid:{PASSWORD}/x@{REFUSING}/", name="test"):
+            pass
+    assert caught.value.code == "settings.amqp-url"
+    assert PASSWORD not in "".join(traceback.format_exception(caught.value))
 
 
 async def test_each_failure_to_reach_rabbitmq_has_its_remedy(amqp_url: str) -> None:

@@ -1,0 +1,201 @@
+"""``axis setup``: turn a machine with the Debian package into a running axis, or upgrade it."""
+
+from __future__ import annotations
+
+import os
+import sys
+from collections.abc import Callable
+from functools import partial
+from pathlib import Path
+from typing import TYPE_CHECKING, TypeVar
+from urllib.parse import urlsplit
+
+import click
+
+from axis.commands.support.language import get_current_language, translate
+from axis.commands.support.output import print_line, print_message, print_refusal, print_result
+from axis.errors import AxisError
+
+if TYPE_CHECKING:
+    from axis.settings import Settings
+
+_T = TypeVar("_T")
+
+
+@click.command
+@click.option("--host", help="Host name under which the offices reach the axis.")
+@click.option("--province", help="Name or code of the province, or national.")
+@click.option(
+    "--certificate",
+    metavar="FILE",
+    help="TLS certificate with its chain, or self-signed. It replaces the installed certificate.",
+)
+@click.option("--key", metavar="FILE", help="Private key of the TLS certificate.")
+@click.option("--backup", metavar="FOLDER", help="Folder for backups, on another server.")
+@click.option("--admins", metavar="NAME,NAME", help="Accounts of the first two administrators.")
+@click.option(
+    "--database-url",
+    envvar="AXIS_DATABASE_URL",
+    help="Use this PostgreSQL database instead of creating one. Default: AXIS_DATABASE_URL.",
+)
+@click.option(
+    "--amqp-url",
+    envvar="AXIS_AMQP_URL",
+    help="Use this RabbitMQ virtual host instead of creating one. Default: AXIS_AMQP_URL.",
+)
+@click.option("--upgrade", is_flag=True, help="Only upgrade the installation, as the package does.")
+@click.option("--no-backup", is_flag=True, help="With --upgrade, do not take a backup first.")
+@click.pass_context
+def setup(context: click.Context, /, upgrade: bool, no_backup: bool, **given: str | None) -> None:
+    """Set up the axis on a machine that has the Debian package.
+
+    The command asks for the answers that no option gives. It configures PostgreSQL, RabbitMQ, nginx
+    and backups, starts the axis, and checks it. Run it as root. You can run it again at any time,
+    for example after an interruption, and it keeps the earlier answers.
+
+    \b
+    Examples:
+      axis setup
+      axis setup --host truc.example.vn --province H41 --backup /srv/backup --admins hoa,nam
+    """
+    from axis.operations.backup.folder import hold_folder_lock
+    from axis.operations.setup import machine
+
+    is_packaged = machine.PROGRAM.is_relative_to(machine.RELEASES) and os.getuid() == 0
+    if not (is_packaged and (upgrade or (machine.has_systemd() and machine.is_current_release()))):
+        raise AxisError("setup.unsupported")
+    os.umask(0o022)
+    with hold_folder_lock(machine.CONFIG.parent):
+        if upgrade:
+            _upgrade(has_backup=not no_backup)
+            return
+        settings = _configure(given)
+        _start(settings)
+    print_message("checking the installation")
+    code = machine.run_doctor()
+    _print_summary(settings)
+    context.exit(code)
+
+
+def _ask(given: str | None, option: str, question: str, parse: Callable[[str], _T]) -> _T:
+    """Parse an option's value, or ask until the answer is valid."""
+    while True:
+        if given is None and not sys.stdin.isatty():
+            raise click.MissingParameter(param_hint=option, param_type="option")
+        try:
+            return parse(click.prompt(question, err=True) if given is None else given)
+        except AxisError as error:
+            if given is not None:
+                raise
+            print_refusal(error.refusal, get_current_language())
+
+
+def _configure(given: dict[str, str | None]) -> Settings:
+    """Collect and validate the missing answers, and only then store them."""
+    from axis.operations.setup import administrators, answers, machine, servers, settings_file
+
+    known = machine.read_settings() if machine.CONFIG.exists() else None
+    if known:
+        answers.require_same_answers(given, known)
+        host, province = urlsplit(known.gateway.url).hostname or "localhost", ""
+    else:
+        servers.require_packages(given["database_url"], given["amqp_url"])
+        question = translate("Host name of the axis, such as truc.example.vn")
+        host = _ask(given["host"], "--host", question, answers.parse_host)
+        question = translate('Province, such as Nghệ An, or "national"')
+        province = _ask(given["province"], "--province", question, answers.parse_province)
+
+    def load_certificate(text: str) -> tuple[bytes, bytes] | None:
+        if text.strip() == "self-signed":
+            return None
+        key = _ask(given["key"], "--key", translate("File with its private key"), str.strip)
+        return answers.load_tls_files(Path(text.strip()), Path(key), host)
+
+    files = backup = names = None
+    is_proxied = not known or servers.is_behind_local_proxy(known)
+    if needs_certificate := bool(given["certificate"]) or (is_proxied and not servers.has_tls()):
+        question = translate('File with the TLS certificate and its chain, or "self-signed"')
+        files = _ask(given["certificate"], "--certificate", question, load_certificate)
+    if not (known and known.backup.path):
+        question = translate("Folder for backups, mounted from another server, such as /srv/backup")
+        parse = partial(answers.parse_backup_folder, is_new=not known)
+        backup = _ask(given["backup"], "--backup", question, parse)
+    if not administrators.has_administrators():
+        question = translate("Account names of the first two administrators, such as hoa,nam")
+        names = _ask(given["admins"], "--admins", question, answers.parse_administrators)
+    if backup and known:
+        settings_file.add_backup_folder(backup)
+    elif backup:
+        urls = given["database_url"], given["amqp_url"]
+        settings_file.create_settings_file(host, province, backup, *urls)
+    if needs_certificate:
+        servers.install_certificate(files, host)
+    administrators.create_os_accounts(names)
+    return machine.read_settings()
+
+
+def _start(settings: Settings) -> None:
+    from axis.commands.console import print_credentials
+    from axis.operations.setup import administrators, backups, machine, servers, upgrade
+
+    print_message("setting up PostgreSQL, RabbitMQ and nginx")
+    servers.create_database(settings)
+    servers.create_virtual_host(settings.amqp.url)
+    if servers.is_behind_local_proxy(settings):
+        servers.enable_site(urlsplit(settings.gateway.url).hostname or "localhost")
+    print_message("creating the tables, keys and queues")
+    machine.initialize_axis(settings)
+    backups.start_backups(settings)
+    print_message("starting the axis")
+    if not [unit for unit in upgrade.list_process_units() if unit.startswith("axis@")]:
+        machine.run_program("systemctl", "enable", "--now", "axis")
+    machine.wait_until_running()
+    print_message("taking and verifying a backup")
+    backups.schedule_backups()
+    administrators.grant_roles(print_credentials)
+
+
+def _print_summary(settings: Settings) -> None:
+    from axis.operations.doctor.machine import list_secret_files
+    from axis.operations.setup import machine, servers
+    from axis.services.installation.resources import get_console_url
+
+    print_line("")
+    print_result("Console: {url}", url=get_console_url(settings))
+    print_result("Put two offline copies of these files in separate safes:")
+    for path in {machine.CONFIG: 0} | {path: 0 for _, path in list_secret_files(settings)}:
+        print_line(f"  {path}")
+    if servers.has_tls():
+        print_line(f"  {servers.TLS_KEY.parent}")
+    print_result("Offices check their receipts with this verifier key:")
+    print_line(f"  {machine.run_program(machine.PROGRAM, 'ledger', 'key').splitlines()[0]}")
+    if (folder := settings.path(settings.backup.path)).stat().st_dev == machine.HOME.stat().st_dev:
+        print_result(
+            "Warning: {path} is on the same disk as the axis, so one failure would destroy both.",
+            path=folder,
+        )
+    print_result(
+        "Next, set the administrators' passwords for this machine with `passwd NAME`. They run all "
+        "further commands in /srv/axis, under their own accounts."
+    )
+    print_result("Manual: {path}", path="/usr/share/doc/axis/html/index.html")
+
+
+def _upgrade(*, has_backup: bool) -> None:
+    from axis.operations.setup import machine, upgrade
+
+    units, is_set_up = upgrade.list_process_units(), machine.CONFIG.exists()
+    if not machine.is_current_release():
+        if is_set_up:
+            print_message("backing up the axis and upgrading its database")
+            if folder := upgrade.upgrade_installation(units, has_backup=has_backup):
+                print_message("the backup from before the upgrade is in {path}", path=folder)
+        upgrade.switch_release()
+    for path in upgrade.adopt_local_files():
+        print_message("kept {path}, which differs from the package's unit", path=path)
+    upgrade.start_units(units)
+    if is_running := is_set_up and "axis.service" in units:
+        machine.wait_until_running()
+        print_message("the axis is running with the new version")
+    if not (is_running and machine.read_settings().backup.path):
+        print_message("run `axis setup` to complete the installation")

@@ -1,0 +1,72 @@
+"""Give the first two administrators their accounts on the machine and in the console."""
+
+from __future__ import annotations
+
+import grp
+import json
+from collections.abc import Callable, Sequence
+from pathlib import Path
+from typing import Any, Final
+
+from axis.durable import write_durably
+from axis.operations.setup.machine import PROGRAM, is_successful, run_program
+from axis.services.accounts.os_account import has_os_account
+
+#: Names the administrators until they have their roles and have been shown their passwords.
+_PENDING: Final = Path("/etc/axis/new-administrators")
+_GROUP: Final = "axis-admin"
+
+
+def has_administrators() -> bool:
+    """Return whether the first two administrators have been named."""
+    return _PENDING.exists() or len(grp.getgrnam(_GROUP).gr_mem) >= 2
+
+
+def create_os_accounts(names: Sequence[str] | None) -> None:
+    """Create the missing accounts, without passwords, and let them run the ``axis`` command."""
+    if names:
+        write_durably(_PENDING, " ".join(names).encode())
+    for name in _list_pending():
+        if not has_os_account(name):
+            own_group = "-N" if is_successful("getent", "group", name) else "-U"
+            run_program("useradd", "--create-home", "--shell=/bin/bash", own_group, name)
+        run_program("usermod", "--append", f"--groups={_GROUP}", name)
+    run_program("install", "-d", "-o", "axis", "-g", _GROUP, "-m", "2770", "/srv/axis")
+
+
+def grant_roles(show: Callable[[dict[str, str]], None]) -> None:
+    """Grant all roles, create console accounts, and pass each one's credentials to ``show``.
+
+    Root holds the roles only for these steps, so that the ledger names who has really acted.
+    Version 1.0.0 gave roles to ``axis``, which then acts instead. Other administrators stay in
+    charge, so a restored installation is not changed.
+    """
+    if not (names := _list_pending()):
+        return
+    holders = {row["account"] for row in _list_rows("admin", "list")}
+    actor = "axis" if "axis" in holders else "root"
+
+    def act(*words: str) -> str:
+        user = "axis" if actor == "axis" else None
+        return run_program(PROGRAM, *words, "--why=axis setup", "--json", user=user)
+
+    if not holders or actor in holders:
+        accounts = {row["name"]: row for row in _list_rows("console", "account", "list")}
+        for name in (actor, *names):
+            act("admin", "add", name, "--all")
+        for name in names:
+            if name not in accounts:
+                show(json.loads(act("console", "account", "add", name, "--role=registrar")))
+            elif accounts[name]["first_password"]:  # an interrupted run may not have shown it
+                show(json.loads(act("console", "account", "reset", name, "--yes")))
+        if actor == "axis" or holders <= {actor, *names}:
+            act("admin", "remove", actor, "--yes")
+    _PENDING.unlink()
+
+
+def _list_pending() -> list[str]:
+    return _PENDING.read_text().split() if _PENDING.exists() else []
+
+
+def _list_rows(*words: str) -> list[dict[str, Any]]:
+    return [json.loads(line) for line in run_program(PROGRAM, *words, "--json").splitlines()]

@@ -1,0 +1,145 @@
+"""Validate the administrator's answers before the machine is changed."""
+
+from __future__ import annotations
+
+import os
+import pwd
+import re
+from collections.abc import Mapping
+from contextlib import suppress
+from datetime import UTC, datetime
+from fnmatch import fnmatch
+from pathlib import Path
+from typing import Final
+from urllib.parse import urlsplit
+
+from cryptography import x509
+from cryptography.hazmat.primitives import serialization
+
+from axis.directory.provinces import PROVINCE_TILES
+from axis.errors import AxisError
+from axis.formats.bounded import SMALL_FILE_BYTES, check_file_size
+from axis.formats.spelling import fold_diacritics
+from axis.operations.backup.folder import act_as
+from axis.operations.setup.machine import CONFIG
+from axis.settings import Settings
+from axis.trust.certificates import parse_certificates
+
+_HOST_PATTERN: Final = r"(?=.{1,253}$)((?!-)[a-z0-9-]{1,63}(?<!-)(\.(?!$)|$))+"
+#: The services cannot write to these folders, or the folders are lost with what they would save.
+_UNSUITABLE_FOLDERS: Final = (
+    *("/boot", "/dev", "/etc", "/home", "/opt", "/proc", "/root", "/run", "/sys", "/usr"),
+    *("/tmp", "/var/tmp", "/var/lib/axis", "/var/lib/postgresql", "/srv/axis"),  # noqa: S108
+)
+_FIRST_PERSONAL_UID: Final = 1000
+
+
+def parse_host(text: str) -> str:
+    """Return a host name or an IPv4 address in lower case."""
+    if not re.fullmatch(_HOST_PATTERN, host := text.strip().lower()):
+        raise AxisError("setup.host", got=text)
+    return host
+
+
+def parse_province(text: str) -> str:
+    """Return the name of the province with this code or name, or "" for the national axis."""
+    key = re.sub(r"^(tinh|thanh pho|tp|000 00 00) ", "", fold_diacritics(text).strip())
+    provinces = [tile for tile in PROVINCE_TILES if not tile.part_of]
+    for tile in provinces:
+        if key in (tile.code.lower(), fold_diacritics(tile.name)):
+            return tile.name
+    if key in ("national", "quoc gia"):
+        return ""
+    names = ", ".join(sorted(f"{tile.code} {tile.name}" for tile in provinces))
+    raise AxisError("setup.province", got=text, names=names)
+
+
+def parse_administrators(text: str) -> tuple[str, ...]:
+    """Return the names of two personal accounts, which need not exist yet."""
+    names = tuple(text.replace(",", " ").split())
+    is_valid = len(names) == len(set(names)) == 2
+    for name in names:
+        is_valid &= bool(re.fullmatch(r"[a-z][a-z0-9_.-]{0,31}", name))
+        with suppress(KeyError, ValueError):
+            account = pwd.getpwnam(name)
+            is_valid &= account.pw_uid >= _FIRST_PERSONAL_UID and "nologin" not in account.pw_shell
+    if not is_valid:
+        raise AxisError("setup.administrators", got=text)
+    return names
+
+
+def parse_backup_folder(text: str, *, is_new: bool, user: str = "axis") -> Path:
+    """Return a folder that the services can use. A new axis needs one without another backup."""
+    path = Path(text.strip())
+    if not path.is_absolute() or not re.fullmatch(r"[\w./+-]+", str(path := path.resolve())):
+        raise AxisError("setup.backup-folder", path=text)
+    existing = next(folder for folder in (path, *path.parents) if folder.exists())
+    with act_as(pwd.getpwnam(user)):
+        is_reachable = existing.is_dir() and os.access(existing, os.X_OK, effective_ids=True)
+    if (
+        path == path.parent
+        or not is_reachable
+        or any(map(path.is_relative_to, _UNSUITABLE_FOLDERS))
+    ):
+        raise AxisError("setup.backup-folder", path=text)
+    if is_new:
+        refuse_existing_backup(path)
+    return path
+
+
+def refuse_existing_backup(path: Path) -> None:
+    """Refuse to start an empty axis where a lost one should be restored."""
+    if any(any(path.glob(f"{name}/[!.]*")) for name in ("files", "base", "wal")):
+        raise AxisError("setup.backup-exists", path=str(path))
+
+
+def require_same_answers(given: Mapping[str, str | None], settings: Settings) -> None:
+    """Refuse an option that contradicts the settings, instead of ignoring it."""
+    host, province, backup = given["host"], given["province"], given["backup"]
+    name, folder = settings.console.name, settings.backup.path
+    conflicts = {
+        "--host": host and parse_host(host) != urlsplit(settings.gateway.url).hostname,
+        "--province": province
+        and name not in (Settings().console.name, build_name(parse_province(province))),
+        "--backup": backup and folder and Path(backup).resolve() != settings.path(folder).resolve(),
+        "--database-url": given["database_url"] not in (None, settings.database.url),
+        "--amqp-url": given["amqp_url"] not in (None, settings.amqp.url),
+    }
+    if options := [option for option in conflicts if conflicts[option]]:
+        raise AxisError("setup.conflict", options=", ".join(options), path=str(CONFIG))
+
+
+def build_name(province: str) -> str:
+    """Return the name of a province's axis, or of the national one."""
+    return f"{Settings().console.name} {province or 'quốc gia'}"
+
+
+def load_tls_files(certificate: Path, key: Path, host: str) -> tuple[bytes, bytes]:
+    """Return the chain, with the server's certificate first, and the private key as PEM.
+
+    Raises:
+        AxisError: the files are unusable, do not belong together, or are not valid for the host.
+    """
+    try:
+        for path in (certificate, key):
+            check_file_size(path, SMALL_FILE_BYTES)
+        chain = parse_certificates(certificate.read_bytes(), source=str(certificate))
+        private = serialization.load_pem_private_key(key.read_bytes(), None)
+    except (OSError, ValueError, TypeError) as error:
+        raise AxisError("setup.tls-key", certificate=str(certificate), key=str(key)) from error
+    chain.sort(key=lambda item: item.public_key() != private.public_key())
+    if (leaf := chain[0]).public_key() != private.public_key():
+        raise AxisError("setup.tls-key", certificate=str(certificate), key=str(key))
+    names: list[str] = []
+    with suppress(x509.ExtensionNotFound):
+        extension = leaf.extensions.get_extension_for_class(x509.SubjectAlternativeName)
+        names = [str(name.value).lower() for name in extension.value]
+    start, end = leaf.not_valid_before_utc, leaf.not_valid_after_utc
+    is_named = any(fnmatch(host, name) and host.count(".") == name.count(".") for name in names)
+    if not is_named or not start <= datetime.now(UTC) <= end:
+        period = f"{start:%Y-%m-%d} – {end:%Y-%m-%d}"
+        raise AxisError("setup.tls-name", host=host, names=", ".join(names) or "–", period=period)
+    pem = serialization.Encoding.PEM
+    return b"".join(item.public_bytes(pem) for item in chain), private.private_bytes(
+        pem, serialization.PrivateFormat.PKCS8, serialization.NoEncryption()
+    )

@@ -1,0 +1,136 @@
+"""The paths, programs and systemd units of a machine that has the Debian package."""
+
+from __future__ import annotations
+
+import os
+import pwd
+import subprocess
+import sys
+import time
+from collections.abc import Mapping
+from pathlib import Path
+from typing import Final
+
+from axis.errors import AxisError
+from axis.operations.backup.folder import act_as
+from axis.services.installation.resources import use_database
+from axis.services.ledger.rollback import find_rollback
+from axis.settings import Settings, parse_settings
+
+CONFIG: Final = Path("/etc/axis/axis.toml")
+HOME: Final = Path("/var/lib/axis")
+SITE_TEMPLATE: Final = Path("/usr/share/axis/nginx.conf")
+PACKAGED_UNITS: Final = Path("/lib/systemd/system")
+LOCAL_UNITS: Final = Path("/etc/systemd/system")
+CURRENT: Final = Path("/opt/axis")
+RELEASES: Final = Path("/opt/axis-releases")
+#: The command of this release, and the wrapper that runs the installation's current release.
+PROGRAM: Final = Path(sys.prefix, "bin/axis")
+WRAPPER: Final = Path("/usr/bin/axis")
+_READY_TIMEOUT_S: Final = 180
+
+
+def has_systemd() -> bool:
+    """Return whether systemd runs, which it does not while an image is being built."""
+    return Path("/run/systemd/system").exists()
+
+
+def is_current_release() -> bool:
+    """Return whether the installation uses the release that is running this command."""
+    return CURRENT.resolve() == Path(sys.prefix).resolve()
+
+
+def read_settings() -> Settings:
+    """Return the settings as the services see them, without the caller's variables."""
+    return parse_settings(CONFIG.read_bytes(), {}, source=str(CONFIG))
+
+
+def run_program(
+    *words: str | Path, text: str = "", user: str | None = None, env: Mapping[str, str] = {}
+) -> str:
+    """Run a program with ``text`` as its input, and return its output.
+
+    Secrets belong in ``text`` or ``env``, because every user can list the arguments.
+
+    Raises:
+        AxisError: ``setup.program-failed``: the program is missing or has failed.
+    """
+    prefix = ("setpriv", f"--reuid={user}", f"--regid={user}", "--init-groups") if user else ()
+    try:
+        done = subprocess.run(
+            [*prefix, *words],
+            input=text,
+            cwd="/",
+            env=_build_environment() | ({"HOME": "/nonexistent"} if user else {}) | dict(env),
+            capture_output=True,
+            encoding="utf-8",
+            errors="replace",
+            check=False,
+        )
+    except OSError as error:
+        done = subprocess.CompletedProcess(words, 1, "", str(error))
+    if done.returncode:
+        reason = (done.stderr.strip() or done.stdout.strip())[-1500:]
+        raise AxisError("setup.program-failed", command=" ".join(map(str, words)), reason=reason)
+    return done.stdout
+
+
+def is_successful(*words: str | Path, user: str | None = None) -> bool:
+    """Run a program, and return whether it has succeeded."""
+    try:
+        run_program(*words, user=user)
+    except AxisError:
+        return False
+    return True
+
+
+def start_unit(unit: str, verb: str = "start") -> None:
+    """Start or restart a unit, and wait for the result."""
+    if not is_successful("systemctl", verb, unit):
+        raise build_unit_error(unit, verb)
+
+
+def build_unit_error(unit: str, verb: str) -> AxisError:
+    """Return an error that shows the end of a unit's log."""
+    return AxisError(
+        "setup.program-failed", command=" ".join(("systemctl", verb, unit)), reason=_read_log(unit)
+    )
+
+
+def initialize_axis(settings: Settings) -> None:
+    """Create the tables, keys and queues.
+
+    Raises:
+        AxisError: ``setup.stopped``: the axis has been restored, and must be resumed first.
+    """
+    run_program(PROGRAM, "init", "--wait=60")
+    with act_as(pwd.getpwnam("axis")), use_database(settings.database_url) as engine:
+        if find_rollback(engine, settings):
+            raise AxisError("setup.stopped")
+
+
+def run_doctor() -> int:
+    """Print the problems that ``axis doctor`` finds, and return its exit code."""
+    words = (PROGRAM, "doctor", "--quiet")
+    return subprocess.run(words, cwd="/", env=_build_environment(), check=False).returncode
+
+
+def wait_until_running() -> None:
+    """Wait until the relay, the notary and the scheduler work."""
+    words = (PROGRAM, "doctor", "--quiet", "--only=consumers", "--only=notary", "--only=clock")
+    deadline = time.monotonic() + _READY_TIMEOUT_S
+    while time.monotonic() < deadline:
+        if is_successful(*words):
+            return
+        time.sleep(1)
+    raise AxisError("setup.not-running", reason=_read_log("axis"))
+
+
+def _read_log(unit: str) -> str:
+    return run_program("journalctl", f"--unit={unit}", "--lines=12", "--output=cat").strip()
+
+
+def _build_environment() -> dict[str, str]:
+    """Return the variables for other programs. The caller's would override the settings."""
+    variables = {"PATH": "/usr/sbin:/usr/bin:/sbin:/bin", "HOME": "/root", "LANG": "C.UTF-8"}
+    return variables | {"AXIS_CONFIG": str(CONFIG), "AXIS_LANG": os.environ.get("LANGUAGE", "en")}

@@ -1,0 +1,169 @@
+"""Configure PostgreSQL, RabbitMQ and nginx on this machine for the axis."""
+
+from __future__ import annotations
+
+import json
+import re
+import shutil
+import time
+from contextlib import suppress
+from pathlib import Path
+from tempfile import NamedTemporaryFile
+from typing import Final
+from urllib.parse import unquote, urlsplit
+
+import sqlalchemy as sa
+from psycopg import sql
+
+from axis.durable import write_durably
+from axis.errors import AxisError
+from axis.operations.setup.answers import refuse_existing_backup
+from axis.operations.setup.machine import SITE_TEMPLATE, build_unit_error, run_program, start_unit
+from axis.settings import Settings
+
+TLS_CHAIN: Final = Path("/etc/axis/tls/chain.pem")
+TLS_KEY: Final = Path("/etc/axis/tls/key.pem")
+_SITE: Final = Path("/etc/nginx/sites-available/axis")
+_STREAM_TIMEOUT_S: Final = 60
+_LOOPBACK: Final = ("127.0.0.1", "localhost", "::1")
+_RABBITMQ_SETTINGS: Final = b"disk_free_limit.absolute = 2GB\nmanagement.tcp.ip = 127.0.0.1\n"
+
+
+class LocalCluster:
+    """A PostgreSQL cluster that Debian manages on this machine."""
+
+    def __init__(self, line: str) -> None:
+        """Read a line of ``pg_lsclusters``."""
+        self.version, name, self.port, _, _, self.data = line.split()[:6]
+        self.unit = f"postgresql@{self.version}-{name}"
+
+    def query(self, statements: str) -> list[str]:
+        """Run statements as the superuser, and return the rows."""
+        words = ("psql", "-XAtqw", "--set=ON_ERROR_STOP=1", f"--port={self.port}", "postgres")
+        return run_program(*words, text=statements, user="postgres").splitlines()
+
+    def list_databases(self) -> set[str]:
+        """Start the cluster, and return the databases that users have created."""
+        start_unit(self.unit)
+        query = "select datname from pg_database where not datistemplate and datname <> 'postgres'"
+        return set(self.query(query))
+
+    def wait_for_backup_stream(self) -> None:
+        """Start ``axis-wal``, and wait until it receives the write-ahead log."""
+        start_unit("axis-wal")
+        deadline = time.monotonic() + _STREAM_TIMEOUT_S
+        query = "select state from pg_stat_replication where application_name = 'axis_backup'"
+        while self.query(query) != ["streaming"]:
+            if time.monotonic() > deadline:
+                raise build_unit_error("axis-wal", "start")
+            time.sleep(0.2)
+
+
+def find_cluster(database_url: str | None = None) -> LocalCluster | None:
+    """Return the local cluster that a URL refers to, or the first one."""
+    url = sa.make_url(database_url or "postgresql://localhost")
+    if url.host in _LOOPBACK and Path("/usr/bin/pg_lsclusters").exists():
+        for cluster in map(LocalCluster, run_program("pg_lsclusters", "-h").splitlines()):
+            if not database_url or cluster.port == str(url.port or 5432):
+                return cluster
+    return None
+
+
+def create_database(settings: Settings) -> None:
+    """Create a local role and database if they are missing. An unused cluster gets checksums."""
+    if not (cluster := find_cluster(settings.database_url)):
+        return
+    url, databases = sa.make_url(settings.database_url), cluster.list_databases()
+    if url.database in databases:
+        return
+    refuse_existing_backup(settings.path(settings.backup.path))
+    if not databases and cluster.query("show data_checksums") == ["off"]:
+        run_program("systemctl", "stop", cluster.unit)
+        program = f"/usr/lib/postgresql/{cluster.version}/bin/pg_checksums"
+        run_program(program, "--enable", cluster.data, user="postgres")
+        start_unit(cluster.unit)
+    statements = "create database {name} owner {user} encoding 'UTF8' template template0;"
+    if url.username not in cluster.query("select rolname from pg_roles"):
+        statements = "create role {user} login password {password};" + statements
+    name, user = sql.Identifier(str(url.database)), sql.Identifier(str(url.username))
+    cluster.query(
+        sql.SQL(statements).format(name=name, user=user, password=url.password).as_string()
+    )
+
+
+def create_virtual_host(amqp_url: str) -> None:
+    """Give the axis an account on this machine's RabbitMQ, unless it has one or uses another."""
+    url = urlsplit(amqp_url)
+    is_local = url.netloc.rpartition("@")[2].removesuffix(":5672") in _LOOPBACK
+    if not is_local or not Path("/usr/sbin/rabbitmqctl").exists():
+        return
+    user, vhost = unquote(url.username or "guest"), unquote(url.path[1:]) or "/"
+    start_unit("rabbitmq-server")
+    listed = json.loads(run_program("rabbitmqctl", "list_users", "--formatter=json"))
+    if user in (users := {row["user"] for row in listed}):
+        return
+    write_durably(Path("/etc/rabbitmq/conf.d/50-axis.conf"), _RABBITMQ_SETTINGS, mode=0o644)
+    run_program("rabbitmq-plugins", "enable", "--offline", "rabbitmq_management")
+    start_unit("rabbitmq-server", "restart")
+    if users == {"guest"} and not run_program("rabbitmqctl", "list_queues", "--silent").strip():
+        run_program("rabbitmqctl", "delete_user", "guest")
+    # The account comes last, because it tells the next run that the other steps are done.
+    rights = dict.fromkeys(("configure", "write", "read"), ".*")
+    definitions = {
+        "vhosts": [{"name": vhost}],
+        "users": [{"name": user, "password": unquote(url.password or ""), "tags": "monitoring"}],
+        "permissions": [{"user": user, "vhost": vhost, **rights}],
+    }
+    with NamedTemporaryFile("w", dir="/run", suffix=".json") as file:  # version 4 ignores stdin
+        json.dump(definitions, file)
+        file.flush()
+        shutil.chown(file.name, "rabbitmq")
+        run_program("rabbitmqctl", "import_definitions", file.name)
+
+
+def is_behind_local_proxy(settings: Settings) -> bool:
+    """Return whether nginx on this machine is meant to terminate TLS."""
+    return "127.0.0.1" in settings.gateway.proxies and Path("/usr/sbin/nginx").exists()
+
+
+def has_tls() -> bool:
+    """Return whether a certificate is installed."""
+    return TLS_CHAIN.exists()
+
+
+def install_certificate(files: tuple[bytes, bytes] | None, host: str) -> None:
+    """Install a chain and its key for nginx, or create a self-signed certificate."""
+    TLS_KEY.parent.mkdir(exist_ok=True)
+    if files is None:
+        name = f"{'IP' if re.fullmatch(r'[0-9.]+', host) else 'DNS'}:{host}"
+        both = run_program(
+            *("openssl", "req", "-x509", "-newkey", "rsa:3072", "-noenc", "-days", "365"),
+            *("-subj", f"/CN={host[:64]}", "-addext", f"subjectAltName={name}", "-keyout", "-"),
+        ).encode()
+        key, start, rest = both.partition(b"-----BEGIN CERTIFICATE-----")
+        files = start + rest, key
+    TLS_CHAIN.unlink(missing_ok=True)  # after a crash, the certificate is requested again
+    write_durably(TLS_KEY, files[1], mode=0o600)
+    write_durably(TLS_CHAIN, files[0], mode=0o644)
+
+
+def enable_site(host: str) -> None:
+    """Enable the nginx site. An existing site keeps the administrator's changes."""
+    if not _SITE.exists():
+        text = SITE_TEMPLATE.read_text("utf-8").replace("truc.example.vn", host)
+        write_durably(_SITE, text.encode(), mode=0o644)
+    with suppress(FileExistsError):
+        Path("/etc/nginx/sites-enabled/axis").symlink_to(_SITE)
+    run_program("nginx", "-t")
+    start_unit("nginx", "reload-or-restart")
+
+
+def require_packages(database_url: str | None, amqp_url: str | None) -> None:
+    """Refuse to begin if a server is neither installed nor available elsewhere."""
+    found = {
+        "postgresql": database_url or find_cluster(),
+        "rabbitmq-server": amqp_url or Path("/usr/sbin/rabbitmqctl").exists(),
+        "nginx": Path("/usr/sbin/nginx").exists(),
+    }
+    if missing := [name for name in found if not found[name]]:
+        raise AxisError("setup.package-missing", names=" ".join(missing))

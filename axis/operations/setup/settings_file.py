@@ -1,0 +1,77 @@
+"""Write the settings file, which also tells a repeated setup what has been decided."""
+
+from __future__ import annotations
+
+import asyncio
+import os
+import pwd
+import secrets
+from pathlib import Path
+
+import msgspec
+
+from axis.broker.connection import open_connection
+from axis.durable import open_durably
+from axis.errors import AxisError
+from axis.operations.setup.answers import build_name
+from axis.operations.setup.machine import CONFIG, HOME
+from axis.operations.setup.servers import find_cluster
+from axis.services.installation.resources import use_database
+from axis.settings import parse_settings
+from axis.store.engine import require_durability
+
+
+def create_settings_file(
+    host: str, province: str, backup: Path, database_url: str | None, amqp_url: str | None
+) -> None:
+    """Write the settings, with random passwords for the servers that have no URL.
+
+    Raises:
+        AxisError: a given server is unusable, or the local one already has an axis's database.
+    """
+    cluster, port = None if database_url else find_cluster(), ""
+    if cluster:
+        port = cluster.port
+        if "axis" in cluster.list_databases():
+            raise AxisError("setup.database-exists", path=str(CONFIG))
+    database, broker = (f"axis:{secrets.token_hex(24)}@127.0.0.1" for _ in range(2))
+    content = msgspec.toml.encode(
+        {
+            "home": str(HOME),
+            "database": {"url": database_url or f"postgresql://{database}:{port}/axis"},
+            "amqp": {"url": amqp_url or f"amqp://{broker}:5672/axis"},
+            "notary": {"origin": f"{host}/ledger"},
+            "gateway": {"port": 8040, "url": f"https://{host}", "proxies": ["127.0.0.1"]},
+            "console": {"name": build_name(province)},
+            "metrics": {"port": 8049},
+            "backup": {"path": str(backup)},
+        }
+    )
+    settings = parse_settings(content, {}, source="axis setup")
+    if database_url:
+        with use_database(settings.database_url) as engine:
+            require_durability(engine)
+    if amqp_url:
+        asyncio.run(_check_broker(settings.amqp.url))
+    _save(content)
+
+
+def add_backup_folder(backup: Path) -> None:
+    """Add ``[backup] path`` to the settings of an installation that was made by hand."""
+    text = CONFIG.read_text("utf-8")
+    before, _, after = text.partition("\n[backup]\n")
+    content = f'{before}\n[backup]\npath = "{backup}"\n{after}'.encode()
+    parse_settings(content, {}, source=str(CONFIG))
+    _save(content)
+
+
+async def _check_broker(url: str) -> None:
+    async with open_connection(url, name="axis setup"):
+        pass
+
+
+def _save(content: bytes) -> None:
+    with open_durably(CONFIG, mode=0o600) as file:
+        file.write(content)
+        account = pwd.getpwnam("axis")
+        os.fchown(file.fileno(), account.pw_uid, account.pw_gid)
