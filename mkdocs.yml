@@ -83,6 +83,8 @@ nav:
       - operate/recovery.md
       - operate/storage.md
       - operate/rabbitmq.md
+      - operate/from-source.md
+      - operate/upgrade-notes.md
       - operate/cluster.md
       - operate/containers.md
       - operate/capacity.md
@@ -112,6 +114,9 @@ nav:
   - Tiếng Việt:
       - vi/README.md
       - vi/bat-dau.md
+      - vi/cai-dat.md
+      - vi/sao-luu.md
+      - vi/nang-cap.md
       - vi/gui-van-ban.md
       - vi/thu-muc.md
       - vi/ket-noi-tinh.md

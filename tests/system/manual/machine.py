@@ -32,8 +32,8 @@ from tests.support.paths import CHECKOUT
 from tests.system.manual.desk import write_program
 
 UNITS = CHECKOUT / "deploy" / "systemd"
-POSTGRESQL_UNIT = "postgresql@15-main"
-MAIN = "/var/lib/postgresql/15/main"
+POSTGRESQL_UNIT = "postgresql"
+MAIN = "/var/lib/postgresql/*/main"
 PATIENCE_S = 120.0
 #: The simulated machine has no accounts for the axis and the agent.
 _OTHER_ACCOUNTS = re.compile(r"^chown .*|sudo -u (axis|truc) |-o truc -g truc ", re.MULTILINE)
@@ -184,7 +184,11 @@ class Machine:
 
     def _systemctl(self, verb: str, *words: str) -> None:
         # The pages run the commands of the timers themselves.
-        units = [word for word in words if not re.fullmatch(r"-.*|KILL|.*\.timer", word)]
+        units = [
+            word.removesuffix("@*")
+            for word in words
+            if not re.fullmatch(r"-.*|KILL|.*\.timer", word)
+        ]
         act: dict[str, Callable[[str], None]] = {
             "start": self._start,
             "enable": self._start,  # the pages always add --now

@@ -39,22 +39,26 @@ def blocks(page: Path, *, root_steps: bool = False, section: str = "") -> list[s
     return found
 
 
-def follow(shell: Shell, page: str, section: str = "") -> str:
-    """Run the code blocks of a page or of some of its sections, and return their output."""
+def follow(shell: Shell, page: str | Path, section: str = "", *, answers: str = "") -> str:
+    """Run the code blocks of a page or of some of its sections, and return their output.
+
+    ``answers`` are the options that replace the questions of ``axis setup``.
+    """
     output = ""
     for block in blocks(PAGES / page, root_steps=shell.runs_root_steps, section=section):
         instead = _read_enrollment(shell) if "enrollment approve" in block else None
+        instead = {"axis setup": f"axis setup {answers}"} if "axis setup" in block else instead
         output += shell.follow(block, instead=instead)
     return output
 
 
-def resume_ledger(shell: Shell) -> None:
-    """Resume the ledger as two administrators, whom root can impersonate."""
+def resume_ledger(shell: Shell, approver: str = "1") -> None:
+    """Resume the ledger as two administrators, whom root can impersonate by user ID."""
     resume = 'axis recovery resume --yes --why "máy chủ mới"'
     shell.follow(f"{resume} || true\n")
     listed = shell.follow("axis admin requests --json\n")
     request = next(json.loads(line) for line in listed.splitlines() if line.startswith("{"))
-    shell.follow(f"env SUDO_UID=1 axis admin approve {request['id']}\n{resume}\n")
+    shell.follow(f"env SUDO_UID={approver} axis admin approve {request['id']}\n{resume}\n")
 
 
 def _read_enrollment(shell: Shell) -> dict[str, str]:

@@ -13,19 +13,21 @@ from tests.system.manual.pages import follow, resume_ledger
 @pytest.mark.slow
 @pytest.mark.timeout(900)  # takes a minute, longer on a busy machine
 def test_the_manual_is_followed_from_the_first_day_to_the_new_machine(machine: Machine) -> None:
-    follow(machine, "install.md")
+    follow(machine, "from-source.md", r"\d")
     follow(machine, "onboard.md")
     assert "receipt confirmed" in machine.follow("axis trace 7816/VPCP-TTĐT\n")
     assert "12/BC-UBND" in machine.follow("axis inbox vpcp\n")
     follow(machine, "backup.md")
-    follow(machine, "backup.md", "Set up backups")
+    follow(machine, "from-source.md", "Restore")
+    follow(machine, "from-source.md", r"7\.")
     follow(machine, "disaster.md", r"Simulate|2\.")
     assert "notary.restored" in machine.follow("axis recovery status || true\n")
     if os.geteuid() != 0:
         pytest.skip("only root can act as the second administrator")
     resume_ledger(machine)
     follow(machine, "disaster.md", r"4\.")
-    follow(machine, "backup.md", "Set up backups")
+    follow(machine, "from-source.md", "Restore")
+    follow(machine, "from-source.md", r"7\.")
     assert "body-missing" in machine.follow("axis audit consistency || true\n")
     assert "receipt confirmed" in follow(machine, "disaster.md", r"5\.")
     said = follow(machine, "keys.md")

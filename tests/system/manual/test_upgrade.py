@@ -1,4 +1,4 @@
-"""The upgrade in docs/operate/upgrade.md works while documents keep arriving."""
+"""The upgrade in docs/operate/from-source.md works while documents keep arriving."""
 
 from __future__ import annotations
 
@@ -22,7 +22,7 @@ from tests.support.installation import Installation, build
 from tests.system.manual.machine import CHECKOUT, PATIENCE_S, Machine
 from tests.system.manual.pages import blocks
 
-PAGE = CHECKOUT / "docs" / "operate" / "upgrade.md"
+PAGE = CHECKOUT / "docs" / "operate" / "from-source.md"
 #: A migration of the next version; it only adds to tables in use.
 REVISION = '''\
 """A column that may be empty, and an index."""
@@ -96,7 +96,7 @@ def test_documents_are_relayed_without_a_pause_during_an_upgrade(
     machine.follow("systemctl start axis@relay\nsystemctl start axis@notary\n")
     with sending(axis) as sender:
         sender.wait_for_more()
-        for block in blocks(PAGE):
+        for block in blocks(PAGE, section="Upgrade without an outage"):
             machine.follow(block)
             sender.wait_for_more()
         # A process of the old version refuses to start on the newer schema, and changes nothing.
