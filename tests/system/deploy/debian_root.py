@@ -9,7 +9,7 @@ import shutil
 import subprocess
 from pathlib import Path
 
-SUITE = "bookworm"
+SUITES = ("bookworm", "trixie")
 #: Kept between runs, because it takes minutes to build. Delete it to get newer packages.
 CACHE = Path(os.environ.get("AXIS_DEPLOY_CACHE", "/var/tmp/axis-deploy"))
 PACKAGES = ("ca-certificates", "python3", "python3-venv")
@@ -23,16 +23,17 @@ def find_mirror() -> str | None:
     return found[1] if found else None
 
 
-def get_base_root() -> Path:
-    """Return the folder of a Debian system with Python. Copy it before changing it."""
-    root, done = CACHE / SUITE, CACHE / f"{SUITE}.done"
+def get_base_root(suite: str = SUITES[0], packages: tuple[str, ...] = PACKAGES) -> Path:
+    """Return the folder of a minimal Debian system. Copy it before changing it."""
+    root = CACHE / "-".join((suite, *packages))
+    done = CACHE / f"{root.name}.done"
     CACHE.mkdir(parents=True, exist_ok=True)
     with (CACHE / "lock").open("w") as lock:
         fcntl.flock(lock, fcntl.LOCK_EX)
         if not done.exists():
             shutil.rmtree(root, ignore_errors=True)
-            options = ["--variant=minbase", f"--include={','.join(PACKAGES)}"]
+            options = ["--variant=minbase", f"--include={','.join(packages)}"]
             mirror = filter(None, [find_mirror()])
-            subprocess.run(["debootstrap", *options, SUITE, root, *mirror], check=True)
+            subprocess.run(["debootstrap", *options, suite, root, *mirror], check=True)
             done.touch()
     return root

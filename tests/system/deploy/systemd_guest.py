@@ -12,17 +12,18 @@ from collections.abc import Callable, Iterator
 from contextlib import ExitStack, contextmanager, suppress
 from pathlib import Path
 
-from tests.system.deploy.debian_root import CACHE
+from tests.system.deploy.debian_root import CACHE, SUITES
 from tests.system.deploy.systemd_root import (
     NSPAWN,
     copy_source,
     create_cgroup,
+    export_revision,
     get_server_root,
     get_wheels,
 )
 
 SOURCE = "/usr/src/axis"
-PATIENCE_S = 900.0
+PATIENCE_S = 600.0
 #: The answers to password prompts. The guide's example password is used unchanged.
 _PASSWORDS = "MAT-KHAU\nMAT-KHAU\n"
 _VARIABLES = (
@@ -31,10 +32,10 @@ _VARIABLES = (
     "PIP_NO_INDEX=1",
     "PIP_FIND_LINKS=/mnt/wheels",
 )
-#: The working folder and the umask carry over to the next block, as in an operator's terminal.
+#: The working folder, umask and caller carry over to the next block, as in a terminal.
 _SCRIPT = """\
 . /var/tmp/terminal
-trap 'echo "cd $PWD; umask $(umask)" > /var/tmp/terminal' EXIT
+trap 'echo "cd $PWD; umask $(umask); export SUDO_UID=$SUDO_UID" > /var/tmp/terminal' EXIT
 {block}"""
 
 
@@ -43,9 +44,33 @@ class Guest:
 
     runs_root_steps = True
 
-    def __init__(self, root: Path, init_pid: int) -> None:
-        self.root, self.init_pid = root, init_pid
-        self._has_power = True
+    def __init__(self, root: Path, command: list[str]) -> None:
+        self.root, self.init_pid, self._command = root, 0, command
+        self._nspawn: subprocess.Popen[bytes] | None = None
+
+    def boot(self) -> None:
+        """Start the system, and wait until all of its services have started."""
+        with (log := self.root.with_name("console.log")).open("wb") as file:
+            self._nspawn = nspawn = subprocess.Popen(
+                self._command, stdin=subprocess.DEVNULL, stdout=file, stderr=subprocess.STDOUT
+            )
+        _wait_until(lambda: nspawn.poll() is not None or _find_init(nspawn.pid), "systemd runs")
+        self.init_pid = _find_init(nspawn.pid)
+        assert self.init_pid, log.read_text()
+
+        def has_booted() -> bool:
+            assert nspawn.poll() is None, log.read_text()
+            state = self.call("systemctl", "is-system-running").stdout.strip()
+            return state in {"running", "degraded"}
+
+        _wait_until(has_booted, "the guest has booted")
+
+    def reboot(self) -> None:
+        """Shut the system down in an orderly way, and start it again."""
+        assert self._nspawn
+        self.call("systemctl", "poweroff")
+        self._nspawn.wait(PATIENCE_S)
+        self.boot()
 
     def follow(self, block: str, *, instead: dict[str, str] | None = None) -> str:
         """Run a code block as root and return its output. The test fails if any line fails."""
@@ -75,56 +100,50 @@ class Guest:
             timeout=PATIENCE_S,
         )
 
+    def add_source(self, revision: str | None = None) -> None:
+        """Put the working tree or a revision in ``SOURCE``, with its wheels, and change to it."""
+        target = self.root / SOURCE.lstrip("/")
+        if revision:
+            export_revision(revision, target)
+        else:
+            copy_source(target)
+        shutil.copytree(get_wheels(), self.root / "mnt/wheels")
+        self.follow(f"cd {SOURCE}\n")
+
     def cut_power(self) -> None:
         """Kill all processes at once. The files remain in ``root``."""
-        if not self._has_power:
-            return  # the process ID may belong to another process by now
-        self._has_power = False
-        with suppress(ProcessLookupError):
-            os.kill(self.init_pid, signal.SIGKILL)
-        _wait_until(lambda: not Path(f"/proc/{self.init_pid}").exists(), "the guest has stopped")
+        if self._nspawn and self._nspawn.poll() is None:
+            with suppress(ProcessLookupError):
+                os.kill(self.init_pid or self._nspawn.pid, signal.SIGKILL)
+            self._nspawn.wait(PATIENCE_S)
 
     def _read_journal(self) -> str:
         return self.call("journalctl", "--no-pager", "--lines=60").stdout
 
 
 @contextmanager
-def boot_guest() -> Iterator[Guest]:
-    """Boot a new system that has the source in ``SOURCE``, and delete the system afterwards."""
-    template, wheels = get_server_root(), get_wheels()
+def boot_guest(suite: str = SUITES[0], *, packages: Path | None = None) -> Iterator[Guest]:
+    """Boot a new system, and delete it afterwards. ``packages`` appears as ``/mnt/packages``."""
+    template = get_server_root(suite)
     with ExitStack() as stack:
         folder = Path(tempfile.mkdtemp(prefix="guest-", dir=CACHE))
         stack.callback(shutil.rmtree, folder)
-        root, log = folder / "root", folder / "console.log"
+        root = folder / "root"
         subprocess.run(["cp", "-a", "--reflink=auto", template, root], check=True)
-        copy_source(root / SOURCE.lstrip("/"))
-        (root / "var/tmp/terminal").write_text(f"cd {SOURCE}\n")
+        (root / "var/tmp/terminal").write_text("cd /root; export SUDO_UID=0\n")
+        (root / "etc/apt/apt.conf.d/yes").write_text("APT::Get::Assume-Yes true;\n")
         (root / "etc" / "hostname").write_text("truc\n")
         (root / "etc" / "hosts").write_text("127.0.0.1 localhost truc truc.example.vn\n")
-        nspawn = subprocess.Popen(
-            [
-                *("setpriv", "--pdeathsig=TERM", *stack.enter_context(create_cgroup(folder.name))),
-                *(*NSPAWN, "--boot", "--private-network", "--console=read-only"),
-                *(f"--directory={root}", f"--machine=axis-{folder.name.replace('_', '0')}"),
-                f"--bind-ro={wheels}:/mnt/wheels",
-            ],
-            stdin=subprocess.DEVNULL,
-            stdout=stack.enter_context(log.open("wb")),
-            stderr=subprocess.STDOUT,
-        )
-        stack.callback(nspawn.wait, PATIENCE_S)
-        stack.callback(nspawn.terminate)
-        _wait_until(lambda: nspawn.poll() is not None or _find_init(nspawn.pid), "systemd runs")
-        guest = Guest(root, _find_init(nspawn.pid))
-        assert guest.init_pid, log.read_text()
+        command = [
+            *("setpriv", "--pdeathsig=TERM", *stack.enter_context(create_cgroup(folder.name))),
+            *("env", "SYSTEMD_NSPAWN_UNIFIED_HIERARCHY=1"),  # Debian 13 needs control groups v2
+            *(*NSPAWN, "--boot", "--private-network", "--console=read-only"),
+            *(f"--directory={root}", f"--machine=axis-{folder.name.replace('_', '0')}"),
+            *([f"--bind-ro={packages}:/mnt/packages"] if packages else []),
+        ]
+        guest = Guest(root, command)
         stack.callback(guest.cut_power)
-        _wait_until(
-            lambda: (
-                guest.call("systemctl", "is-system-running").stdout.strip()
-                in {"running", "degraded"}
-            ),
-            "the guest has booted",
-        )
+        guest.boot()
         yield guest
 
 

@@ -8,25 +8,24 @@ import os
 import re
 import shutil
 import subprocess
+import sys
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager
 from pathlib import Path
 
 from tests.support.paths import CHECKOUT
+from tests.support.project import committed
 from tests.system.deploy.debian_root import CACHE, get_base_root
 
-#: Every Debian server has these packages, but a minimal system does not.
-SERVER_PACKAGES = ("systemd", "systemd-sysv", "dbus", "procps", "tzdata", "netbase")
 NSPAWN = ("systemd-nspawn", "--quiet", "--register=no", "--keep-unit", "--timezone=off")
 _NETWORK_VARIABLES = re.compile(r"(?i)(https?|no)_proxy|PIP_\w+|SSL_CERT_FILE")
-_INSTALL_PACKAGES = r"""
-printf '#!/bin/sh\nexit 101\n' > /usr/sbin/policy-rc.d  # do not start services
-chmod +x /usr/sbin/policy-rc.d
+#: Every Debian server has the first packages, but a minimal system does not.
+_PREPARE_SERVER = """
 echo force-unsafe-io > /etc/dpkg/dpkg.cfg.d/unsafe-io
 apt-get update -q
-apt-get install -y -q --no-install-recommends "$@"
+apt-get install -y -q --no-install-recommends systemd systemd-sysv dbus procps tzdata netbase
 apt-get clean
-rm /usr/sbin/policy-rc.d
+apt-get satisfy -y -q --download-only "$1"
 """
 _BUILD_WHEELS = """
 python3 -m venv /tmp/venv
@@ -36,21 +35,30 @@ rm /mnt/wheels/axis-*.whl
 """
 
 
-def get_server_root() -> Path:
-    """Return a Debian system with systemd and the packages named in the installation guide."""
-    page = (CHECKOUT / "docs" / "operate" / "install.md").read_text("utf-8")
+def get_server_root(suite: str) -> Path:
+    """Return an empty Debian server, whose apt cache has the packages that the guides install."""
+    page = (CHECKOUT / "docs" / "operate" / "from-source.md").read_text("utf-8")
+    control = (CHECKOUT / "deploy" / "debian" / "control").read_text("utf-8")
     (names,) = re.findall(r"^# apt-get install (.*)$", page, re.MULTILINE)
-    packages = sorted({*SERVER_PACKAGES, *names.split()})
+    needs = [*re.findall(r"^(?:Depends|Recommends): (.*)$", control, re.MULTILINE), *names.split()]
 
     def build(root: Path) -> None:
-        subprocess.run(["cp", "-a", get_base_root(), root], check=True)
-        _run_online(root, [], _INSTALL_PACKAGES, *packages)
+        subprocess.run(["cp", "-a", get_base_root(suite, ("ca-certificates",)), root], check=True)
+        _run_online(root, [], _PREPARE_SERVER, ", ".join(needs))
 
-    return _get_cached("systemd-root", " ".join(packages).encode(), build)
+    return _get_cached(f"server-{suite}", f"{needs}{_PREPARE_SERVER}".encode(), build)
+
+
+def build_package(source: Path, output: Path, revision: str) -> Path:
+    """Build the Debian package of a source tree, and return its file."""
+    variables = {"PYTHON": sys.executable, "WHEELS": str(CACHE / "wheels"), "REVISION": revision}
+    subprocess.run([source / "deploy/debian/build", output], env=os.environ | variables, check=True)
+    (package,) = output.glob(f"axis_*-{revision}_*.deb")
+    return package
 
 
 def get_wheels() -> Path:
-    """Return a folder with the wheels of the project's dependencies, for the guest's Python."""
+    """Return a folder with the wheels of the project's dependencies, for Debian 12's Python."""
 
     def build(wheels: Path) -> None:
         root, source = wheels / "root", wheels / "source"
@@ -67,9 +75,17 @@ def get_wheels() -> Path:
 
 
 def copy_source(target: Path) -> None:
-    """Copy the working tree without hidden and generated files."""
-    ignored = shutil.ignore_patterns(".*", "var", "build", "__pycache__", "*.egg-info")
-    shutil.copytree(CHECKOUT, target, ignore=ignored)
+    """Copy the files of the working tree that Git tracks."""
+    for path in committed():
+        (copy := target / path.relative_to(CHECKOUT)).parent.mkdir(parents=True, exist_ok=True)
+        shutil.copy(path, copy, follow_symlinks=False)
+
+
+def export_revision(revision: str, target: Path) -> None:
+    """Copy the source of a commit."""
+    target.mkdir(parents=True)
+    archive = subprocess.run(["git", "archive", revision], cwd=CHECKOUT, stdout=-1, check=True)
+    subprocess.run(["tar", "-x", "-C", target], input=archive.stdout, check=True)
 
 
 @contextmanager

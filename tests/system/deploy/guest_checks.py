@@ -1,0 +1,71 @@
+"""Observe an installation in a guest from outside, as its users and its monitoring would."""
+
+from __future__ import annotations
+
+import json
+import re
+
+import pyotp
+
+from axis.operations.doctor.checks import CHECKS
+from tests.system.deploy.systemd_guest import Guest
+
+CURL = "curl -fsS --cacert /etc/axis/tls/chain.pem"
+URL = "https://truc.example.vn"
+
+
+def check_delivery_through_nginx(guest: Guest, number: str) -> None:
+    """Check that the agent has fetched exactly the signed file, and has fetched it over TLS."""
+    trace = f"axis trace {number}/VPCP-TTĐT | grep 'receipt confirmed'"
+    guest.follow(f'timeout 180 sh -c "until {trace}; do sleep 1; done"\n')
+    signed = (guest.root / "srv" / "axis" / f"{number}-signed.edxml").read_bytes()
+    inbox = guest.root / "srv" / "truc" / "inbox"
+    assert [path.read_bytes() for path in inbox.rglob("*.edxml")].count(signed) == 1
+    # Port 80 only redirects, so every successful request has used TLS.
+    log = (guest.root / "var" / "log" / "nginx" / "access.log").read_text()
+    sizes = re.findall(r'"GET /v1/deliveries/\S+/body" 200 (\d+) ', log)
+    assert any(int(size) >= len(signed) for size in sizes), log
+
+
+def check_health(guest: Guest, units: list[str]) -> None:
+    """Check that ``axis doctor`` passes, and that the services run and start at boot."""
+    # The example's eOffice system is only a name. It fetches nothing, and confirms no recovery.
+    checks = " ".join(f"--only={name}" for name in CHECKS if name not in ("systems", "recovery"))
+    ready = f"{CURL} {URL}/ready && axis doctor --quiet {checks}"
+    guest.follow(f"timeout 180 sh -c 'until {ready}; do sleep 2; done'\n")
+    timers = [f"axis-backup{name}.timer" for name in ("", "-files", "-verify")]
+    for unit in (*units, *timers, "axis-wal", "nginx"):
+        guest.follow(f"systemctl is-active {unit}\nsystemctl is-enabled {unit}\n")
+    for unit in units:
+        assert guest.follow(f"systemctl show -P NRestarts {unit}\n").strip() == "0"
+    guest.follow("systemctl is-active axis-init\n")
+
+
+def check_console_login(guest: Guest, output: str) -> None:
+    """Sign in over TLS with each account whose credentials ``axis setup`` has printed."""
+    accounts = re.findall(r" (\w+) *\n.* (\S{4}(?:-\S{4}){4}) *\n.* ([A-Z2-7]{32}) ", output)
+    assert [name for name, _, _ in accounts] == ["hoa", "nam"], output
+    for name, password, secret in accounts:
+        curl = f"{CURL} -c /tmp/{name} -b /tmp/{name}"
+        page = guest.follow(f"{curl} {URL}/console/signin | grep 'name=.form'\n")
+        token, curl = re.findall(r'value="([^"]+)"', page)[0], f"{curl} -o /dev/null"
+        form = f"form={token}&name={name}&password={password}&code={pyotp.TOTP(secret).now()}"
+        guest.follow(f"{curl} -d '{form}' {URL}/console/signin\n")
+        assert guest.follow(f"{curl} -w '%{{http_code}}' {URL}/console/account\n") == "200"
+
+
+def send_document(guest: Guest, number: str) -> None:
+    """Send a document from the eOffice system of the onboarding guide to its agent."""
+    guest.follow(
+        f"axis envelope new --from G22 --to H49.12 --number {number} --notation VPCP-TTĐT "
+        f"--subject Thử --signer An --place Huế --attachment cong-van.txt --output {number}.edxml\n"
+        f"axis envelope sign {number}.edxml --key trial-ca/offices/G22.key "
+        f"--certificate trial-ca/offices/G22.pem --output {number}-signed.edxml\n"
+        f"axis send {number}-signed.edxml\n"
+    )
+
+
+def list_administrators(guest: Guest) -> set[str]:
+    """Return the accounts on the server that have roles."""
+    rows = map(json.loads, guest.follow("axis admin list --json\n").splitlines())
+    return {row["account"] for row in rows if ":" not in row["account"]}

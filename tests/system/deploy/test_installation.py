@@ -1,0 +1,216 @@
+"""The Debian package is installed, upgraded, restored and removed as the manual describes."""
+
+from __future__ import annotations
+
+import json
+import shutil
+import subprocess
+import tempfile
+from collections.abc import Iterator
+from pathlib import Path
+
+import pytest
+
+from axis.store.engine import get_head_revision
+from tests.support.paths import CHECKOUT
+from tests.system.deploy.debian_root import CACHE, SUITES
+from tests.system.deploy.guest_checks import (
+    check_console_login,
+    check_delivery_through_nginx,
+    check_health,
+    list_administrators,
+    send_document,
+)
+from tests.system.deploy.systemd_guest import SOURCE, Guest, boot_guest
+from tests.system.deploy.systemd_root import build_package, copy_source
+from tests.system.manual.pages import PAGES, blocks, follow, resume_ledger
+
+pytestmark = pytest.mark.timeout(3600)  # the first run also builds the Debian systems
+
+RELEASE = "a0322d0"
+PEOPLE = "--certificate self-signed --admins hoa,nam"
+ANSWERS = f"--host truc.example.vn --province H49 --backup /srv/backup {PEOPLE}"
+AS_HOA = "cd /srv/axis; export SUDO_UID=$(id -u hoa)\n"
+#: The next version's migration fails halfway while the database has a table named "obstacle".
+MIGRATION = """\
+from alembic import op
+
+revision = "9999_next"
+down_revision = "{head}"
+
+
+def upgrade():
+    op.execute("alter table delivery add column note text")
+    op.execute("create table obstacle (id integer)")
+"""
+
+
+@pytest.fixture(scope="module")
+def packages() -> Iterator[Path]:
+    """A folder with the package, and with a later one in ``next``."""
+    CACHE.mkdir(parents=True, exist_ok=True)
+    with tempfile.TemporaryDirectory(prefix="packages-", dir=CACHE) as name:
+        (folder := Path(name)).chmod(0o755)
+        build_package(CHECKOUT, folder, "1")
+        copy_source(source := folder / "source")
+        migration = MIGRATION.format(head=get_head_revision())
+        (source / "migrations/versions/9999_next.py").write_text(migration)
+        build_package(source, folder / "next", "2")
+        shutil.rmtree(source)
+        yield folder
+
+
+def install(guest: Guest, answers: str = ANSWERS) -> str:
+    guest.follow("cd /mnt/packages\n")
+    output = follow(guest, "install.md", answers=answers)
+    guest.follow(AS_HOA)
+    return output
+
+
+def hash_data(guest: Guest) -> str:
+    folders = "/etc/axis /var/lib/axis /srv/backup/base /srv/backup/files /srv/truc/inbox"
+    return guest.follow(f"find {folders} -type f | sort | xargs -d '\\n' sha256sum\n")
+
+
+@pytest.mark.parametrize(("suite", "backup"), [(SUITES[0], "/srv/backup"), (SUITES[1], "/mnt/b")])
+def test_three_commands_give_a_healthy_axis_that_survives_a_reboot(packages, suite, backup):
+    with boot_guest(suite, packages=packages) as guest:
+        output = install(guest, ANSWERS.replace("/srv/backup", backup))
+        check_console_login(guest, output)
+        assert list_administrators(guest) == {"hoa", "nam"}
+        assert json.loads(guest.follow("axis doctor --json\n"))["verdict"] == "good"
+        follow(guest, "onboard.md")
+        check_delivery_through_nginx(guest, "7816")
+
+        guest.follow("systemctl stop axis-agent\n")
+        send_document(guest, "1")
+        guest.reboot()
+        check_health(guest, ["axis"])
+        check_delivery_through_nginx(guest, "1")
+        assert list((guest.root / backup[1:] / "base").glob("*Z/verified"))
+
+
+def test_a_failed_upgrade_a_successful_one_and_a_purge_lose_nothing(packages):
+    upgrade = "apt-get install /mnt/packages/next/*.deb"
+    with boot_guest(SUITES[-1], packages=packages) as guest:
+        install(guest)
+        follow(guest, "onboard.md")
+        guest.follow("systemctl disable --now axis-agent\n")
+        send_document(guest, "1")
+
+        guest.follow("sudo -u postgres psql axis -c 'create table obstacle ()'\n")
+        assert "setup.upgrade-failed" in guest.follow(f"if {upgrade}; then false; fi\n")
+        check_health(guest, ["axis"])
+        send_document(guest, "2")
+        guest.follow("apt-get install --allow-downgrades /mnt/packages/*.deb\n")
+        guest.follow("sudo -u postgres psql axis -c 'drop table obstacle'\n")
+        guest.follow(f"{upgrade}\n")
+        assert "9999_next" in guest.follow("axis db check\n")
+        assert len(list((guest.root / "srv/backup/base").glob("*Z"))) == 3
+        send_document(guest, "3")
+
+        guest.follow("systemctl stop axis 'axis-backup*'\n")
+        before = hash_data(guest)
+        guest.follow("apt-get purge --autoremove axis\n")
+        assert not list(guest.root.glob("opt/axis*"))
+        assert hash_data(guest) == before
+        guest.follow("timeout 60 sudo -u postgres createdb other\nsudo -u postgres dropdb other\n")
+        guest.follow(f"{upgrade}\naxis setup\nsystemctl enable --now axis-agent\n")
+        for number in "123":
+            check_delivery_through_nginx(guest, number)
+        guest.follow("axis audit consistency\naxis ledger verify\n")
+
+
+def test_an_installation_of_the_first_release_is_adopted_with_documents_under_way(packages):
+    with boot_guest(packages=packages) as guest:
+        guest.add_source(RELEASE)
+        pages = guest.root / SOURCE[1:] / "docs/operate"
+        follow(guest, pages / "install.md")
+        follow(guest, pages / "onboard.md")
+        follow(guest, pages / "backup.md", "Set up backups")
+        guest.follow("axis admin add axis --all\nsystemctl disable --now axis-agent\n")
+        for number in "12":
+            send_document(guest, number)
+        guest.follow("axis receipt get 7816/VPCP-TTĐT --office G22 --output receipts\n")
+        key = guest.follow("axis ledger key 2>/dev/null\n").split()[0]
+
+        guest.follow("apt-get install /mnt/packages/*.deb\n")
+        assert "/opt/axis-releases/" in guest.follow(
+            "ps -o args= $(systemctl show -P MainPID axis)"
+        )
+        guest.follow(
+            "pg_restore --list /var/backups/axis/*Z/axis.dump | grep -q 'DATA .* delivery'"
+        )
+        answers = "--backup /srv/backup --admins hoa,nam || [ $? = 1 ]"  # vpcp fetches nothing
+        check_console_login(guest, follow(guest, "upgrade.md", "Upgrade from", answers=answers))
+        assert list_administrators(guest) == {"hoa", "nam"}
+        guest.follow(f"{AS_HOA}systemctl enable axis-agent\nrm -r /opt/axis-1\n")
+        guest.reboot()
+        check_health(guest, ["axis"])
+        for number in ("7816", "1", "2"):
+            check_delivery_through_nginx(guest, number)
+        assert "12/BC-UBND" in guest.follow("axis inbox vpcp\n")
+        guest.follow(f"axis receipt verify receipts/* --key '{key}'\n")
+        guest.follow("axis audit consistency\naxis ledger verify\n")
+
+
+def test_the_database_is_restored_and_then_a_lost_machine_is_replaced(packages):
+    with boot_guest(packages=packages) as lost:
+        install(lost)
+        follow(lost, "onboard.md")
+        follow(lost, "backup.md", answers="|| [ $? = 1 ]")
+        check_health(lost, ["axis"])
+        lost.follow("cp -a /etc/axis/tls /srv/safe\n")
+        follow(lost, "disaster.md", "Simulate a failure")
+        lost.cut_power()
+        with boot_guest(packages=packages) as new:
+            new.follow("useradd --system monitoring\ncd /mnt/packages\n")  # user IDs will differ
+            for name in ("backup", "safe", "axis", "truc"):
+                subprocess.run(["cp", "-a", lost.root / "srv" / name, new.root / "srv"], check=True)
+            follow(new, "disaster.md", r"1\.")
+            (add_user,) = (
+                b for b in blocks(PAGES / "onboard.md", root_steps=True) if "userad" in b
+            )
+            new.follow(f"{add_user}chown -R truc: /srv/truc\nchown -R axis /srv/axis\n")
+            assert "setup.backup-exists" in new.follow(f"axis setup {ANSWERS} || true\n")
+            answers = "--certificate /srv/safe/chain.pem --key /srv/safe/key.pem --admins hoa,nam"
+            assert "setup.stopped" in follow(new, "disaster.md", r"2\.", answers=answers)
+            new.follow(AS_HOA)
+            resume_ledger(new, "$(id -u nam)")
+            follow(new, "disaster.md", r"4\.", answers="|| [ $? = 1 ]")
+            assert "body-missing" in new.follow("axis audit consistency || true\n")
+            follow(new, "disaster.md", r"5\.")
+            check_delivery_through_nginx(new, "7823")
+            check_health(new, ["axis"])
+
+
+def test_setup_asks_refuses_and_continues_after_power_failures(packages):
+    with boot_guest(SUITES[-1], packages=packages) as guest:
+        guest.follow("apt-get install --no-install-recommends /mnt/packages/*.deb\n")
+        assert "setup.package-missing" in guest.follow(f"axis setup {ANSWERS} || true\n")
+        guest.follow("apt-get install postgresql rabbitmq-server nginx\n")
+        guest.follow("sudo -u postgres createdb axis\n")
+        assert "setup.database-exists" in guest.follow(f"axis setup {ANSWERS} || true\n")
+        guest.follow("sudo -u postgres dropdb axis\n[ ! -e /etc/axis/axis.toml ]\n")
+
+        typed = "https://x\\ntruc.example.vn\\nHuế\\nself-signed\\n/srv/backup\\nhoa nam\\n"
+        command = f"printf '{typed}' | script -qfc 'axis setup --lang vi' /var/tmp/output"
+        guest.follow(f'echo "{command}" > /var/tmp/setup\n')
+        for moment in (
+            "[ -e /etc/rabbitmq/conf.d/50-axis.conf ]",
+            "[ -e /var/lib/axis/salt.key ]",
+            "[ -e /srv/backup/base/.scratch ]",
+            "grep -q otpauth /var/tmp/output",
+        ):
+            guest.follow("systemd-run sh /var/tmp/setup\n")
+            guest.follow(f"timeout 400 sh -c 'until {moment}; do sleep 0.1; done'\n")
+            guest.cut_power()
+            guest.boot()
+        check_console_login(guest, guest.follow("axis setup\n"))
+        assert list_administrators(guest) == {"hoa", "nam"}
+        check_health(guest, ["axis"])
+        assert "setup.conflict" in guest.follow("axis setup --host other.example.vn || true\n")
+
+        override = "[Service]\nExecStart=\nExecStart=sleep 999\n"
+        guest.follow(f"systemctl stop axis\nsystemctl edit --stdin axis <<< '{override}'\n")
+        assert "setup.not-running" in guest.follow("axis setup || true\n")
