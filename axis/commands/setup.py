@@ -139,6 +139,7 @@ def _start(settings: Settings) -> None:
     from axis.operations.setup import administrators, backups, machine, servers, upgrade
 
     print_message("setting up PostgreSQL, RabbitMQ and nginx")
+    servers.keep_packages()
     servers.create_database(settings)
     servers.create_virtual_host(settings.amqp.url)
     if servers.is_behind_local_proxy(settings):

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import os
 import pwd
+import re
 import subprocess
 import sys
 import time
@@ -70,7 +71,7 @@ def run_program(
     except OSError as error:
         done = subprocess.CompletedProcess(words, 1, "", str(error))
     if done.returncode:
-        reason = (done.stderr.strip() or done.stdout.strip())[-1500:]
+        reason = _shorten(done.stderr.strip() or done.stdout)
         raise AxisError("setup.program-failed", command=" ".join(map(str, words)), reason=reason)
     return done.stdout
 
@@ -127,7 +128,12 @@ def wait_until_running() -> None:
 
 
 def _read_log(unit: str) -> str:
-    return run_program("journalctl", f"--unit={unit}", "--lines=12", "--output=cat").strip()
+    return _shorten(run_program("journalctl", f"--unit={unit}", "--lines=12", "--output=cat"))
+
+
+def _shorten(output: str) -> str:
+    """Return the end of a program's output, without the frames of a traceback."""
+    return re.sub(r'(?m)^  File ".*\n(    .*\n)*', "", output).strip()[-1500:]
 
 
 def _build_environment() -> dict[str, str]:

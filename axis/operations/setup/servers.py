@@ -18,7 +18,13 @@ from psycopg import sql
 from axis.durable import write_durably
 from axis.errors import AxisError
 from axis.operations.setup.answers import refuse_existing_backup
-from axis.operations.setup.machine import SITE_TEMPLATE, build_unit_error, run_program, start_unit
+from axis.operations.setup.machine import (
+    SITE_TEMPLATE,
+    build_unit_error,
+    is_successful,
+    run_program,
+    start_unit,
+)
 from axis.settings import Settings
 
 TLS_CHAIN: Final = Path("/etc/axis/tls/chain.pem")
@@ -156,6 +162,11 @@ def enable_site(host: str) -> None:
         Path("/etc/nginx/sites-enabled/axis").symlink_to(_SITE)
     run_program("nginx", "-t")
     start_unit("nginx", "reload-or-restart")
+
+
+def keep_packages() -> None:
+    """Keep ``apt autoremove`` from purging the servers, and their data, along with the axis."""
+    is_successful("apt-mark", "manual", "postgresql", "rabbitmq-server", "nginx", "sudo")
 
 
 def require_packages(database_url: str | None, amqp_url: str | None) -> None:
