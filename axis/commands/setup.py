@@ -65,12 +65,14 @@ def setup(context: click.Context, /, upgrade: bool, no_backup: bool, **given: st
     if not (is_packaged and (upgrade or (machine.has_systemd() and machine.is_current_release()))):
         raise AxisError("setup.unsupported")
     os.umask(0o022)
-    with hold_folder_lock(machine.CONFIG.parent):
-        if upgrade:
-            _upgrade(has_backup=not no_backup)
-            return
-        settings = _configure(given)
-        _start(settings)
+    try:
+        with hold_folder_lock(machine.CONFIG.parent):
+            if upgrade:
+                _upgrade(has_backup=not no_backup)
+                return
+            _start(settings := _configure(given))
+    except OSError as error:
+        raise AxisError("setup.program-failed", command="axis", reason=str(error)) from error
     print_message("checking the installation")
     code = machine.run_doctor()
     _print_summary(settings)
@@ -96,11 +98,11 @@ def _configure(given: dict[str, str | None]) -> Settings:
 
     known = machine.read_settings() if machine.CONFIG.exists() else None
     if known:
-        answers.require_same_answers(given, known)
+        answers.require_same_answers(given, known, administrators.list_administrators())
         host, province = urlsplit(known.gateway.url).hostname or "localhost", ""
     else:
         servers.require_packages(given["database_url"], given["amqp_url"])
-        question = translate("Host name of the axis, such as truc.example.vn")
+        question = translate("Permanent host name of the axis, such as truc.example.vn")
         host = _ask(given["host"], "--host", question, answers.parse_host)
         question = translate('Province, such as Nghệ An, or "national"')
         province = _ask(given["province"], "--province", question, answers.parse_province)
@@ -108,19 +110,30 @@ def _configure(given: dict[str, str | None]) -> Settings:
     def load_certificate(text: str) -> tuple[bytes, bytes] | None:
         if text.strip() == "self-signed":
             return None
-        key = _ask(given["key"], "--key", translate("File with its private key"), str.strip)
-        return answers.load_tls_files(Path(text.strip()), Path(key), host)
+        chain, question = answers.parse_file(text), translate("File with its private key")
+        loaded = answers.load_tls_files(
+            chain, _ask(given["key"], "--key", question, answers.parse_file), host
+        )
+        if loaded[0].count(b"BEGIN CERTIFICATE") == 1:
+            print_message(
+                "warning: the file has only one certificate; if an intermediate CA has issued it, "
+                "clients need that CA's certificate in the same file"
+            )
+        return loaded
 
     files = backup = names = None
     is_proxied = not known or servers.is_behind_local_proxy(known)
-    if needs_certificate := bool(given["certificate"]) or (is_proxied and not servers.has_tls()):
+    if needs_certificate := bool(given["certificate"]) or (
+        is_proxied and servers.needs_certificate()
+    ):
         question = translate('File with the TLS certificate and its chain, or "self-signed"')
         files = _ask(given["certificate"], "--certificate", question, load_certificate)
     if not (known and known.backup.path):
         question = translate("Folder for backups, mounted from another server, such as /srv/backup")
         parse = partial(answers.parse_backup_folder, is_new=not known)
         backup = _ask(given["backup"], "--backup", question, parse)
-    if not administrators.has_administrators():
+        _warn_of_local_backup(answers.find_existing_folder(backup))
+    if len(administrators.list_administrators()) < 2:
         question = translate("Account names of the first two administrators, such as hoa,nam")
         names = _ask(given["admins"], "--admins", question, answers.parse_administrators)
     if backup and known:
@@ -151,6 +164,8 @@ def _start(settings: Settings) -> None:
     if not [unit for unit in upgrade.list_process_units() if unit.startswith("axis@")]:
         machine.run_program("systemctl", "enable", "--now", "axis")
     machine.wait_until_running()
+    if servers.is_behind_local_proxy(settings):
+        servers.check_site(settings.gateway.url)
     print_message("taking and verifying a backup")
     backups.schedule_backups()
     administrators.grant_roles(print_credentials)
@@ -166,20 +181,26 @@ def _print_summary(settings: Settings) -> None:
     print_result("Put two offline copies of these files in separate safes:")
     for path in {machine.CONFIG: 0} | {path: 0 for _, path in list_secret_files(settings)}:
         print_line(f"  {path}")
-    if servers.has_tls():
-        print_line(f"  {servers.TLS_KEY.parent}")
+    for path in servers.TLS_KEY.parent.glob("*.pem"):
+        print_line(f"  {path}")
     print_result("Offices check their receipts with this verifier key:")
     print_line(f"  {machine.run_program(machine.PROGRAM, 'ledger', 'key').splitlines()[0]}")
-    if (folder := settings.path(settings.backup.path)).stat().st_dev == machine.HOME.stat().st_dev:
-        print_result(
-            "Warning: {path} is on the same disk as the axis, so one failure would destroy both.",
-            path=folder,
-        )
+    _warn_of_local_backup(settings.path(settings.backup.path))
     print_result(
-        "Next, set the administrators' passwords for this machine with `passwd NAME`. They run all "
-        "further commands in /srv/axis, under their own accounts."
+        "Administrators run all further commands in /srv/axis, under their own accounts. Give a "
+        "new account its password for this machine with `passwd NAME`."
     )
-    print_result("Manual: {path}", path="/usr/share/doc/axis/html/index.html")
+    print_result("Manual: /usr/share/doc/axis/html/index.html")
+
+
+def _warn_of_local_backup(folder: Path) -> None:
+    from axis.operations.setup.machine import HOME
+
+    if folder.stat().st_dev == HOME.stat().st_dev:
+        print_message(
+            "warning: the backup is on the same disk as the axis, so one failure would destroy "
+            "both; mount a backup server at that folder, and run `axis setup` again"
+        )
 
 
 def _upgrade(*, has_backup: bool) -> None:

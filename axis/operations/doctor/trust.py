@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import os
 import time
 from collections import defaultdict
 from datetime import UTC, datetime, timedelta
@@ -45,6 +46,8 @@ from axis.trust.file_problems import find_file_problems
 from axis.trust.material import TrustFolder
 from axis.trust.registry import CertificateState, RegisteredCertificate
 
+#: The certificate with which nginx serves the gateway, as installed by the guides.
+TLS_CHAIN: Final = Path("/etc/axis/tls/chain.pem")
 _DAY: Final = timedelta(days=1)
 #: The maximum number of certificates to report individually; ``axis cert expiring`` lists all.
 _MAX_FINDINGS: Final = 50
@@ -144,8 +147,10 @@ def _list_file_certificates(context: CheckContext) -> list[tuple[str, str, datet
         )
         for certificate in (*material.anchors, *material.intermediates)
     ]
+    is_proxied = settings.gateway.proxies and os.access(TLS_CHAIN, os.R_OK)
     for name, key in (
         (settings.gateway.tls_certificate, "[gateway] tls_certificate"),
+        (str(TLS_CHAIN) if is_proxied else "", str(TLS_CHAIN)),
         (settings.evidence.certificate, "[evidence] certificate"),
     ):
         path = settings.path(name)

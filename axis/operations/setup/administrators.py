@@ -17,9 +17,9 @@ _PENDING: Final = Path("/etc/axis/new-administrators")
 _GROUP: Final = "axis-admin"
 
 
-def has_administrators() -> bool:
-    """Return whether the first two administrators have been named."""
-    return _PENDING.exists() or len(grp.getgrnam(_GROUP).gr_mem) >= 2
+def list_administrators() -> set[str]:
+    """Return the accounts that can run the ``axis`` command, or soon will."""
+    return {*_list_pending(), *grp.getgrnam(_GROUP).gr_mem}
 
 
 def create_os_accounts(names: Sequence[str] | None) -> None:

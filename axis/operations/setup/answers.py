@@ -5,11 +5,14 @@ from __future__ import annotations
 import os
 import pwd
 import re
+import shutil
+import ssl
 from collections.abc import Mapping
 from contextlib import suppress
 from datetime import UTC, datetime
 from fnmatch import fnmatch
 from pathlib import Path
+from tempfile import NamedTemporaryFile, TemporaryDirectory
 from typing import Final
 from urllib.parse import urlsplit
 
@@ -21,7 +24,6 @@ from axis.errors import AxisError
 from axis.formats.bounded import SMALL_FILE_BYTES, check_file_size
 from axis.formats.spelling import fold_diacritics
 from axis.operations.backup.folder import act_as
-from axis.operations.setup.machine import CONFIG
 from axis.settings import Settings
 from axis.trust.certificates import parse_certificates
 
@@ -46,7 +48,7 @@ def parse_province(text: str) -> str:
     key = re.sub(r"^(tinh|thanh pho|tp|000 00 00) ", "", fold_diacritics(text).strip())
     provinces = [tile for tile in PROVINCE_TILES if not tile.part_of]
     for tile in provinces:
-        if key in (tile.code.lower(), fold_diacritics(tile.name)):
+        if key.replace("hcm", "ho chi minh") in (tile.code.lower(), fold_diacritics(tile.name)):
             return tile.name
     if key in ("national", "quoc gia"):
         return ""
@@ -73,18 +75,30 @@ def parse_backup_folder(text: str, *, is_new: bool, user: str = "axis") -> Path:
     path = Path(text.strip())
     if not path.is_absolute() or not re.fullmatch(r"[\w./+-]+", str(path := path.resolve())):
         raise AxisError("setup.backup-folder", path=text)
-    existing = next(folder for folder in (path, *path.parents) if folder.exists())
-    with act_as(pwd.getpwnam(user)):
-        is_reachable = existing.is_dir() and os.access(existing, os.X_OK, effective_ids=True)
-    if (
-        path == path.parent
-        or not is_reachable
-        or any(map(path.is_relative_to, _UNSUITABLE_FOLDERS))
-    ):
+    if path == path.parent or any(map(path.is_relative_to, _UNSUITABLE_FOLDERS)):
         raise AxisError("setup.backup-folder", path=text)
+    try:  # a file server may refuse to give folders to the services' accounts
+        with TemporaryDirectory(dir=find_existing_folder(path)) as probe:
+            shutil.chown(probe, user)
+            with act_as(pwd.getpwnam(user)):
+                Path(probe, "probe").touch()
+    except OSError as error:
+        raise AxisError("setup.backup-folder", path=f"{text}: {error.strerror}") from error
     if is_new:
         refuse_existing_backup(path)
     return path
+
+
+def find_existing_folder(path: Path) -> Path:
+    """Return a path, or its nearest parent that exists."""
+    return next(folder for folder in (path, *path.parents) if folder.exists())
+
+
+def parse_file(text: str) -> Path:
+    """Return the path of an existing file, as it is typed at a prompt."""
+    if not os.path.isfile(path := os.path.expanduser(text.strip())):  # noqa: PTH111, PTH113
+        raise AxisError("setup.file-missing", path=path)
+    return Path(path)
 
 
 def refuse_existing_backup(path: Path) -> None:
@@ -93,7 +107,9 @@ def refuse_existing_backup(path: Path) -> None:
         raise AxisError("setup.backup-exists", path=str(path))
 
 
-def require_same_answers(given: Mapping[str, str | None], settings: Settings) -> None:
+def require_same_answers(
+    given: Mapping[str, str | None], settings: Settings, administrators: set[str]
+) -> None:
     """Refuse an option that contradicts the settings, instead of ignoring it."""
     host, province, backup = given["host"], given["province"], given["backup"]
     name, folder = settings.console.name, settings.backup.path
@@ -102,11 +118,14 @@ def require_same_answers(given: Mapping[str, str | None], settings: Settings) ->
         "--province": province
         and name not in (Settings().console.name, build_name(parse_province(province))),
         "--backup": backup and folder and Path(backup).resolve() != settings.path(folder).resolve(),
+        "--admins": len(administrators) > 1
+        and given["admins"]
+        and {*parse_administrators(given["admins"])} - administrators,
         "--database-url": given["database_url"] not in (None, settings.database.url),
         "--amqp-url": given["amqp_url"] not in (None, settings.amqp.url),
     }
     if options := [option for option in conflicts if conflicts[option]]:
-        raise AxisError("setup.conflict", options=", ".join(options), path=str(CONFIG))
+        raise AxisError("setup.conflict", options=", ".join(options))
 
 
 def build_name(province: str) -> str:
@@ -125,7 +144,7 @@ def load_tls_files(certificate: Path, key: Path, host: str) -> tuple[bytes, byte
             check_file_size(path, SMALL_FILE_BYTES)
         chain = parse_certificates(certificate.read_bytes(), source=str(certificate))
         private = serialization.load_pem_private_key(key.read_bytes(), None)
-    except (OSError, ValueError, TypeError) as error:
+    except (AxisError, OSError, ValueError, TypeError) as error:
         raise AxisError("setup.tls-key", certificate=str(certificate), key=str(key)) from error
     chain.sort(key=lambda item: item.public_key() != private.public_key())
     if (leaf := chain[0]).public_key() != private.public_key():
@@ -140,6 +159,14 @@ def load_tls_files(certificate: Path, key: Path, host: str) -> tuple[bytes, byte
         period = f"{start:%Y-%m-%d} – {end:%Y-%m-%d}"
         raise AxisError("setup.tls-name", host=host, names=", ".join(names) or "–", period=period)
     pem = serialization.Encoding.PEM
-    return b"".join(item.public_bytes(pem) for item in chain), private.private_bytes(
+    certificates = b"".join(item.public_bytes(pem) for item in chain)
+    secret = private.private_bytes(
         pem, serialization.PrivateFormat.PKCS8, serialization.NoEncryption()
     )
+    with NamedTemporaryFile(buffering=0) as file:  # OpenSSL also refuses weak keys for nginx
+        file.write(certificates + secret)
+        try:
+            ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER).load_cert_chain(file.name)
+        except ssl.SSLError as error:
+            raise AxisError("setup.tls-weak", reason=error.reason) from error
+    return certificates, secret

@@ -9,6 +9,7 @@ from typing import Final
 import sqlalchemy as sa
 
 from axis.durable import create_folder, write_durably
+from axis.errors import AxisError
 from axis.operations.backup.folder import BackupFolder, create_private_folder
 from axis.operations.setup.machine import (
     LOCAL_UNITS,
@@ -23,12 +24,19 @@ from axis.settings import Settings
 
 DEFAULT_FOLDER: Final = "/srv/backup"
 _CONNECTION_FILE: Final = Path("/etc/axis/wal.env")
+_HEADER: Final = (
+    "# axis setup rewrites this file from [database] url, unless you delete this line.\n"
+)
 _JOBS: Final = ("axis-backup-files", "axis-backup", "axis-backup-verify")
 
 
 def start_backups(settings: Settings) -> None:
     """Point the units to the backup folder, copy the files, and stream the write-ahead log."""
-    create_folder(folder := settings.path(settings.backup.path))
+    folder = settings.path(settings.backup.path)
+    used = LOCAL_UNITS / "axis-wal.service.d/backup-folder.conf"
+    if used.exists() and f"={folder}\n" in used.read_text() and not (folder / "files").exists():
+        raise AxisError("setup.backup-missing", path=str(folder))
+    create_folder(folder)
     backup = BackupFolder(folder, settings)
     create_private_folder(backup.files, backup.service)
     for unit in (*_JOBS, "axis-wal"):
@@ -65,9 +73,10 @@ def _stream_wal(database_url: str) -> None:
     url, cluster = sa.make_url(database_url), find_cluster(database_url)
     variables = {"PGPORT": url.port or 5432, "PGHOST": None if cluster else url.host}
     variables |= {} if cluster else {"PGUSER": url.username, "PGPASSWORD": url.password}
-    if not _CONNECTION_FILE.exists():
+    variables |= {f"PG{k.upper()}": str(v) for k, v in url.query.items() if k.startswith("ssl")}
+    if not _CONNECTION_FILE.exists() or _CONNECTION_FILE.read_text().startswith(_HEADER):
         lines = (f"{k}={shlex.quote(str(v))}\n" for k, v in variables.items() if v)
-        write_durably(_CONNECTION_FILE, "".join(lines).encode(), mode=0o600)
+        write_durably(_CONNECTION_FILE, "".join((_HEADER, *lines)).encode(), mode=0o600)
     run_program(
         *("systemd-run", "--quiet", "--pipe", "--collect", "--uid=postgres"),
         f"--property=EnvironmentFile={_CONNECTION_FILE}",

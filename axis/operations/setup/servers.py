@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import asyncio
 import json
 import re
 import shutil
@@ -15,8 +16,11 @@ from urllib.parse import unquote, urlsplit
 import sqlalchemy as sa
 from psycopg import sql
 
+from axis.broker.connection import open_connection
+from axis.broker.errors import BusUnavailableError
 from axis.durable import write_durably
 from axis.errors import AxisError
+from axis.operations.doctor.trust import TLS_CHAIN
 from axis.operations.setup.answers import refuse_existing_backup
 from axis.operations.setup.machine import (
     SITE_TEMPLATE,
@@ -27,7 +31,6 @@ from axis.operations.setup.machine import (
 )
 from axis.settings import Settings
 
-TLS_CHAIN: Final = Path("/etc/axis/tls/chain.pem")
 TLS_KEY: Final = Path("/etc/axis/tls/key.pem")
 _SITE: Final = Path("/etc/nginx/sites-available/axis")
 _STREAM_TIMEOUT_S: Final = 60
@@ -88,26 +91,38 @@ def create_database(settings: Settings) -> None:
         program = f"/usr/lib/postgresql/{cluster.version}/bin/pg_checksums"
         run_program(program, "--enable", cluster.data, user="postgres")
         start_unit(cluster.unit)
-    statements = "create database {name} owner {user} encoding 'UTF8' template template0;"
-    if url.username not in cluster.query("select rolname from pg_roles"):
-        statements = "create role {user} login password {password};" + statements
+    verb = "alter" if url.username in cluster.query("select rolname from pg_roles") else "create"
+    statements = f"{verb} role {{user}} login password {{password}};"
+    statements += "create database {name} owner {user} encoding 'UTF8' template template0"
     name, user = sql.Identifier(str(url.database)), sql.Identifier(str(url.username))
     cluster.query(
         sql.SQL(statements).format(name=name, user=user, password=url.password).as_string()
     )
 
 
+def check_broker(amqp_url: str) -> None:
+    """Connect to RabbitMQ once, and raise the error if that fails."""
+
+    async def connect() -> None:
+        async with open_connection(amqp_url, name="axis setup"):
+            pass
+
+    asyncio.run(connect())
+
+
 def create_virtual_host(amqp_url: str) -> None:
-    """Give the axis an account on this machine's RabbitMQ, unless it has one or uses another."""
+    """Give the axis an account on this machine's RabbitMQ, unless it can connect or uses another."""
     url = urlsplit(amqp_url)
     is_local = url.netloc.rpartition("@")[2].removesuffix(":5672") in _LOOPBACK
     if not is_local or not Path("/usr/sbin/rabbitmqctl").exists():
         return
     user, vhost = unquote(url.username or "guest"), unquote(url.path[1:]) or "/"
     start_unit("rabbitmq-server")
-    listed = json.loads(run_program("rabbitmqctl", "list_users", "--formatter=json"))
-    if user in (users := {row["user"] for row in listed}):
+    with suppress(BusUnavailableError):
+        check_broker(amqp_url)
         return
+    listed = json.loads(run_program("rabbitmqctl", "list_users", "--formatter=json"))
+    users = {row["user"] for row in listed}
     write_durably(Path("/etc/rabbitmq/conf.d/50-axis.conf"), _RABBITMQ_SETTINGS, mode=0o644)
     run_program("rabbitmq-plugins", "enable", "--offline", "rabbitmq_management")
     start_unit("rabbitmq-server", "restart")
@@ -132,9 +147,17 @@ def is_behind_local_proxy(settings: Settings) -> bool:
     return "127.0.0.1" in settings.gateway.proxies and Path("/usr/sbin/nginx").exists()
 
 
-def has_tls() -> bool:
-    """Return whether a certificate is installed."""
-    return TLS_CHAIN.exists()
+def needs_certificate() -> bool:
+    """Return whether the nginx site uses a certificate file that is missing."""
+    site = _SITE if _SITE.exists() else SITE_TEMPLATE
+    return str(TLS_CHAIN) in site.read_text("utf-8") and not TLS_CHAIN.exists()
+
+
+def check_site(url: str) -> None:
+    """Request the axis's public address from this machine's nginx, and verify the certificate."""
+    trust = f"--cacert {TLS_CHAIN}" if TLS_CHAIN.exists() else "--insecure"
+    options = f"-fsS --retry 5 --retry-all-errors --connect-to ::127.0.0.1: {trust}"
+    run_program("curl", *options.split(), f"{url.rstrip('/')}/health")
 
 
 def install_certificate(files: tuple[bytes, bytes] | None, host: str) -> None:

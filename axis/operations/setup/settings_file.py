@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import asyncio
 import os
 import pwd
 import secrets
@@ -10,12 +9,11 @@ from pathlib import Path
 
 import msgspec
 
-from axis.broker.connection import open_connection
 from axis.durable import open_durably
 from axis.errors import AxisError
 from axis.operations.setup.answers import build_name
 from axis.operations.setup.machine import CONFIG, HOME
-from axis.operations.setup.servers import find_cluster
+from axis.operations.setup.servers import check_broker, find_cluster
 from axis.services.installation.resources import use_database
 from axis.settings import parse_settings
 from axis.store.engine import require_durability
@@ -52,7 +50,7 @@ def create_settings_file(
         with use_database(settings.database_url) as engine:
             require_durability(engine)
     if amqp_url:
-        asyncio.run(_check_broker(settings.amqp.url))
+        check_broker(amqp_url)
     _save(content)
 
 
@@ -63,11 +61,6 @@ def add_backup_folder(backup: Path) -> None:
     content = f'{before}\n[backup]\npath = "{backup}"\n{after}'.encode()
     parse_settings(content, {}, source=str(CONFIG))
     _save(content)
-
-
-async def _check_broker(url: str) -> None:
-    async with open_connection(url, name="axis setup"):
-        pass
 
 
 def _save(content: bytes) -> None:

@@ -5,8 +5,8 @@ from __future__ import annotations
 import getpass
 import ssl
 import subprocess
-import tempfile
 from datetime import timedelta
+from functools import partial
 from pathlib import Path
 
 import pytest
@@ -27,11 +27,11 @@ def find_code(function, *arguments, **options) -> str:
     return caught.value.code
 
 
-def create_certificate(folder: Path, name: str, names: str) -> tuple[Path, Path]:
+def create_certificate(folder: Path, name: str, names: str, bits: int = 2048) -> tuple[Path, Path]:
     certificate, key = folder / f"{name}.pem", folder / f"{name}.key"
     subprocess.run(
         [
-            *("openssl", "req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256"),
+            *("openssl", "req", "-x509", "-newkey", f"rsa:{bits}"),
             *("-nodes", "-days", "2", "-subj", f"/CN={name}", "-out", certificate, "-keyout", key),
             *("-addext", f"subjectAltName={names}"),
         ],
@@ -51,7 +51,11 @@ def test_a_host_name_cannot_carry_anything_else_into_a_configuration_file():
 def test_a_province_is_found_by_its_code_or_its_name_as_people_type_it():
     for text in ("H41", "h41", "000.00.00.H41", "Nghệ An", "tỉnh Nghệ An", "nghe an"):
         assert answers.parse_province(text) == "Nghệ An"
-    assert answers.parse_province("TP. Hồ Chí Minh") == "Hồ Chí Minh"
+    assert (
+        answers.parse_province("TP. Hồ Chí Minh")
+        == answers.parse_province("TP.HCM")
+        == "Hồ Chí Minh"
+    )
     assert answers.parse_province("national") == answers.parse_province("Quốc gia") == ""
     for text in ("", "Hà Giang", "Hoàng Sa"):
         assert find_code(answers.parse_province, text) == "setup.province"
@@ -65,20 +69,27 @@ def test_the_administrators_are_two_different_people():
 
 def test_a_backup_folder_must_be_writable_for_the_sandboxed_services():
     options = {"is_new": True, "user": getpass.getuser()}
-    assert answers.parse_backup_folder("/mnt/sao-lưu/", **options) == Path("/mnt/sao-lưu")
     for text in ("", "b", "/", "/home", "/tmp/b", "/var/lib/axis/b", "/mnt/a b", "/mnt/%i"):
         assert find_code(answers.parse_backup_folder, text, **options) == "setup.backup-folder"
 
 
-def test_a_new_axis_is_kept_out_of_an_existing_backup(monkeypatch):
+def test_a_new_axis_is_kept_out_of_an_existing_backup(monkeypatch, tmp_path):
     monkeypatch.setattr(answers, "_UNSUITABLE_FOLDERS", ())
-    with tempfile.TemporaryDirectory() as name:
-        Path(name, "wal").mkdir()
-        Path(name, "wal", "000000010000000000000001").touch()
-        user = getpass.getuser()
-        assert answers.parse_backup_folder(name, is_new=False, user=user).samefile(name)
-        code = find_code(answers.parse_backup_folder, name, is_new=True, user=user)
-        assert code == "setup.backup-exists"
+    parse = partial(answers.parse_backup_folder, user=getpass.getuser())
+    assert parse(f"{tmp_path}/sao-lưu/", is_new=True) == tmp_path / "sao-lưu"
+    assert list(tmp_path.iterdir()) == []
+    (tmp_path / "wal").mkdir()
+    (file := tmp_path / "wal/000000010000000000000001").touch()
+    assert parse(str(tmp_path), is_new=False) == tmp_path
+    assert find_code(parse, str(tmp_path), is_new=True) == "setup.backup-exists"
+    assert find_code(parse, f"{file}/b", is_new=True) == "setup.backup-folder"
+
+
+def test_a_typed_path_can_start_in_the_home_folder(monkeypatch, tmp_path):
+    monkeypatch.setenv("HOME", str(tmp_path))
+    assert find_code(answers.parse_file, "~/a.pem") == "setup.file-missing"
+    (tmp_path / "a.pem").touch()
+    assert answers.parse_file("~/a.pem ") == tmp_path / "a.pem"
 
 
 @pytest.mark.parametrize("path", sorted((CHECKOUT / "deploy/systemd").glob("axis-[bw]*.service")))
@@ -116,6 +127,8 @@ def test_a_certificate_that_clients_would_reject_is_refused(tmp_path, time_machi
         assert find_code(load, certificate, wrong, "truc.example.vn") == "setup.tls-key"
     for host in ("example.vn", "a.truc.example.vn", "10.0.0.6"):
         assert find_code(load, certificate, key, host) == "setup.tls-name"
+    weak = create_certificate(tmp_path, "weak", "DNS:truc.example.vn", bits=1024)
+    assert find_code(load, *weak, "truc.example.vn") == "setup.tls-weak"
     time_machine.move_to(timedelta(days=3))
     assert find_code(load, certificate, key, "truc.example.vn") == "setup.tls-name"
 
@@ -124,11 +137,14 @@ def test_an_option_may_repeat_an_earlier_answer_but_not_contradict_it():
     text = '[gateway]\nurl = "https://a.vn"\n[backup]\npath = "/mnt/b"\n[console]\nname = "{}"'
     settings = parse_settings(text.format(answers.build_name("Huế")), {}, source="test")
     same = {"host": "A.vn", "province": "H57", "backup": "/mnt/b/"}
-    same |= {"database_url": None, "amqp_url": None}
-    answers.require_same_answers(same, settings)
+    same |= {"database_url": None, "amqp_url": None, "admins": "nam,hoa"}
+    answers.require_same_answers(same, settings, {"hoa", "nam"})
     for name in same:
-        given = same | {name: "national"}
-        assert find_code(answers.require_same_answers, given, settings) == "setup.conflict"
+        given = same | {name: "hoa,lan" if name == "admins" else "national"}
+        assert (
+            find_code(answers.require_same_answers, given, settings, {"hoa", "nam"})
+            == "setup.conflict"
+        )
 
 
 def test_a_failed_program_is_reported_with_its_output():

@@ -211,6 +211,19 @@ def test_setup_asks_refuses_and_continues_after_power_failures(packages):
         check_health(guest, ["axis"])
         assert "setup.conflict" in guest.follow("axis setup --host other.example.vn || true\n")
 
+        guest.follow("mount -t tmpfs hidden /srv/backup\n")
+        assert "setup.backup-missing" in guest.follow("axis setup || umount /srv/backup\n")
+        guest.follow(
+            "openssl req -x509 -newkey rsa:2048 -noenc -days 3 -subj /CN=a -out a.pem "
+            "-keyout a.key -addext subjectAltName=DNS:truc.example.vn\n"
+        )
+        renewal = "axis setup --certificate a.pem --key a.key || [ $? = 1 ]\n"
+        assert "doctor.certificate-urgent" in guest.follow(renewal)
+
+        page = (PAGES / "install.md").read_text()
+        guest.follow(page.partition("```text\n")[2].partition("```")[0] + "rm -r /srv/backup\n")
+        assert "all checks passed" in install(guest)
+
         override = "[Service]\nExecStart=\nExecStart=sleep 999\n"
         guest.follow(f"systemctl stop axis\nsystemctl edit --stdin axis <<< '{override}'\n")
         assert "setup.not-running" in guest.follow("axis setup || true\n")
