@@ -158,17 +158,19 @@ def _start(settings: Settings) -> None:
     if servers.is_behind_local_proxy(settings):
         servers.enable_site(urlsplit(settings.gateway.url).hostname or "localhost")
     print_message("creating the tables, keys and queues")
-    machine.initialize_axis(settings)
+    machine.run_program(machine.PROGRAM, "init", "--wait=60")
+    if machine.is_stopped(settings):
+        raise AxisError("setup.stopped")
     backups.start_backups(settings)
     print_message("starting the axis")
-    if not [unit for unit in upgrade.list_process_units() if unit.startswith("axis@")]:
-        machine.run_program("systemctl", "enable", "--now", "axis")
+    upgrade.enable_process_units()
     machine.wait_until_running()
     if servers.is_behind_local_proxy(settings):
         servers.check_site(settings.gateway.url)
     print_message("taking and verifying a backup")
     backups.schedule_backups()
-    administrators.grant_roles(print_credentials)
+    for name in administrators.grant_roles(print_credentials):
+        print_message("an existing administrator must run `axis admin add {name} --all`", name=name)
 
 
 def _print_summary(settings: Settings) -> None:
@@ -210,14 +212,20 @@ def _upgrade(*, has_backup: bool) -> None:
     if not machine.is_current_release():
         if is_set_up:
             print_message("backing up the axis and upgrading its database")
-            if folder := upgrade.upgrade_installation(units, has_backup=has_backup):
-                print_message("the backup from before the upgrade is in {path}", path=folder)
+            folder, stopped_at = upgrade.upgrade_installation(units, has_backup=has_backup)
+            if folder:
+                print_message(
+                    "the state from before the upgrade, at {time}, is saved in {path}",
+                    time=stopped_at.isoformat(),
+                    path=folder,
+                )
         upgrade.switch_release()
     for path in upgrade.adopt_local_files():
         print_message("kept {path}, which differs from the package's unit", path=path)
     upgrade.start_units(units)
-    if is_running := is_set_up and "axis.service" in units:
+    is_running = is_set_up and bool({"axis.service", "axis@relay.service"} & set(units))
+    if is_running := is_running and not machine.is_stopped(machine.read_settings()):
         machine.wait_until_running()
-        print_message("the axis is running with the new version")
-    if not (is_running and machine.read_settings().backup.path):
+        print_message("the axis is running version {version}", version=Path(sys.prefix).name)
+    if not (is_running and machine.is_successful("systemctl", "is-active", "axis-backup.timer")):
         print_message("run `axis setup` to complete the installation")

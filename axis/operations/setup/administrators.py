@@ -14,6 +14,7 @@ from axis.services.accounts.os_account import has_os_account
 
 #: Names the administrators until they have their roles and have been shown their passwords.
 _PENDING: Final = Path("/etc/axis/new-administrators")
+_GRANTING: Final = Path("/etc/axis/new-administrators.granting")
 _GROUP: Final = "axis-admin"
 
 
@@ -34,23 +35,27 @@ def create_os_accounts(names: Sequence[str] | None) -> None:
     run_program("install", "-d", "-o", "axis", "-g", _GROUP, "-m", "2770", "/srv/axis")
 
 
-def grant_roles(show: Callable[[dict[str, str]], None]) -> None:
+def grant_roles(show: Callable[[dict[str, str]], None]) -> list[str]:
     """Grant all roles, create console accounts, and pass each one's credentials to ``show``.
 
     Root holds the roles only for these steps, so that the ledger names who has really acted.
-    Version 1.0.0 gave roles to ``axis``, which then acts instead. Other administrators stay in
-    charge, so a restored installation is not changed.
+    Version 1.0.0 gave roles to ``axis``, which then acts instead. Nothing changes if a person is an
+    administrator already, and the result names those who still need that role.
     """
     if not (names := _list_pending()):
-        return
-    holders = {row["account"] for row in _list_rows("admin", "list")}
+        return []
+    rows = _list_rows("admin", "list")
+    holders = {row["account"] for row in rows if "administrator" in row["roles"]}
     actor = "axis" if "axis" in holders else "root"
+    if holders <= {actor}:
+        write_durably(_GRANTING, b"")
 
     def act(*words: str) -> str:
         user = "axis" if actor == "axis" else None
-        return run_program(PROGRAM, *words, "--why=axis setup", "--json", user=user)
+        rules = {"AXIS_PEOPLE_TWO_PERSONS": "[]"}  # there is no second person yet
+        return run_program(PROGRAM, *words, "--why=axis setup", "--json", user=user, env=rules)
 
-    if not holders or actor in holders:
+    if _GRANTING.exists() and (not holders or actor in holders):
         accounts = {row["name"]: row for row in _list_rows("console", "account", "list")}
         for name in (actor, *names):
             act("admin", "add", name, "--all")
@@ -59,9 +64,11 @@ def grant_roles(show: Callable[[dict[str, str]], None]) -> None:
                 show(json.loads(act("console", "account", "add", name, "--role=registrar")))
             elif accounts[name]["first_password"]:  # an interrupted run may not have shown it
                 show(json.loads(act("console", "account", "reset", name, "--yes")))
-        if actor == "axis" or holders <= {actor, *names}:
-            act("admin", "remove", actor, "--yes")
+        act("admin", "remove", actor, "--yes")
+        holders |= {*names}
+    _GRANTING.unlink(missing_ok=True)
     _PENDING.unlink()
+    return [name for name in names if name not in holders]
 
 
 def _list_pending() -> list[str]:

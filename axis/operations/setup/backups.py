@@ -10,7 +10,7 @@ import sqlalchemy as sa
 
 from axis.durable import create_folder, write_durably
 from axis.errors import AxisError
-from axis.operations.backup.folder import BackupFolder, create_private_folder
+from axis.operations.backup.folder import BackupFolder, create_private_folder, create_timestamp
 from axis.operations.setup.machine import (
     LOCAL_UNITS,
     PACKAGED_UNITS,
@@ -46,6 +46,12 @@ def start_backups(settings: Settings) -> None:
     start_unit(_JOBS[0])  # it refuses another installation's folder before any WAL arrives there
     if not backup.sqlite:
         create_private_folder(backup.wal, backup.database_account)
+        if (
+            old := backup.base / "main"
+        ).exists():  # made by hand for 1.0.0; its WAL would be pruned
+            (aside := folder / f"before-{create_timestamp()}").mkdir(mode=0o700)
+            run_program("cp", "-al", backup.wal, aside)
+            old.rename(aside / old.name)
         _stream_wal(settings.database_url)
 
 

@@ -29,6 +29,9 @@ RELEASES: Final = Path("/opt/axis-releases")
 PROGRAM: Final = Path(sys.prefix, "bin/axis")
 WRAPPER: Final = Path("/usr/bin/axis")
 _READY_TIMEOUT_S: Final = 180
+_TRACEBACK_PATTERN: Final = (
+    r'(?m)^(  File ".*(\n    .*)*|Traceback .*|The above .*|axis\.error.*|)\n'
+)
 
 
 def has_systemd() -> bool:
@@ -98,16 +101,10 @@ def build_unit_error(unit: str, verb: str) -> AxisError:
     )
 
 
-def initialize_axis(settings: Settings) -> None:
-    """Create the tables, keys and queues.
-
-    Raises:
-        AxisError: ``setup.stopped``: the axis has been restored, and must be resumed first.
-    """
-    run_program(PROGRAM, "init", "--wait=60")
+def is_stopped(settings: Settings) -> bool:
+    """Return whether the axis has been restored, and two administrators must resume it."""
     with act_as(pwd.getpwnam("axis")), use_database(settings.database_url) as engine:
-        if find_rollback(engine, settings):
-            raise AxisError("setup.stopped")
+        return find_rollback(engine, settings) is not None
 
 
 def run_doctor() -> int:
@@ -132,8 +129,8 @@ def _read_log(unit: str) -> str:
 
 
 def _shorten(output: str) -> str:
-    """Return the end of a program's output, without the frames of a traceback."""
-    return re.sub(r'(?m)^  File ".*\n(    .*\n)*', "", output).strip()[-1500:]
+    """Return the end of a program's output, with only the errors of a traceback."""
+    return re.sub(_TRACEBACK_PATTERN, "", output).strip()[-1500:]
 
 
 def _build_environment() -> dict[str, str]:

@@ -111,7 +111,7 @@ def check_broker(amqp_url: str) -> None:
 
 
 def create_virtual_host(amqp_url: str) -> None:
-    """Give the axis an account on this machine's RabbitMQ, unless it can connect or uses another."""
+    """Create the account on this machine's RabbitMQ, unless it works or another server is used."""
     url = urlsplit(amqp_url)
     is_local = url.netloc.rpartition("@")[2].removesuffix(":5672") in _LOOPBACK
     if not is_local or not Path("/usr/sbin/rabbitmqctl").exists():

@@ -5,12 +5,14 @@ from __future__ import annotations
 import os
 import shutil
 import sys
+from datetime import datetime
 from fnmatch import fnmatch
 from pathlib import Path
 from typing import Final
 
 import sqlalchemy as sa
 
+from axis import VIETNAM_TIMEZONE
 from axis.durable import sync_folder
 from axis.errors import AxisError
 from axis.operations.backup.folder import create_timestamp
@@ -33,6 +35,7 @@ from axis.settings import Settings
 
 _SAVED: Final = Path("/var/backups/axis")
 _OLD_WRAPPER: Final = Path("/usr/local/bin/axis")
+_REMOVED_UNITS: Final = Path("/etc/axis/removed-units")  #: written by the package's prerm
 _PROCESS_UNITS: Final = ("axis.service", "axis@*", "axis-peers.service", "axis-agent.service")
 
 
@@ -45,8 +48,19 @@ def list_process_units() -> list[str]:
     return sorted(name for name in names if any(fnmatch(name, p) for p in _PROCESS_UNITS))
 
 
-def upgrade_installation(units: list[str], *, has_backup: bool) -> Path | None:
-    """Back up, stop the units, migrate, switch to this release, and return the backup's folder.
+def enable_process_units() -> None:
+    """Enable and start the units from before a removal of the package, or else ``axis``."""
+    removed = _REMOVED_UNITS.read_text().split() if _REMOVED_UNITS.exists() else []
+    units = [unit for unit in removed if any(fnmatch(unit, p) for p in _PROCESS_UNITS)]
+    if not any(unit.startswith("axis@") for unit in (*units, *list_process_units())):
+        units.append("axis.service")
+    if units:
+        run_program("systemctl", "enable", "--now", *units)
+    _REMOVED_UNITS.unlink(missing_ok=True)
+
+
+def upgrade_installation(units: list[str], *, has_backup: bool) -> tuple[Path | None, datetime]:
+    """Back up, stop the units and migrate. Return the backup's folder and the time of the stop.
 
     The schema changes in one transaction. If that fails, the current release is started again.
     After a crash, the next run repeats all steps.
@@ -54,7 +68,7 @@ def upgrade_installation(units: list[str], *, has_backup: bool) -> Path | None:
     Raises:
         AxisError: ``setup.upgrade-failed``: the installation is unchanged.
     """
-    folder = None
+    folder = dump = None
     try:
         settings = read_settings()
         cluster = find_cluster(settings.database_url)
@@ -62,22 +76,29 @@ def upgrade_installation(units: list[str], *, has_backup: bool) -> Path | None:
             cluster.wait_for_backup_stream()  # the migration's commit would wait forever
         is_streamed = CURRENT.exists() and is_successful("systemctl", "is-active", "axis-wal")
         if has_backup and is_streamed and settings.backup.path:
-            run_program(WRAPPER, "backup")  # the WAL continues this backup up to the migration
+            # The WAL continues a backup up to the migration. Retries would displace older ones.
+            marker = Path(sys.prefix, "backed-up")
+            if not (marker.exists() and is_successful(WRAPPER, "doctor", "--only=backup")):
+                run_program(WRAPPER, "backup")
+                marker.touch()
             folder = settings.path(settings.backup.path)
         if units:
             run_program("systemctl", "stop", *units)
+        stopped_at = datetime.now(VIETNAM_TIMEZONE)
         if has_backup and not folder:
-            folder = _dump_installation(settings)
+            folder = dump = _dump_installation(settings)
         try:
             run_program(PROGRAM, "db", "upgrade")
         except AxisError:
-            if _accepts_schema(CURRENT / "bin/axis") or not _accepts_schema(PROGRAM):
+            if (is_unchanged := _accepts_schema(CURRENT / "bin/axis")) and dump:
+                shutil.rmtree(dump)  # retries would fill the disk
+            if is_unchanged or not _accepts_schema(PROGRAM):
                 raise  # otherwise only data batches are left, which the scheduler continues
     except (AxisError, OSError) as error:
         start_units(units)
         reason = error.facts.get("reason", error) if isinstance(error, AxisError) else error
         raise AxisError("setup.upgrade-failed", reason=str(reason)) from error
-    return folder
+    return folder, stopped_at
 
 
 def switch_release() -> None:

@@ -106,16 +106,17 @@ def test_a_failed_upgrade_a_successful_one_and_a_purge_lose_nothing(packages):
         guest.follow("sudo -u postgres psql axis -c 'drop table obstacle'\n")
         guest.follow(f"{upgrade}\n")
         assert "9999_next" in guest.follow("axis db check\n")
-        assert len(list((guest.root / "srv/backup/base").glob("*Z"))) == 3
+        assert len(list((guest.root / "srv/backup/base").glob("*Z"))) == 2  # the retry adds none
         send_document(guest, "3")
 
-        guest.follow("systemctl stop axis 'axis-backup*'\n")
+        guest.follow("systemctl stop axis 'axis-backup*'\nsystemctl enable axis-agent\n")
         before = hash_data(guest)
         guest.follow("apt-get purge --autoremove axis\n")
         assert not list(guest.root.glob("opt/axis*"))
-        assert hash_data(guest) == before
+        assert set(before.splitlines()) <= set(hash_data(guest).splitlines())
         guest.follow("timeout 60 sudo -u postgres createdb other\nsudo -u postgres dropdb other\n")
-        guest.follow(f"{upgrade}\naxis setup\nsystemctl enable --now axis-agent\n")
+        guest.follow(f"{upgrade}\naxis setup || [ $? = 1 ]\n")
+        check_health(guest, ["axis", "axis-agent"])
         for number in "123":
             check_delivery_through_nginx(guest, number)
         guest.follow("axis audit consistency\naxis ledger verify\n")
@@ -132,6 +133,8 @@ def test_an_installation_of_the_first_release_is_adopted_with_documents_under_wa
         for number in "12":
             send_document(guest, number)
         guest.follow("axis receipt get 7816/VPCP-TTĐT --office G22 --output receipts\n")
+        guest.follow("printf '[people]\\ntwo_persons = [\"admin\"]\\n' >> /etc/axis/axis.toml\n")
+        old_wal = {path.name[:24] for path in (guest.root / "srv/backup/wal").iterdir()}
         key = guest.follow("axis ledger key 2>/dev/null\n").split()[0]
 
         guest.follow("apt-get install /mnt/packages/*.deb\n")
@@ -144,6 +147,9 @@ def test_an_installation_of_the_first_release_is_adopted_with_documents_under_wa
         answers = "--backup /srv/backup --admins hoa,nam || [ $? = 1 ]"  # vpcp fetches nothing
         check_console_login(guest, follow(guest, "upgrade.md", "Upgrade from", answers=answers))
         assert list_administrators(guest) == {"hoa", "nam"}
+        (aside,) = (guest.root / "srv/backup").glob("before-*")
+        assert (aside / "main/PG_VERSION").exists()
+        assert old_wal <= {path.name[:24] for path in (aside / "wal").iterdir()}
         guest.follow(f"{AS_HOA}systemctl enable axis-agent\nrm -r /opt/axis-1\n")
         guest.reboot()
         check_health(guest, ["axis"])
