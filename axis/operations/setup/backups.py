@@ -52,7 +52,7 @@ def start_backups(settings: Settings) -> None:
             (aside := folder / f"before-{create_timestamp()}").mkdir(mode=0o700)
             run_program("cp", "-al", backup.wal, aside)
             old.rename(aside / old.name)
-        _stream_wal(settings.database_url)
+        _stream_wal(backup)
 
 
 def schedule_backups() -> None:
@@ -75,7 +75,17 @@ def build_override(unit: str, folder: Path) -> str:
     return "\n".join([*lines, ""])
 
 
-def _stream_wal(database_url: str) -> None:
+def _query(statement: str) -> str:
+    """Run a statement over the connection that ``axis-wal`` uses."""
+    return run_program(
+        *("systemd-run", "--quiet", "--pipe", "--collect", "--uid=postgres"),
+        *(f"--property=EnvironmentFile={_CONNECTION_FILE}", "psql", "-XAtw", "-c", statement),
+        "postgres",
+    )
+
+
+def _stream_wal(backup: BackupFolder) -> None:
+    database_url = backup.settings.database_url
     url, cluster = sa.make_url(database_url), find_cluster(database_url)
     variables = {"PGPORT": url.port or 5432, "PGHOST": None if cluster else url.host}
     variables |= {} if cluster else {"PGUSER": url.username, "PGPASSWORD": url.password}
@@ -83,12 +93,15 @@ def _stream_wal(database_url: str) -> None:
     if not _CONNECTION_FILE.exists() or _CONNECTION_FILE.read_text().startswith(_HEADER):
         lines = (f"{k}={shlex.quote(str(v))}\n" for k, v in variables.items() if v)
         write_durably(_CONNECTION_FILE, "".join((_HEADER, *lines)).encode(), mode=0o600)
-    run_program(
-        *("systemd-run", "--quiet", "--pipe", "--collect", "--uid=postgres"),
-        f"--property=EnvironmentFile={_CONNECTION_FILE}",
-        *("pg_receivewal", "--no-password", "--slot=axis_backup", "--create-slot"),
-        "--if-not-exists",
-    )
+    if not _query("select 1 from pg_replication_slots where slot_name = 'axis_backup'"):
+        # The server no longer has the WAL that would continue an earlier stream.
+        run_program("systemctl", "stop", "axis-wal")
+        with backup.open_generations():
+            if any(backup.wal.glob("[0-9]*[!Z]")):
+                backup.close_wal()
+        backup.record_success("database", is_successful=False)
+        # A slot that reserves no WAL yet would lose it in a crash before the next checkpoint.
+        _query("select pg_create_physical_replication_slot('axis_backup', true)")
     run_program("systemctl", "enable", "axis-wal")
     start_unit("axis-wal", "restart")
     # Synchronous replication would also make other programs' commits wait for the backup.

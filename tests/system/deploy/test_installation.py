@@ -115,6 +115,12 @@ def test_a_failed_upgrade_a_successful_one_and_a_purge_lose_nothing(packages):
         assert not list(guest.root.glob("opt/axis*"))
         assert set(before.splitlines()) <= set(hash_data(guest).splitlines())
         guest.follow("timeout 60 sudo -u postgres createdb other\nsudo -u postgres dropdb other\n")
+        for query in (
+            "select pg_drop_replication_slot('axis_backup')",
+            "select pg_switch_wal()",
+            "checkpoint",
+        ):
+            guest.follow(f'sudo -u postgres psql -c "{query}"\n')
         guest.follow(f"{upgrade}\naxis setup || [ $? = 1 ]\n")
         check_health(guest, ["axis", "axis-agent"])
         for number in "123":
