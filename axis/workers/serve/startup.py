@@ -175,13 +175,18 @@ async def check_queues(settings: Settings) -> None:
 
 
 def wait_for_database(
-    settings: Settings, process: str, *, sleep: Callable[[float], None] = time.sleep
+    settings: Settings,
+    process: str,
+    *,
+    tables: bool = True,
+    sleep: Callable[[float], None] = time.sleep,
 ) -> None:
     """Wait until the database responds, and check that it cannot lose commits.
 
     Args:
         settings: the settings of the installation.
         process: the name of this process in the log, where an outage is reported once.
+        tables: whether the schema must be of this version.
         sleep: waits between two attempts.
 
     Raises:
@@ -194,7 +199,8 @@ def wait_for_database(
         while True:
             try:
                 require_durability(engine)
-                check_schema_revision(engine)
+                if tables:
+                    check_schema_revision(engine)
             except DatabaseUnavailableError as error:
                 if not is_waiting:
                     _print_error_line(process, "waiting", error.refusal)
