@@ -94,7 +94,14 @@ def _ask(given: str | None, option: str, question: str, parse: Callable[[str], _
 
 def _configure(given: dict[str, str | None]) -> Settings:
     """Collect and validate the missing answers, and only then store them."""
-    from axis.operations.setup import administrators, answers, machine, servers, settings_file
+    from axis.operations.setup import (
+        administrators,
+        answers,
+        machine,
+        nginx,
+        servers,
+        settings_file,
+    )
 
     known = machine.read_settings() if machine.CONFIG.exists() else None
     if known:
@@ -122,9 +129,9 @@ def _configure(given: dict[str, str | None]) -> Settings:
         return loaded
 
     files = backup = names = None
-    is_proxied = not known or servers.is_behind_local_proxy(known)
+    is_proxied = not known or nginx.is_behind_local_proxy(known)
     if needs_certificate := bool(given["certificate"]) or (
-        is_proxied and servers.needs_certificate()
+        is_proxied and nginx.needs_certificate()
     ):
         question = translate('File with the TLS certificate and its chain, or "self-signed"')
         files = _ask(given["certificate"], "--certificate", question, load_certificate)
@@ -142,21 +149,21 @@ def _configure(given: dict[str, str | None]) -> Settings:
         urls = given["database_url"], given["amqp_url"]
         settings_file.create_settings_file(host, province, backup, *urls)
     if needs_certificate:
-        servers.install_certificate(files, host)
+        nginx.install_certificate(files, host)
     administrators.create_os_accounts(names)
     return machine.read_settings()
 
 
 def _start(settings: Settings) -> None:
     from axis.commands.console import print_credentials
-    from axis.operations.setup import administrators, backups, machine, servers, upgrade
+    from axis.operations.setup import administrators, backups, machine, nginx, servers, upgrade
 
     print_message("setting up PostgreSQL, RabbitMQ and nginx")
     servers.keep_packages()
     servers.create_database(settings)
     servers.create_virtual_host(settings.amqp.url)
-    if servers.is_behind_local_proxy(settings):
-        servers.enable_site(urlsplit(settings.gateway.url).hostname or "localhost")
+    if nginx.is_behind_local_proxy(settings):
+        nginx.enable_site(urlsplit(settings.gateway.url).hostname or "localhost")
     print_message("creating the tables, keys and queues")
     machine.run_program(machine.PROGRAM, "init", "--wait=60")
     if machine.is_stopped(settings):
@@ -165,8 +172,8 @@ def _start(settings: Settings) -> None:
     print_message("starting the axis")
     upgrade.enable_process_units()
     machine.wait_until_running()
-    if servers.is_behind_local_proxy(settings):
-        servers.check_site(settings.gateway.url)
+    if nginx.is_behind_local_proxy(settings):
+        nginx.check_site(settings.gateway.url)
     print_message("taking and verifying a backup")
     backups.schedule_backups()
     for name in administrators.grant_roles(print_credentials):
@@ -175,7 +182,7 @@ def _start(settings: Settings) -> None:
 
 def _print_summary(settings: Settings) -> None:
     from axis.operations.doctor.machine import list_secret_files
-    from axis.operations.setup import machine, servers
+    from axis.operations.setup import machine, nginx
     from axis.services.installation.resources import get_console_url
 
     print_line("")
@@ -183,7 +190,7 @@ def _print_summary(settings: Settings) -> None:
     print_result("Put two offline copies of these files in separate safes:")
     for path in {machine.CONFIG: 0} | {path: 0 for _, path in list_secret_files(settings)}:
         print_line(f"  {path}")
-    for path in servers.TLS_KEY.parent.glob("*.pem"):
+    for path in nginx.TLS_KEY.parent.glob("*.pem"):
         print_line(f"  {path}")
     print_result("Offices check their receipts with this verifier key:")
     print_line(f"  {machine.run_program(machine.PROGRAM, 'ledger', 'key').splitlines()[0]}")

@@ -46,9 +46,8 @@ def start_backups(settings: Settings) -> None:
     start_unit(_JOBS[0])  # it refuses another installation's folder before any WAL arrives there
     if not backup.sqlite:
         create_private_folder(backup.wal, backup.database_account)
-        if (
-            old := backup.base / "main"
-        ).exists():  # made by hand for 1.0.0; its WAL would be pruned
+        # The guide of 1.0.0 makes this base backup, whose WAL would be pruned.
+        if (old := backup.base / "main").exists():
             (aside := folder / f"before-{create_timestamp()}").mkdir(mode=0o700)
             run_program("cp", "-al", backup.wal, aside)
             old.rename(aside / old.name)

@@ -40,7 +40,7 @@ def initialize_installation(settings: Settings, *, wait_s: float = 0) -> list[Pa
         try:
             with use_database(settings.database_url) as engine, hold_role_lock(engine, "init"):
                 prepare_installation(settings)
-            _declare_queues(settings)
+            asyncio.run(check_queues(settings))
         except NotaryBusyError:  # another process is initialising the installation
             time.sleep(_RETRY_DELAY_S)
         except (DatabaseUnavailableError, BusUnavailableError):
@@ -49,7 +49,3 @@ def initialize_installation(settings: Settings, *, wait_s: float = 0) -> list[Pa
             time.sleep(_RETRY_DELAY_S)
         else:
             return [path for path in missing if path.exists()]
-
-
-def _declare_queues(settings: Settings) -> None:
-    asyncio.run(check_queues(settings))

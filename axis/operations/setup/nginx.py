@@ -1,0 +1,61 @@
+"""Install the TLS certificate and the nginx site, and check the axis's public address."""
+
+from __future__ import annotations
+
+import re
+from contextlib import suppress
+from pathlib import Path
+from typing import Final
+
+from axis.durable import write_durably
+from axis.operations.doctor.trust import TLS_CHAIN
+from axis.operations.setup.machine import SITE_TEMPLATE, run_program, start_unit
+from axis.settings import Settings
+
+TLS_KEY: Final = Path("/etc/axis/tls/key.pem")
+_SITE: Final = Path("/etc/nginx/sites-available/axis")
+
+
+def is_behind_local_proxy(settings: Settings) -> bool:
+    """Return whether nginx on this machine is meant to terminate TLS."""
+    return "127.0.0.1" in settings.gateway.proxies and Path("/usr/sbin/nginx").exists()
+
+
+def needs_certificate() -> bool:
+    """Return whether the nginx site uses a certificate file that is missing."""
+    site = _SITE if _SITE.exists() else SITE_TEMPLATE
+    return str(TLS_CHAIN) in site.read_text("utf-8") and not TLS_CHAIN.exists()
+
+
+def check_site(url: str) -> None:
+    """Request the axis's public address from this machine's nginx, and verify the certificate."""
+    trust = f"--cacert {TLS_CHAIN}" if TLS_CHAIN.exists() else "--insecure"
+    options = f"-fsS --retry 5 --retry-all-errors --connect-to ::127.0.0.1: {trust}"
+    run_program("curl", *options.split(), f"{url.rstrip('/')}/health")
+
+
+def install_certificate(files: tuple[bytes, bytes] | None, host: str) -> None:
+    """Install a chain and its key for nginx, or create a self-signed certificate."""
+    TLS_KEY.parent.mkdir(exist_ok=True)
+    if files is None:
+        name = f"{'IP' if re.fullmatch(r'[0-9.]+', host) else 'DNS'}:{host}"
+        both = run_program(
+            *("openssl", "req", "-x509", "-newkey", "rsa:3072", "-noenc", "-days", "365"),
+            *("-subj", f"/CN={host[:64]}", "-addext", f"subjectAltName={name}", "-keyout", "-"),
+        ).encode()
+        key, start, rest = both.partition(b"-----BEGIN CERTIFICATE-----")
+        files = start + rest, key
+    TLS_CHAIN.unlink(missing_ok=True)  # after a crash, the certificate is requested again
+    write_durably(TLS_KEY, files[1], mode=0o600)
+    write_durably(TLS_CHAIN, files[0], mode=0o644)
+
+
+def enable_site(host: str) -> None:
+    """Enable the nginx site. An existing site keeps the administrator's changes."""
+    if not _SITE.exists():
+        text = SITE_TEMPLATE.read_text("utf-8").replace("truc.example.vn", host)
+        write_durably(_SITE, text.encode(), mode=0o644)
+    with suppress(FileExistsError):
+        Path("/etc/nginx/sites-enabled/axis").symlink_to(_SITE)
+    run_program("nginx", "-t")
+    start_unit("nginx", "reload-or-restart")
