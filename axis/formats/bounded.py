@@ -13,7 +13,7 @@ from axis.errors import AxisError
 SMALL_FILE_BYTES: Final = 16 * 1024 * 1024
 #: The size limit of a package if the settings of the receiving axis are unknown.
 MAX_PACKAGE_FILE_BYTES: Final = 256 * 1024 * 1024
-_CHUNK_BYTES: Final = 1024 * 1024
+_CHUNK_BYTES: Final = 64 * 1024  # each read allocates this much, even for a tiny file
 
 
 def read_file(path: Path, limit: int = SMALL_FILE_BYTES, *, code: str = "file.too-large") -> bytes:

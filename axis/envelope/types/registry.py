@@ -12,7 +12,7 @@ import hashlib
 from collections.abc import Iterable, Mapping
 from dataclasses import dataclass
 from enum import StrEnum
-from functools import cached_property
+from functools import cache, cached_property
 from typing import TYPE_CHECKING, Final
 
 from axis.envelope.basics import PORTAL_CALL_TYPE
@@ -297,10 +297,12 @@ def load_bundled_types(
     names: Iterable[str] = ("dossier", "report", "task", PORTAL_CALL_TYPE),
 ) -> TypeRegistry:
     """Return a registry with the bundled message types activated."""
-    return TypeRegistry(
-        {
-            (name, folder.name): TypeRegistryEntry(TypeVersionState.ACTIVE, read_type_files(folder))
-            for name in names
-            for folder in sorted(get_bundled_type_folder(name).iterdir())
-        }
-    )
+    return TypeRegistry({key: entry for name in names for key, entry in _read_bundled_type(name)})
+
+
+@cache
+def _read_bundled_type(name: str) -> list[tuple[tuple[str, str], TypeRegistryEntry]]:
+    return [
+        ((name, folder.name), TypeRegistryEntry(TypeVersionState.ACTIVE, read_type_files(folder)))
+        for folder in sorted(get_bundled_type_folder(name).iterdir())
+    ]
