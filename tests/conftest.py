@@ -107,10 +107,8 @@ def pytest_configure(config: pytest.Config) -> None:
         # Some tests judge disks, and all together write more than memory should hold.
         os.environ["TMPDIR"] = tempfile.tempdir = "/var/tmp"
     if not hasattr(config, "workerinput"):
-        for folder in [
-            *DISK.parent.glob(f"{DISK.name}-*"),
-            *MEMORY.parent.glob(f"{MEMORY.name}-*"),
-        ]:
+        earlier = [*DISK.parent.glob(f"{DISK.name}-*"), *MEMORY.parent.glob(f"{MEMORY.name}-*")]
+        for folder in earlier if os.name == "posix" else ():  # signal 0 is Ctrl+C on Windows
             if not _is_alive(int(folder.name.rpartition("-")[2])):  # left by a run that was killed
                 shutil.rmtree(folder, ignore_errors=True)
         place = MEMORY if _has_memory() else DISK

@@ -17,9 +17,10 @@ import pytest
 import sqlalchemy as sa
 from cryptography.hazmat.primitives.serialization import Encoding
 
+from adapters.agent.folders import AgentFolders
 from adapters.agent.run import OfficeAgent
 from adapters.agent.settings import AgentSettings
-from adapters.agent.spool import SendJob, SpooledDelivery
+from adapters.agent.spool import AgentSpool, SendJob, SpooledDelivery
 from axis.store.directory import load_directory
 from axis.store.engine import transaction
 from axis.store.trust import insert_certificate, insert_certificate_binding
@@ -49,6 +50,11 @@ class Office:
     @property
     def agent(self) -> OfficeAgent:
         return OfficeAgent(self.home)
+
+    def open_spool(self) -> AgentSpool:
+        """Open the spool without preparing an agent, which is too costly for a polling loop."""
+        state = AgentFolders(self.home).state
+        return AgentSpool(state / "spool.db") if state.exists() else self.agent.open_spool()
 
     def drop(self, name: str, content: bytes | str) -> Path:
         path = self.home / "outbox" / name
@@ -114,18 +120,18 @@ def open_office(home: Path, world: Running, code: str, system: str, **more: obje
 
 
 def jobs(office: Office) -> list[SendJob]:
-    with office.agent.open_spool() as spool:
+    with office.open_spool() as spool:
         return spool.list_all(SendJob)
 
 
 def is_done(office: Office) -> bool:
-    with office.agent.open_spool() as spool:
+    with office.open_spool() as spool:
         found = spool.list_all(SpooledDelivery)
     return bool(found) and all(item.state == "done" for item in found)
 
 
 def states(office: Office) -> list[str]:
-    with office.agent.open_spool() as spool:
+    with office.open_spool() as spool:
         return [delivery.state for delivery in spool.list_all(SpooledDelivery)]
 
 

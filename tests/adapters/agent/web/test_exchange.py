@@ -97,7 +97,7 @@ def test_the_recipient_reads_the_text_that_was_sent_in_any_way(clerks, world):
             )
             drop(sender, f"{number}.edxml", composed.raise_for_status().content)
     inbox = receiver.home / "inbox"
-    wait_for(lambda: len(list(inbox.glob("*/*.edxml"))) == len(expected))
+    wait_for(lambda: len(list(inbox.iterdir())) == len(expected))  # each appears with its files
     read = {
         read_element(package, "CodeNumber"): [
             read_element(package, n) for n in ("Subject", "FullName")
