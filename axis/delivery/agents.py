@@ -37,6 +37,11 @@ def parse_agent_report(version: str, backup: str, now: datetime) -> AgentReport:
     return AgentReport(version)
 
 
+def parse_agent_version(version: str) -> list[int]:
+    """Return the numbers of a version and its revision, by which versions are ordered."""
+    return [int(number) for number in re.findall(r"\d+", version)]
+
+
 def list_agent_problems(
     contact_at: datetime | None, report: AgentReport, *, latest: str, now: datetime
 ) -> list[str]:
@@ -44,7 +49,7 @@ def list_agent_problems(
 
     A version without a revision is compared with ``latest`` by its release alone.
     """
-    own, wanted = ([int(n) for n in re.findall(r"\d+", text)] for text in (report.version, latest))
+    own, wanted = parse_agent_version(report.version), parse_agent_version(latest)
     problems = {
         "silent": contact_at is None or now - contact_at > RECENT_ACTIVITY_WINDOW,
         "outdated": not own or own < wanted[: len(own)],

@@ -8,15 +8,13 @@ import sys
 import traceback
 from contextlib import suppress
 from datetime import UTC, datetime
-from pathlib import Path
 
 from axis_windows.messages import SetupError
-from axis_windows.record import write_values
+from axis_windows.record import PROGRAM_FOLDER, write_values
 
 
 def _log(text: str) -> None:
-    path = Path(sys.executable).parent.parent / "install.log"
-    with suppress(OSError), path.open("a", encoding="utf-8") as log:
+    with suppress(OSError), (PROGRAM_FOLDER / "install.log").open("a", encoding="utf-8") as log:
         print(datetime.now(UTC).isoformat(timespec="seconds"), text, file=log)
 
 

@@ -1,9 +1,13 @@
-"""The choices of the installation, which stay in the registry after it is uninstalled."""
+"""The installation's paths, and its choices, which stay in the registry after uninstalling."""
 
+import sys
 import winreg
 from contextlib import suppress
 from dataclasses import asdict, dataclass
+from pathlib import Path
 
+PROGRAM_FOLDER = Path(sys.executable).parent.parent
+PYTHON = PROGRAM_FOLDER / "runtime" / "pythonw.exe"
 KEY = r"Software\Axis Agent"
 SERVICE_NAME = "AxisAgent"
 

@@ -3,8 +3,6 @@
 import importlib
 import os
 import pkgutil
-import re
-import shutil
 from contextlib import suppress
 from dataclasses import asdict
 from pathlib import Path
@@ -14,12 +12,13 @@ from adapters.agent.folders import AgentFolders
 from adapters.agent.run import lock_agent_folder
 from adapters.agent.settings import load_agent_settings
 from adapters.agent.web.sessions import read_address
+from axis.delivery.agents import parse_agent_version
 from axis.errors import AxisError
-from axis_windows import permissions, processes
+from axis_windows import permissions, script, service
 from axis_windows.access_plan import plan_access
 from axis_windows.host import FAILURE_FILE_NAME
 from axis_windows.messages import SetupError
-from axis_windows.processes import PROGRAM_FOLDER, wait_until
+from axis_windows.processes import stop_programs, wait_until
 from axis_windows.record import InstallationRecord, read_record, write_values
 from axis_windows.shortcut import START_TIMEOUT_S, read_failure
 
@@ -29,37 +28,29 @@ def _get_choice(name: str) -> str:
     return os.environ.get(f"AXIS_SETUP_{name}", "").strip()
 
 
-def _parse_version(version: str) -> list[int]:
-    return [int(number) for number in re.findall(r"\d+", version)]
-
-
-def _is_installed_by_script() -> bool:
-    return (PROGRAM_FOLDER / "pyvenv.cfg").exists()
-
-
 def choose_installation() -> InstallationRecord:
     """Complete the user's choices with those of the previous installation, and check them."""
     previous, version = read_record(), adapters.agent.get_agent_version()
-    if _parse_version(previous.version) > _parse_version(version):
+    if parse_agent_version(previous.version) > parse_agent_version(version):
         raise SetupError("older", previous.version)
     start = _get_choice("START").lower() or previous.start
     if start not in ("boot", "signin"):
         raise SetupError("start", start)
 
-    current = processes.find_task_folder() or previous.folder
+    current = script.find_task_folder() or previous.folder
     folder = Path(_get_choice("FOLDER") or current or os.environ["SYSTEMDRIVE"] + r"\Truc")
     is_known = current or _get_choice("FOLDER") or AgentFolders(folder).state.exists()
-    if _is_installed_by_script() and not is_known:
+    if script.is_installed() and not is_known:
         raise SetupError("unknown-folder")
     if folder.is_absolute():
         folder = Path(os.path.abspath(folder))  # noqa: PTH100  resolve() would hide a link
     # An enrollment that waits for approval has its key, but no settings yet.
     patterns = "agent.toml*", "keys/*", ".agent/spool.db"
     has_data = current and any(any(Path(current).glob(pattern)) for pattern in patterns)
-    if has_data and folder != Path(current):
-        raise SetupError("other-folder", current)
     is_current = folder == Path(current)
-    if is_current and (previous.version or _is_installed_by_script()) and not folder.exists():
+    if has_data and not is_current:
+        raise SetupError("other-folder", current)
+    if is_current and (previous.version or script.is_installed()) and not folder.exists():
         raise SetupError("moved", folder)
     permissions.check_folder(folder, is_current=is_current)
 
@@ -78,8 +69,8 @@ def prepare() -> None:
     modules = pkgutil.walk_packages(adapters.agent.__path__, "adapters.agent.")
     for name in ("cli", *(module.name for module in modules)):
         importlib.import_module(name)
-    if not _is_installed_by_script():  # its task would restart it, so install() stops it
-        processes.stop_programs()
+    if not script.is_installed():  # its task would restart it, so install() stops it
+        stop_programs()
 
 
 def install() -> None:
@@ -90,17 +81,17 @@ def install() -> None:
     for folder, entries in plan.items():
         permissions.set_access(folder, entries)
     write_values(**asdict(record))  # before the task is deleted, which also names the folder
-    processes.remove_task()
-    processes.stop_programs()
+    script.remove_task()
+    stop_programs()
     if not wait_until(lambda: _is_unlocked(places), 30):
         raise SetupError("busy", places.home)
-    _replace_script_environment()
+    script.replace_environment()
     (places.home / FAILURE_FILE_NAME).unlink(missing_ok=True)
     if not is_service:
-        processes.start_at_signin()
+        service.start_at_signin()
         return
     before = read_address(places)
-    processes.start_at_boot()
+    service.start_at_boot()
     with suppress(AxisError):
         if not load_agent_settings(places.home).web.enabled:
             return
@@ -115,16 +106,7 @@ def _is_unlocked(places: AgentFolders) -> bool:
     return False
 
 
-def _replace_script_environment() -> None:
-    """Delete the script's virtual environment, and keep the path of its axis.exe valid."""
-    (PROGRAM_FOLDER / "pyvenv.cfg").unlink(missing_ok=True)
-    for name in ("Include", "Lib", "Scripts", "../Axis Agent.previous"):
-        shutil.rmtree(PROGRAM_FOLDER / name, ignore_errors=True)
-    (PROGRAM_FOLDER / "Scripts").mkdir(exist_ok=True)
-    shutil.copy(Path(__file__).with_name("axis.exe"), PROGRAM_FOLDER / "Scripts")
-
-
 def remove() -> None:
     """Stop the agent for the uninstaller. The record keeps the folder for a later installation."""
-    processes.stop_programs()
-    processes.remove_autostart()
+    stop_programs()
+    service.remove_autostart()

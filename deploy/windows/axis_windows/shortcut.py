@@ -13,8 +13,9 @@ from adapters.agent.web.sessions import create_signin_link
 from axis.errors import AxisError
 from axis_windows.host import FAILURE_FILE_NAME
 from axis_windows.messages import TITLES, SetupError
-from axis_windows.processes import PYTHON, is_service_active, wait_until
-from axis_windows.record import read_record
+from axis_windows.processes import wait_until
+from axis_windows.record import PYTHON, read_record
+from axis_windows.service import is_service_active
 
 #: How long (s) the agent may take to start, for example just after a boot.
 START_TIMEOUT_S = 90
