@@ -61,15 +61,21 @@ def _read_key(data: bytes, password: bytes | None) -> object:
     load = load_der_private_key if text is None else load_pem_private_key
     content = data if text is None else text.encode()
     try:
-        return load(content, password)
-    except TypeError:
+        return load(content, None)
+    except TypeError:  # the key is encrypted
         if password is None:
             raise
-        return load(content, None)  # the key is not encrypted
     except ValueError:
         if text is not None:
             raise
         return pkcs12.load_key_and_certificates(data, password)[0]
+    try:
+        return load(content, password)
+    except ValueError as error:
+        if "encryption algorithm" in str(error):
+            raise
+        # About one wrong password in 256 yields valid padding, and then looks like a damaged key.
+        raise ValueError("Incorrect password, could not decrypt key") from error
 
 
 def _build_key_error(path: Path, reason: str) -> AxisError:

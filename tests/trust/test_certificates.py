@@ -128,6 +128,24 @@ def test_a_key_is_read_as_people_save_it(files: dict[str, bytes], tmp_path: Path
         assert caught.value.facts["problem"] == problem
 
 
+@pytest.mark.parametrize(
+    ("encoding", "layout", "tries"),
+    [
+        (Encoding.PEM, PrivateFormat.TraditionalOpenSSL, 1500),
+        (Encoding.DER, PrivateFormat.PKCS8, 3),
+    ],
+)
+def test_no_wrong_password_is_reported_as_a_damaged_key(files, tmp_path, encoding, layout, tries):
+    key = pkcs12.load_key_and_certificates(files["p12"], b"secret")[0]
+    (path := tmp_path / "office.key").touch(mode=0o600)
+    path.write_bytes(key.private_bytes(encoding, layout, BestAvailableEncryption(b"secret")))
+    for number in range(tries):
+        with pytest.raises(AxisError) as caught:
+            load_key(path, password=b"%d" % number)
+        assert caught.value.facts["problem"] == "key.password"
+    assert load_key(path, password=b"secret").public_key() == key.public_key()
+
+
 def test_a_list_names_certificates_as_people_do(files: dict[str, bytes], tmp_path: Path) -> None:
     (tmp_path / unicodedata.normalize("NFD", "Xã Một.cer")).write_bytes(files["der"])
     (tmp_path / "ds.csv").write_text(
