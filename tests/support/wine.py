@@ -48,7 +48,7 @@ class Wine:
                     has_ended = process.wait(0.05) is not None
                 output += process.stdout.read() or b""
         said = output.decode("utf-8", "replace")
-        assert process.returncode == 0 or not check, (process.returncode, said)
+        assert process.returncode == 0 or not check, f"exit code {process.returncode}\n{said}"
         return subprocess.CompletedProcess(argv, process.returncode, said)
 
     def boot(self) -> None:

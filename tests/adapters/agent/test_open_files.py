@@ -128,7 +128,8 @@ def test_a_locked_letter_waits_and_is_then_sent_whole(sender, locked):
         with hold(sender.home / "outbox" / locked, SHARE_NOTHING):
             sender.drop("khác.pdf", WHOLE)
             form = sender.drop("khác.toml", OTHER_FORM)
-            work(lambda: not form.exists())
+            # The other letter can leave in the first scan, before the note is due.
+            work(lambda: not form.exists() and any(sender.home.glob("outbox/*.chua-gui.txt")))
             assert (count_sent(sender), sender.names("rejected")) == (1, [])
             assert "agent.unreadable" in text_of(sender, "outbox/*.chua-gui.txt")
         work(lambda: not sender.names("outbox"))
