@@ -32,9 +32,9 @@ class RestorableAxis(Running):
     backup: Path = Path()
     processes: ExitStack = field(default_factory=ExitStack)
 
-    def start(self, *, signs: bool = True) -> None:
+    def start(self, *, signs: bool = True, may_end_with: str = "") -> None:
         if signs:
-            self.processes.enter_context(notary(self.axis))
+            self.processes.enter_context(notary(self.axis, may_end_with=may_end_with))
         self.processes.enter_context(gateway(self.axis, int(self.url.rpartition(":")[2])))
 
     def back_up(self) -> None:
@@ -50,7 +50,9 @@ class RestorableAxis(Running):
         if whole_home:
             shutil.rmtree(self.axis.settings.home)
             shutil.copytree(self.backup, self.axis.settings.home)
-        self.start(signs=whole_home)  # otherwise the notary's own files stop it
+        # A notary ends when it learns of the restore: at once from its own files, or else in the
+        # first round after a system has presented a later checkpoint.
+        self.start(signs=whole_home, may_end_with="notary.rolled-back")
 
     def resume(self) -> None:
         """State the gap, and wait until the statement is signed."""

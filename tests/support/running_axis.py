@@ -19,6 +19,7 @@ from msgspec import structs
 from adapters.apis import serve_all_apis
 from adapters.client import Client, Trust
 from adapters.gateway.installation import open_gateway_services
+from axis.errors import AxisError
 from axis.services.installation.key_files import create_notary_key, write_key_file
 from axis.services.ledger.signing import load_log_signer
 from axis.store.access import insert_token
@@ -140,12 +141,18 @@ async def _relay(axis: Installation, stop: asyncio.Event) -> None:
 
 
 @contextmanager
-def notary(axis: Installation) -> Iterator[None]:
+def notary(axis: Installation, *, may_end_with: str = "") -> Iterator[None]:
     stop = threading.Event()
     engine = open_engine(axis.settings.database_url)
-    thread = threading.Thread(
-        target=run_notary, args=(engine, axis.settings, stop), name="notary under test"
-    )
+
+    def run() -> None:
+        try:
+            run_notary(engine, axis.settings, stop)
+        except AxisError as error:
+            if error.code != may_end_with:
+                raise
+
+    thread = threading.Thread(target=run, name="notary under test")
     thread.start()
     try:
         yield
