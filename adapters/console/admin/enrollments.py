@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections import Counter
 from typing import TYPE_CHECKING, Final
 
+from adapters.console.admin.agents import load_agent_statuses
 from adapters.console.admin.certificates import (
     CERTIFICATE_SUFFIXES,
     extract_certificate,
@@ -38,13 +39,10 @@ from adapters.console.render import render_page
 from adapters.console.request import ConsoleRequest
 from adapters.web.response import ConsoleResponse, build_download_response
 from adapters.web.uploads import UploadedFile
-from axis import __version__
 from axis.bilingual import BilingualText, VietnameseFirstText
-from axis.delivery.agents import AGENT_VERSION_PATTERN, AgentReport, list_agent_problems
 from axis.directory.values import Office
 from axis.envelope.filenames import make_safe_filenames
 from axis.errors import AxisError
-from axis.services.systems.calls import list_agent_reports
 from axis.services.systems.enrollment import checks, steps
 from axis.services.systems.enrollment.bundle import (
     derive_agent_system_id,
@@ -86,23 +84,12 @@ def show_enrollments(request: ConsoleRequest) -> ConsoleResponse:
     ]
     if matches := read_search(request):
         rows = [(e, state) for e, state in rows if matches(*office_of(e.office_code), e.system_id)]
-    installer, reports = find_installer(request), list_agent_reports(request.installation.engine)
-    named = AGENT_VERSION_PATTERN.search(installer.path.name) if installer else None
-    latest, found = named[0] if named else __version__, []
-    for item in (item for item, state in rows if state == "collected"):
-        # After a renewal, the former token is the last one that was used.
-        keys = [(item.system_id, token or "") for token in (item.token_id, item.former_token_id)]
-        at, report = next((reports[key] for key in keys if key in reports), (None, AgentReport()))
-        found.append((at or item.created_at, item, at, report))
-    # After a change of key or computer, only the enrollment with the latest contact is in use.
-    current = {row[1].system_id: row for row in sorted(found, key=lambda row: row[0])}
-    agents = {}
-    for _, item, at, report in current.values():
-        problems = list_agent_problems(at, report, latest=latest, now=request.now)
-        agents[item.id] = at, report, ["agents", *problems]
+    installer = find_installer(request)
+    enrolled = [item for item, state in rows if state == "collected"]
+    agents = load_agent_statuses(request, enrolled, installer)
     if show := request.get_choice("show", ("agents", "silent", "outdated", "backup")):
-        rows = [(e, state) for e, state in rows if e.id in agents and show in agents[e.id][2]]
-        rows.sort(key=lambda row: agents[row[0].id][0] or row[0].created_at)
+        rows = [(e, state) for e, state in rows if e.id in agents and show in agents[e.id].filters]
+        rows.sort(key=lambda row: agents[row[0].id].contact_at or row[0].created_at)
     rows.sort(key=lambda row: row[1] != "requested")
     return render_page(
         request,
@@ -113,7 +100,7 @@ def show_enrollments(request: ConsoleRequest) -> ConsoleResponse:
         fingerprint=compute_key_fingerprint,
         installer=installer,
         agents=agents,
-        counts=Counter(name for _, _, names in agents.values() for name in names),
+        counts=Counter(name for agent in agents.values() for name in agent.filters),
     )
 
 
