@@ -76,6 +76,27 @@ def list_subjects(clerk):
     return sorted(re.search(r"Thư \w+", row.text_content())[0] for row in rows)
 
 
+def enroll(page, computer, config, world, url, bundle):
+    call(config, "enrollment", "new", UNSERVED, "--url", url, "--output", str(bundle))
+    page.goto(computer.double_click_shortcut())
+    page.set_input_files("[name=bundle]", bundle)
+    check_page(page, "windows-enroll")
+    press(page, "Gửi yêu cầu đăng ký")
+    fingerprint = page.inner_text("#fingerprint")
+    check_page(page, "windows-fingerprint")
+    proof = ("--fingerprint", fingerprint, "--authority", str(world.anchors))
+    assert call(config, "enrollment", "approve", listed(config)[0]["id"], *proof).exit_code == 0
+    page.wait_for_url(re.compile("/incoming$"))
+
+
+def check_register_downloads(page):
+    page.click("nav a[href$='/registers']")
+    for button, start in (("Tải tệp PDF", b"%PDF"), ("Tải tệp Excel", b"PK")):
+        with page.expect_download() as download:
+            page.get_by_role("button", name=button).click()
+        assert download.value.path().read_bytes().startswith(start)
+
+
 def register_newest(page, sign):
     """Register an incoming document, and return its number."""
     page.click("nav a[href$='/incoming']")
@@ -111,17 +132,7 @@ def test_a_clerk_installs_works_upgrades_and_reinstalls_without_loss(
         assert computer.read_registry(RECORD)["clerks"].endswith(USER)
         assert computer.read_registry(SERVICE)["ObjectName"] == r"NT AUTHORITY\LocalService"
 
-        bundle = tmp_path / "Đăng ký.toml"
-        call(config, "enrollment", "new", UNSERVED, "--url", line.url, "--output", str(bundle))
-        page.goto(computer.double_click_shortcut())
-        page.set_input_files("[name=bundle]", bundle)
-        check_page(page, "windows-enroll")
-        press(page, "Gửi yêu cầu đăng ký")
-        fingerprint = page.inner_text("#fingerprint")
-        check_page(page, "windows-fingerprint")
-        proof = ("--fingerprint", fingerprint, "--authority", str(world.anchors))
-        assert call(config, "enrollment", "approve", listed(config)[0]["id"], *proof).exit_code == 0
-        page.wait_for_url(re.compile("/incoming$"))
+        enroll(page, computer, config, world, line.url, tmp_path / "Đăng ký.toml")
 
         ministry.send({"decision-4440.pdf": decision}, recipients=UNSERVED, sign="4440/QĐ-BYT")
         assert register_newest(page, "4440") == "1"
@@ -149,11 +160,7 @@ def test_a_clerk_installs_works_upgrades_and_reinstalls_without_loss(
         computer.wine.switch_off()
         computer.wine.boot()
         page.goto(computer.double_click_shortcut())
-        page.click("nav a[href$='/registers']")
-        for button, start in (("Tải tệp PDF", b"%PDF"), ("Tải tệp Excel", b"PK")):
-            with page.expect_download() as download:
-                page.get_by_role("button", name=button).click()
-            assert download.value.path().read_bytes().startswith(start)
+        check_register_downloads(page)
         computer.wine.run(AXIS, "agent", "doctor", "--folder", r"C:\Truc")
 
         documents = read_files(home / "inbox")
