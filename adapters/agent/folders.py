@@ -128,8 +128,12 @@ class AgentFolders:
         Windows the document folders inherit the clerks' permissions from it.
         """
         create_folder(self.staging)
-        for path in [*self.staging.iterdir(), self.state / "scratch"]:
+        for path in [*self.staging.iterdir(), self._scratch]:
             discard_path(path)
+
+    @property
+    def _scratch(self) -> Path:
+        return self.state / "scratch"
 
     @contextmanager
     def open_scratch_folder(self) -> Iterator[Path]:
@@ -137,7 +141,7 @@ class AgentFolders:
 
         On Windows, the files in a folder from ``tempfile`` stay closed to other accounts.
         """
-        (folder := self.state / "scratch" / secrets.token_hex(8)).mkdir(parents=True)
+        (folder := self._scratch / secrets.token_hex(8)).mkdir(parents=True)
         try:
             yield folder
         finally:

@@ -26,7 +26,8 @@ def keep_running(stop: threading.Event) -> None:
     record = read_record()
     failure = Path(record.folder, FAILURE_FILE_NAME)
     while not stop.is_set():
-        if not os.path.isdir(record.folder):  # noqa: PTH112  it never raises
+        # Path.is_dir() can raise an error, for example if access is denied.
+        if not os.path.isdir(record.folder):  # noqa: PTH112
             stop.wait(_RETRY_S)  # a new folder would be unprotected, and hide the loss
             continue
         with suppress(OSError):

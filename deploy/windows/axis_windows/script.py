@@ -21,7 +21,7 @@ def is_installed() -> bool:
 
 
 def find_task_folder() -> str:
-    """Return the agent's folder if the script has installed it, or an empty text."""
+    """Return the agent's folder if the script has installed it, or an empty string."""
     with suppress(FileNotFoundError):
         data = _TASK_FILE.read_bytes()
         text = data.decode("utf-16" if data.startswith(b"\xff\xfe") else "utf-8")
