@@ -8,6 +8,7 @@ from typing import Any, Final
 
 from jinja2 import Environment, PackageLoader
 
+from adapters.console.command_texts import get_command_title
 from adapters.console.labels import get_label, get_level_label
 from adapters.console.next_steps import find_next_step, get_error_message
 from adapters.console.request import ConsoleRequest
@@ -73,6 +74,7 @@ def render_page(
             lang=lang,
             say=say,
             word=lambda key: get_label(key, lang),
+            command_title=lambda command, names=(): get_command_title(command, lang, names),
             delivery_state=lambda each: name_delivery_state(each.state, each.held_reason, lang),
             level=lambda key: get_level_label(key, lang),
             link=visit.link,

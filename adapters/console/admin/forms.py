@@ -178,6 +178,11 @@ class AdminForm:
         """Whether the form uploads a file."""
         return any(each.kind is FieldKind.FILE for each in self.fields)
 
+    def accepts(self, names: Collection[str]) -> bool:
+        """Return whether arguments with these names are a complete input of the form."""
+        required = {each.name for each in self.fields if each.required}
+        return required <= set(names) <= {each.name for each in self.fields}
+
 
 def _put_vietnamese_first(owner: object, *names: str) -> None:
     """Keep the labels of forms and fields usable as the ``(vi, en)`` pairs of earlier releases."""
