@@ -15,6 +15,7 @@ from adapters.tools.demo.showcase import registration
 from adapters.tools.demo.showcase.country import MAILBOX_OFFICE, OFFICES
 from adapters.tools.demo.showcase.mailbox import issue_mailbox_link
 from adapters.tools.demo.showcase.processes import LOG_FILE
+from adapters.tools.demo.showcase.province import PROVINCE_FOLDER
 from adapters.tools.demo.showcase.run import HISTORY_DAYS, open_showcase
 from adapters.tools.demo.showcase.signin import LINK_LIFETIME, issue_signin_links
 from axis.commands.support.language import translate
@@ -72,7 +73,7 @@ def _print_instructions(
     home, commune = home.absolute(), registration.SAMPLE_COMMUNE
     titles = {
         name: account.title_vi if lang == "vi" else account.title_en
-        for name, account in registration.ACCOUNTS.items()
+        for name, account in (registration.ACCOUNTS | registration.PROVINCE_ACCOUNTS).items()
     }
     _print_section(
         translate(
@@ -80,6 +81,12 @@ def _print_instructions(
             "for new ones, run this command again in another terminal."
         ).format(hours=int(LINK_LIFETIME.total_seconds() // 3600)),
         {titles[name]: link for name, link in links.items()},
+    )
+    province = home / PROVINCE_FOLDER
+    below = issue_signin_links(province, datetime.now(UTC), registration.PROVINCE_ACCOUNTS)
+    _print_section(
+        translate("Sign in to a province's own axis, for which the axis above plays VDXP."),
+        {titles[name]: link for name, link in below.items()},
     )
     _print_section(
         translate("Open the mailbox of a commune's clerk. This link works only once."),
@@ -99,7 +106,8 @@ def _print_instructions(
         translate("To look behind the console, use the command line or read the log."),
         {
             translate("commands"): f"AXIS_CONFIG={home / 'axis.toml'} axis …",
-            translate("log"): str(home / LOG_FILE),
+            translate("commands for the province"): f"AXIS_CONFIG={province / 'axis.toml'} axis …",
+            translate("log file"): str(home / LOG_FILE),
         },
     )
     click.echo()

@@ -17,7 +17,7 @@ from axis.directory.values import OfficeKind, OfficeLevel
 from axis.formats.spelling import fold_diacritics
 
 GOVERNMENT_OFFICE: Final = "G22"
-#: The province of the provincial registrar. It has more offices than the others.
+#: The province of the provincial registrar.
 HOME_PROVINCE: Final = "H41"
 #: Its system is disconnected when the showcase starts.
 DISCONNECTED_PROVINCE: Final = "H14"
@@ -37,6 +37,12 @@ DIVISION_SUCCESSORS: Final = {
     "H41.31": "Ban Quản lý dự án giao thông tỉnh Nghệ An",
     "H41.32": "Ban Quản lý dự án dân dụng tỉnh Nghệ An",
 }
+#: It has an installation of its own, to which about half of its offices have moved.
+LINKED_PROVINCE: Final = "H27"
+#: It has moved to the province's installation, but the national one has not registered that.
+UNREGISTERED_OFFICE: Final = "H27.109"
+#: The national installation has registered it for the province's, to which it has not moved.
+UNMOVED_OFFICE: Final = "H27.110"
 
 #: Code, name, abbreviation and system id.
 _MINISTRIES: Final = (
@@ -64,7 +70,10 @@ _COMMUNES: Final = {
     "H21": "phường Quy Nhơn; phường Pleiku; xã Chư Sê",
     "H24": "phường Hồng Bàng; phường Hải Dương; đặc khu Cát Hải",
     "H26": "phường Hoàn Kiếm; phường Ba Đình; phường Cầu Giấy; xã Đông Anh; xã Ba Vì",
-    "H27": "phường Thành Sen; xã Hương Sơn; xã Can Lộc",
+    "H27": "phường Thành Sen; xã Hương Sơn; xã Can Lộc; phường Trần Phú; phường Hà Huy Tập; "
+    "phường Vũng Áng; xã Thạch Hà; xã Cẩm Xuyên; xã Thiên Cầm; xã Tiên Điền; xã Vũ Quang; "
+    "xã Hương Khê; phường Sông Trí; phường Bắc Hồng Lĩnh; phường Nam Hồng Lĩnh; xã Nghi Xuân; "
+    "xã Cổ Đạm; xã Đức Thọ; xã Đồng Lộc; xã Lộc Hà; xã Thạch Khê; xã Kỳ Anh",
     "H29": "phường Sài Gòn; phường Chợ Lớn; phường Thủ Đức; phường Vũng Tàu; đặc khu Côn Đảo",
     "H31": "phường Phố Hiến; phường Thái Bình; xã Văn Giang",
     "H32": "phường Nha Trang; phường Phan Rang; đặc khu Trường Sa",
@@ -88,12 +97,17 @@ _COMMUNES: Final = {
     "H60": "phường Minh Xuân; xã Tân Trào; xã Đồng Văn",
     "H61": "phường Long Châu; phường Bến Tre; phường Trà Vinh",
 }
-#: Code, name and abbreviation of the home province's departments.
+#: Code, name and abbreviation of the departments of two provinces.
 _DEPARTMENTS: Final = (
     ("H41.11", "Sở Nội vụ tỉnh Nghệ An", "SNV"),
     ("H41.12", "Sở Tài chính tỉnh Nghệ An", "STC"),
     ("H41.13", "Sở Y tế tỉnh Nghệ An", "SYT"),
     (DIVIDED_OFFICE, "Ban Quản lý dự án đầu tư xây dựng tỉnh Nghệ An", "BQLDA"),
+    ("H27.11", "Sở Nội vụ tỉnh Hà Tĩnh", "SNV"),
+    ("H27.12", "Sở Tài chính tỉnh Hà Tĩnh", "STC"),
+    ("H27.13", "Sở Y tế tỉnh Hà Tĩnh", "SYT"),
+    ("H27.14", "Sở Nông nghiệp và Môi trường tỉnh Hà Tĩnh", "SNNMT"),
+    ("H27.15", "Sở Xây dựng tỉnh Hà Tĩnh", "SXD"),
 )
 _OWN_SYSTEMS: Final = {
     UNCONNECTED_OFFICE: None,
@@ -148,7 +162,7 @@ def _iter_province(code: str, name: str) -> Iterator[SimulatedOffice]:
     level = OfficeLevel.PROVINCIAL
     title = f"UBND {'thành phố' if code in _CITIES else 'tỉnh'} {name}"
     yield SimulatedOffice(code=code, name=title, level=level, place=name, system_id=system_id)
-    for department, title, abbreviation in _DEPARTMENTS if code == HOME_PROVINCE else ():
+    for department, title, abbreviation in (d for d in _DEPARTMENTS if d[0].startswith(code)):
         yield SimulatedOffice(
             code=department,
             name=title,
@@ -189,6 +203,11 @@ SYSTEM_OFFICES: Final[Mapping[str, tuple[str, ...]]] = {
     for system_id in dict.fromkeys(office.system_id for office in OFFICES.values())
     if system_id is not None
 }
+
+
+def name_system(code: str) -> str:
+    """Return the name of the system that an office operates."""
+    return f"eOffice {OFFICES[code].name.removeprefix('UBND ')}"
 
 
 def get_system_id(code: str) -> str:

@@ -62,6 +62,8 @@ _SPECIAL_OFFICES: Final = frozenset(
         country.NEVER_CONNECTED_OFFICE,
         country.DIVIDED_OFFICE,
         country.MAILBOX_OFFICE,
+        # With all its offices, the linked province would dominate the national history.
+        *[code for code, office in OFFICES.items() if office.parent == country.LINKED_PROVINCE][8:],
     }
 )
 _SUBORDINATES: Final = {

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import shutil
+from collections.abc import Iterable
 from dataclasses import dataclass
 from datetime import datetime
 from pathlib import Path
@@ -19,6 +20,7 @@ from adapters.tools.demo.showcase.country import (
     UNCONNECTED_OFFICE,
     build_commune,
     format_office_list,
+    name_system,
 )
 from adapters.tools.demo.showcase.documents import SIGNER_NAME, DocumentWriter, SigningKey
 from axis.directory.values import ReceiveMethod
@@ -80,6 +82,21 @@ AUDITOR: Final = ShowcaseAccount(
 ACCOUNTS: Final = {
     account.name: account for account in (OPERATOR, REGISTRAR, PROVINCIAL_REGISTRAR, AUDITOR)
 }
+#: Like an account that ``axis setup`` creates, it is a registrar with all roles.
+ADMINISTRATOR: Final = ShowcaseAccount(
+    name="administrator",
+    kind=ConsoleAccountKind.REGISTRAR,
+    title_vi="quản trị viên Trục tỉnh Hà Tĩnh",
+    title_en="administrator of Hà Tĩnh’s axis",
+)
+PROVINCIAL_OPERATOR: Final = ShowcaseAccount(
+    name="operator-ha-tinh",
+    kind=ConsoleAccountKind.OPERATOR,
+    title_vi="cán bộ vận hành Trục tỉnh Hà Tĩnh",
+    title_en="operator of Hà Tĩnh’s axis",
+)
+#: The accounts of the province's own installation.
+PROVINCE_ACCOUNTS: Final = {each.name: each for each in (ADMINISTRATOR, PROVINCIAL_OPERATOR)}
 
 
 def get_sample_certificate(home: Path) -> Path:
@@ -103,33 +120,42 @@ def register_country(
     offices = format_office_list(OFFICES.values()).encode()
     import_offices(engine, offices, source="showcase", by=by, now=at)
     for system_id, codes in SYSTEM_OFFICES.items():
-        name = f"eOffice {OFFICES[codes[0]].name.removeprefix('UBND ')}"
-        method = ReceiveMethod.POLL
-        add_system(engine, system_id, name=name, receives_by=method, connected=True, by=by, now=at)
+        register_system(engine, system_id, name_system(codes[0]), by=by, at=at)
         assign_offices(engine, system_id, codes, start=None, by=by, now=at)
-    for account in ACCOUNTS.values():
-        province = account.province
-        add_account(
-            engine,
-            account.name,
-            account.kind,
-            office=None,
-            province=province,
-            key=None,
-            by=by,
-            now=at,
-        )
+    add_accounts(engine, ACCOUNTS.values(), by=by, at=at)
     authority = settings.path(AUTHORITY_FOLDER)
     init_authority(authority, now=at, name="CA mô phỏng")
     write_crls(authority, now=at, days=_CRL_DAYS)
-    for folder in (settings.trust.anchors, settings.trust.intermediates, settings.trust.crls):
-        target = settings.path(folder)
-        shutil.copytree(authority / target.name, target, dirs_exist_ok=True)
+    trust_authority(settings, authority)
     seals = _issue_seals(authority, at, history_days)
     bind_certificates(engine, [(seal.certificate, [code]) for code, seal in seals.items()], now=at)
     _write_samples(settings, at)
     official = issue_certificate(authority, name=SIGNER_NAME, now=at, kind=KeyKind.P256)
     return DocumentWriter(seals, SigningKey(*official))
+
+
+def register_system(engine: sa.Engine, system_id: str, name: str, *, by: str, at: datetime) -> None:
+    """Register a connected system that polls its mailbox."""
+    method = ReceiveMethod.POLL
+    add_system(engine, system_id, name=name, receives_by=method, connected=True, by=by, now=at)
+
+
+def add_accounts(
+    engine: sa.Engine, accounts: Iterable[ShowcaseAccount], *, by: str, at: datetime
+) -> None:
+    """Create console accounts without passwords."""
+    for each in accounts:
+        name, province = each.name, each.province
+        add_account(
+            engine, name, each.kind, office=None, province=province, key=None, by=by, now=at
+        )
+
+
+def trust_authority(settings: Settings, authority: Path) -> None:
+    """Make an installation trust the test CA in a folder."""
+    for folder in (settings.trust.anchors, settings.trust.intermediates, settings.trust.crls):
+        target = settings.path(folder)
+        shutil.copytree(authority / target.name, target, dirs_exist_ok=True)
 
 
 def _issue_seals(authority: Path, at: datetime, history_days: int) -> dict[str, SigningKey]:

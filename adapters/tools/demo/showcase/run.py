@@ -18,13 +18,18 @@ import sqlalchemy as sa
 from msgspec.structs import replace
 
 from adapters.tools.country import issue_tokens
+from adapters.tools.demo.showcase import province
 from adapters.tools.demo.showcase.country import SYSTEM_OFFICES
 from adapters.tools.demo.showcase.documents import DocumentWriter
 from adapters.tools.demo.showcase.history import HistorySimulation
 from adapters.tools.demo.showcase.mailbox import run_mailbox
 from adapters.tools.demo.showcase.problems import APPROVED_COMMAND, schedule_problems
 from adapters.tools.demo.showcase.processes import run_processes, shift_clock
-from adapters.tools.demo.showcase.registration import AUTHORITY_FOLDER, register_country
+from adapters.tools.demo.showcase.registration import (
+    AUTHORITY_FOLDER,
+    PROVINCE_ACCOUNTS,
+    register_country,
+)
 from adapters.tools.demo.showcase.replay import ReplayedAxis
 from adapters.tools.demo.showcase.signin import (
     SESSION_COOKIE,
@@ -32,12 +37,13 @@ from adapters.tools.demo.showcase.signin import (
     open_session,
     serve_signin_links,
 )
-from adapters.tools.demo.showcase.traffic import LiveTraffic
+from adapters.tools.demo.showcase.traffic import LiveTraffic, iter_national_documents
 from axis.errors import AxisError
 from axis.operations.embedded.ports import find_free_ports
 from axis.operations.embedded.rabbitmq import PrivateRabbitMQ
+from axis.operations.setup.answers import build_name
 from axis.sections import ApprovalSettings, DoctorSettings, MetricSettings
-from axis.services.installation.resources import get_console_url, open_database
+from axis.services.installation.resources import get_console_url, use_database
 from axis.settings import AmqpSettings, ConsoleSettings, HubSettings, Settings, TrustSettings
 from axis.workers.serve.prepare import prepare_installation, write_running_settings
 
@@ -57,12 +63,13 @@ ProgressCallback = Callable[[int], None]
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Showcase:
-    """A running showcase."""
+    """A running installation of the showcase."""
 
     settings: Settings
     engine: sa.Engine
     links: Mapping[str, str]  #: the sign-in link of each account, by name
-    mailbox_link: str  #: the link that opens the commune's web mailbox once
+    mailbox_link: str = ""  #: the link that opens the commune's web mailbox once
+    province: Showcase | None = None  #: the installation below this one
 
     @property
     def url(self) -> str:
@@ -90,7 +97,8 @@ def open_showcase(
     Args:
         home: its folder. The files of an earlier showcase are deleted.
         days: the length of the history; at least 1.
-        broker_url: an empty virtual host; by default, the showcase starts its own RabbitMQ.
+        broker_url: an empty virtual host; by default, the showcase starts its own RabbitMQ. The
+            province needs a second virtual host, so it runs only by default.
         clock_shift: added to the clock of this process and of the axis, for example to show a
             working day at night. It requires the ``time-machine`` package.
         progress: called after each day of the history.
@@ -105,6 +113,7 @@ def open_showcase(
         stack.enter_context(claim_folder(home))
         stack.enter_context(shift_clock(clock_shift))
         settings = build_settings(home, clock_shift)
+        province_url = None
         if broker_url is None:
             # RabbitMQ starts on another core while the history is written.
             broker = PrivateRabbitMQ(home / "rabbitmq", disposable=True, management=True)
@@ -113,20 +122,65 @@ def open_showcase(
         writer = create_showcase_data(settings, days=days, progress=progress)
         if broker_url is None:
             started.result()
-            broker_url = broker.url
+            broker_url, province_url = broker.url, broker.add_vhost(province.PROVINCE_FOLDER)
             settings = replace(settings, hub=HubSettings(management=broker.management_url))
         gateway = replace(settings.gateway, port=find_free_ports(1)[0])
         settings = replace(settings, amqp=AmqpSettings(url=broker_url), gateway=gateway)
         write_running_settings(settings)
-        engine = open_database(settings.database_url)
-        stack.callback(engine.dispose)
+        engine = stack.enter_context(use_database(settings.database_url))
         tokens = issue_tokens(engine, settings, SYSTEM_OFFICES)
-        traffic = LiveTraffic(settings, writer, tokens)
+        sources = [iter_national_documents(writer)]
+        if province_url:
+            secret = province.register_link(engine, settings)
+            sources.append(province.iter_incoming_documents(writer))
+        traffic = LiveTraffic(settings, writer, tokens, *sources)
         stack.enter_context(run_processes(engine, settings, traffic, clock_shift))
         mailbox_link = stack.enter_context(run_mailbox(settings, writer, tokens, clock_shift))
+        below = None
+        if province_url:
+            opened = _open_province(settings, province_url, writer, secret, clock_shift)
+            below = stack.enter_context(opened)
         stack.enter_context(serve_signin_links(engine, settings))
         links = issue_signin_links(settings.path(""), datetime.now(UTC))
-        yield Showcase(settings=settings, engine=engine, links=links, mailbox_link=mailbox_link)
+        yield Showcase(
+            settings=settings, engine=engine, links=links, mailbox_link=mailbox_link, province=below
+        )
+
+
+@contextmanager
+def _open_province(
+    national: Settings, broker_url: str, writer: DocumentWriter, secret: str, clock_shift: timedelta
+) -> Iterator[Showcase]:
+    """Run the province's installation, from the moment its link shows both problems."""
+    (port,), operator = find_free_ports(1), "Văn phòng UBND tỉnh Hà Tĩnh (dữ liệu mô phỏng)"
+    settings = replace(
+        national,
+        home=str(national.path(province.PROVINCE_FOLDER)),
+        amqp=AmqpSettings(url=broker_url),
+        console=replace(national.console, name=build_name("Hà Tĩnh"), operator=operator),
+        # Browsers share cookies between ports, so this console needs a host name of its own.
+        gateway=replace(national.gateway, port=port, url=f"http://localhost:{port}"),
+        hub=replace(national.hub, prefix="province-"),
+        notary=replace(national.notary, origin="ha-tinh.example/ledger"),
+        people=ApprovalSettings(),
+        peer=replace(national.peer, proxy="none"),
+        relay=replace(national.relay, examiners=0),  # saves two processes
+        trust=TrustSettings(),
+    )
+    prepare_installation(settings)
+    write_running_settings(settings)
+    with ExitStack() as stack:
+        engine = stack.enter_context(use_database(settings.database_url))
+        with _open_for_replay(settings) as quick:
+            province.create_province_data(quick, settings, national, writer, secret)
+        tokens = issue_tokens(engine, settings, province.MOVED_OFFICES)
+        tokens = {name: tokens[name] for name in tokens.keys() - province.SILENT_SYSTEMS}
+        traffic = LiveTraffic(settings, writer, tokens, province.iter_outgoing_documents(writer))
+        stack.enter_context(run_processes(engine, settings, traffic, clock_shift))
+        province.wait_for_link(engine, settings)
+        stack.enter_context(serve_signin_links(engine, settings))
+        links = issue_signin_links(settings.path(""), datetime.now(UTC), PROVINCE_ACCOUNTS)
+        yield Showcase(settings=settings, engine=engine, links=links)
 
 
 def build_settings(home: Path, clock_shift: timedelta = timedelta(0)) -> Settings:
@@ -152,13 +206,8 @@ def create_showcase_data(
     end = datetime.now(UTC).replace(microsecond=0)
     start = end - timedelta(days=days)
     prepare_installation(settings)
-    engine = open_database(settings.database_url)
-    sa.event.listen(engine, "connect", _disable_sync)
     with ExitStack() as stack:
-        stack.callback(engine.dispose)
-        # The scheduler would log a warning for each reminder of the past.
-        stack.callback(logging.disable, logging.root.manager.disable)
-        logging.disable(logging.WARNING)
+        engine = stack.enter_context(_open_for_replay(settings))
         writer = register_country(engine, settings, at=start, history_days=days)
         axis = stack.enter_context(closing(ReplayedAxis(engine, settings, start)))
         history, complete = HistorySimulation(axis, writer, end), 0
@@ -168,6 +217,17 @@ def create_showcase_data(
                 progress(complete := (at - start).days)
     progress(days)
     return writer
+
+
+@contextmanager
+def _open_for_replay(settings: Settings) -> Iterator[sa.Engine]:
+    """Open the database for writing a history."""
+    with use_database(settings.database_url) as engine, ExitStack() as stack:
+        sa.event.listen(engine, "connect", _disable_sync)
+        # The scheduler would log a warning for each reminder of the past.
+        stack.callback(logging.disable, logging.root.manager.disable)
+        logging.disable(logging.WARNING)
+        yield engine
 
 
 def _disable_sync(connection: sqlite3.Connection, _record: object) -> None:

@@ -14,7 +14,7 @@ import hashlib
 import re
 import secrets
 import threading
-from collections.abc import Iterator, Mapping
+from collections.abc import Iterable, Iterator, Mapping
 from contextlib import contextmanager
 from datetime import UTC, datetime, timedelta
 from functools import partial
@@ -22,6 +22,7 @@ from http import HTTPStatus
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 from pathlib import Path
 from typing import Any, Final
+from urllib.parse import urlsplit
 
 import msgspec
 import sqlalchemy as sa
@@ -29,7 +30,7 @@ from jinja2 import Environment, PackageLoader, StrictUndefined
 
 from adapters.console.signin import get_session_cookie_name, get_session_timeouts
 from adapters.tools.demo.showcase import registration
-from adapters.tools.demo.showcase.registration import ACCOUNTS, ShowcaseAccount
+from adapters.tools.demo.showcase.registration import ACCOUNTS, PROVINCE_ACCOUNTS, ShowcaseAccount
 from axis.services.accounts.sessions import begin_session
 from axis.services.installation.resources import get_console_url
 from axis.settings import Settings
@@ -52,12 +53,14 @@ class _StoredLink(msgspec.Struct, frozen=True):
     expires_at: datetime
 
 
-def issue_signin_links(home: Path, now: datetime) -> dict[str, str]:
+def issue_signin_links(
+    home: Path, now: datetime, accounts: Iterable[str] = ACCOUNTS
+) -> dict[str, str]:
     """Return a new link for each account, or no links if the sign-in server has not started."""
     if not (home / _ADDRESS_FILE).exists():
         return {}
     url, links = (home / _ADDRESS_FILE).read_text(encoding="utf-8"), {}
-    for name in ACCOUNTS:
+    for name in accounts:
         token = secrets.token_urlsafe(24)
         stored = _StoredLink(name, now + LINK_LIFETIME)
         _get_link_file(home, token).write_bytes(msgspec.json.encode(stored))
@@ -80,7 +83,8 @@ def serve_signin_links(engine: sa.Engine, settings: Settings) -> Iterator[None]:
         disable_nagle(server.socket)
         threading.Thread(target=server.serve_forever, name="sign-in links", daemon=True).start()
         try:
-            address_file.write_text(f"http://{host}:{server.server_port}", encoding="utf-8")
+            name = urlsplit(get_console_url(settings)).hostname  # the cookie belongs to this name
+            address_file.write_text(f"http://{name}:{server.server_port}", encoding="utf-8")
             yield
         finally:
             server.shutdown()
@@ -97,7 +101,7 @@ def _find_account(home: Path, path: str, now: datetime) -> ShowcaseAccount | Non
     if match is None or not (file := _get_link_file(home, match[1])).exists():
         return None
     link = msgspec.json.decode(file.read_bytes(), type=prepare_struct_type(_StoredLink))
-    return ACCOUNTS[link.account] if now < link.expires_at else None
+    return (ACCOUNTS | PROVINCE_ACCOUNTS)[link.account] if now < link.expires_at else None
 
 
 class _SigninHandler(BaseHTTPRequestHandler):
@@ -133,6 +137,7 @@ class _SigninHandler(BaseHTTPRequestHandler):
         nonce = secrets.token_urlsafe(12)
         page = _TEMPLATES.get_template("signin.html").render(
             account=account,
+            has_samples=account in (registration.REGISTRAR, registration.PROVINCIAL_REGISTRAR),
             console=self._settings.console,
             commune=registration.SAMPLE_COMMUNE,
             certificate=registration.get_sample_certificate(self._home),

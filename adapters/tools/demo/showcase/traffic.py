@@ -6,7 +6,7 @@ import asyncio
 import itertools
 import logging
 import threading
-from collections.abc import Iterator, Mapping
+from collections.abc import Iterator, Mapping, Sequence
 from contextlib import AsyncExitStack, contextmanager
 from datetime import UTC, datetime
 from random import Random
@@ -18,12 +18,12 @@ from adapters.client.values import Delivery
 from adapters.tools.demo.showcase.country import (
     HOME_PROVINCE,
     LATE_OFFICE,
+    LINKED_PROVINCE,
     MAILBOX_OFFICE,
     OFFLINE_SYSTEMS,
     get_system_id,
 )
-from adapters.tools.demo.showcase.documents import DocumentWriter
-from adapters.tools.demo.showcase.registration import AUTHORITY_FOLDER
+from adapters.tools.demo.showcase.documents import DocumentWriter, OutgoingPackage
 from axis.envelope.values import BusinessType, DocumentEnvelope, StatusCode
 from axis.errors import AxisError
 from axis.services.ledger.signing import load_log_signer
@@ -42,15 +42,31 @@ _FURTHER_STATUSES: Final = {
     "H41.13": (StatusCode.ASSIGNED, StatusCode.COMPLETED),
 }
 
+#: Yields batches of new documents without end.
+DocumentSource = Iterator[Sequence[OutgoingPackage]]
+
+
+def iter_national_documents(writer: DocumentWriter) -> DocumentSource:
+    """Yield typical documents, except from the province that has its own installation."""
+    random = Random()  # noqa: S311  it only chooses documents
+    offline = OFFLINE_SYSTEMS | {get_system_id(LINKED_PROVINCE)}
+    for number in itertools.count():
+        as_pdf = number % _PDF_INTERVAL == 0
+        yield [writer.write_random(random, datetime.now(UTC), offline=offline, as_pdf=as_pdf)]
+
 
 class LiveTraffic:
-    """The connected systems of the showcase."""
+    """The connected systems of one installation."""
 
     def __init__(
-        self, settings: Settings, writer: DocumentWriter, tokens: Mapping[str, str]
+        self,
+        settings: Settings,
+        writer: DocumentWriter,
+        tokens: Mapping[str, str],
+        *sources: DocumentSource,
     ) -> None:
         self._settings, self._writer, self._tokens = settings, writer, tokens
-        self._random = Random()  # noqa: S311  it only chooses documents
+        self._sources = sources
         self._clients: dict[str, AsyncClient] = {}
         #: Set when the axis has accepted the first document.
         self.has_begun = threading.Event()
@@ -70,7 +86,7 @@ class LiveTraffic:
     async def _run(self, stop: threading.Event) -> None:
         settings = self._settings
         url = f"http://{settings.gateway.host}:{settings.gateway.port}"
-        trust = Trust(anchors=settings.path(AUTHORITY_FOLDER))
+        trust = Trust(anchors=settings.path(settings.trust.anchors).parent)
         log_key = str(load_log_signer(settings, datetime.now(UTC).year).verifier)
         async with AsyncExitStack() as stack:
             for system_id in (
@@ -82,28 +98,22 @@ class LiveTraffic:
                 self._clients[system_id] = await stack.enter_async_context(client)
             async with asyncio.TaskGroup() as group:
                 tasks = [group.create_task(self._receive_forever(name)) for name in self._clients]
-                tasks.append(group.create_task(self._send_forever()))
+                tasks += [group.create_task(self._send_forever(each)) for each in self._sources]
                 while not stop.is_set():  # noqa: ASYNC110  another thread sets the event
                     await asyncio.sleep(_STOP_POLL_S)
                 # The HTTP client can swallow a cancellation that arrives while it connects.
                 while any([task.cancel() for task in tasks]):  # noqa: ASYNC110, C419
                     await asyncio.sleep(_STOP_POLL_S)
 
-    async def _send_forever(self) -> None:
-        random = self._random
-        for number in itertools.count():
+    async def _send_forever(self, source: DocumentSource) -> None:
+        random = Random()  # noqa: S311  it only chooses delays
+        while True:
             # In a thread, because the library that signs PDF files runs an event loop of its own.
-            package = await asyncio.to_thread(
-                self._writer.write_random,
-                random,
-                datetime.now(UTC),
-                offline=OFFLINE_SYSTEMS,
-                as_pdf=number % _PDF_INTERVAL == 0,
-            )
-            with log_refusal(package.system_id):
-                sent = await self._clients[package.system_id].submit(package.content)
-                if sent.state == "accepted":
-                    self.has_begun.set()
+            for package in await asyncio.to_thread(source.__next__):
+                with log_refusal(package.system_id):
+                    sent = await self._clients[package.system_id].submit(package.content)
+                    if sent.state == "accepted":
+                        self.has_begun.set()
             await asyncio.sleep(_DOCUMENT_INTERVAL_S * random.uniform(0.3, 1.7))
 
     async def _receive_forever(self, system_id: str) -> None:
