@@ -20,6 +20,7 @@ from pathlib import Path
 from typing import Any, Final, Literal
 
 from axis import VIETNAM_TIMEZONE
+from axis.plurals import inflect_counts
 
 Lang = Literal["en", "vi"]
 Fact = str | int | None
@@ -88,15 +89,12 @@ class Refusal:
         entry = self._find_entry()
         if entry is None:
             return self.code
-        template = _COUNTED_NOUN.sub(
-            lambda m: m[1] + "s" * (self.facts.get(m[2]) != 1), entry.text(lang)
-        )
-        return template.format_map(_DisplayFacts(self, lang))
+        return self._fill(entry.text(lang), lang)
 
     def hint(self, lang: Lang = "en") -> str:
         """Return the suggested next step in the given language."""
         entry = self._find_entry()
-        return entry.hint(lang).format_map(_DisplayFacts(self, lang)) if entry else self.code
+        return self._fill(entry.hint(lang), lang) if entry else self.code
 
     def title(self, lang: Lang = "en") -> str:
         """Return the error message without its variable details.
@@ -112,12 +110,14 @@ class Refusal:
         entry = self._find_entry()
         if entry is None:
             return self.code
-        clause = _DETAILS_SEPARATOR.split(entry.text(lang), maxsplit=1)[0]
-        return clause.format_map(_DisplayFacts(self, lang))
+        return self._fill(_DETAILS_SEPARATOR.split(entry.text(lang), maxsplit=1)[0], lang)
 
     def details(self, lang: Lang = "en") -> str:
         """Return the part of the error message that follows its summary."""
         return self.text(lang).removeprefix(self.summary(lang)).lstrip(":; ")
+
+    def _fill(self, template: str, lang: Lang) -> str:
+        return inflect_counts(template, self.facts).format_map(_DisplayFacts(self, lang))
 
     def _find_entry(self) -> ErrorEntry | None:
         """Return the catalogue entry for this error.
@@ -129,7 +129,6 @@ class Refusal:
 
 
 #: A placeholder in a message template, and the punctuation that introduces the details.
-_COUNTED_NOUN: Final = re.compile(r"(\{(\w+)\} [a-z ]+)\(s\)")
 _PLACEHOLDER: Final = re.compile(r"\{\w+\}")
 _DETAILS_SEPARATOR: Final = re.compile(r": | \(|; ")
 

@@ -18,6 +18,7 @@ from adapters.web.rendering import create_template_environment
 from adapters.web.response import ConsoleResponse
 from axis.bilingual import BilingualText
 from axis.errors import AxisError, Refusal
+from axis.plurals import MessageTemplate
 from axis.services.accounts.console_accounts import ConsoleAccountKind
 from axis.services.accounts.errors import SessionExpiredError
 from axis.services.accounts.sessions import derive_csrf_token
@@ -72,7 +73,7 @@ def render_page(
             person=user,
             whose=_get_user_office_name(visit),
             lang=lang,
-            say=say,
+            say=lambda *texts: MessageTemplate(say(*texts)),
             word=lambda key: get_label(key, lang),
             command_title=lambda command, names=(): get_command_title(command, lang, names),
             delivery_state=lambda each: name_delivery_state(each.state, each.held_reason, lang),

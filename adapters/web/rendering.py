@@ -160,6 +160,6 @@ def _finalize_template_value(value: object) -> object:
     """Render None as an empty string, and sanitise user-supplied text."""
     if value is None:
         return ""
-    if type(value) is str:
+    if isinstance(value, str) and not isinstance(value, Markup):
         return strip_control_chars(value)
     return value

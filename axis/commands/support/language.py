@@ -20,6 +20,8 @@ from typing import Final, Literal, TypeVar
 
 import click
 
+from axis.plurals import MessageTemplate
+
 GETTEXT_DOMAIN: Final = "axis"
 LOCALE_FOLDER: Final = Path(__file__).parents[1] / "locale"
 
@@ -103,7 +105,8 @@ def get_current_language() -> Literal["vi", "en"]:
 
 def translate(text: str) -> str:
     """Translate a message into the active language."""
-    return gettext.gettext(text) if text.strip() else text
+    translated = gettext.gettext(text) if text.strip() else text
+    return MessageTemplate(translated) if "{" in translated else translated
 
 
 def translate_command(command: _C) -> _C:
