@@ -1,4 +1,4 @@
-"""Count the unfinished deliveries of systems and offices, using only their partial index."""
+"""Count the unfinished deliveries of systems and offices, using their partial index."""
 
 from __future__ import annotations
 
@@ -8,9 +8,12 @@ from typing import NamedTuple
 
 import sqlalchemy as sa
 
-from axis.delivery.lanes import PriorityLane
 from axis.delivery.states import DeliveryState
-from axis.store.delivery_search import DeliveryFilter, build_delivery_conditions
+from axis.store.delivery_search import (
+    DeliveryFilter,
+    build_delivery_conditions,
+    build_urgent_filter,
+)
 from axis.store.tables.delivery import DELIVERY
 
 
@@ -32,7 +35,7 @@ def count_backlog_by_system(
         sa.select(
             c.system_id,
             sa.func.count(),
-            sa.func.count(sa.case((c.lane == PriorityLane.EXPRESS.value, 1))),
+            sa.func.count(sa.case((build_urgent_filter(), 1))),
             sa.func.min(not_fetched, type_=c.routed_at.type),
         )
         .where(*build_delivery_conditions(DeliveryFilter(within=within)), c.system_id.is_not(None))

@@ -72,7 +72,7 @@ class DeliveryFilter:
     #: held, parked, for a failing queue or link, or overdue and not registered
     in_need: LateThresholds | None = None
     overdue: LateThresholds | None = None
-    is_urgent: bool = False  #: only the express lane
+    is_urgent: bool = False  #: only urgent documents
     failures: FailureScope | None = None  #: for reports only; actions never set it
     #: the receiving offices to which the account is limited; this is not a user's criterion
     within: frozenset[str] | None = None
@@ -309,6 +309,14 @@ def count_unfetched_deliveries(connection: sa.Connection, late: LateThresholds) 
     return {key: count for key, count in connection.execute(query.where(*conditions)) if key}
 
 
+def build_urgent_filter(columns: Any = DELIVERY.c) -> sa.ColumnElement[bool]:
+    """Build an SQL condition for urgent documents, without the statuses that share their lane."""
+    package = PACKAGE.alias()
+    # As a scalar subquery, this stays one index lookup for each express delivery.
+    status = sa.select(package.c.status_code).where(package.c.id == columns.package_id)
+    return sa.and_(columns.lane == PriorityLane.EXPRESS.value, status.scalar_subquery().is_(None))
+
+
 def build_overdue_filter(late: LateThresholds) -> sa.ColumnElement[bool]:
     """Build an SQL condition for deliveries whose deadline has passed, in any state."""
     is_urgent = DELIVERY.c.lane == PriorityLane.EXPRESS.value
@@ -393,7 +401,7 @@ def _build_shared_conditions(chosen: DeliveryFilter) -> list[sa.ColumnElement[bo
     if chosen.cause is not None:
         conditions.append(_build_cause_expression() == chosen.cause)
     if chosen.is_urgent:
-        conditions.append(DELIVERY.c.lane == PriorityLane.EXPRESS.value)
+        conditions.append(build_urgent_filter())
     if chosen.before is not None:
         conditions.append(DELIVERY.c.routed_at < chosen.before)
     if chosen.package_id is not None:
@@ -516,7 +524,7 @@ def _count_grouped(
     query = sa.select(
         sa.func.count().label("deliveries"),
         sa.func.count(c.package_id.distinct()).label("documents"),
-        sa.func.count(sa.case((c.lane == PriorityLane.EXPRESS.value, 1))).label("urgent"),
+        sa.func.count(sa.case((build_urgent_filter(c), 1))).label("urgent"),
         sa.func.min(c.routed_at, type_=DELIVERY.c.routed_at.type).label("oldest"),
         sa.func.count(sa.case((c.is_new, 1))).label("new"),
     )

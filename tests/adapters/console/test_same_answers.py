@@ -6,6 +6,7 @@ from collections import Counter
 from datetime import timedelta
 
 import pytest
+from msgspec import structs
 
 from axis import VIETNAM_TIMEZONE
 from axis.delivery.causes import DELIVERY_CAUSES
@@ -16,8 +17,12 @@ from axis.services.reports.days import get_daily_report
 from axis.services.reports.deadlines import list_deadline_compliance
 from axis.services.reports.periods import PeriodKind, get_period_containing
 from axis.services.reports.tally import PeriodTally
+from axis.store.backlog import count_backlog_by_system
+from axis.store.engine import transaction
 from tests.adapters.console.troubles import OFFICIAL, SIGNER, Troubles
 from tests.support.commands import call
+from tests.support.documents import G22, H41, document
+from tests.support.installation import SYSTEM_OF
 
 STATES = {
     "stuck": {"held", "divided", "parked", "circular", "foreign"},
@@ -129,3 +134,24 @@ def test_personal_data_includes_signers_and_officials(
     """The last rows are: signed packages, signed PDF files, named signers, named officials."""
     rows = troubles.run("admin", "personal-data", name, *options, "--why", "đơn 1/2026")
     assert [row["records"] for row in rows[3:]] == expected
+
+
+def test_a_status_about_an_urgent_document_is_not_counted_as_urgent(own_troubles: Troubles) -> None:
+    world = own_troubles.world
+
+    def count_urgent() -> tuple[int, int]:
+        with transaction(world.engine) as connection:
+            backlog = count_backlog_by_system(connection).values()
+        rows = own_troubles.run("stuck", "--by", "system", "--older", "0m")
+        return sum(each.urgent for each in backlog), sum(row["urgent"] for row in rows)
+
+    before, urgent = count_urgent(), document(9100, sender=G22, to=(H41,))
+    urgent = structs.replace(urgent, other_info=structs.replace(urgent.other_info, priority=3))
+    (sent,) = world.relay(world.sign(urgent), system=SYSTEM_OF[G22])
+    assert count_urgent()[0] == before[0] + 1
+    world.take(world.deliveries(sent)[H41])
+    (status,) = world.deliveries(world.report("01", urgent, by=H41, to=G22)).values()
+    assert status.lane == "express"
+    own_troubles.packages["status"] = status.package_id
+    own_troubles.age("status", timedelta(hours=1))
+    assert count_urgent() == before
