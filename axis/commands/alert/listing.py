@@ -95,7 +95,8 @@ def list_(
     elif is_table_on_terminal():
         _print_alarms(rows)
     else:
-        print_rows(rows, as_json=as_json, columns=columns)
+        headings = (*columns[:-4], "acknowledged_by", *columns[-3:])
+        print_rows(rows, as_json=as_json, columns=columns, headings=headings)
     if any(row["over"] is None and row["seen_to_by"] is None for row in rows):
         context.exit(1)
 
@@ -109,8 +110,8 @@ def _print_alarms(rows: Sequence[Mapping[str, object]]) -> None:
         for row in rows:
             print_line(str(row["text"]), out=out)
             print_line(f"  → {row['next']}", out=out)
-            facts = {name: row[name] for name in ("since", "times", "over", "seen_to_by")}
-            facts |= {"silenced": row["silenced"] or None}
+            facts = {name: row[name] for name in ("since", "times", "over")}
+            facts |= {"acknowledged_by": row["seen_to_by"], "silenced": row["silenced"] or None}
             shown = [
                 f"{translate(name.replace('_', ' '))}: {format_table_cell(name, value)}"
                 for name, value in facts.items()

@@ -42,6 +42,7 @@ def list_(session: CommandSession, as_json: bool) -> None:
         ],
         as_json=as_json,
         columns=("system_id", "name", "receives_by", "state", "connected", "offices", "last_call"),
+        headings=("system_id", "name", "receives_by", "state", "ready", "offices", "last_call"),
     )
 
 
