@@ -10,7 +10,7 @@ from adapters.console.admin.system_access import (
     normalize_fingerprint,
 )
 from adapters.console.naming import OfficeLabel, get_current_directory, make_office_lookup_by_id
-from adapters.console.paging import read_search, select_page
+from adapters.console.paging import read_search, select_page, sort_rows
 from adapters.console.render import render_page
 from adapters.console.request import ConsoleRequest
 from adapters.web.response import ConsoleResponse
@@ -50,7 +50,12 @@ def show_certificates(visit: ConsoleRequest) -> ConsoleResponse:
             if (prefix and certificate.sha256.hex().startswith(prefix))
             or matches(certificate.subject, *map(str, list_offices(certificate)))
         ]
-    page = select_page(visit, shown, MAX_CERTIFICATES_SHOWN)
+
+    def list_values(each: RegisteredCertificate) -> tuple[object, ...]:
+        offices = " ".join(office.name for office in list_offices(each))
+        return each.not_after, offices, get_common_name(each.subject), get_common_name(each.issuer)
+
+    page = select_page(visit, sort_rows(visit, shown, list_values), MAX_CERTIFICATES_SHOWN)
     return render_page(
         visit,
         "certificates.html",

@@ -17,6 +17,7 @@ from adapters.console.naming import (
 )
 from adapters.console.office_actions import list_office_actions
 from adapters.console.office_facts import describe_fact, describe_rule
+from adapters.console.paging import collate, sort_rows
 from adapters.console.render import render_page
 from adapters.console.request import ConsoleRequest
 from adapters.web.response import ConsoleResponse
@@ -89,6 +90,17 @@ def show_offices(visit: ConsoleRequest) -> ConsoleResponse:
         else _group_all_successions(directory)
     )
     successions = by_day.get(at.astimezone(VIETNAM_TIMEZONE).date(), ())
+
+    def find_province(office: Office) -> str:
+        return get_office_snapshot(directory, office.office_id, at=at).province_name
+
+    def list_values(office: Office) -> tuple[object, ...]:
+        system = directory.get_office_system(office.office_id, at)
+        labels = _LEVEL_SORT_ORDER[office.level], get_label(office.state, visit.lang)
+        return office.name, office.code, find_province(office), *labels, system and system.name
+
+    if len(found) <= MAX_ROWS_SHOWN:  # a sorted part of the list would mislead
+        found = sort_rows(visit, found, list_values)
     return render_page(
         visit,
         "offices.html",
@@ -100,9 +112,7 @@ def show_offices(visit: ConsoleRequest) -> ConsoleResponse:
         moved=[_build_succession_row(directory, fact) for fact in successions[:MAX_ROWS_SHOWN]],
         moved_in_all=len(successions),
         count=len(scope.office_ids if scope else directory),
-        province_of=lambda office: (
-            get_office_snapshot(directory, office.office_id, at=at).province_name
-        ),
+        province_of=find_province,
         system_of=lambda office: directory.get_office_system(office.office_id, at),
     )
 
@@ -229,8 +239,8 @@ def _is_root_office(record: OfficeRecord, t: int) -> bool:
     )
 
 
-def _get_office_sort_key(office: Office) -> tuple[int, str, str]:
-    return _LEVEL_SORT_ORDER[office.level], office.name, office.code
+def _get_office_sort_key(office: Office) -> tuple[int, tuple[str, str], str]:
+    return _LEVEL_SORT_ORDER[office.level], collate(office.name), office.code
 
 
 def _list_ancestors(directory: Directory, office: Office, at: datetime) -> list[Office]:

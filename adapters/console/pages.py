@@ -73,6 +73,7 @@ PAGE_ROUTES: Final = (
     PageRoute("/openid", openid.start_openid_signin, is_public=True),
     PageRoute("/openid/callback", openid.handle_openid_callback, is_public=True),
     PageRoute("/signout", signin.handle_sign_out, _POST_METHODS, is_scoped=True),
+    PageRoute("/session", signin.show_session, is_scoped=True),
     PageRoute("/account", signin.handle_account_page, _GET_METHODS | _POST_METHODS, is_scoped=True),
     PageRoute("/", overview.show_overview, is_scoped=True),
     PageRoute(

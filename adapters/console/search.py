@@ -5,7 +5,7 @@ from __future__ import annotations
 import base64
 import binascii
 import json
-from datetime import datetime
+from datetime import UTC, datetime
 from uuid import UUID
 
 from adapters.console.naming import (
@@ -31,7 +31,7 @@ RESULTS_PER_PAGE = 20
 
 
 def show_search_page(visit: ConsoleRequest) -> ConsoleResponse:
-    """Show the search form and the documents that match."""
+    """Show the search form and the documents that match, or else the most recent ones."""
     text, office = visit.text("q"), visit.text("office")
     status = visit.get_choice("state", [state.value for state in DocumentStatusFilter])
     scope = build_document_scope(visit)
@@ -48,11 +48,11 @@ def show_search_page(visit: ConsoleRequest) -> ConsoleResponse:
     has_criteria = not query.is_empty or bool(office)
     found: SearchResultPage | None = None
     # Without this check, an unknown office name would match the documents of all offices.
-    if (has_criteria and (office_ids or not office)) or (not has_criteria and scope is not None):
+    if office_ids or not office:
         visit.log_access(text=text)
         found = search_documents(
             visit.installation.engine,
-            query,
+            query if has_criteria or scope else SearchQuery(since=datetime.fromtimestamp(0, UTC)),
             after=_decode_cursor(visit.text("after")),
             limit=RESULTS_PER_PAGE,
             also_words=visit.text("all") == "1",

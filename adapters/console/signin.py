@@ -109,6 +109,11 @@ def handle_sign_out(visit: ConsoleRequest) -> ConsoleResponse:
     return redirect(visit.link("/signin"), expired)
 
 
+def show_session(visit: ConsoleRequest) -> ConsoleResponse:
+    """Confirm that the user is signed in. A page reads this one before it submits a form."""
+    return render_page(visit, "session.html")
+
+
 def handle_account_page(visit: ConsoleRequest) -> ConsoleResponse:
     """Show the user's account page, or change their password."""
     user = visit.person

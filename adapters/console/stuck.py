@@ -14,6 +14,7 @@ from hashlib import sha256
 from typing import Final
 from uuid import UUID, uuid4
 
+from adapters.console.command_texts import name_delivery
 from adapters.console.document import AddresseeRow
 from adapters.console.labels import get_action_description, get_label
 from adapters.console.naming import (
@@ -22,6 +23,7 @@ from adapters.console.naming import (
     make_office_lookup_by_code,
     make_office_lookup_by_id,
 )
+from adapters.console.paging import sort_rows
 from adapters.console.render import render_page
 from adapters.console.request import ConsoleRequest
 from adapters.console.stuck_filter import (
@@ -40,7 +42,7 @@ from axis.delivery.causes import DELIVERY_CAUSES, WAITING_CAUSES
 from axis.delivery.labels import BUSINESS_STATUS_LABELS
 from axis.delivery.operator_actions import ActionRequest, OperatorAction
 from axis.delivery.states import DeliveryState
-from axis.errors import AxisError, Refusal
+from axis.errors import AxisError, Lang, Refusal
 from axis.formats.writing import BYTE_ORDER_MARK, write_csv
 from axis.services.accounts.admin_actions import AdminCommand, authorize_command, begin_admin_action
 from axis.services.accounts.console_accounts import ConsoleAccountKind
@@ -78,6 +80,10 @@ CONTACT_COLUMNS: Final = (
 #: Number of deliveries listed below the totals before a group is opened, or for each error.
 _MAX_SAMPLE_DELIVERIES: Final = 10
 _MAX_GROUPS: Final = 20
+_COUNT_LABELS: Final[Mapping[Lang, str]] = {
+    "vi": "Số lượt chuyển phát",
+    "en": "Deliveries affected",
+}
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -106,6 +112,17 @@ def show_stuck_deliveries(visit: ConsoleRequest) -> ConsoleResponse:
     )
     visit.log_access()
     rows = _build_delivery_rows(visit, found.deliveries[:limit], found.why)
+    if len(found.deliveries) <= limit:  # a sorted part of the list would mislead
+        rows = sort_rows(
+            visit,
+            rows,
+            lambda r: (
+                r.found.sign,
+                r.addressee.name.name,
+                get_label(r.found.delivery.state, visit.lang),
+                r.waits,
+            ),
+        )
     return render_page(
         visit,
         "stuck.html",
@@ -414,6 +431,7 @@ def _build_authorization_request(
         arguments = {"delivery_ids": arguments["ids"]}
     if order.to:
         arguments["to"] = order.to
+    named = [name_delivery(request, each) for each in selection.deliveries[:DELIVERIES_PER_PAGE]]
     return AdminCommand(
         who=request.person.name,
         role=REQUIRED_ROLES[command],
@@ -421,6 +439,14 @@ def _build_authorization_request(
         arguments=arguments,
         why=order.why,
         effect=selection.digest,
+        preview={
+            lang: {
+                "summary": get_action_description(order.act, lang),
+                "facts": [(label, str(len(selection.deliveries)))],
+                "effect": named,
+            }
+            for lang, label in _COUNT_LABELS.items()
+        },
         is_console=True,
     )
 

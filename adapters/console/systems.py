@@ -14,8 +14,9 @@ from adapters.console.admin.system_access import (
 )
 from adapters.console.admin.systems import SERVER_STEPS
 from adapters.console.connections import load_visible_connections
+from adapters.console.labels import get_label
 from adapters.console.naming import OfficeLabel, get_current_directory, make_system_name_lookup
-from adapters.console.paging import read_search, select_page
+from adapters.console.paging import read_search, select_page, sort_rows
 from adapters.console.render import render_page
 from adapters.console.request import ConsoleRequest
 from adapters.web.response import ConsoleResponse
@@ -60,6 +61,19 @@ def show_systems(visit: ConsoleRequest) -> ConsoleResponse:
             key,
         )
     )
+    if visit.text("sort"):  # otherwise only one page's statuses are loaded
+        statuses = sort_rows(
+            visit,
+            _list_statuses(visit, system_ids),
+            lambda row: (
+                row.system.name or row.system.system_id,
+                f"{row.system.state} {row.system.connected} {reach.get(row.system.system_id)}",
+                get_label(row.system.receives_by, visit.lang),
+                *(row.offices, row.waiting, row.oldest and visit.now - row.oldest),
+                row.called and row.called.at,
+            ),
+        )
+        system_ids = [row.system.system_id for row in statuses]
     page = select_page(visit, system_ids)
     return render_page(
         visit,

@@ -5,10 +5,11 @@ from __future__ import annotations
 from collections import Counter
 from collections.abc import Hashable, Sequence
 from datetime import datetime, timedelta
+from functools import cache
 from typing import Any, Final, NamedTuple
 
 from adapters.console.naming import get_current_directory, make_office_lookup_by_id
-from adapters.console.paging import read_search, select_page
+from adapters.console.paging import read_search, select_page, sort_rows
 from adapters.console.render import render_page
 from adapters.console.request import ConsoleRequest
 from adapters.console.visibility import get_recipient_limit
@@ -60,15 +61,25 @@ def show_tasks(visit: ConsoleRequest) -> ConsoleResponse:
             for row in count_tasks_by_office(tasks, directory, now=now)
             if matches is None or matches(row.place.name, row.place.code, row.place.province_name)
         ]
-        page = select_page(visit, offices)
-        return render_page(visit, "tasks.html", place=None, page=page, **common)
+        offices = sort_rows(
+            visit, offices, lambda r: (r.place.name, *(r.states[s] for s in TaskState))
+        )
+        page, labels = select_page(visit, offices), list(map(common["label"], TaskState))
+        return render_page(visit, "tasks.html", place=None, page=page, labels=labels, **common)
     visit.log_access()
+    name = cache(make_office_lookup_by_id(directory, now))
+
+    def list_values(task: OfficeTask) -> tuple[object, ...]:
+        offices = (name(key or "").name for key in (task.package.sender_office, task.office_id))
+        return task.package.sign, *offices, task.due_on, common["label"](task.state)
+
+    chosen = [task for task in tasks if not state or task.state == state]
     return render_page(
         visit,
         "task_list.html",
         place=get_office_snapshot(directory, office_id, at=now) if office_id else None,
-        page=select_page(visit, [task for task in tasks if not state or task.state == state]),
-        name=make_office_lookup_by_id(directory, now),
+        page=select_page(visit, sort_rows(visit, chosen, list_values)),
+        name=name,
         today=now.astimezone(VIETNAM_TIMEZONE).date(),
         **common,
     )

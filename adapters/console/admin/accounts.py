@@ -15,6 +15,7 @@ from adapters.console.admin.forms import (
 from adapters.console.admin.office_fields import OFFICE_LOOKUP
 from adapters.console.labels import get_label, list_choices
 from adapters.console.naming import get_current_directory, make_office_lookup_by_id
+from adapters.console.paging import sort_rows
 from adapters.console.render import render_page
 from adapters.console.request import ConsoleRequest
 from adapters.web.response import ConsoleResponse
@@ -57,15 +58,21 @@ def list_visible_accounts(request: ConsoleRequest) -> list[AccountRecord]:
 
 def show_accounts(request: ConsoleRequest) -> ConsoleResponse:
     """List the console accounts with their roles."""
+    office_of = make_office_lookup_by_id(get_current_directory(request), request.now)
+
+    def list_values(each: AccountRecord) -> tuple[object, ...]:
+        kind = get_label(ConsoleAccountKind(each.kind), request.lang)
+        return each.name, kind, each.office_id and office_of(each.office_id).name, each.created_at
+
     return render_page(
         request,
         "admin/accounts.html",
-        accounts=list_visible_accounts(request),
+        accounts=sort_rows(request, list_visible_accounts(request), list_values),
         roles=list_roles(request.installation.engine),
         roles_of=list_console_roles,
         kinds=ConsoleAccountKind,
         role_labels=ROLE_LABELS,
-        office_of=make_office_lookup_by_id(get_current_directory(request), request.now),
+        office_of=office_of,
     )
 
 

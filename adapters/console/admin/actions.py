@@ -27,6 +27,7 @@ from axis.trust.roles import REQUIRED_ROLES, requires_approval
 
 if TYPE_CHECKING:
     from axis.store.administrators import ApprovalRequest
+    from axis.store.console import AccountRecord
 
 MAX_ROWS_SHOWN: Final = 200
 _LANGUAGES: Final[tuple[Lang, ...]] = ("vi", "en")
@@ -193,13 +194,18 @@ def create_guard(request: ConsoleRequest, command: str) -> EffectGuard:
 
 
 def _act_as_requester(request: ConsoleRequest, pending: ApprovalRequest) -> ConsoleRequest:
-    installation = request.installation
-    accounts = list_accounts(installation.engine)
+    accounts = list_accounts(request.installation.engine)
     account = next(
         (a for a in accounts if a.name == pending.who and a.created_at <= pending.at), None
     )
     if account is None:
         raise AxisError("signin.account-unknown", name=pending.who)
+    return act_as_account(request, account)
+
+
+def act_as_account(request: ConsoleRequest, account: AccountRecord) -> ConsoleRequest:
+    """Return a request as if the given account had made it."""
+    installation = request.installation
     user = ConsoleUser(
         name=account.name,
         kind=ConsoleAccountKind(account.kind),

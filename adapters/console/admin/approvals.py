@@ -8,6 +8,8 @@ from typing import TYPE_CHECKING, Final
 from adapters.console.admin.accounts import list_visible_accounts
 from adapters.console.admin.actions import build_command, carry_out_approved, plan_requested_action
 from adapters.console.admin.forms import AdminForm
+from adapters.console.command_texts import describe_arguments, get_command_title
+from adapters.console.paging import sort_rows
 from adapters.console.render import render_page
 from adapters.console.request import ConsoleRequest
 from adapters.web.response import ConsoleResponse, redirect
@@ -21,7 +23,7 @@ from axis.services.accounts.admin_actions import (
 from axis.services.accounts.os_account import has_os_account
 
 if TYPE_CHECKING:
-    from axis.store.administrators import AdminAction, ApprovalRequest
+    from axis.store.administrators import ApprovalRequest
 
 _ACTIONS_SHOWN: Final = 200
 
@@ -39,12 +41,17 @@ def list_visible_requests(request: ConsoleRequest) -> list[ApprovalRequest]:
 def show_approvals(forms: Sequence[AdminForm], request: ConsoleRequest) -> ConsoleResponse:
     """List the pending requests, and the user's own requests that have been decided."""
     shown = [
-        (item, _find_form(forms, item))
+        (
+            item,
+            next(
+                (f for f in forms if f.command == item.command and f.accepts(item.arguments)), None
+            ),
+        )
         for item in list_visible_requests(request)
         if item.approved is None or item.who == request.person.name
     ]
     request.log_access()  # arguments and reasons can name documents and people
-    return render_page(request, "admin/approvals.html", requests=shown)
+    return render_page(request, "admin/approvals.html", requests=shown, describe=describe_arguments)
 
 
 def handle_approval_decision(request: ConsoleRequest) -> ConsoleResponse:
@@ -99,16 +106,16 @@ def show_actions(forms: Sequence[AdminForm], request: ConsoleRequest) -> Console
         or (action.is_console is None and not has_os_account(who))
     ]
     actions.sort(key=lambda action: action.at, reverse=True)
-    shown = [(action, _find_form(forms, action)) for action in actions[:_ACTIONS_SHOWN]]
+    shown = sort_rows(
+        request,
+        actions[:_ACTIONS_SHOWN],
+        lambda a: (a.at, a.who, get_command_title(a.command, request.lang, a.arguments)),
+    )
     request.log_access()
-    return render_page(request, "admin/actions.html", actions=shown, most=_ACTIONS_SHOWN)
-
-
-def _find_form(forms: Sequence[AdminForm], item: ApprovalRequest | AdminAction) -> AdminForm | None:
-    """Return the form whose command and fields match a request or action, if there is one."""
-    for form in forms:
-        names = {field.name for field in form.fields}
-        required = {field.name for field in form.fields if field.required}
-        if form.command == item.command and required <= item.arguments.keys() <= names:
-            return form
-    return None
+    return render_page(
+        request,
+        "admin/actions.html",
+        actions=shown,
+        describe=describe_arguments,
+        most=_ACTIONS_SHOWN,
+    )

@@ -34,7 +34,7 @@ from adapters.console.admin.system_fields import (
 )
 from adapters.console.installer import find_installer
 from adapters.console.naming import get_current_directory, make_office_lookup_by_code
-from adapters.console.paging import read_search, select_page
+from adapters.console.paging import read_search, select_page, sort_rows
 from adapters.console.render import render_page
 from adapters.console.request import ConsoleRequest
 from adapters.web.response import ConsoleResponse, build_download_response
@@ -91,10 +91,17 @@ def show_enrollments(request: ConsoleRequest) -> ConsoleResponse:
         rows = [(e, state) for e, state in rows if e.id in agents and show in agents[e.id].filters]
         rows.sort(key=lambda row: agents[row[0].id].contact_at or row[0].created_at)
     rows.sort(key=lambda row: row[1] != "requested")
+
+    def list_values(row: tuple[EnrollmentRecord, str]) -> tuple[object, ...]:
+        item, state, agent = row[0], request.say(_STATES[row[1]][1]), agents.get(row[0].id)
+        seen = agent and (agent.report.version, agent.contact_at, agent.report.backup_at)
+        name = office_of(item.office_code).name
+        return name, item.system_id, state, *(seen or [None] * 3), item.created_at
+
     return render_page(
         request,
         "admin/enrollments.html",
-        page=select_page(request, rows),
+        page=select_page(request, sort_rows(request, rows, list_values)),
         states=_STATES,
         office_of=office_of,
         fingerprint=compute_key_fingerprint,

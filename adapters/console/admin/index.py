@@ -75,6 +75,11 @@ _LIST_PAGES: Final[tuple[tuple[str, BilingualText, BilingualText, bool], ...]] =
         False,
     ),
 )
+#: The forms that the page offers first, if the account may use them.
+_FREQUENT_PATHS: Final = (
+    *("/admin/enrollments", "/admin/commune/connect", "/admin/certificate/register"),
+    *("/admin/office/add", "/admin/system/add", "/admin/token/new", "/admin/account/add"),
+)
 
 
 def show_admin_index(request: ConsoleRequest) -> ConsoleResponse:
@@ -91,4 +96,8 @@ def show_admin_index(request: ConsoleRequest) -> ConsoleResponse:
         if form.is_listed and is_allowed and form.is_relevant(request):
             sections[form.section].append((form.path, form.title))
     waiting = sum(approval.approved is None for approval in list_visible_requests(request))
-    return render_page(request, "admin/index.html", sections=sections, waiting=waiting)
+    titles = dict(page for pages in sections.values() for page in pages)
+    frequent = [(p, titles[p]) for p in _FREQUENT_PATHS if p in titles]
+    return render_page(
+        request, "admin/index.html", sections=sections, frequent=frequent, waiting=waiting
+    )

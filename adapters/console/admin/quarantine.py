@@ -16,6 +16,7 @@ from adapters.console.admin.forms import (
     SummaryTable,
 )
 from adapters.console.labels import get_label
+from adapters.console.paging import sort_rows
 from adapters.console.render import render_page
 from adapters.console.request import ConsoleRequest
 from adapters.web.rendering import format_short_datetime
@@ -38,10 +39,11 @@ _DIGEST_LABEL: Final = BilingualText(vi="Mã băm SHA-256", en="SHA-256 digest")
 
 def show_quarantine(request: ConsoleRequest) -> ConsoleResponse:
     """List the blocked files."""
+    newest_first = reversed(list_blocked_files(request.installation.engine))
     return render_page(
         request,
         "admin/quarantine.html",
-        blocks=list_blocked_files(request.installation.engine),
+        blocks=sort_rows(request, newest_first, lambda b: (b.sha256, (b.who, b.at), b.why)),
         cause=QUARANTINED_CAUSE,
         may_act=request.person.kind in _KINDS,
     )

@@ -215,6 +215,7 @@ def _render_preview(
         form=form,
         plan=plan,
         why=given.why,
+        secret_names=given.secret_names,
         hidden={
             **given.values,
             **carried,

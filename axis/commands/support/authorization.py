@@ -7,11 +7,13 @@ from __future__ import annotations
 
 from contextlib import AbstractContextManager, nullcontext
 from copy import copy
+from dataclasses import replace
 from functools import partial, wraps
 from typing import TYPE_CHECKING, Any
 
 import click
 
+from axis.commands.support.language import activate_language, split_paragraphs, translate_command
 from axis.errors import AxisError
 from axis.formats.bounded import read_file
 from axis.formats.sanitizing import redact_url_to_host
@@ -45,9 +47,19 @@ def with_authorization(command: click.Command, words: str, role: AdminRole) -> c
 
     def answer(context: click.Context, why: str | None) -> AbstractContextManager[None]:
         order = _build_admin_action(context, words, role, why)
+        order = replace(order, preview={lang: _explain(command, lang) for lang in ("vi", "en")})
         return _authorize_action(context.obj, order, only_shows=_is_dry_run(context.params))
 
     return _wrap_with_why_option(command, answer)
+
+
+def _explain(command: click.Command, lang: str) -> dict[str, Any]:
+    """Return what a command's help says about its effect and its options, for an approver."""
+    with activate_language(lang):
+        command = translate_command(command)
+    prose = [text for text in split_paragraphs(command.help or "") if not text.startswith("\b")]
+    labels = {each.name: getattr(each, "help", None) for each in command.params}
+    return {"summary": " ".join(prose[:2]), "labels": labels}
 
 
 def with_access_logging(command: click.Command, words: str, role: AdminRole) -> click.Command:
@@ -102,7 +114,6 @@ def _wrap_with_why_option(
 def _write_access_log_entry(
     context: click.Context, command_path: str, role: AdminRole, why: str | None
 ) -> None:
-    from dataclasses import replace
     from datetime import UTC, datetime
 
     from axis.commands.ledger.entries import parse_entry_reference

@@ -213,9 +213,10 @@ def guard_command(
             yield
     except _InterruptedError as interruption:
         effect = interruption.effect
+        known = command.preview or {}
         preview = {
-            "vi": {"effect": describe_effect(effect, "vi")},
-            "en": {"effect": describe_effect(effect, "en")},
+            "vi": {**known.get("vi", {}), "effect": describe_effect(effect, "vi")},
+            "en": {**known.get("en", {}), "effect": describe_effect(effect, "en")},
         }
         bound = replace(command, effect=effect.digest, preview=preview)
         begin_admin_action(engine, sealer, bound, two_persons=True, now=effect.now)

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import hashlib
 import re
 import zipfile
 from collections.abc import Iterator
@@ -306,6 +307,66 @@ def test_a_session_that_is_over_says_so_and_leads_back(visitor: Visitor) -> None
     page.get_by_role("button", name="Đăng xuất").click()
     visitor.go("/stuck")
     expect(page.get_by_role("heading", level=1)).to_have_text("Đăng nhập")
+
+
+def expire_sessions(world: World, name: str) -> None:
+    with transaction(world.axis.engine) as connection:
+        c = CONSOLE_SESSION.c
+        connection.execute(sa.delete(CONSOLE_SESSION).where(c.account == name))
+
+
+def sign_in_beside(visitor: Visitor, name: str) -> None:
+    """Follow the link of a page whose session has expired, and sign in there."""
+    with visitor.page.context.expect_page() as opened:
+        visitor.page.locator(".session a").click()
+    waiting, visitor.page = visitor.page, opened.value
+    visitor.page.wait_for_url("**/signin**")
+    assert visitor.sign_in(name).url.endswith("/session")
+    visitor.page.close()
+    visitor.page = waiting
+
+
+def test_a_form_keeps_its_input_and_file_for_the_same_user_only(visitor: Visitor) -> None:
+    world, page = visitor.world, visitor.go("/admin/file/block")
+    for name in ("thu", "trang"):
+        world.add_person(name, "--role", "operator")
+    visitor.sign_in("thu")
+    file = {"name": "mã độc.exe", "mimeType": "application/octet-stream", "buffer": b"MZ..."}
+    page.locator("[type=file]").set_input_files(file)
+    page.locator("[name=why]").fill("công văn 12")
+    expire_sessions(world, "thu")
+    page.locator("main [type=submit]").click()
+    expect(page.locator("[name=why]")).to_be_hidden()
+    check_page(page, "session-expired")
+    sign_in_beside(visitor, "thu")
+    expect(page.locator("[name=why]")).to_be_visible()
+    page.locator("main [type=submit]").click()
+    expect(page.locator("dl.facts")).to_contain_text("công văn 12")
+    expect(page.locator("dl.facts")).to_contain_text(hashlib.sha256(b"MZ...").hexdigest())
+
+    expire_sessions(world, "thu")
+    page.locator("[value=confirm]").click()
+    sign_in_beside(visitor, "trang")
+    page.wait_for_url("**/console/")
+    assert world.command("admin", "acts", "--command", "attachment block") == []
+
+
+@pytest.mark.slow
+def test_a_secret_does_not_outlast_the_session(visitor: Visitor) -> None:
+    visitor.world.add_person("quan", "--role", "registrar")
+    page, secret = visitor.go("/admin/secret/new?system_id=nghean"), "s3cret-" * 6
+    visitor.sign_in("quan")
+    page.locator("[name=secret]").fill(secret)
+    page.locator("[name=why]").fill("công văn 12")
+    page.locator("main [type=submit]").click()
+    expect(page.locator("[value=confirm]")).to_be_visible()
+    expire_sessions(visitor.world, "quan")
+    page.locator("[value=confirm]").click()
+    sign_in_beside(visitor, "quan")
+    assert secret not in page.content()
+    expect(page.locator("[value=confirm]")).to_have_count(0)
+    page.locator("[value=edit]").click()
+    expect(page.locator("#field-why")).to_have_value("công văn 12")
 
 
 def test_a_download_shows_its_progress_and_leaves_the_page_usable(visitor: Visitor) -> None:

@@ -149,6 +149,7 @@ def test_pages_that_show_documents_are_recorded_or_not_shown(operator: Caller) -
     with transaction(axis.engine) as connection:
         looks = reversed(list(list_access_log_entries(connection, who="hoa", since=began)))
     assert [(look.action, look.package_id, look.criteria) for look in looks] == [
+        ("/search", None, ""),
         ("/search", None, "q state"),
         ("/document", document, ""),
         ("/stuck", None, ""),
@@ -174,7 +175,7 @@ def test_pages_that_show_documents_are_recorded_or_not_shown(operator: Caller) -
 
 
 def test_every_answer_has_its_policy_and_nothing_is_in_line(operator: Caller) -> None:
-    for path in ("/", "/search", "/reports", "/no-such-page", f"/offices/{H14}"):
+    for path in ("/", "/search?q=khong+co", "/reports", "/no-such-page", f"/offices/{H14}"):
         answer = operator.http.get(path)
         policy = answer.headers["content-security-policy"]
         assert "default-src 'none'" in policy

@@ -25,6 +25,7 @@ from adapters.console.admin.forms import (
 )
 from adapters.console.admin.office_fields import build_office_field
 from adapters.console.naming import get_current_directory
+from adapters.console.paging import sort_rows
 from adapters.console.render import render_page
 from adapters.console.request import ConsoleRequest
 from adapters.web.rendering import format_date
@@ -64,10 +65,15 @@ _MEMBERS_FIELD: Final = build_office_field(
 def show_groups(request: ConsoleRequest) -> ConsoleResponse:
     """List the latest definition of each group that the user may see."""
     rows = [
-        (group, from_micros(group.start), sum(m.included for m in members), len(members))
+        (group, sum(m.included for m in members), sum(not m.included for m in members))
         for group, members in _find_visible_groups(request).values()
     ]
-    return render_page(request, "admin/groups.html", groups=rows)
+    rows = sort_rows(
+        request,
+        rows,
+        lambda r: (r[0].name or r[0].group_id, r[0].group_id, r[0].rule, *r[1:], r[0].start),
+    )
+    return render_page(request, "admin/groups.html", groups=rows, to_time=from_micros)
 
 
 def _find_visible_groups(request: ConsoleRequest) -> dict[str, tuple[GroupFact, list[MemberFact]]]:

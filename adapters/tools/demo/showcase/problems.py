@@ -11,6 +11,11 @@ from uuid import uuid4
 
 from cryptography.hazmat.primitives.serialization import Encoding, PublicFormat
 
+from adapters.console.admin.actions import act_as_account, plan_action
+from adapters.console.admin.certificates import FORMS as CERTIFICATE_FORMS
+from adapters.console.admin.forms import FormInput
+from adapters.console.request import ConsoleRequest
+from adapters.gateway.installation import GatewayServices
 from adapters.tools.demo.showcase import country
 from adapters.tools.demo.showcase.country import HOME_PROVINCE, OFFICES, get_system_id
 from adapters.tools.demo.showcase.documents import OutgoingPackage
@@ -32,15 +37,13 @@ from axis.delivery.states import DeliveryEvent
 from axis.delivery.workdays import WorkdayCalendar
 from axis.directory.reorganisations import OfficeReorganisation, SuccessorOffice
 from axis.directory.values import SuccessionKind, to_micros
-from axis.errors import AxisError
-from axis.services.accounts.admin_actions import AdminCommand, begin_admin_action
+from axis.services.accounts.console_accounts import list_accounts
 from axis.services.certificates.registry import list_certificates
 from axis.services.deliveries.actions import apply_operator_action
 from axis.services.offices.changes import reorganise_offices
 from axis.services.systems.enrollment.request import VerifiedEnrollmentRequest
 from axis.services.systems.enrollment.steps import offer_enrollment, submit_enrollment_request
 from axis.trust.pki import KeyKind, issue_certificate
-from axis.trust.roles import REQUIRED_ROLES
 
 #: The command that needs a second person's approval in the showcase.
 APPROVED_COMMAND: Final = "cert revoke"
@@ -231,15 +234,10 @@ def _request_approval(history: HistorySimulation) -> None:
     """Ask for approval to revoke a certificate of the home province."""
     axis = history.axis
     (certificate,), _ = list_certificates(axis.engine, axis.now, office=_REVOKED_OFFICE)
-    command = AdminCommand(
-        who=PROVINCIAL_REGISTRAR.name,
-        role=REQUIRED_ROLES[APPROVED_COMMAND],
-        command=APPROVED_COMMAND,
-        arguments={"digest": certificate.sha256.hex()},
-        why=f"{OFFICES[_REVOKED_OFFICE].name} báo mất USB token",
-    )
-    try:
-        begin_admin_action(axis.engine, axis.sealer, command, two_persons=True, now=axis.now)
-    except AxisError as error:
-        if error.code != "admin.approval-needed":
-            raise
+    services = GatewayServices(axis.settings, axis.engine)
+    account = next(a for a in list_accounts(axis.engine) if a.name == PROVINCIAL_REGISTRAR.name)
+    request = ConsoleRequest(services, "POST", "/", axis.now, "vi", "", False, {}, {})
+    why = f"{OFFICES[_REVOKED_OFFICE].name} báo mất USB token"
+    form = next(form for form in CERTIFICATE_FORMS if form.command == APPROVED_COMMAND)
+    given = FormInput({"digest": certificate.sha256.hex()}, {}, why)
+    plan_action(act_as_account(request, account), form, given).begin()

@@ -99,7 +99,7 @@ def test_a_province_finds_its_agents_that_need_attention(console, folder):
     user = console.sign_in("tu", "auditor", province=H41)
 
     def list_ids(user, show):
-        return set(user.get(LIST, show=show).find("//tbody/tr/td[1]/span/text()"))
+        return set(user.get(LIST, show=show).find("//tbody/tr/td[1]/*[1]/text()"))
 
     assert list_ids(user, "silent") == {"silent"}
     assert list_ids(user, "outdated") == {"older", "released"}

@@ -67,7 +67,8 @@ def test_preview_changes_nothing_and_confirmation_is_recorded(console):
     assert (action.who, action.command, action.why) == ("hoa", "attachment block", "mã độc")
     assert action.arguments == {"file": {"path": "chỉ thị <b>.pdf", "sha256": digest.hexdigest()}}
     assert not list(find_tampered_admin_actions(console.axis.engine))
-    assert "chỉ thị <b>.pdf" in preview.client.get("/admin/actions").find("//bdi/text()")
+    shown = preview.client.get("/admin/actions").find("//bdi/text()")
+    assert f"chỉ thị <b>.pdf {digest.hexdigest()}" in shown
     unblock = preview.client.get("/admin/quarantine").find("//td/a/@href")[0]
     preview.client.carry_out(unblock.removeprefix("/console"))
     assert not list_blocked_files(console.axis.engine)
