@@ -46,7 +46,7 @@ class Screenshot(NamedTuple):
     """A picture of the console or the web mailbox, and the steps that lead to its page."""
 
     name: str
-    account: str | None  #: None for the web mailbox
+    account: str | None  #: of the national or the province's axis; None for the web mailbox
     visit: Callable[[Page, Showcase], object]
     width: int = 1366
     height: int = 900
@@ -151,6 +151,8 @@ def wait_for_health_checks(showcase: Showcase) -> None:
 
 def take_screenshot(browser: Browser, showcase: Showcase, shot: Screenshot) -> Path:
     """Write a PNG file with a palette. The console is in English, and the mailbox in Vietnamese."""
+    if showcase.province and shot.account in showcase.province.links:
+        showcase = showcase.province
     viewport = {"width": shot.width, "height": shot.height}
     locale = "en-US" if shot.account else "vi-VN"
     with browser.new_context(viewport=viewport, locale=locale, reduced_motion="reduce") as context:
@@ -184,7 +186,8 @@ def main() -> None:
         open_showcase(Path(folder), clock_shift=shift) as showcase,
         sync_playwright() as playwright,
     ):
-        wait_for_health_checks(showcase)
+        for installation in filter(None, (showcase, showcase.province)):
+            wait_for_health_checks(installation)
         with launch_chromium(playwright, chromium) as browser:
             for shot in SCREENSHOTS:
                 if shot.name.startswith(tuple(sys.argv[1:]) or ""):

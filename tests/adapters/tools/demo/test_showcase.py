@@ -11,7 +11,7 @@ import sys
 import time
 from collections.abc import Iterator
 from contextlib import contextmanager
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from datetime import UTC, datetime, timedelta
 from pathlib import Path
 
@@ -19,16 +19,16 @@ import httpx
 import pytest
 import sqlalchemy as sa
 from click.testing import CliRunner
-from playwright.sync_api import Browser, Page, sync_playwright
+from playwright.sync_api import Browser, BrowserContext, Page, sync_playwright
 
-from adapters.tools.demo.showcase import correspondence, country, registration
+from adapters.tools.demo.showcase import correspondence, country, province, registration
 from adapters.tools.demo.showcase.history import compute_hourly_documents
 from adapters.tools.demo.showcase.run import claim_folder
 from adapters.tools.demo.showcase.signin import LINK_LIFETIME, SESSION_COOKIE, issue_signin_links
 from axis import VIETNAM_TIMEZONE
 from axis.delivery.workdays import WorkdayCalendar
 from axis.errors import AxisError
-from axis.services.installation.resources import get_console_url, open_database
+from axis.services.installation.resources import get_console_url, open_database, use_database
 from axis.settings import load_settings
 from cli import axis
 from tests.support.chromium import WIDE, check_page, find_chromium, launch_chromium
@@ -51,10 +51,10 @@ class RunningShowcase:
     engine: sa.Engine
     url: str
 
-    def run(self, *words: str) -> str:
-        """Run a command that must succeed, and return its output."""
+    def run(self, *words: str, exit_code: int = 0) -> str:
+        """Run a command, and return its output."""
         done = CliRunner().invoke(axis, ["--config", str(self.home / "axis.toml"), *words])
-        assert done.exit_code == 0, (done.output, done.exception)
+        assert done.exit_code == exit_code, (done.output, done.exception)
         return done.stdout
 
     def list_rows(self, *words: str) -> list[dict]:
@@ -63,6 +63,13 @@ class RunningShowcase:
     def select(self, query: str) -> set:
         with self.engine.connect() as connection:
             return set(connection.scalars(sa.text(query)))
+
+    @contextmanager
+    def open_province(self) -> Iterator[RunningShowcase]:
+        home = self.home / province.PROVINCE_FOLDER
+        settings = load_settings(home / "axis.toml")
+        with use_database(settings.database_url) as engine:
+            yield replace(self, home=home, engine=engine, url=get_console_url(settings))
 
 
 def start_command(folder: Path) -> subprocess.Popen[str]:
@@ -81,9 +88,10 @@ def start_command(folder: Path) -> subprocess.Popen[str]:
 
 def parse_links(output: str) -> tuple[dict[str, str], str]:
     """Return the links of the accounts, and the link of the mailbox."""
-    links = re.findall(r"http://127\.0\.0\.1:\d+/\S+", output)
-    assert len(links) == len(registration.ACCOUNTS) + 1, output
-    return dict(zip(registration.ACCOUNTS, links[:-1], strict=True)), links[-1]
+    links = re.findall(r"http://(?:127\.0\.0\.1|localhost):\d+/\S+", output)
+    accounts = [*registration.ACCOUNTS, *registration.PROVINCE_ACCOUNTS]
+    assert len(links) == len(accounts) + 1, output
+    return dict(zip(accounts, links[:-1], strict=True)), links[-1]
 
 
 def press_button(link: str, origin: str | None = None) -> httpx.Response:
@@ -111,7 +119,7 @@ def showcase(tmp_path: Path) -> Iterator[RunningShowcase]:
     assert not processes_below(tmp_path)
     assert [path.name for path in tmp_path.iterdir()] == ["var"]
     assert list(home.parent.iterdir()) == [home]
-    for url in (links["operator"], mailbox, get_console_url(settings)):
+    for url in (links["operator"], links["administrator"], mailbox, get_console_url(settings)):
         with pytest.raises(httpx.ConnectError):
             httpx.get(url, trust_env=False)
 
@@ -130,23 +138,29 @@ def test_the_showcase_works_from_its_links_until_ctrl_c(showcase: RunningShowcas
         check_mailbox_has_documents(clerk)
         check_mailbox_gets_answers(clerk)
     check_traffic_and_records(showcase)
+    with showcase.open_province() as below:
+        check_province_has_half_moved(below)
+        check_traffic_and_records(below)
     with sync_playwright() as playwright, launch_chromium(playwright, find_chromium()) as browser:
         check_registrar_connects_a_commune(
             showcase, sign_in(browser, showcase, "registrar-nghe-an")
         )
         check_auditor_downloads_files(showcase, sign_in(browser, showcase, "auditor"))
+        with showcase.open_province() as below:
+            check_visitor_completes_the_moves(showcase, below, browser)
     with start_command(tmp_path) as second:
         fresh, mailbox_link = parse_links(second.communicate()[0])
     assert second.returncode == 0
     assert fresh["auditor"] != showcase.links["auditor"]
-    assert press_button(fresh["auditor"]).status_code == 303
+    assert {press_button(fresh[name]).status_code for name in ("auditor", "administrator")} == {303}
     with open_clerk(showcase, mailbox_link) as clerk:
         assert clerk.list("/incoming")
 
 
 def check_links_sign_in(showcase: RunningShowcase) -> None:
     notice = load_settings(showcase.home / "axis.toml").console.notice
-    for name, link in showcase.links.items():
+    for name in registration.ACCOUNTS:
+        link = showcase.links[name]
         shown = httpx.get(link, trust_env=False)
         assert (shown.status_code, dict(shown.cookies)) == (200, {})
         pressed = press_button(link)
@@ -175,8 +189,9 @@ def check_links_refuse_misuse(showcase: RunningShowcase) -> None:
         httpx.post(link, trust_env=False),
         press_button(f"{server}/{'x' * len(token)}"),
         press_button(expired),
+        press_button(f"{server}/{showcase.links['administrator'].rpartition('/')[2]}"),
     ]
-    assert [answer.status_code for answer in refused] == [403, 403, 403, 404, 404]
+    assert [answer.status_code for answer in refused] == [403, 403, 403, 404, 404, 404]
     assert not any(answer.cookies for answer in refused)
     stored = "".join(f"{file} {file.read_text()}" for file in (showcase.home / "links").iterdir())
     assert token not in stored
@@ -186,7 +201,7 @@ def check_problems(showcase: RunningShowcase) -> None:
     causes = showcase.select("select held_reason from delivery where held_reason is not null")
     assert causes == {"no-system", "rule", "by-operator", "quarantined", "refused-by-system"}
     refusals = showcase.select("select refusal ->> 'code' from package where not accepted")
-    assert refusals == {"recipient.unknown", "signature.digest-mismatch"}
+    assert refusals == {"recipient.unknown", "signature.digest-mismatch", "sender.not-of-system"}
     waiting = "select address from delivery where state = 'routed'"
     assert showcase.select(waiting) >= {country.LATE_OFFICE, country.NEVER_CONNECTED_OFFICE}
     assert country.DISCONNECTED_PROVINCE in showcase.select(f"{waiting} and lane = 'express'")
@@ -245,8 +260,10 @@ def check_traffic_and_records(showcase: RunningShowcase) -> None:
     showcase.run("ledger", "verify")
 
 
-def sign_in(browser: Browser, showcase: RunningShowcase, account: str) -> Page:
-    page = browser.new_page(viewport=WIDE, locale="vi-VN", reduced_motion="reduce")
+def sign_in(browser: Browser | BrowserContext, showcase: RunningShowcase, account: str) -> Page:
+    if isinstance(browser, Browser):
+        browser = browser.new_context(viewport=WIDE, locale="vi-VN", reduced_motion="reduce")
+    page = browser.new_page()
     page.set_default_timeout(120_000)
     page.goto(showcase.links[account])
     page.get_by_role("button").click()
@@ -315,6 +332,47 @@ def check_auditor_downloads_files(showcase: RunningShowcase, page: Page) -> None
     path = showcase.home / evidence.value.suggested_filename
     evidence.value.save_as(path)
     showcase.run("evidence", "verify", str(path), "--key", showcase.run("ledger", "key").strip())
+
+
+def check_province_has_half_moved(below: RunningShowcase) -> None:
+    (link,) = below.list_rows("peer", "status")
+    assert (link["link"], link["refused"], link["held"]) == ("up", 1, 1)
+    (held,) = below.list_rows("peer", "held")
+    assert (held["recipients"], held["code"]) == (country.UNMOVED_OFFICE, "peer.not-served")
+    assert not below.select("select id from package where not accepted")
+    assert below.select("select kind from package where system_id = 'vdxp'") == {
+        "document",
+        "status",
+    }
+    assert below.select("select id from delivery where system_id = 'vdxp' and state = 'confirmed'")
+    waiting = below.select("select system_id from delivery where state = 'routed'")
+    assert waiting >= province.SILENT_SYSTEMS.keys()
+    report = json.loads(below.run("peer", "check", "vdxp", "--yes", "--json", exit_code=1))
+    different = {each["question"] for each in report["findings"] if each["result"] == "different"}
+    assert different == {"rebuilding", "signature", "duplicates"}
+
+
+def check_visitor_completes_the_moves(
+    showcase: RunningShowcase, below: RunningShowcase, browser: Browser
+) -> None:
+    registrar = sign_in(browser, showcase, "registrar")
+    administrator = sign_in(registrar.context, below, "administrator")  # with the same cookies
+    administrator.goto(f"{below.url}/admin/peer/move")
+    submit_form(administrator, office=country.UNMOVED_OFFICE, system_id="eoffice")
+    (refused,) = below.select("select id from delivery where held_reason = 'national-refused'")
+    operator = sign_in(browser, below, "operator-ha-tinh")
+    operator.goto(f"{below.url}/stuck?cause=national-refused")
+    operator.check("input[name=id]")
+    operator.select_option("select[name=act]", "release")
+    operator.fill("input[name=why]", "VDXP đã đăng ký cơ quan")
+    operator.get_by_role("button", name="Xem trước").click()
+    registrar.goto(f"{showcase.url}/admin/system/assign")
+    submit_form(registrar, office=country.UNREGISTERED_OFFICE, system_id=province.VXP_SYSTEM_ID)
+    operator.click("#confirm")
+    confirmed = "from delivery where state = 'confirmed'"
+    wait_for(lambda: country.UNMOVED_OFFICE in below.select(f"select address {confirmed}"), 300)
+    wait_for(lambda: refused in below.select(f"select id {confirmed}"), 300)
+    wait_for(lambda: not below.list_rows("peer", "held"))
 
 
 def test_a_new_showcase_deletes_the_files_of_the_previous_one(tmp_path: Path):
