@@ -180,7 +180,7 @@ def main() -> None:
     """Start a showcase in a temporary folder, and take all screenshots."""
     chromium = find_chromium() or sys.exit("Chromium is not installed")
     shift = compute_clock_shift(datetime.now(VIETNAM_TIMEZONE))
-    print("starting the showcase, which takes about a minute …", file=sys.stderr)
+    print("starting the showcase, which takes one or two minutes …", file=sys.stderr)
     with (
         TemporaryDirectory() as folder,
         open_showcase(Path(folder), clock_shift=shift) as showcase,

@@ -63,7 +63,7 @@ _SPECIAL_OFFICES: Final = frozenset(
         country.DIVIDED_OFFICE,
         country.MAILBOX_OFFICE,
         # With all its offices, the linked province would dominate the national history.
-        *[code for code, office in OFFICES.items() if office.parent == country.LINKED_PROVINCE][8:],
+        *[code for code, office in OFFICES.items() if office.parent == country.LINKED_PROVINCE][3:],
     }
 )
 _SUBORDINATES: Final = {

@@ -44,7 +44,14 @@ from axis.operations.embedded.rabbitmq import PrivateRabbitMQ
 from axis.operations.setup.answers import build_name
 from axis.sections import ApprovalSettings, DoctorSettings, MetricSettings
 from axis.services.installation.resources import get_console_url, use_database
-from axis.settings import AmqpSettings, ConsoleSettings, HubSettings, Settings, TrustSettings
+from axis.settings import (
+    AmqpSettings,
+    ConsoleSettings,
+    HubSettings,
+    RelaySettings,
+    Settings,
+    TrustSettings,
+)
 from axis.workers.serve.prepare import prepare_installation, write_running_settings
 
 HISTORY_DAYS: Final = 14
@@ -164,7 +171,6 @@ def _open_province(
         notary=replace(national.notary, origin="ha-tinh.example/ledger"),
         people=ApprovalSettings(),
         peer=replace(national.peer, proxy="none"),
-        relay=replace(national.relay, examiners=0),  # saves two processes
         trust=TrustSettings(),
     )
     prepare_installation(settings)
@@ -192,6 +198,7 @@ def build_settings(home: Path, clock_shift: timedelta = timedelta(0)) -> Setting
         doctor=DoctorSettings(answer_s=20, clock_s=20 + abs(clock_shift.total_seconds())),
         metrics=MetricSettings(port=0),
         people=ApprovalSettings(two_persons=(APPROVED_COMMAND,)),
+        relay=RelaySettings(examiners=0),  # saves two processes
         trust=TrustSettings(authority=AUTHORITY_FOLDER),
     )
 
