@@ -76,6 +76,8 @@ _FIRST_NUMBERS: Final = {
     OfficeLevel.PROVINCIAL: 3000,
     OfficeLevel.COMMUNE: 400,
 }
+#: A sender, its recipients and the topics that suit them.
+DocumentRoute = tuple[str, Sequence[str], Sequence[DocumentTopic]]
 
 
 class SigningKey(NamedTuple):
@@ -232,10 +234,7 @@ def _build_organization(code: str) -> EnvelopeOrganization:
     return EnvelopeOrganization(organ_id=OrganId(code), organ_name=name)
 
 
-def _choose_route(
-    random: Random, now: datetime
-) -> tuple[str, Sequence[str], Sequence[DocumentTopic]]:
-    """Return a sender, its recipients and the topics that suit them."""
+def _choose_route(random: Random, now: datetime) -> DocumentRoute:
     ministry = random.choice(country.MINISTRIES)
     sizes = [len(offices) for offices in _SUBORDINATES.values()]
     (province,) = random.choices(country.PROVINCES, sizes)

@@ -18,18 +18,14 @@ import sqlalchemy as sa
 from msgspec.structs import replace
 
 from adapters.tools.country import issue_tokens
-from adapters.tools.demo.showcase import province
+from adapters.tools.demo.showcase import province, registration
 from adapters.tools.demo.showcase.country import SYSTEM_OFFICES
 from adapters.tools.demo.showcase.documents import DocumentWriter
 from adapters.tools.demo.showcase.history import HistorySimulation
 from adapters.tools.demo.showcase.mailbox import run_mailbox
 from adapters.tools.demo.showcase.problems import APPROVED_COMMAND, schedule_problems
 from adapters.tools.demo.showcase.processes import run_processes, shift_clock
-from adapters.tools.demo.showcase.registration import (
-    AUTHORITY_FOLDER,
-    PROVINCE_ACCOUNTS,
-    register_country,
-)
+from adapters.tools.demo.showcase.registration import AUTHORITY_FOLDER, register_country
 from adapters.tools.demo.showcase.replay import ReplayedAxis
 from adapters.tools.demo.showcase.signin import (
     SESSION_COOKIE,
@@ -156,7 +152,7 @@ def open_showcase(
 
 @contextmanager
 def _open_province(
-    national: Settings, broker_url: str, writer: DocumentWriter, secret: str, clock_shift: timedelta
+    national: Settings, broker_url: str, writer: DocumentWriter, key: bytes, clock_shift: timedelta
 ) -> Iterator[Showcase]:
     """Run the province's installation, from the moment its link shows both problems."""
     (port,), operator = find_free_ports(1), "Văn phòng UBND tỉnh Hà Tĩnh (dữ liệu mô phỏng)"
@@ -178,14 +174,15 @@ def _open_province(
     with ExitStack() as stack:
         engine = stack.enter_context(use_database(settings.database_url))
         with _open_for_replay(settings) as quick:
-            province.create_province_data(quick, settings, national, writer, secret)
+            province.create_province_data(quick, settings, national, writer, key)
         tokens = issue_tokens(engine, settings, province.MOVED_OFFICES)
         tokens = {name: tokens[name] for name in tokens.keys() - province.SILENT_SYSTEMS}
         traffic = LiveTraffic(settings, writer, tokens, province.iter_outgoing_documents(writer))
         stack.enter_context(run_processes(engine, settings, traffic, clock_shift))
         province.wait_for_link(engine, settings)
         stack.enter_context(serve_signin_links(engine, settings))
-        links = issue_signin_links(settings.path(""), datetime.now(UTC), PROVINCE_ACCOUNTS)
+        accounts = registration.PROVINCE_ACCOUNTS
+        links = issue_signin_links(settings.path(""), datetime.now(UTC), accounts)
         yield Showcase(settings=settings, engine=engine, links=links)
 
 
