@@ -29,7 +29,7 @@ def test_what_goes_on_as_it_should_is_not_stuck_and_what_is_asked_for_is_shown(
     (fresh,) = put(axis, 1, at=start, system="khac", address=H14)
     quiet = call(axis, "stuck", "--json")
     assert quiet.stdout == ""
-    assert "; 1 are in transit" in quiet.stderr
+    assert "; 1 is in transit" in quiet.stderr
     asked = [json.loads(call(axis, "stuck", "--document", "0/VPCP-TTĐT", "--json").stdout)]
     assert [delivery["delivery_id"] for delivery in asked] == [str(fresh.id)]
     assert asked[0]["owner"] == "receiver"
@@ -60,7 +60,7 @@ def test_what_goes_on_as_it_should_is_not_stuck_and_what_is_asked_for_is_shown(
     assert rows[str(deaf.id)]["owner"] == "operator"
 
     told = call(axis, "trace", "0/VPCP-TTĐT").stdout
-    assert "1 of 1 recipients have not confirmed receipt:" in told
+    assert "1 of 1 recipient has not confirmed receipt:" in told
     assert "last contacted the axis at" in told
     (object_,) = map(json.loads, call(axis, "trace", "3/VPCP-TTĐT", "--json").stdout.splitlines())
     assert object_["deliveries"][0]["why"]["owner"] == "operator"
