@@ -50,6 +50,7 @@ def match_answer(
     known.sort(key=lambda request: (request.asked_at, request.package_id, request.delivery_id))
     if not candidates:
         known += _list_implied_requests(documents, matches, offices, known)
+    known = [request for request in known if str(request.package_id) == name] or known
     return evaluate_change_answer(
         known, comes=status.status_code.value, document_id=name, reporter=status.sender.organ_id
     )
