@@ -30,6 +30,7 @@ _TRANSLATIONS: Final[Mapping[str, BilingualText]] = {
     "unchecked": BilingualText(
         en="revocation status was not checked", vi="chưa kiểm tra trạng thái thu hồi"
     ),
+    "skipped": BilingualText(en="not checked", vi="không được kiểm tra"),
     "seal": BilingualText(en="office seal", vi="chữ ký số của cơ quan"),
     "timestamp": BilingualText(en="timestamp", vi="dấu thời gian"),
     "signer": BilingualText(en="stated by the signer", vi="theo đồng hồ trên máy của người ký"),
@@ -119,7 +120,7 @@ def describe_status(report: AttachmentReport, lang: Lang) -> str | None:
 
 
 def describe_signature(signature: PdfSignature, lang: Lang) -> str:
-    """Describe a signature's signer, time and status in one line."""
+    """Describe a signature's signer, time, status and its cause in one line."""
     signer = signature.signer or translate_status("unknown", lang)
     if signature.office_seal:
         seal = filter(None, (translate_status("seal", lang), signature.office))
@@ -130,7 +131,9 @@ def describe_signature(signature: PdfSignature, lang: Lang) -> str:
         source = translate_status(signature.time_source or "signer", lang)
         signer += f", {format_vietnam_time(signature.time.isoformat(), lang)} ({source})"
     text = f"{signer}: {translate_status(signature.status, lang)}"
-    return f"{text} ({translate_status('weak', lang)})" if signature.weak else text
+    if signature.status != "valid":
+        text += f" ({Refusal(code=signature.reason, fault=FaultCategory.INPUT).text(lang)})"
+    return f"{text}; {translate_status('weak', lang)}" if signature.weak else text
 
 
 def describe_report(report: AttachmentReport, lang: Lang) -> list[str]:
