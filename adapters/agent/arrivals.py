@@ -13,7 +13,7 @@ from adapters.agent.spool import AgentSpool, SendJob, SpooledDelivery
 from adapters.agent.summary import list_removed_offices, summarize_envelope
 from adapters.client import Client, Delivery, Received
 from adapters.client.flows import find_ledger_entry
-from axis.delivery.status_rules import REGISTERED_STATUSES
+from axis.delivery.status_rules import ANSWER_STATUSES, REGISTERED_STATUSES
 from axis.envelope.values import StatusCode
 from axis.ledger.events import LedgerEvent
 
@@ -34,6 +34,15 @@ def list_incoming_changes(spool: AgentSpool, entry: RegisterEntry) -> list[Regis
     """Return the recalls, updates and replacements of an incoming document, oldest first."""
     followers = DocumentRegister(spool).list_followers(entry.id)
     return [each for each in followers if each.direction == "in" and each.summary.is_change]
+
+
+def find_answer(spool: AgentSpool, change: RegisterEntry) -> ReportedStatus | None:
+    """Return this office's answer to a change. One answer settles a document's open recalls."""
+    targets = DocumentRegister(spool).list_targets(change.id) if change.is_withdrawal else []
+    recalls = [c for each in targets for c in list_incoming_changes(spool, each) if c.is_withdrawal]
+    others = (s for each in recalls for s in list_sent_statuses(spool, each) if s.at > change.at)
+    statuses = (*list_sent_statuses(spool, change), *others)
+    return next((each for each in statuses if each.code in ANSWER_STATUSES), None)
 
 
 def list_agreed_changes(spool: AgentSpool, entry: RegisterEntry) -> list[RegisterEntry]:
@@ -108,6 +117,13 @@ def record_arrival(
                 is_removal=received.delivery.address in list_removed_offices(received.envelope),
             )
             register.add(replace(entry, stands_alone=_brings_document(spool, entry)))
+            # A recall that was open when a returned document came again applies to it as well.
+            name, sender = entry.summary.document_id, entry.summary.sender.code
+            named = register.find_documents("in", name) if delivery.is_reopened else []
+            recalls = [e for e in named if e.is_withdrawal and e.summary.sender.code == sender]
+            if all(StatusCode.CHANGE_AGREED not in list_sent_codes(spool, e) for e in recalls):
+                for recall in recalls:
+                    register.save_and_link(recall)
         elif delivery.is_reopened:
             is_registered = not REGISTERED_STATUSES.isdisjoint(list_sent_codes(spool, entry))
             if entry.number is None:  # otherwise the printed register has its date of arrival

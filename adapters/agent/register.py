@@ -37,6 +37,7 @@ _ANSWERS_TO_CHANGES: Final = frozenset({StatusCode.CHANGE_AGREED, StatusCode.CHA
 #: These limits keep a search fast, even if some subjects or recipient lists are very long.
 _MAX_SEARCH_TEXT: Final = 1200
 _MAX_SEARCH_WORDS: Final = 12
+_NEARBY_ENTRIES: Final = 200
 
 
 #: The conditions of the work lists. The parameter is today's date.
@@ -125,6 +126,7 @@ class RegisterPage:
 
     entries: Sequence[RegisterEntry]
     total: int
+    order: Sequence[str] = ()  #: the ids of these entries and of those on the nearby pages
 
 
 class DocumentRegister:
@@ -208,20 +210,21 @@ class DocumentRegister:
         ``work`` names one.
         """
         words = fold_diacritics(text).split()[:_MAX_SEARCH_WORDS]
-        key, table = ("id", "register_work") if work else ("rowid", "register")
+        table = "register_work" if work else "register"
         matches = f"from {table} where direction = ? and +at >= ? and +at < ?"
         matches += " and instr(search, ?)" * len(words)
         values: list[object] = [direction, *period, *(f" {word}" for word in words)]
         if work:
             matches += f" and {WORK_LISTS[work]}"
             values.append(str(datetime.now(VIETNAM_TIMEZONE).date()))
-        page = f"select {key} {matches} order by rank, at desc limit ? offset ?"
-        where = f"where {key} in ({page}) order by rank, at desc"
-        entries = list(self._select(where, *values, limit, offset))
-        if offset == 0 and len(entries) < limit:
-            return RegisterPage(entries=entries, total=len(entries))
-        total = self._execute(f"select count(*) {matches}", values).fetchone()[0]
-        return RegisterPage(entries=entries, total=total)
+        before = min(offset, _NEARBY_ENTRIES)
+        window = before + limit + _NEARBY_ENTRIES
+        query = f"select id {matches} order by rank, at desc limit ? offset ?"
+        ids = [row[0] for row in self._execute(query, (*values, window, offset - before))]
+        entries, total = list(filter(None, map(self.find, ids[before : before + limit]))), len(ids)
+        if offset > before or total == window:
+            total = self._execute(f"select count(*) {matches}", values).fetchone()[0]
+        return RegisterPage(entries=entries, total=total, order=ids)
 
     def list_urgent(self, *, limit: int) -> list[RegisterEntry]:
         """Return the newest urgent documents that nobody has registered or answered yet."""

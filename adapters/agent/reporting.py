@@ -22,6 +22,7 @@ from uuid import uuid4
 import msgspec
 
 from adapters.agent import staff_notes
+from adapters.agent.arrivals import find_answer, list_incoming_changes
 from adapters.agent.compose import build_staff_note, save_package
 from adapters.agent.folders import AgentFolders, is_link, write_file_atomically
 from adapters.agent.register import DocumentRegister, ReportedStatus
@@ -81,18 +82,27 @@ def extract_status_fields(envelope: DocumentEnvelope, *, reporter: str) -> dict[
 
 
 def name_unambiguously(spool: AgentSpool, delivery: SpooledDelivery) -> SpooledDelivery:
-    """Return a delivery whose statuses name its package, if another document has its DocumentId."""
+    """Return a delivery whose statuses name its package, if its DocumentId is ambiguous."""
     register = DocumentRegister(spool)
     entry = register.find(delivery.entry_id)
-    if entry is None or not entry.summary.is_document or not delivery.about:
+    if entry is None or not delivery.about:
         return delivery
     own = entry.summary
-    if any(
+    # The axis applies an answer to the latest open request about the document that it names.
+    has_later_request = own.is_change and any(
+        other.at > entry.at and not (other.is_withdrawal and entry.is_withdrawal)
+        for target in register.list_targets(entry.id)
+        if target.summary.document_id == own.document_id
+        for other in list_incoming_changes(spool, target)
+        if not find_answer(spool, other)
+    )
+    is_shared = own.is_document and any(
         other.is_document
         and other.sender.code == own.sender.code
         and other.identity != own.identity
         for other in (each.summary for each in register.find_documents("in", own.document_id))
-    ):
+    )
+    if has_later_request or is_shared:
         about = delivery.about | {"document_id": delivery.facts["package_id"]}
         return msgspec.structs.replace(delivery, about=about)
     return delivery

@@ -68,7 +68,7 @@ def create_app(site: MailboxSite, routes: Sequence[Route]) -> ASGIApp:
         scope["mailbox_root"] = root if has_root else ""
         scope["path"] = scope["path"][len(scope["mailbox_root"]) :] or "/"
         is_own = _is_own_request(scope, f"{LOOPBACK_ADDRESS}:{site.port}")
-        refusal = PlainTextResponse("Use `axis agent open` to open the mailbox.", 403)
+        refusal = PlainTextResponse("Open the mailbox from the desktop.", 403)
         await (app if is_own else refusal)(scope, receive, send_with_headers)
 
     return guard

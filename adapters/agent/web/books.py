@@ -124,7 +124,7 @@ def _iter_incoming_rows(
         remarks += (
             [labels.state(state)] if state in ("recalled", "replaced", "02", "cancelled") else []
         )
-        remarks += _list_own_remarks(request, entry)
+        remarks += _list_common_remarks(request, entry)
         forwarded_at = entry.registered_at if entry.handler else None
         yield export.IncomingRegisterRow(
             arrived_on=_get_day(entry.at),
@@ -156,7 +156,7 @@ def _iter_outgoing_rows(
             if state in ("recalled", "replaced", "failed", "02")
         ]
         remarks += [labels.state("cancelled")] if "cancelled" in progress.counts else []
-        remarks += _list_own_remarks(request, entry)
+        remarks += _list_common_remarks(request, entry)
         yield export.OutgoingRegisterRow(
             sign=summary.sign,
             issued_on=summary.issued_on,
@@ -169,9 +169,11 @@ def _iter_outgoing_rows(
         )
 
 
-def _list_own_remarks(request: MailboxRequest, entry: RegisterEntry) -> list[str]:
+def _list_common_remarks(request: MailboxRequest, entry: RegisterEntry) -> list[str]:
     paper = request.say("Bản giấy", "On paper") if entry.is_paper else ""
-    return list(filter(None, (paper, entry.remark)))
+    is_pending = request.find_recall_state(entry.id) == "recall-pending"
+    recall = MailboxLabels(request.lang).state("recall-pending") if is_pending else ""
+    return list(filter(None, (recall, paper, entry.remark)))
 
 
 def _create_namer(request: MailboxRequest) -> Callable[[tuple[NamedOffice, ...]], str]:

@@ -14,7 +14,7 @@ from uuid import uuid4
 
 from msgspec.structs import replace
 from starlette.concurrency import run_in_threadpool
-from starlette.responses import Response
+from starlette.responses import PlainTextResponse, Response
 from starlette.routing import Route
 
 from adapters.agent.completeness import find_file_problem
@@ -28,7 +28,7 @@ from adapters.agent.web.doubts import find_doubts
 from adapters.agent.web.drafts import Draft, DraftFields, list_drafts
 from adapters.agent.web.files import serve_document_file
 from adapters.agent.web.incoming import list_incoming_files
-from adapters.agent.web.labels import DOCUMENT_TYPES
+from adapters.agent.web.labels import DOCUMENT_TYPES, derive_document_type
 from adapters.agent.web.listing import parse_day
 from adapters.agent.web.numbering import save_paper_entry
 from adapters.agent.web.progress import get_incoming_state
@@ -59,6 +59,7 @@ def build_compose_routes() -> list[Route]:
     """Return the routes of the compose form."""
     return [
         create_route("/compose", _show_new_form),
+        create_route("/type", lambda r: PlainTextResponse(derive_document_type(r.text("sign")))),
         create_route("/recipients", _search_recipients),
         create_route("/drafts/{id}", _show_saved_form),
         create_route("/drafts/{id}", _save_form, method="POST"),
@@ -137,7 +138,8 @@ def render_form(
         earlier=load_earlier_document(request, fields),
         recipients=find_recipients(request, fields),
         files=draft.describe_files(),
-        types=dict.fromkeys([*sorted(DOCUMENT_TYPES), fields.type_name]),
+        types=dict.fromkeys(filter(None, [*sorted(DOCUMENT_TYPES), fields.type_name])),
+        derived_type=derive_document_type(fields.sign),
         priorities=range(len(PRIORITY_LABELS)),
         drafts=[each for each in others if each[0].id != draft.id],
     )
@@ -163,7 +165,8 @@ def _prefill(request: MailboxRequest) -> DraftFields:
         return DraftFields(action=action, booked_on=today)
     if earlier is not None and action != "reply":
         fields = replace(_copy_details(earlier, fields), reason="")
-        return replace(fields, sign="", issued_on=today) if action == "replace" else fields
+        successor = replace(fields, sign="", type_name="", issued_on=today)
+        return successor if action == "replace" else fields
     latest = request.register.find_latest("out")
     usual = latest.summary if latest else DocumentSummary()
     fields = DraftFields(
@@ -176,10 +179,11 @@ def _prefill(request: MailboxRequest) -> DraftFields:
 
 def _copy_details(summary: DocumentSummary, fields: DraftFields) -> DraftFields:
     names = ("sign", "issued_on", "place", "subject", "signer", "position", "due_on", "reason")
+    is_derived = summary.type_name == derive_document_type(summary.sign)
     return replace(
         fields,
         recipients=tuple(office.code for office in summary.recipients),
-        type_name=summary.type_name or fields.type_name,
+        type_name="" if is_derived else summary.type_name,
         priority=summary.priority,
         **{name: getattr(summary, name) for name in names},
     )
@@ -261,7 +265,7 @@ def _forward(request: MailboxRequest) -> Response:
                 shutil.copyfileobj(source, copy)
             draft.add_file(Path(folder, "copy"), file.name)
     subject = f"Chuyển văn bản số {summary.sign}: {summary.subject}"
-    details = {"subject": subject, "type_name": "Phiếu chuyển", "priority": summary.priority}
+    details = {"subject": subject, "entry_id": entry.id, "priority": summary.priority}
     draft.save_fields(replace(_prefill(request), **details))
     return redirect(f"/drafts/{draft.id}")
 

@@ -21,7 +21,7 @@ from adapters.agent.folders import AgentFolders, write_file_atomically
 from adapters.agent.spool import AgentSpool, SendJob
 from adapters.agent.summary import DocumentSummary
 from adapters.agent.web.files import DocumentFile, list_document_files
-from adapters.agent.web.labels import DOCUMENT_TYPES
+from adapters.agent.web.labels import DOCUMENT_TYPES, derive_document_type
 from axis.durable import create_folder, rename_patiently, sync_folder
 from axis.envelope.form import MAX_ISSUE_AHEAD
 from axis.errors import AxisError
@@ -38,10 +38,10 @@ class DraftFields(msgspec.Struct, frozen=True, kw_only=True):
     """The clerk's entries in the compose form."""
 
     action: str = "new"  #: ``new``, ``reply``, ``recall``, ``update``, ``replace`` or ``paper-…``
-    entry_id: str = ""  #: the register entry that is answered or changed
+    entry_id: str = ""  #: the register entry that is answered, forwarded or changed
     recipients: tuple[str, ...] = ()
     sign: str = ""
-    type_name: str = "Công văn"
+    type_name: str = ""  #: empty unless the clerk has chosen a kind
     issued_on: date | None = None
     place: str = ""
     subject: str = ""
@@ -61,6 +61,11 @@ class DraftFields(msgspec.Struct, frozen=True, kw_only=True):
     def is_paper(self) -> bool:
         """Whether the entries describe a document that arrived or left on paper."""
         return self.action.startswith("paper-")
+
+    @property
+    def document_type(self) -> str:
+        """The chosen kind of document, or else the one that its notation states."""
+        return self.type_name or derive_document_type(self.sign)
 
     @property
     def version(self) -> str:
@@ -185,7 +190,7 @@ def build_package_form(
             {"organ_id": code, "organ_name": names.get(code)} for code in fields.recipients
         ],
         "number": fields.sign,
-        "type_name": fields.type_name,
+        "type_name": fields.document_type,
         "date": fields.issued_on,
         "place": fields.place,
         "subject": fields.subject,
@@ -195,8 +200,8 @@ def build_package_form(
         "due_date": fields.due_on,
         "reason": fields.reason,
     }
-    if fields.type_name in DOCUMENT_TYPES:
-        form["document_type"] = DOCUMENT_TYPES.index(fields.type_name) + 1
+    if fields.document_type in DOCUMENT_TYPES:
+        form["document_type"] = DOCUMENT_TYPES.index(fields.document_type) + 1
     if earlier is not None:
         form |= _refer_to(earlier, fields)
     return {key: value for key, value in form.items() if value}

@@ -10,16 +10,16 @@ from msgspec.structs import replace
 from starlette.responses import Response
 from starlette.routing import Route
 
-from adapters.agent.arrivals import list_incoming_changes, list_sent_statuses
+from adapters.agent.arrivals import find_answer, list_incoming_changes, list_sent_statuses
 from adapters.agent.attachment_notes import read_attachment_reports
-from adapters.agent.register import RegisterEntry, ReportedStatus
+from adapters.agent.register import RegisterEntry
 from adapters.agent.reporting import (
     MAX_COMMENT_LENGTH,
     create_status_job,
     name_unambiguously,
     queue_status_job,
 )
-from adapters.agent.spool import AgentSpool, SendJob, SpooledDelivery
+from adapters.agent.spool import SendJob, SpooledDelivery
 from adapters.agent.web.drafts import Draft
 from adapters.agent.web.files import (
     DocumentFile,
@@ -30,13 +30,13 @@ from adapters.agent.web.files import (
 from adapters.agent.web.listing import find_office_names, load_register_page
 from adapters.agent.web.numbering import correct_entry, read_number, read_short_text
 from adapters.agent.web.progress import (
+    derive_recall_state,
     find_due_date,
     get_incoming_state,
     list_allowed_statuses,
     list_updates_in_force,
 )
 from adapters.agent.web.request import MailboxRequest, create_route, redirect, render_page
-from axis.delivery.status_rules import ANSWER_STATUSES
 from axis.envelope.dates import format_edxml_date
 from axis.envelope.values import StatusCode
 from axis.errors import AxisError
@@ -98,13 +98,8 @@ def _show_document(request: MailboxRequest, error: AxisError | None = None) -> R
         related=related,
         due_on=find_due_date(spool, entry),
         updates=list_updates_in_force(spool, entry),
-        changes=[(each, _find_answer(spool, each)) for each in changes],
+        changes=[(each, find_answer(spool, each)) for each in changes],
     )
-
-
-def _find_answer(spool: AgentSpool, change: RegisterEntry) -> ReportedStatus | None:
-    statuses = list_sent_statuses(spool, change)
-    return next((each for each in statuses if each.code in ANSWER_STATUSES), None)
 
 
 def _serve_file(request: MailboxRequest) -> Response:
@@ -143,8 +138,9 @@ def _register_several(request: MailboxRequest) -> Response:
                 _queue_status(request, entry, StatusCode.REGISTERED)
                 request.register.mark_read(entry.id)
     except AxisError as error:
+        request.fields |= {name: [value] for name, value in request.http.query_params.items()}
         return _show_register(request, error)
-    return redirect("/incoming")
+    return redirect(f"/incoming?{request.http.url.query}".rstrip("?"))
 
 
 def _report_status(request: MailboxRequest) -> Response:
@@ -161,6 +157,11 @@ def _report_status(request: MailboxRequest) -> Response:
 def _queue_status(request: MailboxRequest, entry: RegisterEntry, code: StatusCode) -> None:
     """Queue a status. A repeated click does nothing, but other entries from an old page fail."""
     agent, spool, comment = request.agent, request.spool, request.text("comment")
+    recall = derive_recall_state(spool, entry) if code is StatusCode.REGISTERED else ""
+    if recall == "recalled":
+        raise AxisError("agent.recalled", sign=entry.summary.sign)
+    if recall and entry.number is None and request.text("despite_recall") != entry.id:
+        raise AxisError("agent.recall-pending", sign=entry.summary.sign)
     if code not in list_allowed_statuses(spool, entry):
         sent = [each.comment for each in list_sent_statuses(spool, entry) if each.code is code]
         saved = {"comment": sent[-1:], "handler": [entry.handler], "number": [str(entry.number)]}

@@ -3,6 +3,9 @@
 from __future__ import annotations
 
 import re
+import unicodedata
+from collections import Counter
+from collections.abc import Sequence
 from dataclasses import dataclass
 from typing import Final
 
@@ -10,7 +13,7 @@ from adapters.agent.staff_notes import STATUS_DESCRIPTIONS
 from axis.bilingual import BilingualText
 from axis.envelope.values import PRIORITY_LABELS
 from axis.errors import Lang
-from axis.trust.attachments import AttachmentReport, describe_report
+from axis.trust.attachments import AttachmentReport, describe_report, translate_status
 
 
 class StateLabel(BilingualText, frozen=True, kw_only=True):
@@ -34,6 +37,7 @@ STATE_LABELS: Final = {
     "failed": StateLabel(vi="Không chuyển được", en="Not delivered", style="failed"),
     "delivered": StateLabel(vi="Đã đến", en="Delivered", style="confirmed"),
     "recalled": StateLabel(vi="Đã thu hồi", en="Recalled", style="ended"),
+    "recall-pending": StateLabel(vi="Đang đề nghị thu hồi", en="Recall pending", style="failed"),
     "updated": StateLabel(vi="Đã cập nhật", en="Updated", style="ended"),
     "replaced": StateLabel(vi="Đã bị thay thế", en="Replaced", style="ended"),
     "stopped": StateLabel(
@@ -101,13 +105,30 @@ DOCUMENT_TYPES: Final = (
 _TYPE_ABBREVIATIONS: Final = (
     "NQ QĐ CT QC QYĐ TC TB HD CTR KH PA ĐA DA BC BB TTR HĐ CV CĐ BGN BTT GUQ GM GGT GNP PG PC PB"
 )
+_TYPES_BY_ABBREVIATION: Final = dict(zip(_TYPE_ABBREVIATIONS.split(), DOCUMENT_TYPES, strict=False))
+_TYPES_BY_ABBREVIATION.update(NĐ="Nghị định", TT="Thông tư", TTLT="Thông tư liên tịch")
 
 
 def find_type_in_number(sign: str) -> str | None:
     """Return the kind of document that a number such as ``15/BC-UBND`` or ``12-KH/ĐU`` states."""
-    types = dict(zip(_TYPE_ABBREVIATIONS.split(), DOCUMENT_TYPES, strict=False))
-    found = re.search(r"\d\w?\s*[-/]\s*([^\W\d]+)\s*[-/]", sign)
-    return types.get(found[1].upper()) if found else None
+    text = unicodedata.normalize("NFC", sign[:200]).upper().replace("\u00d0", "Đ")
+    found = re.match(r"\D*\d+[^\W\d]?(?:\W+\d+)*\W+([^\W\d]+)\b", text)
+    name = found[1] if found else ""
+    # Đ is often typed as D, but DA and HD are abbreviations of their own.
+    return _TYPES_BY_ABBREVIATION.get(name) or _TYPES_BY_ABBREVIATION.get(name.replace("D", "Đ"))
+
+
+def derive_document_type(sign: str) -> str:
+    """Return the kind of a document. Only the notation of an official letter states none."""
+    return find_type_in_number(sign) or "Công văn"
+
+
+#: The statuses of files, from most to least serious. None is a file that is not a PDF.
+_SIGNATURE_STATUSES: Final = ("invalid", "indeterminate", "pending", "unsigned", "valid", None)
+_ASK_SUPPORT: Final = BilingualText(
+    vi="tải tệp hỗ trợ trong mục Hỗ trợ, rồi gửi cho cán bộ CNTT hoặc đơn vị vận hành Trục",
+    en="save the support file under Support, and send it to your IT staff or the axis operator",
+)
 
 
 @dataclass(frozen=True, slots=True)
@@ -147,6 +168,37 @@ class MailboxLabels:
     def report(self, report: AttachmentReport) -> list[str]:
         """Return the lines that describe an attachment's signatures."""
         return describe_report(report, self.lang)
+
+    def signatures(self, reports: Sequence[AttachmentReport]) -> dict[str | None, str]:
+        """Return a phrase for each signature status that the files have, the worst first."""
+        phrases = {}
+        for status in _SIGNATURE_STATUSES:
+            if files := [each for each in reports if each.status == status]:
+                text = translate_status(status or "skipped", self.lang)
+                noun = "tệp" if self.lang == "vi" else "files" if files[1:] else "file"
+                text = f"{len(files)} {noun} {text}" if reports[1:] else text
+                causes = "; ".join(dict.fromkeys(c for each in files for c in self._qualify(each)))
+                phrases[status] = f"{text} ({causes})" if causes else text
+        return phrases
+
+    def _qualify(self, report: AttachmentReport) -> list[str]:
+        """Return the cause of a file's status, or the limits of its validity."""
+        if report.status == "valid":
+            limits = ["weak" for each in report.signatures if each.weak]
+            limits += [] if report.revocation_checked else ["unchecked"]
+            return [translate_status(key, self.lang) for key in limits]
+        if report.status == "unsigned" or not (reason := report.explain_reason()):
+            return []
+        counts = Counter(translate_status(each.status, self.lang) for each in report.signatures)
+        noun = "chữ ký" if self.lang == "vi" else "signatures"
+        mix = ", ".join(f"{n}/{counts.total()} {noun} {text}" for text, n in counts.items())
+        return [reason.text(self.lang), mix] if len(counts) > 1 else [reason.text(self.lang)]
+
+    def hint(self, hint: str) -> str:
+        """Return an error's next step without commands, or else refer the clerk to support."""
+        step = re.sub(r" \([^()`]*`[^`]+`\)", "", hint)
+        needs_terminal = re.search(r"(?:`|: )(?:axis|chmod|pip) ", step)
+        return _ASK_SUPPORT.in_language(self.lang) if needs_terminal else step
 
     def status(self, code: str) -> str:
         """Return the meaning of a status code."""

@@ -3,13 +3,13 @@
 from __future__ import annotations
 
 import math
-from collections.abc import Iterable, Sequence
+from collections.abc import Iterable
 from contextlib import suppress
 from dataclasses import dataclass
 from datetime import date, datetime, time
 from typing import Final
 
-from adapters.agent.register import WORK_LISTS, Direction, RegisterEntry
+from adapters.agent.register import WORK_LISTS, Direction, RegisterPage
 from adapters.agent.summary import NamedOffice
 from adapters.agent.web.request import MailboxRequest
 from adapters.agent.web.work_lists import refresh_work_lists
@@ -21,11 +21,9 @@ _PAGE_SIZE: Final = 50
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class ListedPage:
+class ListedPage(RegisterPage):
     """The entries of one page, and the figures for the pager."""
 
-    entries: Sequence[RegisterEntry]
-    total: int
     number: int
     last: int
     error: AxisError | None = None  #: why the filters cannot be applied
@@ -66,7 +64,9 @@ def _load_page(request: MailboxRequest, direction: Direction) -> ListedPage:
         limit=_PAGE_SIZE,
     )
     pages = max(1, -(-found.total // _PAGE_SIZE))
-    return ListedPage(entries=found.entries, total=found.total, number=number, last=pages)
+    return ListedPage(
+        entries=found.entries, total=found.total, order=found.order, number=number, last=pages
+    )
 
 
 def find_office_names(request: MailboxRequest, offices: Iterable[NamedOffice]) -> dict[str, str]:

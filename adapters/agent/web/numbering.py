@@ -94,11 +94,12 @@ def save_paper_entry(request: MailboxRequest, draft: Draft, fields: DraftFields)
     if find_doubts(request, draft.id, fields).key not in ("", request.text("confirmed_doubts")):
         raise AxisError("agent.paper-doubtful")
     office = NamedOffice("", fields.offices)
-    names = ("sign", "type_name", "issued_on", "place", "subject", "signer", "position", "due_on")
+    names = ("sign", "issued_on", "place", "subject", "signer", "position", "due_on")
     summary = DocumentSummary(
         sender=office if is_incoming else NamedOffice(request.agent.settings.office),
         recipients=() if is_incoming else (office,),
         priority=fields.priority,
+        type_name=fields.document_type,
         **{name: getattr(fields, name) for name in names},
     )
     register, at = request.register, datetime.combine(fields.booked_on, now.timetz())

@@ -123,7 +123,8 @@ def _compose_draft(request: MailboxRequest, draft: Draft, fields: DraftFields) -
     package = compose_package(form, [], PARSE_LIMITS, now=datetime.now(UTC))
     document = summarize_envelope(parse_package(package, PARSE_LIMITS).envelope)
     # The directory may fill in the recipients' names at any time.
-    shown = (replace(document, recipients=()), fields, draft.compute_version())
+    recall = request.find_recall_state(fields.entry_id) if not document.is_change else ""
+    shown = (replace(document, recipients=()), fields, draft.compute_version(), recall)
     return _ComposedDraft(
         data, document, repairs, hashlib.sha256(msgspec.json.encode(shown)).hexdigest()
     )

@@ -9,6 +9,7 @@ from datetime import date, datetime
 from typing import Any, Final
 
 from adapters.agent.arrivals import (
+    find_answer,
     is_given_back,
     list_agreed_changes,
     list_incoming_changes,
@@ -46,6 +47,8 @@ _STATE_BY_OUTCOME: Final[Mapping[str, str]] = {
 #: States that are listed before all others.
 _PROBLEM_STATES: Final = ("failed", "02", "16", "blocked", "pending")
 _STATE_AFTER_CHANGE: Final = {"recall": "recalled", "replace": "replaced"}
+#: The states of an outgoing recall in which a recipient has yet to answer it.
+_UNANSWERED_STATES: Final = {"queued", "accepted", "moving", "blocked", "delivered", "pending"}
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -191,18 +194,36 @@ def _describe_status(status: ReportedStatus) -> RecipientProgress:
     )
 
 
+def derive_recall_state(spool: AgentSpool, entry: RegisterEntry) -> str:
+    """Return ``recall-pending``, ``recalled`` (if outgoing, from all recipients) or nothing."""
+    followers = DocumentRegister(spool).list_followers(entry.id)
+    recalls = [e for e in followers if e.direction == entry.direction and e.is_withdrawal]
+    if entry.direction == "out":
+        if any(_UNANSWERED_STATES & set(load_outgoing_progress(spool, r).counts) for r in recalls):
+            return "recall-pending"
+        is_gone = recalls and set(load_outgoing_progress(spool, entry).counts) == {"recalled"}
+        return "recalled" if is_gone else ""
+    answers = [(each, find_answer(spool, each)) for each in recalls]
+    if any(answer and answer.code is StatusCode.CHANGE_AGREED for _, answer in answers):
+        return "recalled"
+    return "" if all(answer or each.next_arrival for each, answer in answers) else "recall-pending"
+
+
 def get_incoming_state(spool: AgentSpool, entry: RegisterEntry) -> str:
     """Return the state of an incoming document."""
     if entry.is_paper:
         return entry.paper_state
-    if not entry.is_read:
-        return "unread"
-    agreed = list_agreed_changes(spool, entry)
-    if any(change.is_withdrawal for change in agreed):
+    codes = [code for code in list_sent_codes(spool, entry) if code in _SHOWN_CODES]
+    if StatusCode.REFUSED in codes and REGISTERED_STATUSES.isdisjoint(codes):
+        return StatusCode.REFUSED.value
+    if derive_recall_state(spool, entry) == "recalled":
         return "recalled"
+    agreed = list_agreed_changes(spool, entry)
     if any(c.summary.action == "replace" and not is_given_back(spool, c) for c in agreed):
         return "replaced"
-    if codes := [code for code in list_sent_codes(spool, entry) if code in _SHOWN_CODES]:
+    if not entry.is_read:
+        return "unread"
+    if codes:
         return max(REGISTERED_STATUSES.intersection(codes), default=codes[-1].value)
     if entry.next_arrival:
         return "redelivered"
@@ -210,6 +231,8 @@ def get_incoming_state(spool: AgentSpool, entry: RegisterEntry) -> str:
         return "updated"
     if entry.is_document:
         return "unregistered"
+    if answer := find_answer(spool, entry):
+        return answer.code.value
     return "unanswered" if entry.summary.is_change else "read"
 
 
@@ -238,7 +261,7 @@ def list_allowed_statuses(spool: AgentSpool, entry: RegisterEntry) -> list[Statu
         return []
     sent = set(list_sent_codes(spool, entry))
     answers = [StatusCode.CHANGE_AGREED, StatusCode.CHANGE_REFUSED]
-    allowed = answers if entry.summary.is_change and sent.isdisjoint(answers) else []
+    allowed = answers if entry.summary.is_change and not find_answer(spool, entry) else []
     is_closed = get_incoming_state(spool, entry) in ("recalled", "replaced")
     if not entry.is_document or is_closed or StatusCode.REFUSED in sent:
         return allowed

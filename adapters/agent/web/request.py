@@ -27,6 +27,7 @@ from adapters.agent.register import RANK_ALARM, RANK_UNREAD, DocumentRegister, R
 from adapters.agent.restore import find_restore_notice
 from adapters.agent.spool import AgentSpool
 from adapters.agent.web.labels import MailboxLabels
+from adapters.agent.web.progress import derive_recall_state
 from adapters.agent.web.sessions import SessionStore, derive_form_token
 from adapters.agent.web.work_lists import refresh_work_lists
 from adapters.gateway.refusals import get_http_status
@@ -127,6 +128,11 @@ class MailboxRequest(ExitStack):
         if entry is None or entry.direction != direction:
             raise AxisError("agent.no-page")
         return entry
+
+    def find_recall_state(self, entry_id: str) -> str:
+        """Return the recall state of an entry, which is empty if there is no such entry."""
+        entry = self.register.find(entry_id)
+        return derive_recall_state(self.spool, entry) if entry else ""
 
 
 def create_route(

@@ -6,6 +6,7 @@ from typing import Final
 
 from msgspec.structs import replace
 
+from adapters.agent.arrivals import list_incoming_changes
 from adapters.agent.register import DocumentRegister
 from adapters.agent.spool import AgentSpool
 from adapters.agent.web.progress import find_due_date, get_incoming_state
@@ -24,7 +25,9 @@ def refresh_work_lists(spool: AgentSpool) -> bool:
     if not stale:
         return False
     with spool.transaction():
-        for entry in filter(None, map(register.find, stale)):
+        entries = list(filter(None, map(register.find, stale)))
+        # The answer to one recall also settles the document's other recalls.
+        for entry in (*entries, *(c for e in entries for c in list_incoming_changes(spool, e))):
             execute("delete from register_work where id = ?", (entry.id,))
             is_incoming = entry.direction == "in"
             state = get_incoming_state(spool, replace(entry, is_read=True)) if is_incoming else ""

@@ -62,6 +62,13 @@ window.addEventListener("beforeunload", (event) => {
   if (isChanged) postDraft();
 });
 
+form.elements.sign.addEventListener("input", async ({ target }) => {
+  const [sign, option] = [target.value, form.elements.type_name.options[0]];
+  const response = await fetch(`${root}/type?${new URLSearchParams({ sign })}`).catch(() => null);
+  const name = response?.ok && await response.text();
+  if (name && sign === target.value) option.text = option.dataset.text.replace("%s", name);
+});
+
 function saveRecipients() {
   const codes = [...chosen.children].map((item) => item.dataset.code);
   form.elements.recipients.value = codes.join(" ");

@@ -16,6 +16,8 @@ const isLivePage = notices?.dataset.refreshable === "yes"
   && document.querySelector("main [data-live]:not(#notices)") !== null;
 
 function replaceRegion(region, fresh) {
+  const details = fresh.querySelectorAll("details");
+  region.querySelectorAll("details").forEach((each, index) => details[index]?.toggleAttribute("open", each.open));
   if (region.isEqualNode(fresh) || region.matches(":has(:is(input, select, textarea):focus, input:checked)")) return;
   const focused = region.contains(document.activeElement) && document.activeElement.getAttribute("href");
   region.replaceChildren(...fresh.childNodes);
@@ -50,6 +52,27 @@ function announce() {
     notification.addEventListener("click", () => window.open(`${root}/incoming/${id}`));
   }
   localStorage.setItem("announced", JSON.stringify(announced.slice(-100)));
+}
+
+// Reading or registering a document moves it, so each tab keeps the order in which it was listed.
+// A new tab starts with the list that was used last.
+for (const kind of ["click", "auxclick", "contextmenu"]) {
+  document.addEventListener(kind, () => {
+    const { list, order } = document.querySelector("[data-order]")?.dataset ?? {};
+    for (const storage of list ? [sessionStorage, localStorage] : []) storage.setItem(list, `${location.search} ${order}`);
+  });
+}
+const neighbours = document.getElementById("neighbours");
+if (neighbours) {
+  const { list, id } = neighbours.dataset;
+  sessionStorage.setItem(list, sessionStorage.getItem(list) ?? localStorage.getItem(list) ?? "");
+  const [query, ...ids] = sessionStorage.getItem(list).split(" ");
+  const [back, previous, next] = neighbours.children;
+  back.search = ids.includes(id) ? query : "";
+  for (const [link, step] of [[previous, -1], [next, 1]]) {
+    const other = ids.includes(id) && ids[ids.indexOf(id) + step];
+    if (other) Object.assign(link, { href: `${root}${list}/${other}`, hidden: false });
+  }
 }
 
 const notify = document.getElementById("notify");
