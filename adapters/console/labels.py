@@ -87,6 +87,7 @@ _LABELS: Final[Sequence[tuple[object, BilingualText]]] = (
     (SystemReachability.REACHED, BilingualText(vi="đang kết nối", en="connected")),
     (SystemReachability.SILENT, BilingualText(vi="mất kết nối", en="disconnected")),
     (SystemReachability.UNKNOWN, BilingualText(vi="chưa xác định", en="unknown")),
+    (SystemReachability.OUTSIDE, BilingualText(vi="qua Trục quốc gia", en="via the national axis")),
     (SystemReachability.NO_SYSTEM, BilingualText(vi="chưa có hệ thống", en="no system")),
     (OperatorAction.RETRY, BilingualText(vi="Thử lại", en="Retry")),
     (OperatorAction.RELEASE, BilingualText(vi="Cho chuyển tiếp", en="Release")),

@@ -29,7 +29,7 @@ _RESPONSE_MARGIN_S = 30.0
 )
 @click.option(
     "--state",
-    type=click.Choice(["silent", "unknown", "no-system", "reached"]),
+    type=click.Choice(["silent", "unknown", "no-system", "reached", "outside"]),
     help="List only offices in this connection state. Covers all provinces by default.",
 )
 @click.option(
@@ -54,7 +54,8 @@ def reach(
     The state `silent` means that the office's system missed the last connection check, or that it
     has made no request in the last hour although deliveries are waiting for it. The state `unknown`
     means that the system is inactive, does not support connection checks and has nothing to fetch.
-    The state `no-system` means that no connected system is assigned to the office.
+    The state `no-system` means that no connected system is assigned to the office, and `outside`
+    that the national axis serves it.
 
     \b
     Examples:
@@ -120,7 +121,8 @@ def _print_province_summary(
         row |= {key.value.replace("-", "_"): seen.offices.get(key, 0) for key in SystemReachability}
         rows.append(row)
     columns = ("province", "name", "offices", "silent", "unknown", "no_system", "reached")
-    print_rows(rows, as_json=as_json, columns=columns)
+    outside = all_.pop(SystemReachability.OUTSIDE, 0)
+    print_rows(rows, as_json=as_json, columns=(*columns, "outside") if outside else columns)
     if rows:
         print_message(
             "{reached} of {offices} offices are connected; {silent} are disconnected (axis "

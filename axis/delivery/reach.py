@@ -33,6 +33,7 @@ class SystemReachability(StrEnum):
     UNKNOWN = "unknown"  #: its system is inactive, supports no checks and has nothing to fetch
     NO_SYSTEM = "no-system"  #: no connected system acts for it
     REACHED = "reached"
+    OUTSIDE = "outside"  #: the national axis serves it, and does not tell whether it is connected
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

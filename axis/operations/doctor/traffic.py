@@ -35,6 +35,7 @@ from axis.store.delivery_search import count_unfetched_deliveries
 from axis.store.engine import transaction
 from axis.store.lock import is_role_lock_held
 from axis.store.notifications import select_systems_by_method
+from axis.store.peers import select_vxp_link_ids
 from axis.store.pending_packages import list_pending_packages
 from axis.store.systems import (
     count_system_offices,
@@ -162,7 +163,8 @@ def check_systems(context: CheckContext, findings: CheckFindings) -> None:
         failed = list_failing_systems(connection)
         sent = list_recent_send_times(connection, most=_RATE_SAMPLE_SIZE)
         silent = list_silent_systems(connection, context.settings.clock, now=now)
-        served = sum(count_system_offices(connection, now).values()) if silent else 0
+        offices = count_system_offices(connection, now) if silent else {}
+        served = sum(offices[key] for key in offices.keys() - select_vxp_link_ids(connection))
         by_amqp = sorted(select_systems_by_method(connection, ReceiveMethod.AMQP))
         unfetched = count_unfetched_deliveries(
             connection, compute_late_thresholds(context.settings, now)

@@ -23,6 +23,7 @@ from axis.settings import SchedulerSettings
 from axis.store.backlog import SystemBacklog, count_backlog_by_system
 from axis.store.directory import load_directory
 from axis.store.engine import transaction
+from axis.store.peers import select_vxp_link_ids
 from axis.store.systems import count_system_offices, list_last_requests
 
 #: Timeout for answering a connection check when the scheduler sends no periodic checks.
@@ -91,6 +92,7 @@ class ConnectionSnapshot:
     groups: Sequence[OfficeGroup]
     systems: Mapping[str, SystemConnection]  #: of the active, connected systems
     backlog: Mapping[str, SystemBacklog]
+    link_ids: frozenset[str] = frozenset()  #: the VXP links, whose offices are outside
 
     def count_offices(self, groups: Sequence[OfficeGroup]) -> Counter[SystemReachability]:
         """Count the offices of some groups in each state."""
@@ -115,7 +117,8 @@ class ConnectionSnapshot:
         """List the disconnected systems, the most pressing first."""
         offices: Counter[str] = Counter()
         for group in self.groups:
-            offices[group.system_id or ""] += len(group.office_ids)
+            if group.system_id not in self.link_ids:
+                offices[group.system_id or ""] += len(group.office_ids)
         return _build_silent_systems(self.systems, offices, self.backlog)
 
     def select_groups(
@@ -160,6 +163,8 @@ class ConnectionSnapshot:
         return found[:limit]
 
     def _get_connection(self, group: OfficeGroup) -> SystemConnection:
+        if group.system_id in self.link_ids:
+            return SystemConnection(SystemReachability.OUTSIDE)
         absent = SystemConnection(SystemReachability.NO_SYSTEM)
         return self.systems.get(group.system_id or "", absent)
 
@@ -190,6 +195,7 @@ def load_connections(engine: sa.Engine, query: ReachabilityQuery) -> ConnectionS
     with transaction(engine) as connection:
         directory = query.directory or load_directory(connection)
         states, backlog = _load_system_connections(connection, query.clock, query.now)
+        link_ids = select_vxp_link_ids(connection)
         if chosen is not None:  # a system's state depends on all its deliveries, its figures do not
             backlog = count_backlog_by_system(connection, chosen)
     groups = group_active_offices(directory, query.now)
@@ -210,7 +216,12 @@ def load_connections(engine: sa.Engine, query: ReachabilityQuery) -> ConnectionS
         if system.connected and system.state == SystemState.ACTIVE
     }
     return ConnectionSnapshot(
-        directory=directory, now=query.now, groups=groups, systems=systems, backlog=backlog
+        directory=directory,
+        now=query.now,
+        groups=groups,
+        systems=systems,
+        backlog=backlog,
+        link_ids=link_ids,
     )
 
 
@@ -245,7 +256,8 @@ def list_silent_systems(
 ) -> list[SilentSystem]:
     """List the disconnected systems, the most pressing first, without loading the directory."""
     states, backlog = _load_system_connections(connection, clock, now)
-    silent = [system_id for system_id, state in states.items() if state.silent_since]
+    links = select_vxp_link_ids(connection)  # they have alerts of their own
+    silent = [key for key, state in states.items() if state.silent_since and key not in links]
     return _build_silent_systems(states, count_system_offices(connection, now, silent), backlog)
 
 
