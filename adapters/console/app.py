@@ -218,7 +218,7 @@ class ConsoleApp:
 
 def _is_page_permitted(user: ConsoleUser, path: str) -> bool:
     page = next((page for page in PAGE_ROUTES if page.match_path(path) is not None), None)
-    if page is None or (page.kinds and user.kind not in page.kinds):
+    if page is None or (page.kinds and not user.has_kind(*page.kinds)):
         return False
     return page.is_scoped or user.province_id is None
 

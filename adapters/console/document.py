@@ -208,7 +208,7 @@ def show_document(visit: ConsoleRequest) -> ConsoleResponse:
         describe_signature=lambda signature: describe_signature(signature, visit.lang),
         signed=signed,
         cosigned=cosigned,
-        may_act=user.kind is ConsoleAccountKind.OPERATOR,
+        may_act=user.has_kind(ConsoleAccountKind.OPERATOR),
         may_prove=user.kind is not ConsoleAccountKind.VIEWER,
         looks=list_document_accesses(engine, str(package_id), limit=MAX_ACCESS_LOG_ENTRIES)
         # The access log names the accounts of all provinces.

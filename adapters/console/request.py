@@ -94,7 +94,7 @@ class ConsoleRequest:
             AxisError: ``signin.forbidden``: this user may not see the page.
         """
         user = self.person
-        if user.kind not in kinds:
+        if not user.has_kind(*kinds):
             kind = get_label(user.kind, self.lang)
             raise AxisError("signin.forbidden", account=user.name, kind=kind)
         return user

@@ -20,7 +20,9 @@ from axis.errors import AxisError
 from axis.services.accounts.approvers import list_issuers
 from axis.services.accounts.console_accounts import ConsoleAccountKind, hash_session_secret
 from axis.services.accounts.errors import SessionExpiredError
+from axis.store.administrators import list_account_roles
 from axis.store.console import (
+    AccountRecord,
     delete_expired_sessions,
     delete_session,
     find_account,
@@ -29,7 +31,7 @@ from axis.store.console import (
     touch_session,
 )
 from axis.store.engine import open_read_connection, transaction
-from axis.trust.roles import CONSOLE_PREFIX
+from axis.trust.roles import CONSOLE_PREFIX, AdminRole, list_console_roles
 
 #: How often the last use of a session is stored.
 SESSION_TOUCH_INTERVAL: Final = timedelta(minutes=1)
@@ -54,6 +56,13 @@ class ConsoleUser:
     secret: str  #: the session secret
     #: for a viewer, the provinces whose accounts have issued its credentials
     issuing_province_ids: tuple[str, ...] = ()
+    is_also_operator: bool = False  #: it is a registrar's account with the operator role
+
+    def has_kind(self, *kinds: ConsoleAccountKind) -> bool:
+        """Return whether the user may open the pages for one of these kinds of account."""
+        return self.kind in kinds or (
+            self.is_also_operator and ConsoleAccountKind.OPERATOR in kinds
+        )
 
     @property
     def province_id(self) -> str | None:
@@ -96,6 +105,7 @@ def authenticate_session(
         provinces = (
             _list_issuing_provinces(connection, account.name) if account and is_viewer else ()
         )
+        is_also_operator = account is not None and _has_operator_role(connection, account)
     if session is None or account is None or account.removed_at is not None:
         raise SessionExpiredError
     if now - session.seen_at > terms.idle or now - session.created_at > terms.whole:
@@ -110,7 +120,15 @@ def authenticate_session(
         must_change=account.must_change,
         secret=secret,
         issuing_province_ids=provinces,
+        is_also_operator=is_also_operator,
     )
+
+
+def _has_operator_role(connection: sa.Connection, account: AccountRecord) -> bool:
+    """Return whether a national registrar has been granted the operator role."""
+    if account.kind != ConsoleAccountKind.REGISTRAR or account.office_id:
+        return False
+    return AdminRole.OPERATOR in list_console_roles(list_account_roles(connection), account.name)
 
 
 def _list_issuing_provinces(connection: sa.Connection, name: str) -> tuple[str, ...]:
