@@ -2,10 +2,9 @@
 
 from __future__ import annotations
 
-from dataclasses import replace
 from datetime import UTC, datetime, timedelta
 from typing import TYPE_CHECKING
-from uuid import UUID, uuid4
+from uuid import UUID
 
 import click
 
@@ -138,38 +137,10 @@ def test(context: click.Context, as_json: bool) -> None:
       axis alert test
       axis alert test --json
     """
-    import asyncio
-
-    from axis.operations.alerts.compose import build_alert_messages
-    from axis.operations.alerts.decide import AlertKind
-    from axis.operations.alerts.send import (
-        check_alert_settings,
-        list_alert_targets,
-        list_mail_targets,
-    )
-    from axis.operations.alerts.watch import CLAIM_DURATION, HealthMonitor
-    from axis.services.installation.alarms import add_alert_messages
+    from axis.operations.alerts.watch import send_test_alerts
 
     session: CommandSession = context.obj
-    settings = session.settings.alerts
-    check_alert_settings(settings)
-    whom = [
-        *list_alert_targets(settings),
-        *list_mail_targets(settings.escalate_to),
-    ]
-    if not whom:
-        raise AxisError("alert.nobody")
-    now = datetime.now(UTC)
-    made = [
-        # Claimed until the lease ends; after that, `axis clock` retries what was not sent here.
-        replace(message, due_at=now + CLAIM_DURATION)
-        for message in build_alert_messages(
-            AlertKind.TEST, (), dict.fromkeys(whom), round_of=str(uuid4()), now=now
-        )
-    ]
-    add_alert_messages(session.engine, made)
-    watch = HealthMonitor(session.engine, session.settings, clock=lambda: datetime.now(UTC))
-    failures = asyncio.run(watch.send_messages(made))
+    results = send_test_alerts(session.engine, session.settings)
     rows = [
         {
             "channel": message.channel,
@@ -178,8 +149,8 @@ def test(context: click.Context, as_json: bool) -> None:
             "code": error.code if error else None,
             "reason": str(error.facts.get("reason") or "") if error else None,
         }
-        for message, error in zip(made, failures, strict=True)
+        for message, error in results
     ]
     print_rows(rows, as_json=as_json, columns=("channel", "target", "sent", "code", "reason"))
-    if any(failures):
+    if any(error for _, error in results):
         context.exit(1)

@@ -14,8 +14,10 @@ from __future__ import annotations
 import asyncio
 import logging
 from collections.abc import Callable, Iterable, Sequence
-from datetime import datetime, timedelta
+from dataclasses import replace
+from datetime import UTC, datetime, timedelta
 from typing import Final
+from uuid import uuid4
 
 import sqlalchemy as sa
 
@@ -23,6 +25,7 @@ from axis.errors import AxisError
 from axis.metrics import increment_counter
 from axis.operations.alerts.compose import MAIL_CHANNEL, build_alert_messages
 from axis.operations.alerts.decide import AlertDecision, AlertKind, decide_alerts
+from axis.operations.alerts.recipients import load_mail_settings
 from axis.operations.alerts.send import (
     AlertSender,
     check_alert_settings,
@@ -36,6 +39,7 @@ from axis.operations.doctor.values import (
     get_problem_status,
     get_problem_subject,
 )
+from axis.services.installation.alarms import add_alert_messages
 from axis.settings import Settings
 from axis.store.alarms import (
     AlarmRecord,
@@ -88,7 +92,7 @@ class HealthMonitor:
             look: runs the health checks.
         """
         self._engine = engine
-        self._settings = settings
+        self._settings = self._configured = settings
         self._clock = clock
         self._run_checks = look
 
@@ -99,9 +103,10 @@ class HealthMonitor:
             DatabaseUnavailableError: the database is unreachable; the next run finishes the work.
             AxisError: alerts cannot be sent with these settings.
         """
-        check_alert_settings(self._settings.alerts)
-        outcomes = await asyncio.to_thread(self._run_checks, self._settings)
+        outcomes = await asyncio.to_thread(self._run_checks, self._configured)
         await asyncio.to_thread(self.record_alarms, outcomes)
+        self._settings = await asyncio.to_thread(load_mail_settings, self._engine, self._configured)
+        check_alert_settings(self._settings.alerts)
         await asyncio.to_thread(self.queue_alerts)
         await self.send_due_alerts()
 
@@ -234,6 +239,31 @@ class HealthMonitor:
         answer = str(error.facts.get("reason") or error.code)
         with transaction(self._engine) as connection:
             mark_alert_failed(connection, message.id, due=due, answer=answer)
+
+
+def send_test_alerts(
+    engine: sa.Engine, settings: Settings
+) -> list[tuple[AlertMessage, AxisError | None]]:
+    """Send a test message to every recipient, and return each message with its error.
+
+    Raises:
+        AxisError: the settings are invalid, or name no recipient.
+    """
+    settings, now = load_mail_settings(engine, settings), datetime.now(UTC)
+    check_alert_settings(alerts := settings.alerts)
+    targets = dict.fromkeys([*list_alert_targets(alerts), *list_mail_targets(alerts.escalate_to)])
+    if not targets:
+        raise AxisError("alert.nobody")
+    messages = [
+        # They are claimed. After that time, the scheduler retries those that were not sent here.
+        replace(message, due_at=now + CLAIM_DURATION)
+        for message in build_alert_messages(
+            AlertKind.TEST, (), targets, round_of=str(uuid4()), now=now
+        )
+    ]
+    add_alert_messages(engine, messages)
+    monitor = HealthMonitor(engine, settings, clock=lambda: datetime.now(UTC))
+    return list(zip(messages, asyncio.run(monitor.send_messages(messages)), strict=True))
 
 
 def _build_round_key(

@@ -14,7 +14,7 @@ import sqlalchemy as sa
 
 from axis.errors import AxisError, Refusal
 from axis.store import alarms
-from axis.store.alarms import AlarmRecord, AlertMessage, AlertState, SilenceRule
+from axis.store.alarms import AlarmRecord, AlertMessage, AlertState, CheckResult, SilenceRule
 from axis.store.engine import transaction
 
 
@@ -50,6 +50,13 @@ def list_alert_messages(engine: sa.Engine) -> list[AlertMessage]:
     """Return the most recent alert messages, newest first."""
     with transaction(engine) as connection:
         return alarms.select_alert_messages(connection)
+
+
+def find_check_result(engine: sa.Engine, name: str) -> CheckResult | None:
+    """Return the scheduler's latest result of a health check."""
+    with transaction(engine) as connection:
+        results = alarms.list_check_results(connection)
+    return next((result for result in results if result.name == name), None)
 
 
 def acknowledge_alarm(

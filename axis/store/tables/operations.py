@@ -17,6 +17,14 @@ CHECK_RESULT = sa.Table(
     sa.Column("troubles", JsonType, nullable=False),  # codes and subjects that became alarms
 )
 
+#: One row for the mail settings from the console, and one for the last check of each link.
+INSTALLATION_RECORD = sa.Table(
+    "installation_record",
+    METADATA,
+    sa.Column("name", sa.String(100), primary_key=True),
+    sa.Column("value", JsonType, nullable=False),
+)
+
 #: One row for each alarm that was notified or acknowledged, for its occurrence since ``first_at``.
 ALARM_CARE = sa.Table(
     "alarm_care",

@@ -19,6 +19,7 @@ from axis import VIETNAM_TIMEZONE
 from axis.delivery.deadlines import DeliveryDeadlines
 from axis.delivery.workdays import WorkdayCalendar
 from axis.errors import AxisError
+from axis.operations.alerts.recipients import load_mail_settings
 from axis.operations.alerts.send import build_recipient_error, parse_mail_addresses
 from axis.services.reports.closing import close_period
 from axis.services.reports.creation import load_report_sheet
@@ -188,7 +189,7 @@ class ReportScheduler:
             return 0
         entry = wanted[file.name]
         try:
-            refused = mail_report_file(file, entry, self.settings)
+            refused = mail_report_file(file, entry, load_mail_settings(self.engine, self.settings))
         except AxisError as error:
             self._mail_at = now + MAIL_RETRY_DELAY
             self._raise_alarm(error, file.name)

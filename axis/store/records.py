@@ -1,0 +1,22 @@
+"""Store small named records about the installation."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from typing import Any
+
+import sqlalchemy as sa
+
+from axis.store.bulk import upsert_rows
+from axis.store.tables.operations import INSTALLATION_RECORD
+
+
+def select_record(connection: sa.Connection, name: str) -> dict[str, Any]:
+    """Return a record, which is empty if it has never been saved."""
+    c = INSTALLATION_RECORD.c
+    return connection.scalar(sa.select(c.value).where(c.name == name)) or {}
+
+
+def upsert_record(connection: sa.Connection, name: str, value: Mapping[str, Any]) -> None:
+    """Insert or replace a record."""
+    upsert_rows(connection, INSTALLATION_RECORD, [{"name": name, "value": value}])
