@@ -314,12 +314,9 @@ def refuse(
       axis peer refuse vdxp 5f0c4e3a9d1b2c0001a0b0c0
       axis peer refuse vdxp 5f0c4e3a9d1b2c0001a0b0c0 --yes
     """
-    import asyncio
-
-    from adapters.peer.process import create_vxp_client
-    from adapters.vxp.client import VxpRefusedError
+    from adapters.peer.process import refuse_held_item
     from axis.services.peers.links import require_vxp_link
-    from axis.services.peers.vxp_held import record_refusal, require_held_item
+    from axis.services.peers.vxp_held import require_held_item
 
     peer = require_vxp_link(session.engine, system_id)
     item = require_held_item(session.engine, system_id, doc_id)
@@ -327,17 +324,7 @@ def refuse(
     if not yes:
         print_message("add --yes to refuse the package from {sender} to {recipients}", **parties)
         return
-
-    async def report() -> None:
-        async with create_vxp_client(session.settings, peer) as client:
-            await client.report(doc_id, "fail")
-
-    try:
-        if not no_report:
-            asyncio.run(report())
-    except VxpRefusedError as error:
-        raise AxisError("peer.report-refused", reason=str(error)) from error
-    record_refusal(session.engine, item, datetime.now(UTC))
+    refuse_held_item(session.engine, session.settings, peer, item, is_reported=not no_report)
     print_message("refused the package from {sender} to {recipients}", **parties)
 
 

@@ -14,6 +14,7 @@ from dataclasses import replace
 from datetime import UTC, datetime
 from enum import StrEnum
 from functools import partial
+from hashlib import sha256
 from pathlib import Path
 from typing import TYPE_CHECKING, Final
 
@@ -23,7 +24,7 @@ from adapters.peer.forwarding import PeerForwarder
 from adapters.peer.progress import PeerProgressPoller
 from adapters.peer.vxp_receiving import VxpReceiver
 from adapters.peer.vxp_sending import VxpSender
-from adapters.vxp.client import VxpClient
+from adapters.vxp.client import VxpClient, VxpRefusedError
 from axis.broker.outage import sleep_unless_stopped
 from axis.errors import AxisError, describe_io_error
 from axis.formats.decoding import read_text
@@ -37,6 +38,7 @@ from axis.services.peers.links import (
     list_peers,
     record_link_status,
 )
+from axis.services.peers.vxp_held import HeldItem, record_refusal
 from axis.settings import Settings
 from axis.workers.process import run_until_signal
 
@@ -167,6 +169,7 @@ class PeerLinkManager:
             settings=self._settings,
             system_id=peer.system_id,
             clock=self._clock,
+            connection_key=sha256(repr(_strip_link_state(peer)).encode()).hexdigest(),
         )
         run = {
             LinkDirection.ONWARD: sender.send_pending,
@@ -258,6 +261,27 @@ def create_vxp_client(settings: Settings, peer: PeerRecord) -> VxpClient:
     return VxpClient(
         peer.url, peer.vxp_system_id or "", secret, ca=peer.ca_file, proxy=settings.peer.proxy
     )
+
+
+def refuse_held_item(
+    engine: sa.Engine, settings: Settings, peer: PeerRecord, item: HeldItem, *, is_reported: bool
+) -> None:
+    """Give up an incoming package, after reporting ``fail`` to the other axis if that is wanted.
+
+    Raises:
+        AxisError: the report was not accepted, and the package is still held.
+    """
+
+    async def report() -> None:
+        async with create_vxp_client(settings, peer) as client:
+            await client.report(item.doc_id, "fail")
+
+    try:
+        if is_reported:
+            asyncio.run(report())
+    except VxpRefusedError as error:
+        raise AxisError("peer.report-refused", reason=str(error)) from error
+    record_refusal(engine, item, datetime.now(UTC))
 
 
 def _read_credential(settings: Settings, peer: PeerRecord) -> str:

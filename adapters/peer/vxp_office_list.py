@@ -34,12 +34,15 @@ class VxpOfficeListReceiver:
     settings: Settings
     system_id: str
     clock: Callable[[], datetime]
+    #: identifies the link's address and credentials; a failure with others is retried at once
+    connection_key: str = ""
 
     async def sync_offices_if_due(self, client: VxpClient) -> int:
         """Synchronise the office list if it is old, or if a package needs a newer one."""
         engine, system_id, now = self.engine, self.system_id, self.clock()
         last = await asyncio.to_thread(office_list.load_office_list_state, engine, system_id)
-        if last.tried_at is not None:
+        is_corrected = last.failure and last.failed_key != self.connection_key
+        if last.tried_at is not None and not is_corrected:
             held = await asyncio.to_thread(vxp_held.list_held_items, engine, system_id)
             waiting = [item.since for item in held if item.refusal.code in _DIRECTORY_CODES]
             interval = timedelta(hours=self.settings.peer.offices_every_h)
@@ -75,7 +78,9 @@ class VxpOfficeListReceiver:
             )
         except AxisError as error:
             record = office_list.record_office_list_failure
-            await asyncio.to_thread(record, engine, system_id, str(error), self.clock())
+            await asyncio.to_thread(
+                record, engine, system_id, str(error), self.clock(), self.connection_key
+            )
             raise
 
 

@@ -106,6 +106,7 @@ class PeerBacklog:
     refused: int  #: the pending deliveries whose last attempt was refused
     oldest: datetime | None  #: when the oldest pending delivery was routed
     under_way: int  #: accepted by the peer, but not yet confirmed or refused by an office
+    oldest_unrefused: datetime | None = None  #: as ``oldest``, without the refused deliveries
 
 
 def save_peer(connection: sa.Connection, peer: PeerRecord) -> None:
@@ -344,11 +345,19 @@ def mark_deliveries_polled(
 
 def count_peer_backlog(connection: sa.Connection, system_id: str) -> PeerBacklog:
     """Count the unfinished deliveries to a peer."""
+    # Over a VXP link, a failed attempt may also have an unknown outcome, or be under way again.
+    cause = sa.func.coalesce(DELIVERY.c.held_reason, "")
+    is_refused = (cause == LinkCause.REFUSED.value) | sa.not_(
+        sa.exists().where(PEER.c.system_id == system_id, PEER.c.vxp_system_id.is_not(None))
+    )
     waiting = (
         sa.select(
             sa.func.count().label("waiting"),
-            sa.func.count(PEER_REFUSAL.c.package_id).label("refused"),
+            sa.func.count(PEER_REFUSAL.c.package_id).filter(is_refused).label("refused"),
             sa.func.min(DELIVERY.c.routed_at).label("oldest"),
+            sa.func.min(DELIVERY.c.routed_at)
+            .filter(DELIVERY.c.state != DeliveryState.PARKED.value)
+            .label("oldest_unrefused"),
         )
         .select_from(_join_peer_records(system_id, DELIVERY))
         .where(*_build_pending_conditions(system_id))
@@ -362,9 +371,7 @@ def count_peer_backlog(connection: sa.Connection, system_id: str) -> PeerBacklog
             DELIVERY.c.state.not_in([DeliveryState.CONFIRMED.value, DeliveryState.REFUSED.value])
         )
     )
-    return PeerBacklog(
-        waiting=row.waiting, refused=row.refused, oldest=row.oldest, under_way=under_way or 0
-    )
+    return PeerBacklog(**row._asdict(), under_way=under_way or 0)
 
 
 def count_move_traffic(

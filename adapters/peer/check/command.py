@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from datetime import UTC, datetime
 from pathlib import Path
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING
 
 import click
 
@@ -13,9 +13,6 @@ from axis.commands.support.output import json_option, print_json_object, print_l
 from axis.errors import Lang
 
 if TYPE_CHECKING:
-    from collections.abc import Mapping
-
-    from adapters.peer.check.findings import Finding
     from adapters.peer.check.observations import Observations
     from axis.commands.support.session import CommandSession
 
@@ -65,16 +62,12 @@ def check(
       axis peer check vdxp
       axis peer check vdxp --yes --output vdxp-check.json
     """
-    import asyncio
     import math
-    from functools import partial
 
-    from adapters.peer.check.exchange import MAX_PROBES, CheckExchange
-    from adapters.peer.process import create_vxp_client
-    from axis.services.installation.resources import open_sealer
-    from axis.services.peers.check_offices import choose_check_offices, list_recent_senders
+    from adapters.peer.check.exchange import MAX_PROBES
+    from adapters.peer.check.run import run_check
+    from axis.services.peers.check_offices import choose_check_offices
     from axis.services.peers.links import require_vxp_link
-    from axis.services.peers.vxp_held import forget_held_items
 
     session: CommandSession = context.obj
     if math.isnan(timeout_s):
@@ -98,18 +91,7 @@ def check(
         return
     if output:
         output.touch()  # a path that cannot be written must fail before anything is sent
-    sealer = open_sealer(session.settings)
-
-    async def exchange() -> Observations:
-        async with create_vxp_client(session.settings, peer) as client:
-            senders = partial(list_recent_senders, session.engine, system_id)
-            return await CheckExchange(
-                client, offices, sealer, timeout_s=timeout_s, list_recent_senders=senders
-            ).run()
-
-    seen = asyncio.run(exchange())
-    # The link holds what it cannot download, which may happen to a copy that we have confirmed.
-    forget_held_items(session.engine, system_id, [copy.doc_id for _, copy in seen.list_copies()])
+    seen = run_check(session.engine, session.settings, peer, offices, timeout_s)
     context.exit(_report(seen, session.lang, output, as_json=as_json))
 
 
@@ -117,13 +99,13 @@ def _report(seen: Observations, lang: Lang, output: Path | None, *, as_json: boo
     """Print and save the findings, and return the exit code."""
     import json
 
-    from adapters.peer.check.findings import CheckResult, derive_findings
+    from adapters.peer.check.findings import CheckResult
+    from adapters.peer.check.run import build_report
 
-    findings = derive_findings(seen)
     if output:
-        text = json.dumps(_build_report(seen, findings, "en"), indent=2, ensure_ascii=False)
+        text = json.dumps(build_report(seen, "en"), indent=2, ensure_ascii=False)
         output.write_text(f"{text}\n", encoding="utf-8")
-    report = _build_report(seen, findings, lang)
+    report = build_report(seen, lang)
     if as_json:
         print_json_object(report)
     else:
@@ -144,31 +126,4 @@ def _report(seen: Observations, lang: Lang, output: Path | None, *, as_json: boo
             until=seen.until,
         )
         return 3
-    return int(any(finding.result is CheckResult.DIFFERENT for finding in findings.values()))
-
-
-def _build_report(
-    seen: Observations, findings: Mapping[str, Finding], lang: Lang
-) -> dict[str, Any]:
-    from adapters.peer.check.texts import ASSUMPTIONS, REASONS
-    from axis import __version__
-
-    return {
-        "version": __version__,
-        "checked_at": seen.uploads[0].at.isoformat(timespec="seconds"),
-        "complete": seen.is_complete,
-        "uploads": len(seen.uploads),
-        "copies": len(seen.list_copies()),
-        "findings": [
-            {
-                "question": name,
-                "result": finding.result.value,
-                "reason": finding.reason,
-                "facts": dict(finding.facts),
-                "assumed": ASSUMPTIONS[name].in_language(lang),
-                "observed": finding.reason
-                and REASONS[finding.reason].in_language(lang).format_map(finding.facts),
-            }
-            for name, finding in findings.items()
-        ],
-    }
+    return int(any(row["result"] == CheckResult.DIFFERENT for row in report["findings"]))

@@ -23,8 +23,9 @@ from axis.envelope.package import parse_package
 from axis.envelope.values import DocumentEnvelope, StatusEnvelope
 from axis.errors import AxisError
 from axis.ledger.entry import EntrySealer
+from axis.services.peers.trial_document import TEST_WARNING
 
-WARNING: Final = "THỬ KẾT NỐI, KHÔNG PHẢI VĂN BẢN CHÍNH THỨC (connection test)"
+WARNING: Final = TEST_WARNING
 #: No test package is larger, even after it has been rebuilt.
 MAX_CHECK_BYTES: Final = 256 * 1024
 CHECK_LIMITS: Final = PackageLimits(package_bytes=MAX_CHECK_BYTES)

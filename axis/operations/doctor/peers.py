@@ -11,6 +11,7 @@ from typing import Final
 from axis.delivery.causes import FAILED_LINK_CAUSES, LinkCause
 from axis.errors import AxisError
 from axis.operations.doctor.values import CheckContext, CheckFindings
+from axis.services.peers.link_status import LINK_PATIENCE, POLICY_NOTICE
 from axis.services.peers.office_list import get_office_list_state
 from axis.store.delivery_search import (
     DeliveryFilter,
@@ -24,14 +25,11 @@ from axis.store.trust import select_signature_policies
 from axis.store.vxp_links import HeldItem, HeldState, select_held_items
 from axis.trust.registry import SignaturePolicy
 
-#: Trouble that has lasted less long may still pass by itself.
-_PATIENCE: Final = timedelta(minutes=5)
 _PASSING_CODES: Final = frozenset({"peer.no-answer", "peer.not-validated", "peer.awaits-earlier"})
 #: An ended delivery is reported for this long only, because its sender has been notified.
 _FAILURE_NOTICE: Final = timedelta(days=1)
 _NEW_FAILURE_PERIOD: Final = timedelta(hours=2)
 _MAX_EXAMINED: Final = 20_000
-_POLICY_NOTICE: Final = timedelta(days=30)
 
 
 def check_peers(context: CheckContext, findings: CheckFindings) -> None:
@@ -47,7 +45,7 @@ def check_peers(context: CheckContext, findings: CheckFindings) -> None:
     for peer in peers:
         system, offices = peer.system_id, get_office_list_state(peer)
         since = peer.failed_at or peer.answered_at or peer.added_at
-        if now - since > _PATIENCE:
+        if now - since > LINK_PATIENCE:
             minutes, reason = (now - since) // timedelta(minutes=1), peer.failure or "–"
             findings.add(
                 AxisError("doctor.peer-down", system=system, minutes=minutes, reason=reason)
@@ -60,8 +58,8 @@ def check_peers(context: CheckContext, findings: CheckFindings) -> None:
         latest = max(times, key=times.__getitem__, default="")
         if len(times) > 1 and now - times[latest] < _NEW_FAILURE_PERIOD:
             findings.add(AxisError("doctor.peer-further-failure", system=system, name=latest))
-        if lenient.get(system, now) < now + _POLICY_NOTICE:
-            findings.add(AxisError("doctor.peer-policy", system=system, days=_POLICY_NOTICE.days))
+        if lenient.get(system, now) < now + POLICY_NOTICE:
+            findings.add(AxisError("doctor.peer-policy", system=system, days=POLICY_NOTICE.days))
         if offices.failure:
             findings.add(AxisError("doctor.peer-offices", system=system, reason=offices.failure))
         if unknown := offices.unknown:
@@ -78,7 +76,7 @@ def _check_held_items(
         item
         for item in items
         if item.state is HeldState.HELD
-        if item.refusal.code not in _PASSING_CODES or now - item.since > _PATIENCE
+        if item.refusal.code not in _PASSING_CODES or now - item.since > LINK_PATIENCE
     ]
     if late:
         ((reason, _),) = Counter(item.refusal.code for item in late).most_common(1)
@@ -102,7 +100,7 @@ def _check_outcomes(
     with transaction(context.engine) as connection:
         for group in count_by_cause(connection, chosen):
             count, cause = group.deliveries, group.key
-            is_late = cause == LinkCause.UNKNOWN and now - (group.oldest or now) > _PATIENCE
+            is_late = cause == LinkCause.UNKNOWN and now - (group.oldest or now) > LINK_PATIENCE
             if not (is_late or cause in {LinkCause.REFUSED, *FAILED_LINK_CAUSES}):
                 continue
             findings.add(AxisError("doctor.peer-refused", system=system, count=count, cause=cause))

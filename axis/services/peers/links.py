@@ -6,9 +6,10 @@ All functions raise DatabaseUnavailableError if the database cannot be reached.
 from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
-from contextlib import AbstractContextManager
+from contextlib import AbstractContextManager, suppress
 from datetime import datetime, timedelta
 from typing import Final
+from urllib.parse import urlsplit
 
 import sqlalchemy as sa
 
@@ -35,7 +36,7 @@ from axis.store.peers import (
 )
 from axis.store.review import review_change
 from axis.store.systems import save_last_requests
-from axis.store.trust import select_weak_system_ids
+from axis.store.trust import save_signature_policy, select_weak_system_ids
 from axis.store.vxp_links import (
     CLOSED_HELD_STATES,
     HeldState,
@@ -43,6 +44,7 @@ from axis.store.vxp_links import (
     select_held_items,
 )
 from axis.trust.effects import RightChange
+from axis.trust.registry import SignaturePolicy
 
 __all__ = [
     "DatabaseUnavailableError",
@@ -53,6 +55,8 @@ __all__ = [
     "record_link_status",
 ]
 
+#: Possible duplicates are reported for this long.
+DUPLICATE_PERIOD: Final = timedelta(days=30)
 #: The commands whose effects the synchronisation of a link's office list can have.
 _LIST_COMMANDS: Final = (
     *("office import", "office move", "office recode", "office rename"),
@@ -60,22 +64,32 @@ _LIST_COMMANDS: Final = (
 )
 
 
-def add_peer(engine: sa.Engine, peer: PeerRecord, *, name: str, by: str) -> None:
+def add_peer(
+    engine: sa.Engine,
+    peer: PeerRecord,
+    *,
+    name: str,
+    by: str,
+    unsigned: tuple[datetime, str] | None = None,
+) -> None:
     """Add a peer, or update the address of an existing one.
 
     A system with the same id and the given name is added to the directory unless it exists.
+    ``unsigned`` is the end and the reason of a permission for unsigned packages.
 
     Raises:
+        AxisError: ``peer.url``: the address is not an HTTP or HTTPS URL.
         AxisError: ``peer.other-system``: the id belongs to a system that is not another axis.
         AxisError: ``system.bad-id``: the id cannot be part of a queue's name.
     """
     system_id = peer.system_id
+    _require_http_url(peer.url)
     with transaction(engine) as connection:
         directory = open_directory_for_change(connection, None, dry_run=False)
         known = [other for other in select_peers(connection) if other.system_id == system_id]
         if any(other.protocol != peer.protocol for other in known):
             raise AxisError("peer.options", protocol=known[0].protocol)
-        is_weak = system_id in select_weak_system_ids(connection, peer.added_at)
+        is_weak = bool(unsigned) or system_id in select_weak_system_ids(connection, peer.added_at)
         system, rights = directory.get_system(system_id), _describe_link(directory, peer, is_weak)
         if system is None:
             plan = plan_system_registration(
@@ -93,6 +107,20 @@ def add_peer(engine: sa.Engine, peer: PeerRecord, *, name: str, by: str) -> None
         else:
             review_change(connection, *rights)
         save_peer(connection, peer)
+        if unsigned:
+            policy, (until, reason) = SignaturePolicy.LEGACY_UNSIGNED, unsigned
+            save_signature_policy(
+                connection, system_id, policy, until=until, reason=reason, at=peer.added_at
+            )
+
+
+def _require_http_url(url: str) -> None:
+    with suppress(ValueError):
+        parts = urlsplit(url)
+        is_plain = not (parts.query or parts.fragment) and url.split() == [url]
+        if parts.scheme in ("http", "https") and parts.hostname and parts.port != 0 and is_plain:
+            return
+    raise AxisError("peer.url", url=url[:200])
 
 
 def _describe_link(directory: Directory, peer: PeerRecord, is_weak: bool) -> Iterator[RightChange]:
@@ -149,7 +177,7 @@ def count_link_troubles(engine: sa.Engine, system_id: str, now: datetime) -> dic
         return {
             "held": sum(item.state not in CLOSED_HELD_STATES for item in items),
             "given_up": given_up,
-            "duplicates": count_possible_duplicates(connection, system_id, now - timedelta(30)),
+            "duplicates": count_possible_duplicates(connection, system_id, now - DUPLICATE_PERIOD),
         }
 
 

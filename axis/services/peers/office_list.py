@@ -50,6 +50,7 @@ class OfficeListState(msgspec.Struct, frozen=True, kw_only=True):
 
     tried_at: datetime | None = None
     failure: str | None = None  #: why that attempt changed nothing
+    failed_key: str = ""  #: identifies the address and credentials of a failed attempt
     synced_at: datetime | None = None
     offices: int = 0
     added: int = 0
@@ -71,11 +72,23 @@ def load_office_list_state(engine: sa.Engine, system_id: str) -> OfficeListState
         )
 
 
-def record_office_list_failure(engine: sa.Engine, system_id: str, why: str, now: datetime) -> None:
+def record_office_list_failure(
+    engine: sa.Engine, system_id: str, why: str, now: datetime, key: str = ""
+) -> None:
     """Record that the list could not be read or was not applied."""
     last = load_office_list_state(engine, system_id)
     with transaction(engine) as connection:
-        state = msgspec.structs.replace(last, tried_at=now, failure=why[:500])
+        state = msgspec.structs.replace(last, tried_at=now, failure=why[:500], failed_key=key)
+        save_office_list_state(connection, system_id, state)
+
+
+def request_office_list(engine: sa.Engine, system_id: str, *, accept_short: bool) -> None:
+    """Make the link synchronise the list in its next round."""
+    last = load_office_list_state(engine, system_id)
+    state = msgspec.structs.replace(
+        last, tried_at=None, offices=0 if accept_short else last.offices
+    )
+    with transaction(engine) as connection:
         save_office_list_state(connection, system_id, state)
 
 
