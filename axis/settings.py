@@ -178,6 +178,7 @@ class ConsoleSettings(SettingsSection, frozen=True):
 
     name: str = "Trục liên thông văn bản"  #: name shown in page titles and authenticator apps
     operator: str = ""  #: body that operates the axis, shown in the console and in reports
+    province: str = ""  #: code of the province whose own axis this is, such as H41
     notice: str = ""  #: text of a banner on every page, for example to mark a trial installation
     idle_minutes: int = 30  #: a session ends after this long without a request
     session_hours: int = 10  #: maximum duration of a session

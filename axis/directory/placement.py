@@ -2,14 +2,19 @@
 
 from __future__ import annotations
 
+import re
+from collections import Counter
 from collections.abc import Callable, Sequence
 from datetime import datetime
 from functools import lru_cache
-from typing import NamedTuple
+from typing import Final, NamedTuple
 
-from axis.directory.records import find_valid_fact, get_status_at
+from axis.directory.records import find_valid_fact, get_code_at, get_status_at
 from axis.directory.snapshot import Directory
 from axis.directory.values import OfficeLevel, OfficeState, to_micros
+
+#: The part of a code that names a province, in the formats 000.12.34.H41 and H41.34.12.
+_PROVINCE_PART: Final = re.compile(r"^H\d\d\b|\bH\d\d$")
 
 
 class OfficeGroup(NamedTuple):
@@ -27,6 +32,36 @@ def group_active_offices(directory: Directory, at: datetime) -> Sequence[OfficeG
     """
     start, _ = directory.find_stable_period(to_micros(at))
     return _group_offices(directory, start)
+
+
+def list_own_office_ids(directory: Directory, province_code: str, at: datetime) -> frozenset[str]:
+    """Return the active offices for which a province's own axis is responsible.
+
+    These are the offices that local systems serve, and those that belong to the province by their
+    parents or their code. Without ``province_code``, it is the province of most local offices.
+    """
+    start, _ = directory.find_stable_period(to_micros(at))
+    return _find_own_offices(directory, province_code, start)
+
+
+@lru_cache(maxsize=1)
+def _find_own_offices(directory: Directory, province_code: str, t: int) -> frozenset[str]:
+    def parse_province(office_id: str) -> str:
+        record = directory.get_record(office_id)
+        found = _PROVINCE_PART.search(get_code_at(record, t).upper()) if record else None
+        return found[0] if found else ""
+
+    provinces: dict[str, str] = {}
+    local: set[str] = set()
+    for group in _group_offices(directory, t):
+        above = parse_province(group.province_id)
+        provinces |= {key: above or parse_province(key) for key in group.office_ids}
+        if group.system_id and not directory.is_peer(group.system_id):
+            local.update(group.office_ids)
+    named = _PROVINCE_PART.search(province_code.upper())
+    counts = Counter(filter(None, map(provinces.get, local)))
+    own = named[0] if named else max(sorted(counts), key=counts.__getitem__, default=None)
+    return frozenset(local | {key for key, province in provinces.items() if province == own})
 
 
 def find_province_id(directory: Directory, code: str, at: datetime) -> str:

@@ -9,6 +9,7 @@ from pathlib import Path
 
 import msgspec
 
+from axis.directory.provinces import PROVINCE_TILES
 from axis.durable import open_durably
 from axis.errors import AxisError
 from axis.operations.setup.answers import build_name
@@ -33,6 +34,7 @@ def create_settings_file(
         if "axis" in cluster.list_databases():
             raise AxisError("setup.database-exists", path=str(CONFIG))
     database, broker = (f"axis:{secrets.token_hex(24)}@127.0.0.1" for _ in range(2))
+    code = next((tile.code for tile in PROVINCE_TILES if tile.name == province), "")
     content = msgspec.toml.encode(
         {
             "home": str(HOME),
@@ -40,7 +42,7 @@ def create_settings_file(
             "amqp": {"url": amqp_url or f"amqp://{broker}:5672/axis"},
             "notary": {"origin": f"{host}/ledger"},
             "gateway": {"port": 8040, "url": f"https://{host}", "proxies": ["127.0.0.1"]},
-            "console": {"name": build_name(province)},
+            "console": {"name": build_name(province), "province": code},
             "metrics": {"port": 8049},
             "backup": {"path": str(backup)},
         }
