@@ -39,17 +39,10 @@ _TITLES: Final = {
     "alert ack": ("Tiếp nhận xử lý cảnh báo", "Acknowledge an alert"),
     "alert silence": ("Tạm tắt cảnh báo", "Silence alerts"),
     "alert end": ("Kết thúc cảnh báo", "Resolve an alert"),
-    "alert test": ("Gửi cảnh báo thử", "Send a test alert"),
-    "policy signing": ("Đặt chính sách ký số", "Set a signature policy"),
     "system provision": ("Thiết lập tài khoản AMQP", "Set up an AMQP account"),
     "system webhook set": ("Đặt địa chỉ webhook", "Set a webhook"),
     "system webhook remove": ("Gỡ webhook", "Remove a webhook"),
     "system webhook replay": ("Gửi lại thông báo webhook", "Repeat webhook notifications"),
-    "peer add": ("Thêm hoặc sửa trục liên kết", "Add or change a link"),
-    "peer sync": ("Đồng bộ danh mục cơ quan", "Synchronise the offices"),
-    "peer check": ("Kiểm tra trục liên kết", "Check a link"),
-    "peer refuse": ("Từ chối gói tin đang tạm giữ", "Refuse a held package"),
-    "peer retry": ("Thử lại gói tin đang tạm giữ", "Retry held packages"),
     "type add": ("Thêm loại thông điệp", "Add a message type"),
     "type activate": ("Kích hoạt loại thông điệp", "Activate a message type"),
     "type retire": ("Ngừng dùng loại thông điệp", "Retire a message type"),
@@ -89,6 +82,8 @@ def find_form(command: str, names: Collection[str] = ()) -> AdminForm | None:
     from adapters.console.admin.index import ADMIN_FORMS  # its pages import this module
 
     forms = [form for form in ADMIN_FORMS if form.command == command]
+    if command in _TITLES:  # the forms do only a part of what the command can do
+        forms = [form for form in forms if names and form.accepts(names)]
     return next((form for form in forms if form.accepts(names)), forms[-1] if forms else None)
 
 

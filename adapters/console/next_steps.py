@@ -35,10 +35,17 @@ _FIND_OFFICE_STEP: Final = _NextStepTemplate(
 _SHOW_SYSTEMS_STEP: Final = _NextStepTemplate(
     BilingualText(vi="Xem danh sách hệ thống", en="View systems"), "/systems"
 )
+_MOVE_OFFICE_STEP: Final = _NextStepTemplate(
+    BilingualText(vi="Chuyển một cơ quan về Trục này", en="Move an office to this axis"),
+    "/admin/peer/move",
+)
 _SHOW_CERTIFICATES_STEP: Final = _NextStepTemplate(
     BilingualText(vi="Xem danh sách chứng thư số", en="View certificates"), "/certificates"
 )
 
+_LINK_ALERTS: Final = (
+    *("down", "further-failure", "held", "offices", "policy", "refused", "undelivered", "unlisted"),
+)
 _REVOKE_CHANGE_TEXTS: Final = BilingualText(
     vi="Mở trang của cơ quan để xem lịch sử và hủy thay đổi trước đó",
     en="Open the office to see its history and revoke the other change",
@@ -92,6 +99,17 @@ _STEPS_BY_ERROR_CODE: Final[Mapping[str, _NextStepTemplate]] = {
     "doctor.path-invalid": _NextStepTemplate(
         BilingualText(vi="Xem chứng thư số", en="View certificates"), "/certificates"
     ),
+    **dict.fromkeys(
+        (f"doctor.peer-{name}" for name in _LINK_ALERTS),
+        _NextStepTemplate(
+            BilingualText(
+                vi="Xem và xử lý tại trang Trục quốc gia", en="Resolve it on the link’s page"
+            ),
+            "/link",
+            "system",
+            "system",
+        ),
+    ),
     "doctor.system-failing": _SHOW_SYSTEMS_STEP,
     "doctor.system-not-fetching": _NextStepTemplate(
         BilingualText(vi="Xem các lượt chuyển phát này", en="View these deliveries"),
@@ -137,6 +155,20 @@ _STEPS_BY_ERROR_CODE: Final[Mapping[str, _NextStepTemplate]] = {
         )
     ),
     "office.unknown": _FIND_OFFICE_STEP,
+    "peer.check-not-local": _MOVE_OFFICE_STEP,
+    "peer.check-offices": _MOVE_OFFICE_STEP,
+    "peer.not-held": _NextStepTemplate(
+        BilingualText(vi="Xem các gói tin đang tạm giữ", en="View the held packages"), "/link"
+    ),
+    "peer.test-unsigned": _NextStepTemplate(
+        BilingualText(
+            vi="Gửi văn bản từ chính hệ thống đó, hoặc cho phép hệ thống gửi gói tin chưa ký số",
+            en="Send the document from that system, or allow it to send unsigned packages",
+        ),
+        "/admin/system/policy",
+        "system_id",
+        "system_id",
+    ),
     "recipient.unknown": _FIND_OFFICE_STEP,
     "system.unknown": _SHOW_SYSTEMS_STEP,
 }

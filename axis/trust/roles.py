@@ -20,6 +20,9 @@ class AdminRole(StrEnum):
     ADMINISTRATOR = "administrator"  #: the roles of accounts; changes nothing else
 
 
+#: Action → required role, for the console's forms that have no command.
+CONSOLE_ACTIONS: Final = {"alert set": AdminRole.KEEPER, "keys confirm": AdminRole.KEEPER}
+
 #: Command → required role. An unlisted command changes nothing that other users see.
 REQUIRED_ROLES: Final[Mapping[str, AdminRole]] = {
     "send": AdminRole.OPERATOR,
@@ -96,6 +99,7 @@ REQUIRED_ROLES: Final[Mapping[str, AdminRole]] = {
     "admin add": AdminRole.ADMINISTRATOR,
     "admin role": AdminRole.ADMINISTRATOR,
     "admin remove": AdminRole.ADMINISTRATOR,
+    **CONSOLE_ACTIONS,
 }
 
 #: Command → required role, for commands that show documents, their senders and recipients, or the

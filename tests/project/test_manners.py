@@ -5,7 +5,7 @@ from __future__ import annotations
 import inspect
 
 from axis.commands.support.confirmation import CONFIRMATION_WARNINGS
-from axis.trust.roles import REQUIRED_ROLES
+from axis.trust.roles import CONSOLE_ACTIONS, REQUIRED_ROLES
 from tests.support.project import commands
 
 ALL = dict(commands())
@@ -84,7 +84,8 @@ def test_a_command_that_lists_rows_gives_them_as_table_json_and_csv():
 
 
 def test_a_changing_command_can_be_undone_or_has_yes():
-    lacking = [w for w in REQUIRED_ROLES if w not in TAKEN_BACK and "--yes" not in _options(w)]
+    changing = REQUIRED_ROLES.keys() - CONSOLE_ACTIONS.keys()
+    lacking = [w for w in changing if w not in TAKEN_BACK and "--yes" not in _options(w)]
     assert lacking == []
     assert [words for words in TAKEN_BACK if words not in REQUIRED_ROLES] == []
 

@@ -18,6 +18,7 @@ from axis.services.accounts.console_accounts import ConsoleAccountKind
 from axis.trust.effects import ChangeEffect
 
 REGISTRARS: Final = (ConsoleAccountKind.REGISTRAR,)
+OPERATORS: Final = (ConsoleAccountKind.OPERATOR,)
 
 
 class FieldKind(StrEnum):
@@ -123,6 +124,7 @@ class ActionResult:
     tables: Sequence[SummaryTable] = ()
     links: Sequence[tuple[str, str]] = ()  #: texts and URLs of the next steps
     offers_installer: bool = False  #: whether the agent's installer is shown beside the download
+    is_failure: bool = False  #: the action was carried out, but the message reports a problem
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

@@ -10,8 +10,11 @@ from adapters.console.admin import (
     communes,
     credentials,
     enrollments,
+    first_steps,
+    links,
     office_moves,
     quarantine,
+    signature_policies,
     systems,
 )
 from adapters.console.admin.approvals import list_visible_requests
@@ -37,7 +40,10 @@ ADMIN_FORMS: Final[tuple[AdminForm, ...]] = (
     *reversal.FORMS,
     *groups.FORMS,
     *systems.FORMS,
+    *signature_policies.FORMS,
+    *links.FORMS,
     *office_moves.FORMS,
+    *first_steps.FORMS,
     *credentials.FORMS,
     *certificates.FORMS,
     *communes.FORMS,
@@ -54,6 +60,7 @@ _LIST_PAGES: Final[tuple[tuple[str, BilingualText, BilingualText, bool], ...]] =
         BilingualText(vi="Danh sách hệ thống", en="List of systems"),
         True,
     ),
+    ("/start", first_steps.SECTION, BilingualText(vi="Các bước cài đặt", en="Checklist"), False),
     ("/certificates", certificates.SECTION, certificates.LIST_TITLE, True),
     ("/admin/enrollments", enrollments.SECTION, enrollments.LIST_TITLE, True),
     (
@@ -77,7 +84,8 @@ _LIST_PAGES: Final[tuple[tuple[str, BilingualText, BilingualText, bool], ...]] =
 )
 #: The forms that the page offers first, if the account may use them.
 _FREQUENT_PATHS: Final = (
-    *("/admin/enrollments", "/admin/commune/connect", "/admin/certificate/register"),
+    *("/admin/enrollments", "/admin/commune/connect", "/admin/peer/move"),
+    "/admin/certificate/register",
     *("/admin/office/add", "/admin/system/add", "/admin/token/new", "/admin/account/add"),
 )
 
@@ -92,7 +100,7 @@ def show_admin_index(request: ConsoleRequest) -> ConsoleResponse:
         if is_scoped or is_national:
             sections[section].append((path, title))
     for form in ADMIN_FORMS:
-        is_allowed = request.person.kind in form.kinds and (form.is_scoped or is_national)
+        is_allowed = request.may_open(form.path)
         if form.is_listed and is_allowed and form.is_relevant(request):
             sections[form.section].append((form.path, form.title))
     waiting = sum(approval.approved is None for approval in list_visible_requests(request))

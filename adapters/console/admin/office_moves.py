@@ -7,21 +7,17 @@ from io import StringIO
 from typing import Final
 
 from adapters.console.admin import forms
+from adapters.console.admin.links import SECTION, list_links
 from adapters.console.admin.office_fields import build_office_field
 from adapters.console.admin.system_access import require_visible_system
 from adapters.console.admin.system_fields import SYSTEM_FIELD, suggest_systems
-from adapters.console.admin.systems import OFFICES_FIELD, SECTION
+from adapters.console.admin.systems import OFFICES_FIELD
 from adapters.console.naming import get_current_directory
 from adapters.console.request import ConsoleRequest
 from adapters.web.uploads import UploadedFile
 from axis.bilingual import BilingualText
 from axis.formats.writing import BYTE_ORDER_MARK, write_csv
-from axis.services.peers.links import list_peers
 from axis.services.peers.office_moves import OfficeMove, move_offices, preview_office_move
-
-
-def _list_links(request: ConsoleRequest) -> list[str]:
-    return [p.system_id for p in list_peers(request.installation.engine) if p.vxp_system_id]
 
 
 def _suggest_local_systems(request: ConsoleRequest) -> list[tuple[str, str]]:
@@ -96,8 +92,8 @@ FORMS: Final = (
             ),
         ),
         prepare=_prepare,
-        prefill=lambda request: {"link": next(iter(_list_links(request)), "")},
+        prefill=lambda request: {"link": next((p.system_id for p in list_links(request)), "")},
         is_scoped=True,
-        is_relevant=lambda request: bool(_list_links(request)),
+        is_relevant=lambda request: bool(list_links(request)),
     ),
 )

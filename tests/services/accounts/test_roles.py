@@ -5,6 +5,7 @@ from __future__ import annotations
 import pytest
 
 from axis.trust.roles import (
+    CONSOLE_ACTIONS,
     REQUIRED_READ_ROLES,
     REQUIRED_ROLES,
     AdminRole,
@@ -44,7 +45,7 @@ admin list, admin approve, admin refuse
 def test_every_command_has_a_role_or_changes_nothing() -> None:
     free = {words.strip() for words in FREE.split(",")}
     known = {words for words, _ in commands() if not words.startswith("bench ")}
-    listed = set(REQUIRED_ROLES) | set(REQUIRED_READ_ROLES)
+    listed = (REQUIRED_ROLES.keys() - CONSOLE_ACTIONS.keys()) | set(REQUIRED_READ_ROLES)
     assert listed <= known
     assert not free & listed
     assert known - free - listed == set(), "give each a role in DUTIES or READS, or say it is free"

@@ -1,0 +1,231 @@
+"""The forms of a new installation: the copies of its keys, its alerts and a test document."""
+
+from __future__ import annotations
+
+from contextlib import nullcontext
+from functools import partial
+from typing import Final
+
+from adapters.console.admin import links
+from adapters.console.admin.forms import (
+    OPERATORS,
+    ActionPlan,
+    ActionResult,
+    AdminForm,
+    FieldKind,
+    FormField,
+    FormInput,
+)
+from adapters.console.admin.office_fields import build_office_field
+from adapters.console.naming import get_current_directory, make_office_lookup_by_code
+from adapters.console.request import ConsoleRequest
+from axis.bilingual import BilingualText, untranslated
+from axis.errors import AxisError
+from axis.operations.alerts.recipients import MAIL_RECORD, load_mail_settings, merge_mail_settings
+from axis.operations.alerts.send import check_alert_settings, parse_mail_addresses
+from axis.operations.alerts.watch import send_test_alerts
+from axis.operations.doctor.machine import list_secret_files
+from axis.proxy import is_loopback_host
+from axis.services.installation.records import name_secret_file, replace_secret_file, save_record
+from axis.services.peers.trial_document import find_test_system, send_test_document
+
+SECTION: Final = BilingualText(vi="Cài đặt và cảnh báo", en="Installation and alerts")
+_SERVER_LABEL: Final = BilingualText(vi="Máy chủ thư (SMTP)", en="Mail server (SMTP)")
+_MAIL_LABEL: Final = BilingualText(vi="Địa chỉ thư nhận cảnh báo", en="Recipients of alerts")
+_SENDER_LABEL: Final = BilingualText(vi="Nơi gửi (trong tỉnh)", en="Local sender")
+_RECIPIENT_LABEL: Final = BilingualText(vi="Nơi nhận (qua Trục quốc gia)", en="Outside recipient")
+
+
+def _prepare_keys(request: ConsoleRequest, given: FormInput) -> ActionPlan:
+    say = request.say
+    if given["first_place"].casefold() == given["second_place"].casefold():
+        raise AxisError("console.same-place", field="second_place")
+    files = dict.fromkeys(path for _, path in list_secret_files(request.installation.settings))
+    return ActionPlan(
+        # The record of the action is the whole result.
+        apply=lambda: ActionResult(message=say("Đã ghi nhận.", "Your statement was recorded.")),
+        summary=say(
+            "Bạn xác nhận rằng mỗi nơi đều có một bản sao của các tệp sau.",
+            "You confirm that each of the two places has a copy of these files.",
+        ),
+        facts=[
+            *((say("Nơi cất giữ", "Place"), place) for place in given.values.values()),
+            *((say("Tệp", "File"), path) for path in files),
+        ],
+    )
+
+
+def _prefill_alerts(request: ConsoleRequest) -> dict[str, str]:
+    alerts = load_mail_settings(request.installation.engine, request.installation.settings).alerts
+    names = "smtp_host", "smtp_port", "smtp_security", "smtp_user", "mail_from"
+    return {"mail_to": ", ".join(alerts.mail_to)} | {n: str(getattr(alerts, n)) for n in names}
+
+
+def _prepare_alerts(request: ConsoleRequest, given: FormInput) -> ActionPlan:
+    say, settings, host = request.say, request.installation.settings, given["smtp_host"]
+    if settings.alerts.smtp_host:
+        raise AxisError("alert.set-on-server")
+    password = given["smtp_password"].encode()
+    is_exposed = given["smtp_security"] == "none" and not is_loopback_host(host)
+    if bool(password) != bool(given["smtp_user"]) or (password and is_exposed):
+        raise AxisError("alert.login", field="smtp_password")
+    path = name_secret_file(settings, "smtp", password)
+    recipients = parse_mail_addresses(given.split("mail_to"))
+    values = {
+        **given.values,
+        "mail_to": recipients,
+        "smtp_port": given.get_number("smtp_port"),
+        "smtp_password": str(path) if password else "",
+    }
+    check_alert_settings(merge_mail_settings(settings, values).alerts)
+
+    def apply() -> ActionResult:
+        with replace_secret_file(path, password) if password else nullcontext():
+            save_record(request.installation.engine, MAIL_RECORD, values)
+        return _test_alerts(request)
+
+    return ActionPlan(
+        apply=apply,
+        summary=say(
+            "Cảnh báo sẽ được gửi tới các địa chỉ này, bắt đầu bằng một thư thử.",
+            "Alerts will be sent to these addresses, starting with a test message.",
+        ),
+        facts=[
+            (say(_MAIL_LABEL), ", ".join(recipients)),
+            (say(_SERVER_LABEL), f"{host}:{given['smtp_port']}"),
+        ],
+    )
+
+
+def _test_alerts(request: ConsoleRequest) -> ActionResult:
+    results = send_test_alerts(request.installation.engine, request.installation.settings)
+    if error := next((error for _, error in results if error), None):
+        text = request.say("Sửa thông tin gửi cảnh báo", "Correct the settings")
+        return ActionResult(
+            message=error.refusal.text(request.lang),
+            is_failure=True,
+            links=[(text, request.link("/admin/alert/set"))],
+        )
+    vi = "Đã gửi cảnh báo thử. Hãy hỏi người nhận xem thư đã đến chưa."
+    en = "The test alert was sent. Ask its recipients whether it has arrived."
+    return ActionResult(message=request.say(vi, en))
+
+
+def _prepare_test_document(request: ConsoleRequest, given: FormInput) -> ActionPlan:
+    installation, say, directory = request.installation, request.say, get_current_directory(request)
+    name = make_office_lookup_by_code(directory, request.now)
+    sender, recipient = name(given["sender"].upper()), name(given["recipient"].upper())
+    system_id = find_test_system(
+        installation.engine, directory, sender.code, recipient.code, request.now
+    )
+
+    def apply() -> ActionResult:
+        package_id = send_test_document(
+            installation.engine, installation.settings, system_id, sender.code, recipient.code
+        )
+        text = say("Theo dõi văn bản", "Follow the document")
+        return ActionResult(
+            message=say("Đã gửi văn bản thử.", "The test document was submitted."),
+            links=[(text, request.link(f"/document/{package_id}"))],
+        )
+
+    return ActionPlan(
+        apply=apply,
+        summary=say(
+            "Một văn bản chưa ký số, ghi rõ là văn bản thử, sẽ thực sự được gửi tới nơi nhận.",
+            "An unsigned document that is marked as a test will really be sent to the recipient.",
+        ),
+        facts=[(say(_SENDER_LABEL), sender), (say(_RECIPIENT_LABEL), recipient)],
+    )
+
+
+_optional: Final = partial(FormField, required=False)
+FORMS: Final = (
+    AdminForm(
+        path="/admin/keys/confirm",
+        command="keys confirm",
+        section=SECTION,
+        title=BilingualText(vi="Xác nhận đã cất giữ khóa", en="Confirm the copies of the keys"),
+        description=BilingualText(
+            vi="Không thể tạo lại các tệp khóa được liệt kê khi kết thúc cài đặt, và trang quản "
+            "trị không cho tải các tệp này. Hãy ghi lại nơi cất giữ hai bản sao ngoại tuyến.",
+            en="The key files that were listed at the end of the set-up cannot be recreated, and "
+            "the console never hands them out. Record where their two offline copies are kept.",
+        ),
+        fields=(
+            FormField("first_place", BilingualText(vi="Két thứ nhất", en="First safe")),
+            FormField("second_place", BilingualText(vi="Két thứ hai", en="Second safe")),
+        ),
+        prepare=_prepare_keys,
+    ),
+    AdminForm(
+        path="/admin/alert/set",
+        command="alert set",
+        section=SECTION,
+        title=BilingualText(vi="Gửi cảnh báo qua thư điện tử", en="Send alerts by email"),
+        description=BilingualText(
+            vi="Trục gửi thư khi có sự cố cần xử lý. Phân cách các địa chỉ bằng dấu phẩy.",
+            en="The axis sends a message when a problem needs you. Separate addresses by commas.",
+        ),
+        fields=(
+            FormField("mail_to", _MAIL_LABEL, max_length=500),
+            FormField("mail_from", BilingualText(vi="Địa chỉ gửi", en="Sender’s address")),
+            FormField("smtp_host", _SERVER_LABEL),
+            FormField(
+                "smtp_port", BilingualText(vi="Cổng", en="Port"), FieldKind.NUMBER, maximum=65535
+            ),
+            FormField(
+                "smtp_security",
+                BilingualText(vi="Mã hóa", en="Encryption"),
+                FieldKind.CHOICE,
+                choices=[
+                    ("starttls", untranslated("STARTTLS")),
+                    ("tls", untranslated("TLS")),
+                    ("none", BilingualText(vi="không mã hóa", en="none")),
+                ],
+            ),
+            _optional("smtp_user", BilingualText(vi="Tên đăng nhập", en="User name")),
+            _optional(
+                "smtp_password", BilingualText(vi="Mật khẩu", en="Password"), FieldKind.SECRET
+            ),
+        ),
+        prepare=_prepare_alerts,
+        prefill=_prefill_alerts,
+        has_secrets=True,
+    ),
+    AdminForm(
+        path="/admin/alert/test",
+        command="alert test",
+        section=SECTION,
+        title=BilingualText(vi="Gửi cảnh báo thử", en="Send a test alert"),
+        description=BilingualText(
+            vi="Kiểm tra cảnh báo có đến được người nhận hay không.",
+            en="Find out whether alerts reach their recipients.",
+        ),
+        fields=(),
+        prepare=lambda request, _: ActionPlan(
+            apply=partial(_test_alerts, request),
+            summary=request.say(
+                "Mỗi người nhận sẽ nhận một thư.", "Each recipient gets a message."
+            ),
+        ),
+        kinds=OPERATORS,
+    ),
+    AdminForm(
+        path="/admin/peer/test",
+        command="send",
+        section=links.SECTION,
+        title=BilingualText(vi="Gửi văn bản thử", en="Send a test document"),
+        description=BilingualText(
+            vi="Hãy thống nhất trước với nơi nhận và đề nghị họ gửi lại một văn bản.",
+            en="Agree on the test with the recipient first, and ask for a document in return.",
+        ),
+        fields=(
+            build_office_field("sender", _SENDER_LABEL),
+            build_office_field("recipient", _RECIPIENT_LABEL),
+        ),
+        prepare=_prepare_test_document,
+        kinds=OPERATORS,
+        is_relevant=lambda request: bool(links.list_links(request)),
+    ),
+)

@@ -1,0 +1,324 @@
+"""Add the link to the national axis, test it, and settle the packages that it holds."""
+
+from __future__ import annotations
+
+from contextlib import ExitStack
+from dataclasses import replace
+from functools import partial
+from typing import Final
+
+from cryptography.hazmat.primitives.serialization import Encoding
+
+from adapters.console.admin.actions import create_guard
+from adapters.console.admin.forms import (
+    OPERATORS,
+    ActionPlan,
+    ActionResult,
+    AdminForm,
+    FieldKind,
+    FormField,
+    FormInput,
+)
+from adapters.console.admin.office_fields import build_office_field
+from adapters.console.admin.signature_policies import UNTIL_FIELD, read_policy_end
+from adapters.console.naming import get_current_directory, make_office_lookup_by_code
+from adapters.console.request import ConsoleRequest
+from adapters.peer.check.exchange import MAX_PROBES
+from adapters.peer.check.run import start_check
+from adapters.peer.process import refuse_held_item
+from adapters.web.rendering import format_date
+from adapters.web.uploads import UploadedFile
+from axis.bilingual import BilingualText
+from axis.services.installation.records import name_secret_file, replace_secret_file
+from axis.services.peers.check_offices import choose_check_offices
+from axis.services.peers.links import PeerRecord, add_peer, list_peers, require_vxp_link
+from axis.services.peers.office_list import request_office_list
+from axis.services.peers.vxp_held import list_held_items, require_held_item, schedule_retry
+from axis.trust.certificates import parse_certificates, refuse_private_keys
+
+SECTION: Final = BilingualText(vi="Trục quốc gia", en="National axis")
+_URL_LABEL: Final = BilingualText(vi="Địa chỉ API của Trục quốc gia", en="Address of its VXP API")
+_ID_LABEL: Final = BilingualText(vi="Mã hệ thống được cấp (SystemId)", en="Our system ID there")
+
+
+def list_links(request: ConsoleRequest) -> list[PeerRecord]:
+    """Return the VXP links."""
+    return [peer for peer in list_peers(request.installation.engine) if peer.vxp_system_id]
+
+
+def _prefill(request: ConsoleRequest) -> dict[str, str]:
+    links, wanted = list_links(request), request.text("system_id")
+    peer = next((peer for peer in links if wanted in ("", peer.system_id)), None)
+    if peer is None:
+        return {"system_id": "vdxp", "until": f"{request.now.year + 2}-12-31"}
+    return {"system_id": peer.system_id, "url": peer.url, "vxp_system_id": peer.vxp_system_id or ""}
+
+
+def _finish(request: ConsoleRequest, given: FormInput, vi: str, en: str) -> ActionResult:
+    text = request.say("Xem trạng thái liên kết", "View the state of the link")
+    links = [(text, request.link("/link", system=given["system_id"]))]
+    return ActionResult(message=request.say(vi, en), links=links)
+
+
+def _extract_authorities(file: UploadedFile) -> UploadedFile:
+    refuse_private_keys(file.content, source=file.name)
+    found = parse_certificates(file.content, source=file.name)
+    return UploadedFile(file.name, b"".join(each.public_bytes(Encoding.PEM) for each in found))
+
+
+def _prepare_add(request: ConsoleRequest, given: FormInput) -> ActionPlan:
+    say, engine, system_id = request.say, request.installation.engine, given["system_id"]
+    contents = {"secret": given["secret"].strip().encode()}
+    contents |= {name: file.content for name, file in given.files.items()}
+    paths = {
+        name: name_secret_file(request.installation.settings, f"{name} {system_id}", content)
+        for name, content in contents.items()
+    }
+    known = next((peer for peer in list_links(request) if peer.system_id == system_id), None)
+    peer = PeerRecord(
+        system_id=system_id,
+        url=given["url"].rstrip("/"),
+        vxp_system_id=given["vxp_system_id"],
+        token_file=str(paths["secret"]),
+        ca_file=str(paths["ca"]) if "ca" in paths else known.ca_file if known else None,
+        added_at=request.now,
+    )
+    end = read_policy_end(request, given) if given["until"] else None
+    unsigned, by = (end, given.why) if end else None, request.person.name
+    add = partial(add_peer, engine, peer, name=SECTION.vi, by=by, unsigned=unsigned)
+
+    def apply() -> ActionResult:
+        with ExitStack() as files:
+            for name, path in paths.items():
+                files.enter_context(replace_secret_file(path, contents[name]))
+            add()
+        vi = "Đã lưu liên kết. Trục sẽ kết nối sau vài giây."
+        return _finish(request, given, vi, "The link was saved. It connects within a few seconds.")
+
+    plain = say(
+        "Địa chỉ không dùng HTTPS nên văn bản không được mã hóa trên đường truyền.",
+        "The address does not use HTTPS, so documents travel unencrypted.",
+    )
+    return ActionPlan(
+        apply=apply,
+        effect=create_guard(request, "peer add").rehearse(add),
+        summary=say(f"Liên kết {system_id} sẽ được lưu.", f"The link {system_id} will be saved."),
+        facts=[
+            (say(_URL_LABEL), peer.url),
+            (say(_ID_LABEL), peer.vxp_system_id),
+            (say(_UNSIGNED_LABEL), format_date(given.get_date("until")) if end else "–"),
+        ],
+        warnings=[] if peer.url.lower().startswith("https:") else [plain],
+    )
+
+
+def _prepare_sync(request: ConsoleRequest, given: FormInput) -> ActionPlan:
+    engine = request.installation.engine
+    peer = require_vxp_link(engine, given["system_id"])
+
+    def apply() -> ActionResult:
+        request_office_list(engine, peer.system_id, accept_short=bool(given["accept_short"]))
+        vi, en = "Việc đồng bộ sẽ bắt đầu sau vài giây.", "The synchronisation starts in a moment."
+        return _finish(request, given, vi, en)
+
+    summary = request.say(
+        f"Danh mục cơ quan sẽ được tải từ {peer.url}.", f"The offices will be read from {peer.url}."
+    )
+    return ActionPlan(apply=apply, summary=summary)
+
+
+def _prepare_check(request: ConsoleRequest, given: FormInput) -> ActionPlan:
+    engine, say = request.installation.engine, request.say
+    peer = require_vxp_link(engine, given["system_id"])
+    offices = choose_check_offices(engine, peer, given.split("codes"), request.now)
+    name = make_office_lookup_by_code(offices.directory, request.now)
+    count = MAX_PROBES + len(offices.codes)
+
+    def apply() -> ActionResult:
+        start_check(engine, request.installation.settings, peer, offices)
+        vi = "Đang kiểm tra. Việc này có thể mất vài phút."
+        return _finish(request, given, vi, "The check has started. It can take a few minutes.")
+
+    return ActionPlan(
+        apply=apply,
+        summary=say(
+            f"Tối đa {count} gói tin thử sẽ được gửi qua {peer.url}, trong đó có gói tin cố ý sai.",
+            f"Up to {count} test packages will be sent through {peer.url}. Some are invalid.",
+        ),
+        facts=[(say("Cơ quan tham gia", "Participant"), name(own[0])) for own in offices.codes],
+    )
+
+
+def _prepare_settlement(request: ConsoleRequest, given: FormInput) -> ActionPlan:
+    """Plan to retry held packages, or to refuse one if the form has the field ``no_report``."""
+    installation, say, doc_id = request.installation, request.say, given["doc_id"]
+    engine, is_refusal = installation.engine, "no_report" in given.values
+    peer = require_vxp_link(engine, given["system_id"])
+    items = (
+        [require_held_item(engine, peer.system_id, doc_id)]
+        if doc_id
+        else list_held_items(engine, peer.system_id)
+    )
+    name = make_office_lookup_by_code(get_current_directory(request), request.now)
+    facts: list[tuple[str, object]] = [(say("Số gói tin", "Packages"), len(items))]
+    if doc_id:
+        facts = [
+            (say("Nơi gửi", "Sender"), name(items[0].sender)),
+            *((say("Nơi nhận", "Recipient"), name(c)) for c in items[0].recipients.split(", ")),
+            (say("Nguyên nhân", "Cause"), items[0].refusal.text(request.lang)),
+        ]
+
+    def retry() -> ActionResult:
+        schedule_retry(engine, items, request.now)
+        return _finish(request, given, "Trục sẽ thử lại sau vài giây.", "The retry starts shortly.")
+
+    def refuse() -> ActionResult:
+        is_reported = not given["no_report"]
+        refuse_held_item(engine, installation.settings, peer, items[0], is_reported=is_reported)
+        return _finish(request, given, "Đã từ chối gói tin.", "The package was refused.")
+
+    if not is_refusal:
+        summary = say("Trục sẽ thử tiếp nhận lại.", "The axis will try to accept this again.")
+    elif given["no_report"]:
+        summary = say("Nơi gửi sẽ không được thông báo.", "The sender will not be told.")
+    else:
+        summary = say("Nơi gửi sẽ thấy việc gửi thất bại.", "The sender will see a failure.")
+    return ActionPlan(apply=refuse if is_refusal else retry, summary=summary, facts=facts)
+
+
+_UNSIGNED_LABEL: Final = BilingualText(
+    vi="Nhận gói tin chưa ký số đến hết ngày", en="Accept unsigned packages until"
+)
+_LINK_FIELD: Final = FormField("system_id", BilingualText(vi="Mã liên kết", en="Link id"))
+_PACKAGE_FIELD: Final = FormField(
+    "doc_id", BilingualText(vi="Mã gói tin tại Trục quốc gia", en="Package id at the national axis")
+)
+_link_form: Final = partial(
+    AdminForm, section=SECTION, prefill=_prefill, is_relevant=lambda r: bool(list_links(r))
+)
+FORMS: Final = (
+    AdminForm(
+        path="/admin/peer/add",
+        command="peer add",
+        section=SECTION,
+        title=BilingualText(vi="Kết nối Trục quốc gia", en="Connect to the national axis"),
+        description=BilingualText(
+            vi="Nhập thông tin do đơn vị vận hành Trục quốc gia (VDXP) cấp. Biểu mẫu này cũng dùng "
+            "để đổi địa chỉ hoặc khóa bí mật.",
+            en="Enter the details from the operator of the national axis (VDXP). This form also "
+            "changes the address or the secret.",
+        ),
+        fields=(
+            FormField("url", _URL_LABEL, max_length=500),
+            FormField("vxp_system_id", _ID_LABEL),
+            FormField("secret", BilingualText(vi="Khóa bí mật", en="Secret"), FieldKind.SECRET),
+            FormField(
+                "ca",
+                BilingualText(vi="Chứng thư số của CA riêng", en="Certificate of a private CA"),
+                FieldKind.FILE,
+                required=False,
+                help=BilingualText(
+                    vi="Chỉ cần khi chứng thư TLS của Trục quốc gia do CA riêng cấp.",
+                    en="It is needed only if a private CA has issued VDXP’s TLS certificate.",
+                ),
+                extract=_extract_authorities,
+            ),
+            replace(
+                UNTIL_FIELD,
+                label=_UNSIGNED_LABEL,
+                help=BilingualText(
+                    vi="Trục quốc gia làm mất chữ ký XML, nên phần lớn gói tin cần quyền này. Để "
+                    "trống để giữ chính sách hiện tại.",
+                    en="VDXP destroys XML signatures, so most packages need this. Leave it empty "
+                    "to keep the current policy.",
+                ),
+            ),
+            _LINK_FIELD,
+        ),
+        prepare=_prepare_add,
+        prefill=_prefill,
+        has_secrets=True,
+    ),
+    _link_form(
+        path="/admin/peer/sync",
+        command="peer sync",
+        title=BilingualText(vi="Đồng bộ danh mục cơ quan", en="Synchronise the offices"),
+        description=BilingualText(
+            vi="Trục tự đồng bộ hằng ngày. Các cơ quan đã chuyển về Trục này không bị thay đổi.",
+            en="This also happens daily. Offices that have moved to this axis are never changed.",
+        ),
+        fields=(
+            _LINK_FIELD,
+            FormField(
+                "accept_short",
+                BilingualText(
+                    vi="Chấp nhận danh mục ngắn hơn nhiều so với lần trước",
+                    en="Accept a list that is much shorter than the last one",
+                ),
+                FieldKind.CHECKBOX,
+                required=False,
+            ),
+        ),
+        prepare=_prepare_sync,
+    ),
+    _link_form(
+        path="/admin/peer/check",
+        command="peer check",
+        title=BilingualText(vi="Kiểm tra Trục quốc gia", en="Check the national axis"),
+        description=BilingualText(
+            vi="Gửi các gói tin thử giữa các cơ quan của tỉnh để xác nhận Trục quốc gia hoạt động "
+            "như dự kiến. Nên chạy trên hệ thống thử nghiệm của Trục quốc gia trước.",
+            en="Test packages between your own offices show whether VDXP behaves as the link "
+            "assumes. Run this on its test system first.",
+        ),
+        fields=(
+            _LINK_FIELD,
+            build_office_field(
+                "codes",
+                BilingualText(vi="Tối đa ba cơ quan của tỉnh", en="Up to three local offices"),
+                required=False,
+                is_list=True,
+            ),
+        ),
+        prepare=_prepare_check,
+        kinds=OPERATORS,
+    ),
+    _link_form(
+        path="/admin/peer/retry",
+        command="peer retry",
+        title=BilingualText(vi="Thử lại gói tin đang tạm giữ", en="Retry held packages"),
+        description=BilingualText(
+            vi="Để trống mã gói tin để thử lại tất cả.",
+            en="Leave the package id empty to retry all of them.",
+        ),
+        fields=(_LINK_FIELD, replace(_PACKAGE_FIELD, required=False)),
+        prepare=_prepare_settlement,
+        kinds=OPERATORS,
+        is_listed=False,
+    ),
+    _link_form(
+        path="/admin/peer/refuse",
+        command="peer refuse",
+        title=BilingualText(vi="Từ chối gói tin đang tạm giữ", en="Refuse a held package"),
+        description=BilingualText(
+            vi="Trục quốc gia ngừng chuyển gói tin này. Gói tin vẫn được lưu và có thể thử lại.",
+            en="The national axis stops offering the package. It is kept here for a later retry.",
+        ),
+        fields=(
+            _LINK_FIELD,
+            _PACKAGE_FIELD,
+            FormField(
+                "no_report",
+                BilingualText(
+                    vi="Không báo cho nơi gửi vì nơi nhận đã có văn bản",
+                    en="Do not tell the sender, because the recipient has the document",
+                ),
+                FieldKind.CHECKBOX,
+                required=False,
+            ),
+        ),
+        prepare=_prepare_settlement,
+        kinds=OPERATORS,
+        is_listed=False,
+    ),
+)
