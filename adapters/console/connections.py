@@ -6,10 +6,11 @@ from collections import Counter
 from collections.abc import Sequence
 from dataclasses import dataclass
 
-from adapters.console.naming import get_current_directory, make_system_name_lookup
+from adapters.console.naming import get_current_directory, is_province_axis, make_system_name_lookup
 from adapters.console.request import ConsoleRequest
 from adapters.console.visibility import get_recipient_limit
 from axis.delivery.reach import SystemReachability
+from axis.directory.placement import list_own_office_ids
 from axis.directory.provinces import PROVINCE_TILES, ProvinceTile
 from axis.directory.values import ContactFact
 from axis.services.deliveries.contacts import find_office_contact
@@ -65,18 +66,39 @@ class ConnectionSummary:
     silent: Sequence[UnresponsiveSystem]  #: the most pressing first
 
     @property
+    def local(self) -> int:
+        """The number of offices that are not reached through the national axis."""
+        return self.offices.total() - self.offices[SystemReachability.OUTSIDE]
+
+    @property
     def urgent(self) -> int:
         """The number of urgent deliveries that wait for disconnected systems."""
         return sum(row.system.urgent for row in self.silent)
 
 
-def load_visible_connections(visit: ConsoleRequest) -> ConnectionSnapshot:
-    """Return the connection state of the offices that the account may see."""
+def find_own_office_ids(visit: ConsoleRequest) -> frozenset[str] | None:
+    """Return the offices of the province whose own axis this is, or None for another axis.
+
+    The result is also None for an account that is limited to another province.
+    """
+    if not is_province_axis(visit):
+        return None
+    province = visit.installation.settings.console.province
+    own = list_own_office_ids(get_current_directory(visit), province, visit.now)
+    if visit.scope is None:
+        return own
+    return own & visit.scope.office_ids if visit.scope.province.office_id in own else None
+
+
+def load_visible_connections(
+    visit: ConsoleRequest, own: frozenset[str] | None = None
+) -> ConnectionSnapshot:
+    """Return the connection state of the offices in ``own``, or of all that the account may see."""
     query = ReachabilityQuery(
         clock=visit.installation.settings.clock,
         now=visit.now,
         directory=get_current_directory(visit),
-        office_ids=get_recipient_limit(visit),
+        office_ids=get_recipient_limit(visit) if own is None else own,
     )
     return load_connections(visit.installation.engine, query)
 

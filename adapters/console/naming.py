@@ -8,6 +8,7 @@ from typing import NamedTuple
 
 from adapters.console.request import ConsoleRequest
 from axis.directory.snapshot import Directory
+from axis.services.peers.links import list_peers
 
 
 class OfficeLabel(NamedTuple):
@@ -27,6 +28,13 @@ def get_current_directory(visit: ConsoleRequest) -> Directory:
         DatabaseUnavailableError: the database cannot be reached.
     """
     return visit.installation.offices.current().directory
+
+
+def is_province_axis(visit: ConsoleRequest) -> bool:
+    """Return whether this installation is a province's own, below the national axis."""
+    if visit.installation.settings.console.province:
+        return True
+    return any(peer.vxp_system_id for peer in list_peers(visit.installation.engine))
 
 
 def make_office_lookup_by_code(directory: Directory, at: datetime) -> Callable[[str], OfficeLabel]:

@@ -2,16 +2,26 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable
+from collections.abc import Iterable, Mapping
+from dataclasses import replace
 from datetime import datetime, timedelta
 from typing import TYPE_CHECKING, Any, NamedTuple
 
 from adapters.console.admin.actions import build_command
 from adapters.console.admin.approvals import list_visible_requests
 from adapters.console.admin.system_access import list_visible_certificates, list_visible_enrollments
-from adapters.console.connections import load_visible_connections, summarize_connections
-from adapters.console.naming import get_current_directory, make_office_lookup_by_id
+from adapters.console.connections import (
+    find_own_office_ids,
+    load_visible_connections,
+    summarize_connections,
+)
+from adapters.console.naming import (
+    get_current_directory,
+    make_office_lookup_by_id,
+    make_system_name_lookup,
+)
 from adapters.console.next_steps import NextStepLink, find_next_step
+from adapters.console.province import load_province_summary
 from adapters.console.render import render_page
 from adapters.console.request import ConsoleRequest
 from adapters.console.totals import build_stuck_totals
@@ -22,7 +32,7 @@ from axis.delivery.causes import DELIVERY_CAUSES, WAITING_CAUSES
 from axis.delivery.lanes import PriorityLane
 from axis.delivery.workdays import WorkdayCalendar
 from axis.directory.values import OfficeLevel
-from axis.errors import FaultCategory, Refusal, load_error_catalogue
+from axis.errors import Fact, FaultCategory, Refusal, load_error_catalogue
 from axis.services.accounts.admin_actions import begin_admin_action
 from axis.services.accounts.console_accounts import ConsoleAccountKind
 from axis.services.deliveries.backlog import list_largest_backlogs
@@ -82,18 +92,28 @@ def _render_overview(request: ConsoleRequest, template: str) -> ConsoleResponse:
     )
     causes = {line.group.code: line.group.count for line in totals.lines}
     name = make_office_lookup_by_id(get_current_directory(request), request.now)
+    health = load_axis_health(engine, installation.settings, now=request.now)
+    own, national = find_own_office_ids(request), _load_national_values(request, backlog.pending)
+    found, province = load_visible_connections(request, own), None
+    if own is not None:
+        alerts = sum(not row.is_warning for rows in national["alarms_by_code"] for row in rows)
+        work = national.get("work") or _load_own_work(request)
+        province = load_province_summary(request, found, health, totals, alerts=alerts) | work
     return render_page(
         request,
         template,
-        health=load_axis_health(engine, installation.settings, now=request.now),
-        connections=summarize_connections(load_visible_connections(request)),
+        health=health,
+        province=province,
+        is_new=not found.systems,
+        system_name=make_system_name_lookup(found.directory),
+        connections=summarize_connections(found),
         backlog=backlog,
         waiting=[(name(key), count) for key, count in largest],
         totals=totals,
         stuck_new=sum(count.new for count in causes.values()),
         refused_by_systems=causes.get("refused-by-system"),
-        may_act=request.person.kind is ConsoleAccountKind.OPERATOR,
-        **_load_national_values(request, backlog.pending),
+        may_act=request.person.has_kind(ConsoleAccountKind.OPERATOR),
+        **national,
     )
 
 
@@ -125,7 +145,7 @@ def _load_own_work(request: ConsoleRequest) -> dict[str, Any]:
     """Return a province's expiring certificates, and its waiting enrollments and approvals."""
     now, name = request.now, make_office_lookup_by_id(get_current_directory(request), request.now)
     last_days: dict[str, datetime] = {}
-    for certificate in list_visible_certificates(request):
+    for certificate in list_visible_certificates(request) if request.scope else ():
         for binding in () if certificate.revoked_at else certificate.bindings:
             if request.scope and binding.office_id in request.scope:
                 end = min(certificate.not_after, binding.valid_to or certificate.not_after)
@@ -173,12 +193,14 @@ def _build_alarm_rows(request: ConsoleRequest, records: Iterable[AlarmRecord]) -
     acknowledged = {(a.code, a.subject): state.acked_by for a, state in known if state}
     for record in records:
         refusal = Refusal(code=record.code, fault=FaultCategory.OUTAGE, facts=record.facts)
+        step = find_next_step(request, refusal)
+        refusal = replace(refusal, facts=_name_codes(request, record.facts))
         is_warning = record.code in catalogue and catalogue[record.code].verdict == "warning"
         rows.append(
             AlarmRow(
                 record,
                 refusal,
-                find_next_step(request, refusal),
+                step,
                 is_warning,
                 acknowledged.get((record.code, record.subject)),
             )
@@ -186,6 +208,17 @@ def _build_alarm_rows(request: ConsoleRequest, records: Iterable[AlarmRecord]) -
     return sorted(
         rows, key=lambda row: (row.is_warning, -row.record.first_at.timestamp(), row.record.subject)
     )
+
+
+def _name_codes(request: ConsoleRequest, facts: Mapping[str, Fact]) -> dict[str, Fact]:
+    """Replace the code of a cause or an error among an alarm's facts by its description."""
+    named = dict(facts)
+    for key in named.keys() & {"cause", "reason"}:
+        if (code := str(named[key])) in DELIVERY_CAUSES:
+            named[key] = f"“{DELIVERY_CAUSES[code].get_text(request.lang)}”"
+        elif code in load_error_catalogue():
+            named[key] = f"“{Refusal(code=code, fault=FaultCategory.INPUT).title(request.lang)}”"
+    return named
 
 
 def _list_top_refusal_reasons(

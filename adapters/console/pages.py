@@ -10,9 +10,11 @@ from typing import Final
 
 from adapters.console import (
     certificates,
+    checklist,
     document,
     evidence,
     ledger,
+    link,
     offices,
     openid,
     overview,
@@ -83,6 +85,8 @@ PAGE_ROUTES: Final = (
         kinds=(ConsoleAccountKind.OPERATOR,),
     ),
     PageRoute("/wall", overview.show_wall_display, kinds=_STAFF, is_scoped=True),
+    PageRoute("/link", link.show_link, kinds=_STAFF),
+    PageRoute("/start", checklist.show_checklist, kinds=_STAFF),
     PageRoute("/search", search.show_search_page, is_scoped=True),
     PageRoute("/document/{package_id}", document.show_document, is_scoped=True),
     # The account's kind is the permission. The keeper role would also let an auditor delete data.

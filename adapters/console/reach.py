@@ -4,7 +4,11 @@ from __future__ import annotations
 
 from typing import Final
 
-from adapters.console.connections import load_visible_connections, summarize_connections
+from adapters.console.connections import (
+    find_own_office_ids,
+    load_visible_connections,
+    summarize_connections,
+)
 from adapters.console.naming import make_system_name_lookup
 from adapters.console.paging import select_page
 from adapters.console.render import render_page
@@ -12,6 +16,7 @@ from adapters.console.request import ConsoleRequest
 from adapters.web.response import ConsoleResponse
 from axis.delivery.reach import SystemReachability
 from axis.errors import AxisError
+from axis.services.deliveries.backlog import list_largest_backlogs
 from axis.services.systems.reachability import ConnectionSnapshot
 
 #: Maximum number of offices on a page.
@@ -22,12 +27,14 @@ def show_reachability(visit: ConsoleRequest) -> ConsoleResponse:
     """Show the map with the disconnected systems, or the offices that match a filter."""
     code, system_id = visit.text("province", most=64), visit.text("system", most=64)
     chosen = visit.get_choice("state", [key.value for key in SystemReachability])
-    found = load_visible_connections(visit)
-    if not (code or system_id or chosen):
+    own = None if code or system_id else find_own_office_ids(visit)
+    found = load_visible_connections(visit, own)
+    states = [
+        s for s in SystemReachability if found.link_ids or s is not SystemReachability.OUTSIDE
+    ]
+    if own is None and not (code or system_id or chosen):
         summary = summarize_connections(found)
-        return render_page(
-            visit, "reach.html", states=list(SystemReachability), connections=summary
-        )
+        return render_page(visit, "reach.html", states=states, connections=summary)
     _require_visible(visit, found, code, system_id)
     state = SystemReachability(chosen) if chosen else None
     place = {"province": code or None, "system_id": system_id or None}
@@ -39,10 +46,14 @@ def show_reachability(visit: ConsoleRequest) -> ConsoleResponse:
         offset=(page.number - 1) * MAX_OFFICES_SHOWN,
         limit=MAX_OFFICES_SHOWN,
     )
+    shown = frozenset(each.office.office_id for each in offices)
+    engine = visit.installation.engine
     return render_page(
         visit,
         "reach_offices.html",
-        states=list(SystemReachability),
+        states=states,
+        is_own=own is not None,
+        waiting=dict(list_largest_backlogs(engine, within=shown, limit=MAX_OFFICES_SHOWN)),
         total=total,
         province=found.directory.find(code, visit.now) if code else None,
         system_id=system_id,

@@ -10,6 +10,7 @@ from jinja2 import Environment, PackageLoader
 
 from adapters.console.command_texts import get_command_title
 from adapters.console.labels import get_label, get_level_label
+from adapters.console.naming import is_province_axis
 from adapters.console.next_steps import find_next_step, get_error_message
 from adapters.console.request import ConsoleRequest
 from adapters.gateway.refusals import get_http_status, redact_refusal
@@ -31,6 +32,7 @@ MENU_ENTRIES: Final = (
     ("/search", "Tìm văn bản", "Search"),
     ("/stuck", "Văn bản tồn đọng", "Stuck"),
     ("/tasks", "Nhiệm vụ", "Tasks"),
+    ("/link", "Trục quốc gia", "National axis"),
     ("/offices", "Cơ quan", "Offices"),
     ("/reach", "Kết nối", "Connections"),
     ("/systems", "Hệ thống", "Systems"),
@@ -43,7 +45,7 @@ MENU_ENTRIES: Final = (
 #: The headings of the menu's groups, by the path of each group's first entry.
 _MENU_GROUPS: Final = {
     "/": BilingualText(vi="Theo dõi văn bản", en="Documents"),
-    "/offices": BilingualText(vi="Mạng lưới", en="Network"),
+    "/link": BilingualText(vi="Mạng lưới", en="Network"),
     "/ledger": BilingualText(vi="Kiểm tra và báo cáo", en="Audit and reports"),
     "/admin": BilingualText(vi="Thay đổi", en="Changes"),
 }
@@ -132,6 +134,10 @@ def get_signin_form_token(secret: str) -> str:
 def _is_in_menu(visit: ConsoleRequest, path: str) -> bool:
     user = visit.signed_in
     if user is None or user.must_change:
+        return False
+    if path == "/link" and visit.may_open(path):
+        with suppress(AxisError):  # this may be the error page for a database outage
+            return is_province_axis(visit)
         return False
     is_redirected = path == "/" and user.kind is ConsoleAccountKind.VIEWER
     return visit.may_open(path) and not is_redirected

@@ -111,7 +111,7 @@ def show_stuck_deliveries(visit: ConsoleRequest) -> ConsoleResponse:
         engine, chosen, settings, now=visit.now, lang=visit.lang, limit=limit + 1
     )
     visit.log_access()
-    rows = _build_delivery_rows(visit, found.deliveries[:limit], found.why)
+    rows = build_delivery_rows(visit, found.deliveries[:limit], found.why)
     if len(found.deliveries) <= limit:  # a sorted part of the list would mislead
         rows = sort_rows(
             visit,
@@ -148,7 +148,7 @@ def show_stuck_deliveries(visit: ConsoleRequest) -> ConsoleResponse:
             visit.lang
         ),
         under_way=found.under_way,
-        may_act=visit.person.kind is ConsoleAccountKind.OPERATOR,
+        may_act=visit.person.has_kind(ConsoleAccountKind.OPERATOR),
     )
 
 
@@ -232,7 +232,7 @@ def show_action_preview(visit: ConsoleRequest) -> ConsoleResponse:
     return render_page(
         visit,
         "preview.html",
-        rows=_build_delivery_rows(visit, selection.deliveries[:_MAX_GROUPS], {}),
+        rows=build_delivery_rows(visit, selection.deliveries[:_MAX_GROUPS], {}),
         findings=list_findings(visit.installation.engine, shown),
         deaf=_list_polling_system_names(visit, action_request, selection),
         contacts=visit.link("/stuck/contacts", **get_filter_fields(visit)),
@@ -451,11 +451,12 @@ def _build_authorization_request(
     )
 
 
-def _build_delivery_rows(
+def build_delivery_rows(
     request: ConsoleRequest,
     matches: Sequence[DeliveryMatch],
     why: Mapping[UUID, DeliveryExplanation],
 ) -> list[StuckDeliveryRow]:
+    """Return the table rows of some deliveries, with the explanations in ``why``."""
     name = make_office_lookup_by_code(get_current_directory(request), request.now)
     return [
         StuckDeliveryRow(

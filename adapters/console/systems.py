@@ -7,6 +7,7 @@ from dataclasses import dataclass
 from typing import Final
 
 from adapters.console.admin.credentials import SCOPE_LABELS
+from adapters.console.admin.links import list_links
 from adapters.console.admin.system_access import (
     list_managed_systems,
     list_visible_systems,
@@ -19,7 +20,7 @@ from adapters.console.naming import OfficeLabel, get_current_directory, make_sys
 from adapters.console.paging import read_search, select_page, sort_rows
 from adapters.console.render import render_page
 from adapters.console.request import ConsoleRequest
-from adapters.web.response import ConsoleResponse
+from adapters.web.response import ConsoleResponse, redirect
 from axis.bilingual import BilingualText
 from axis.delivery.reach import SystemReachability
 from axis.services.systems import credentials
@@ -88,6 +89,8 @@ def show_systems(visit: ConsoleRequest) -> ConsoleResponse:
 def show_system(visit: ConsoleRequest) -> ConsoleResponse:
     """Show a system. A province sees only its own part of a system that it shares."""
     system_id = require_visible_system(visit, visit.names["system_id"]).system_id
+    if visit.may_open("/link") and system_id in (p.system_id for p in list_links(visit)):
+        return redirect(visit.link("/link", system=system_id))
     (status,) = _list_statuses(visit, [system_id])
     connection = load_visible_connections(visit).systems.get(system_id)
     is_managed = system_id in list_managed_systems(visit)

@@ -54,11 +54,13 @@ def build_stuck_totals(
     *,
     most: int,
     is_brief: bool = False,
+    fields: Mapping[str, str] | None = None,
 ) -> StuckTotalsTable:
     """Build the summary table for the deliveries that match a filter.
 
     By default, it counts the deliveries that need an operator's attention. For a province account,
-    it counts only the deliveries to the province's offices.
+    it counts only the deliveries to the province's offices. ``fields`` are the query fields that
+    select the same deliveries, if the request does not have them.
     """
     installation = visit.installation
     found = count_stuck_deliveries(
@@ -70,7 +72,7 @@ def build_stuck_totals(
         directory=get_current_directory(visit),
         is_brief=is_brief,
     )
-    filter_fields = get_filter_fields(visit)
+    filter_fields = dict(fields or get_filter_fields(visit))
     if not chosen.to_facts():
         filter_fields["need"] = "yes"
     return StuckTotalsTable(
