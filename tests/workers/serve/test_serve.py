@@ -2,14 +2,9 @@
 
 from __future__ import annotations
 
-import os
 import re
-import signal
 import socket
-import subprocess
-import sys
-from collections.abc import Iterator
-from contextlib import ExitStack, contextmanager, suppress
+from contextlib import ExitStack, suppress
 from pathlib import Path
 from secrets import token_urlsafe
 from urllib.parse import urlsplit
@@ -31,8 +26,8 @@ from axis.operations.embedded.rabbitmq import find_rabbitmq
 from axis.settings import RUNNING_SETTINGS_FILE, Settings, load_settings
 from axis.workers.serve import initialization
 from axis.workers.serve.prepare import write_running_settings
-from tests.support.paths import CHECKOUT
 from tests.support.ports import REFUSING
+from tests.support.serving import serving
 from tests.workers.serve.waiting import until
 
 WRITTEN = """\
@@ -40,31 +35,6 @@ WRITTEN = """\
 [console]
 name = "Trục thử của tỉnh Mẫu"  # our name
 """
-
-
-@contextmanager
-def serving(
-    home: Path, *options: str, **settings: str
-) -> Iterator[tuple[subprocess.Popen[bytes], Path]]:
-    """Run ``axis serve``; yields the process and its output."""
-    log = home.with_suffix(".log")
-    environment = {
-        name: value for name, value in os.environ.items() if not name.startswith("AXIS_")
-    }
-    with log.open("wb") as output:
-        process = subprocess.Popen(
-            [sys.executable, CHECKOUT / "cli.py", "--lang", "en", "serve", *options],
-            cwd=home.parent,
-            env=environment | {"AXIS_HOME": str(home), "PYTHONPATH": str(CHECKOUT)} | settings,
-            stdin=subprocess.DEVNULL,
-            stdout=output,
-            stderr=subprocess.STDOUT,
-        )
-    try:
-        yield process, log
-    finally:
-        process.send_signal(signal.SIGTERM)
-        process.wait(120)
 
 
 def test_a_taken_port_is_named_and_no_address_is(tmp_path: Path) -> None:
