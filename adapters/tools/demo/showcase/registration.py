@@ -89,14 +89,8 @@ ADMINISTRATOR: Final = ShowcaseAccount(
     title_vi="quản trị viên Trục tỉnh Hà Tĩnh",
     title_en="administrator of Hà Tĩnh’s axis",
 )
-PROVINCIAL_OPERATOR: Final = ShowcaseAccount(
-    name="operator-ha-tinh",
-    kind=ConsoleAccountKind.OPERATOR,
-    title_vi="cán bộ vận hành Trục tỉnh Hà Tĩnh",
-    title_en="operator of Hà Tĩnh’s axis",
-)
 #: The accounts of the province's own installation.
-PROVINCE_ACCOUNTS: Final = {each.name: each for each in (ADMINISTRATOR, PROVINCIAL_OPERATOR)}
+PROVINCE_ACCOUNTS: Final = {ADMINISTRATOR.name: ADMINISTRATOR}
 
 
 def get_sample_certificate(home: Path) -> Path:

@@ -360,7 +360,7 @@ def check_visitor_completes_the_moves(
     administrator.goto(f"{below.url}/admin/peer/move")
     submit_form(administrator, office=country.UNMOVED_OFFICE, system_id="eoffice")
     (refused,) = below.select("select id from delivery where held_reason = 'national-refused'")
-    operator = sign_in(browser, below, "operator-ha-tinh")
+    operator = sign_in(browser, below, "administrator")
     operator.goto(f"{below.url}/stuck?cause=national-refused")
     operator.check("input[name=id]")
     operator.select_option("select[name=act]", "release")
