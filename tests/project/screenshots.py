@@ -23,6 +23,7 @@ from adapters.tools.demo.showcase.documents import SIGNER_NAME
 from adapters.tools.demo.showcase.mailbox import AGENT_FOLDER, issue_mailbox_link
 from adapters.tools.demo.showcase.problems import FEATURED_TOPIC
 from adapters.tools.demo.showcase.registration import (
+    ADMINISTRATOR,
     AUDITOR,
     OPERATOR,
     PROVINCIAL_REGISTRAR,
@@ -118,6 +119,8 @@ SCREENSHOTS: Final = (
     Screenshot(
         "console-wall", AUDITOR.name, lambda page, at: page.goto(f"{at.url}/wall"), 1920, 1080
     ),
+    Screenshot("console-province", ADMINISTRATOR.name, lambda page, at: page.goto(f"{at.url}/")),
+    Screenshot("console-link", ADMINISTRATOR.name, lambda page, at: page.goto(f"{at.url}/link")),
     Screenshot("console-document", AUDITOR.name, _open_featured_document),
     Screenshot("console-administration", PROVINCIAL_REGISTRAR.name, _open_administration),
     Screenshot("mailbox-incoming", None, _open_incoming_register, height=700),
