@@ -2,12 +2,13 @@
 
 from __future__ import annotations
 
+import re
 from collections.abc import Mapping
 from typing import Final, NamedTuple
 
 from adapters.console.request import ConsoleRequest
 from axis.bilingual import BilingualText
-from axis.errors import Refusal
+from axis.errors import Lang, Refusal, load_error_catalogue
 
 
 class _NextStepTemplate(NamedTuple):
@@ -207,6 +208,21 @@ def get_error_message(visit: ConsoleRequest, refusal: Refusal) -> str:
             if pair := _FIELD_ERROR_MESSAGES.get(str(refusal.facts.get(fact))):
                 return pair.in_language(visit.lang)
     return refusal.text(visit.lang)
+
+
+def explain_stored_error(text: str | None, lang: Lang) -> str:
+    """Return an error that was stored as ``CODE: English message`` in a language, without its code.
+
+    Its facts are recovered from the message. If that fails, the message stays in English.
+    """
+    code, _, message = (text or "").partition(": ")
+    if (entry := load_error_catalogue().get(code)) is None:
+        return text or ""
+    parts = re.split(r"\{(\w+)\}", entry.text("en"))
+    if found := re.fullmatch("(.*?)".join(map(re.escape, parts[::2])), message, re.DOTALL):
+        facts = dict(zip(parts[1::2], found.groups(), strict=True))
+        message = Refusal(code=code, fault=entry.fault, facts=facts).text(lang)
+    return message[:1].upper() + message[1:]
 
 
 def find_next_step(visit: ConsoleRequest, refusal: Refusal) -> NextStepLink | None:

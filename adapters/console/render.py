@@ -11,7 +11,7 @@ from jinja2 import Environment, PackageLoader
 from adapters.console.command_texts import get_command_title
 from adapters.console.labels import get_label, get_level_label
 from adapters.console.naming import is_province_axis
-from adapters.console.next_steps import find_next_step, get_error_message
+from adapters.console.next_steps import explain_stored_error, find_next_step, get_error_message
 from adapters.console.request import ConsoleRequest
 from adapters.gateway.refusals import get_http_status, redact_refusal
 from adapters.web.files import get_static_url
@@ -80,6 +80,7 @@ def render_page(
             command_title=lambda command, names=(): get_command_title(command, lang, names),
             delivery_state=lambda each: name_delivery_state(each.state, each.held_reason, lang),
             level=lambda key: get_level_label(key, lang),
+            explain=lambda text: explain_stored_error(text, lang),
             link=visit.link,
             file=lambda name: visit.root + get_static_url(name),
             menu=menu,

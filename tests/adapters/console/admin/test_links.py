@@ -126,10 +126,13 @@ def test_the_overview_never_says_that_documents_flow_over_a_link_that_does_not_w
         record_link_status(engine, "vdxp", None, now - timedelta(minutes=6))
         assert read() == (["link-down"], "bad")
         record_link_status(engine, "vdxp", None, now)
-        record_link_status(engine, "vdxp", "<b>no route</b>", now)
+        error = AxisError("peer.unreachable", url=NOWHERE, reason="<b>no route</b>")
+        record_link_status(engine, "vdxp", str(error), now)
         assert read() == (["link-down"], "bad")
         assert hoa.get("/").find("//@data-flow") == ["cut_off"]
-        assert "<b>no route</b>" in hoa.get("/link").find("string(//main)")
+        for hoa.lang in ("vi", "en"):
+            shown = hoa.get("/link").find("string(//main//bdi)")
+            assert shown.lower() == error.refusal.text(hoa.lang).lower()
 
 
 @pytest.mark.parametrize("seed", range(3))
