@@ -156,7 +156,8 @@ def find_lost_doc_id(
     """Return the DocId of an attempt that got no answer, if the sent list leaves no doubt.
 
     A wrong match would lose the package. A row therefore does not count if another package with an
-    unknown copy fits it too, or if its time is unknown.
+    unknown copy fits it too, or if its time is unknown. Without a number or a subject, it must name
+    an outside recipient of the package, because the packages of a check are not recorded.
     """
     since = last.started_at - MAX_CLOCK_SKEW
     until = last.started_at + 3 * MAX_CLOCK_SKEW  # an upload can be slow
@@ -167,14 +168,19 @@ def find_lost_doc_id(
         records = select_send_records(connection, last.system_id, since=since - 2 * MAX_CLOCK_SKEW)
         doubtful = {r.package_id for r in records if r.is_uncertain or r.duplicates}
         rivals = find_packages(connection, doubtful - {package.id}).values()
+        deliveries = list_package_deliveries(connection, [package.id])
         known = select_known_doc_ids(connection, last.system_id, [row.doc_id for row in found])
     if last.doc_id and last.duplicates > 1:  # an unknown row may be one of its own earlier copies
         return None
+    addresses = (each.address for each in deliveries if each.system_id == last.system_id)
+    outside = {code for address in addresses for code in list_code_spellings(address)}
+    has_subject = package.kind != STATUS_MESSAGE_TYPE
     return next(
         (
             row.doc_id
             for row in found
             if row.doc_id not in known
+            and (row.sign or (has_subject and row.subject.strip()) or row.recipient in outside)
             and not any(other.kind == package.kind and row.fits(other) for other in rivals)
         ),
         None,
