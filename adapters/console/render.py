@@ -23,6 +23,7 @@ from axis.plurals import MessageTemplate
 from axis.services.accounts.console_accounts import ConsoleAccountKind
 from axis.services.accounts.errors import SessionExpiredError
 from axis.services.accounts.sessions import derive_csrf_token
+from axis.services.search.trace.outcome import summarize_withdrawal
 from axis.services.search.trace.summary import name_delivery_state
 
 #: The menu entries in order, each with its path and its Vietnamese and English title. An entry is
@@ -81,6 +82,7 @@ def render_page(
             delivery_state=lambda each: name_delivery_state(each.state, each.held_reason, lang),
             level=lambda key: get_level_label(key, lang),
             explain=lambda text: explain_stored_error(text, lang),
+            withdrawal=lambda state: summarize_withdrawal(state, lang),
             link=visit.link,
             file=lambda name: visit.root + get_static_url(name),
             menu=menu,

@@ -140,12 +140,11 @@ def search(
 
 
 def _describe_progress(document: DocumentSearchResult, lang: Lang) -> str:
-    from axis.services.search.trace.outcome import describe_withdrawal
+    from axis.services.search.trace.outcome import summarize_withdrawal
     from axis.services.search.trace.summary import PROGRESS_LABELS
 
-    return describe_withdrawal(document.outcome, lang) or PROGRESS_LABELS[document.sum].in_language(
-        lang
-    )
+    withdrawal = summarize_withdrawal(document.document, lang)
+    return withdrawal or PROGRESS_LABELS[document.sum].in_language(lang)
 
 
 def _build_result_row(

@@ -27,6 +27,7 @@ from axis.services.deliveries.due import DeliveryScheduler
 from axis.services.packages.results import find_verdict
 from axis.services.peers.links import list_peers
 from axis.services.search.trace.history import find_failure_reasons
+from axis.services.search.trace.outcome import OUTCOME_LABELS
 from axis.store.engine import transaction
 from axis.store.invariants import INVARIANT_QUERIES, find_invariant_violations
 from axis.store.migrate import downgrade_schema, upgrade_schema
@@ -196,6 +197,37 @@ async def test_a_refusal_after_a_lost_answer_leaves_the_outcome_unknown(province
         province, sent, G22, "national-unknown", word="initial", stuck_on="operator"
     )
     assert province.count_entries("possible-duplicate") == 1
+
+
+@pytest.mark.parametrize("fault", ["drop", "lose"])
+async def test_a_row_without_number_and_subject_matches_only_for_its_recipient(province, fault):
+    nation, faults = province.nation, [fault]
+    nation.post(package(document(9, sender=H41, to=(G17,))), is_from_client=True)  # not by the link
+
+    def hide_details(operation):
+        for copy in nation.select():
+            copy.number = copy.subject = ""
+        return faults.pop() if operation == "sendEdoc" and faults else None
+
+    nation.fault = hide_details
+    await province.send(package(document(1, sender=H41, to=(G22,))))
+    await province.run_link(4)
+    (copy,) = nation.select(to=G22)
+    assert province.query("select doc_id from peer_send") == [(copy.sent_id,)]
+
+
+async def test_search_calls_a_recall_a_request_until_the_recipient_agrees(province):
+    letter = document(1, sender=H41, to=(G22,))
+    sent = await province.send(package(letter))
+    await province.run_link()
+    await province.send(change(letter, BusinessType.RECALL, (G22,)))
+    await province.run_link()
+    (pending,) = await province.read_rows("search", str(sent.id))
+    province.nation.post(status(StatusCode.CHANGE_AGREED, letter, reporter=G22, target=H41))
+    await province.run_link()
+    (agreed,) = await province.read_rows("search", str(sent.id))
+    assert pending["outcome"] == agreed["outcome"] == "recalled"
+    assert pending["progress"] != agreed["progress"] == OUTCOME_LABELS["recalled"].en
 
 
 async def test_a_status_outweighs_a_reported_failure_and_a_recall_is_still_sent(province):

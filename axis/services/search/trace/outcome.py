@@ -65,6 +65,7 @@ _RECEIVED_COUNT: Final = BilingualLabel(
     en="Recipients that now have the document: {} of {}.", vi="{}/{} nơi nhận đang có văn bản."
 )
 _ANSWER_COUNTS: Final = BilingualLabel(en="Answers: {}.", vi="Kết quả: {}.")
+_RECALL_REQUESTED: Final = BilingualLabel(en="Recall requested: {}", vi="Đề nghị thu hồi: {}")
 _VERSION: Final = BilingualLabel(
     en="The version in force was sent on {}.", vi="Phiên bản đang có hiệu lực được gửi ngày {}."
 )
@@ -76,6 +77,16 @@ def describe_withdrawal(outcome: DocumentOutcome, lang: Lang) -> str | None:
     """Return a phrase for a document that was recalled or replaced, or else None."""
     is_in_force = outcome is DocumentOutcome.IN_FORCE
     return None if is_in_force else OUTCOME_LABELS[outcome].in_language(lang)
+
+
+def summarize_withdrawal(state: DocumentState | None, lang: Lang) -> str | None:
+    """Return a short state for lists, which calls a recall a request until all offices agree."""
+    if state is None:
+        return None
+    is_recall = state.outcome in {DocumentOutcome.RECALLED, DocumentOutcome.PARTLY_RECALLED}
+    if is_recall and {ChangeOutcome.PENDING, ChangeOutcome.REFUSED} & _list_answers(state).keys():
+        return _RECALL_REQUESTED.in_language(lang).format(_count_answers(state, lang))
+    return describe_withdrawal(state.outcome, lang)
 
 
 def describe_outcome(state: DocumentState, lang: Lang) -> list[str]:
@@ -185,13 +196,17 @@ def describe_serialized_state(
     return describe_withdrawal(DocumentOutcome(document["outcome"]), lang), lines
 
 
-def _count_answers(state: DocumentState, lang: Lang) -> str:
+def _list_answers(state: DocumentState) -> Counter[ChangeOutcome]:
     changes = {package.id for package in state.withdrawals}
-    counts = Counter(
+    return Counter(
         requests[-1].outcome
         for recipient in state.recipients
         if (requests := [r for r in recipient.requests if r.package_id in changes])
     )
+
+
+def _count_answers(state: DocumentState, lang: Lang) -> str:
+    counts = _list_answers(state)
     return ", ".join(
         f"{counts[outcome]} {REQUEST_OUTCOME_LABELS[outcome].in_language(lang)}"
         for outcome in ChangeOutcome
