@@ -107,6 +107,7 @@ _TYPE_ABBREVIATIONS: Final = (
 )
 _TYPES_BY_ABBREVIATION: Final = dict(zip(_TYPE_ABBREVIATIONS.split(), DOCUMENT_TYPES, strict=False))
 _TYPES_BY_ABBREVIATION.update(NĐ="Nghị định", TT="Thông tư", TTLT="Thông tư liên tịch")
+_TYPES_BY_ABBREVIATION.update(KL="Kết luận", GP="Giấy phép", GCN="Giấy chứng nhận")
 
 
 def find_type_in_number(sign: str) -> str | None:
