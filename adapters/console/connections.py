@@ -99,6 +99,7 @@ def load_visible_connections(
         now=visit.now,
         directory=get_current_directory(visit),
         office_ids=get_recipient_limit(visit) if own is None else own,
+        has_all_local=own is not None and visit.scope is None,
     )
     return load_connections(visit.installation.engine, query)
 

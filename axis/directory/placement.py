@@ -64,6 +64,20 @@ def _find_own_offices(directory: Directory, province_code: str, t: int) -> froze
     return frozenset(local | {key for key, province in provinces.items() if province == own})
 
 
+def select_commune_ids(directory: Directory, ids: frozenset[str], at: datetime) -> frozenset[str]:
+    """Return those of some offices that are at the commune level. The result is cached."""
+    return _select_communes(directory, ids, directory.find_stable_period(to_micros(at))[0])
+
+
+@lru_cache(maxsize=2)
+def _select_communes(directory: Directory, ids: frozenset[str], t: int) -> frozenset[str]:
+    return frozenset(
+        record.office_id
+        for record in filter(None, map(directory.get_record, ids))
+        if (status := get_status_at(record, t)) and status.level == OfficeLevel.COMMUNE
+    )
+
+
 def find_province_id(directory: Directory, code: str, at: datetime) -> str:
     """Return the id of an office's province, or "" if it belongs to none.
 

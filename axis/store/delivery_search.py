@@ -38,6 +38,7 @@ _CAUSE_KEY_PREFIX = "cause:"
 _HELD_OR_PARKED = (DeliveryState.HELD.value, DeliveryState.PARKED.value)
 #: In the same order as in the predicate of ``ix_delivery_failed``, which SQLite compares literally.
 _FAILED_STATE_VALUES = (DeliveryState.REFUSED.value, DeliveryState.EXPIRED.value)
+_CARRIED = PACKAGE.alias("carried")
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -311,9 +312,8 @@ def count_unfetched_deliveries(connection: sa.Connection, late: LateThresholds) 
 
 def build_urgent_filter(columns: Any = DELIVERY.c) -> sa.ColumnElement[bool]:
     """Build an SQL condition for urgent documents, without the statuses that share their lane."""
-    package = PACKAGE.alias()
     # As a scalar subquery, this stays one index lookup for each express delivery.
-    status = sa.select(package.c.status_code).where(package.c.id == columns.package_id)
+    status = sa.select(_CARRIED.c.status_code).where(_CARRIED.c.id == columns.package_id)
     return sa.and_(columns.lane == PriorityLane.EXPRESS.value, status.scalar_subquery().is_(None))
 
 

@@ -143,7 +143,7 @@ def count_possible_duplicates(connection: sa.Connection, system_id: str, since: 
     """Count the packages since a time that the other axis may have twice."""
     c = PEER_SEND.c
     query = sa.select(sa.func.count()).where(c.system_id == system_id, c.started_at >= since)
-    return connection.scalar(query.where(c.duplicates > 0)) or 0
+    return connection.scalar(query.where(sa.text("duplicates > 0"))) or 0
 
 
 def save_held_item(connection: sa.Connection, item: HeldItem) -> None:

@@ -21,7 +21,7 @@ def select_possible_duplicates(
     query = (
         sa.select(PACKAGE)
         .join(PEER_SEND, c.package_id == PACKAGE.c.id)
-        .where(c.system_id == system_id, c.started_at >= since, c.duplicates > 0)
+        .where(c.system_id == system_id, c.started_at >= since, sa.text("duplicates > 0"))
     )
     rows = connection.execute(query.order_by(c.started_at.desc()).limit(limit))
     return list(map(row_to_package, rows))
@@ -31,7 +31,8 @@ def count_unconfirmed_incoming(connection: sa.Connection, system_id: str) -> int
     """Count the unfinished deliveries of the packages that a link has brought."""
     sender = sa.select(PACKAGE.c.system_id).where(PACKAGE.c.id == DELIVERY.c.package_id)
     query = sa.select(sa.func.count()).where(*build_delivery_conditions(DeliveryFilter()))
-    query = query.select_from(DELIVERY).where(sender.scalar_subquery() == system_id)
+    is_local = DELIVERY.c.system_id.is_distinct_from(system_id)
+    query = query.select_from(DELIVERY).where(is_local, sender.scalar_subquery() == system_id)
     return connection.scalar(query) or 0
 
 
@@ -41,7 +42,9 @@ def has_exchanged_documents(connection: sa.Connection) -> tuple[bool, bool]:
 
     def has_document(table: sa.Table, *conditions: sa.ColumnElement[bool]) -> bool:
         # A subquery keeps the database from searching all packages for one that has a row.
-        is_document = sa.select(p.kind == "document").where(p.id == table.c.package_id, *conditions)
+        is_document = sa.select(p.status_code.is_(None)).where(
+            p.id == table.c.package_id, *conditions
+        )
         query = sa.select(table.c.package_id).where(is_document.scalar_subquery())
         return connection.scalar(query.limit(1)) is not None
 

@@ -38,6 +38,7 @@ class ReachabilityQuery:
     now: datetime
     directory: Directory | None = None  #: loaded if the caller has none
     office_ids: frozenset[str] | None = None  #: limits the answer to these offices
+    has_all_local: bool = False  #: they include every office of the local systems
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -196,7 +197,8 @@ def load_connections(engine: sa.Engine, query: ReachabilityQuery) -> ConnectionS
         directory = query.directory or load_directory(connection)
         states, backlog = _load_system_connections(connection, query.clock, query.now)
         link_ids = select_vxp_link_ids(connection)
-        if chosen is not None:  # a system's state depends on all its deliveries, its figures do not
+        # A system's state depends on all its deliveries, but its figures do not.
+        if chosen is not None and not query.has_all_local:
             backlog = count_backlog_by_system(connection, chosen)
     groups = group_active_offices(directory, query.now)
     # A system without active offices cuts nobody off, so it is never reported as disconnected.

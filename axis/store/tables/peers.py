@@ -69,6 +69,7 @@ PEER_SEND = sa.Table(
     sa.Index("ix_peer_send_meaning", "meaning"),
     sa.Index("ix_peer_send_started_at", "system_id", "started_at"),
 )
+add_index(PEER_SEND, "ix_peer_send_duplicates", "system_id", "started_at", where="duplicates > 0")
 
 #: One row for each package that a VXP link has been offered, and that has not reached its offices.
 PEER_HELD_ITEM = sa.Table(
