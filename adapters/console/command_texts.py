@@ -70,6 +70,7 @@ _LABELS: Final = {
     "request": ("Yêu cầu", "Request"),
     "state states": ("Trạng thái", "State"),
     "system system_id system_ids": ("Hệ thống", "System"),
+    "timeout_s": ("Thời gian chờ (giây)", "Timeout in seconds"),
     "to": ("Nơi nhận mới", "New recipient"),
 }
 _OFFICE_ARGUMENTS: Final = re.compile(
@@ -105,6 +106,8 @@ def describe_arguments(
         name: pair[request.lang == "en"] for key, pair in _LABELS.items() for name in key.split()
     }
     known |= {field.name: request.say(field.label) for field in (form.fields if form else ())}
+    if command.startswith(("cert", "system certificate")):
+        known["digest"] = request.say("Chứng thư số", "Certificate")
     if command.startswith("alert"):
         known["code"] = request.say("Cảnh báo", "Alert")
     described = []
@@ -145,5 +148,5 @@ def _name_value(request: ConsoleRequest, name: str, value: Any) -> str:
         if each.sha256.hex().startswith(normalize_fingerprint(text) or "-"):
             ids = {b.office_id for b in each.bindings if within is None or b.office_id in within}
             offices = map(make_office_lookup_by_id(directory, request.now), sorted(ids)[:10])
-            return f"{text} – {get_common_name(each.subject)}: {', '.join(map(str, offices))}"
+            return f"{', '.join(map(str, offices)) or get_common_name(each.subject)}, {text[:12]}…"
     return request.say("có", "yes") if value is True else text

@@ -127,8 +127,8 @@ _ACTION_DESCRIPTIONS: Final[Mapping[OperatorAction, BilingualText]] = {
         "system receives by polling, call its administrator instead.",
     ),
     OperatorAction.RELEASE: BilingualText(
-        vi="Tiếp tục các lượt chuyển phát đang tạm giữ hoặc tạm dừng.",
-        en="Resumes deliveries that are held or parked.",
+        vi="Tiếp tục các lượt chuyển phát đang tạm giữ, tạm dừng hoặc bị Trục quốc gia từ chối.",
+        en="Resumes deliveries that are held, parked or refused by the national axis.",
     ),
     OperatorAction.PARK: BilingualText(
         vi="Tạm dừng lượt chuyển phát cho đến khi được cho chuyển tiếp. Có thể hoàn tác thao tác "

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Mapping
+from collections.abc import Iterable
 from dataclasses import replace
 from datetime import datetime, timedelta
 from typing import TYPE_CHECKING, Any, NamedTuple
@@ -32,7 +32,7 @@ from axis.delivery.causes import DELIVERY_CAUSES, WAITING_CAUSES
 from axis.delivery.lanes import PriorityLane
 from axis.delivery.workdays import WorkdayCalendar
 from axis.directory.values import OfficeLevel
-from axis.errors import Fact, FaultCategory, Refusal, load_error_catalogue
+from axis.errors import FaultCategory, Refusal, load_error_catalogue
 from axis.services.accounts.admin_actions import begin_admin_action
 from axis.services.accounts.console_accounts import ConsoleAccountKind
 from axis.services.deliveries.backlog import list_largest_backlogs
@@ -85,7 +85,6 @@ def _render_overview(request: ConsoleRequest, template: str) -> ConsoleResponse:
     backlog = summarize_all_deliveries(
         engine, installation.settings, now=request.now, within=within
     )
-    largest = list_largest_backlogs(engine, within=within, limit=_MAX_LISTED_OFFICES)
     every_cause = len(DELIVERY_CAUSES) + len(WAITING_CAUSES)
     totals = build_stuck_totals(
         request, DeliveryFilter(), DeliveryGrouping.CAUSE, most=every_cause, is_brief=True
@@ -95,7 +94,10 @@ def _render_overview(request: ConsoleRequest, template: str) -> ConsoleResponse:
     health = load_axis_health(engine, installation.settings, now=request.now)
     own, national = find_own_office_ids(request), _load_national_values(request, backlog.pending)
     found, province = load_visible_connections(request, own), None
-    if own is not None:
+    largest = []
+    if own is None:
+        largest = list_largest_backlogs(engine, within=within, limit=_MAX_LISTED_OFFICES)
+    else:
         alerts = sum(not row.is_warning for rows in national["alarms_by_code"] for row in rows)
         work = national.get("work") or _load_own_work(request)
         province = load_province_summary(request, found, health, totals, alerts=alerts) | work
@@ -194,7 +196,9 @@ def _build_alarm_rows(request: ConsoleRequest, records: Iterable[AlarmRecord]) -
     for record in records:
         refusal = Refusal(code=record.code, fault=FaultCategory.OUTAGE, facts=record.facts)
         step = find_next_step(request, refusal)
-        refusal = replace(refusal, facts=_name_codes(request, record.facts))
+        if cause := DELIVERY_CAUSES.get(str(record.facts.get("cause"))):
+            named = {"cause": f"“{cause.get_text(request.lang)}”"}
+            refusal = replace(refusal, facts={**record.facts, **named})
         is_warning = record.code in catalogue and catalogue[record.code].verdict == "warning"
         rows.append(
             AlarmRow(
@@ -208,17 +212,6 @@ def _build_alarm_rows(request: ConsoleRequest, records: Iterable[AlarmRecord]) -
     return sorted(
         rows, key=lambda row: (row.is_warning, -row.record.first_at.timestamp(), row.record.subject)
     )
-
-
-def _name_codes(request: ConsoleRequest, facts: Mapping[str, Fact]) -> dict[str, Fact]:
-    """Replace the code of a cause or an error among an alarm's facts by its description."""
-    named = dict(facts)
-    for key in named.keys() & {"cause", "reason"}:
-        if (code := str(named[key])) in DELIVERY_CAUSES:
-            named[key] = f"“{DELIVERY_CAUSES[code].get_text(request.lang)}”"
-        elif code in load_error_catalogue():
-            named[key] = f"“{Refusal(code=code, fault=FaultCategory.INPUT).title(request.lang)}”"
-    return named
 
 
 def _list_top_refusal_reasons(

@@ -2,22 +2,23 @@
 
 from __future__ import annotations
 
-from collections import Counter
 from collections.abc import Iterator, Sequence
 from enum import IntEnum
-from typing import Any, NamedTuple
+from typing import Any, Final, NamedTuple
 
 from adapters.console.checklist import load_checklist
 from adapters.console.request import ConsoleRequest
 from adapters.console.totals import StuckTotalsTable
 from axis.delivery.causes import FAILED_LINK_CAUSES, FAILURE_CAUSES, LinkCause
 from axis.delivery.reach import SystemReachability
-from axis.directory.values import OfficeLevel
+from axis.directory.placement import select_commune_ids
 from axis.services.deliveries.backlog import list_largest_backlogs
 from axis.services.ledger.rollback import find_rollback
 from axis.services.peers.link_status import POLICY_NOTICE, LinkState, LinkStatus, list_link_statuses
 from axis.services.reports.health import AxisHealth, ComponentState
 from axis.services.systems.reachability import ConnectionSnapshot
+
+_MAX_OFFICES: Final = 6
 
 
 class FlowState(IntEnum):
@@ -26,9 +27,10 @@ class FlowState(IntEnum):
     STOPPED = 0
     CUT_OFF = 1  #: only local documents flow
     UNCONNECTED = 2  #: the installation is not finished
-    PARTIAL = 3
-    UNKNOWN = 4
-    FLOWING = 5
+    IDLE = 3  #: no local office is connected
+    PARTIAL = 4
+    UNKNOWN = 5
+    FLOWING = 6
 
 
 class ProvinceTask(NamedTuple):
@@ -52,22 +54,34 @@ def load_province_summary(
 
     ``found`` has only the province's own offices, and ``alerts`` counts the serious alerts.
     """
-    engine, offices = request.installation.engine, found.list_offices(found.groups)
-    own = frozenset(each.office.office_id for each in offices)
+    engine = request.installation.engine
+    own = frozenset(key for group in found.groups for key in group.office_ids)
     waiting = dict(list_largest_backlogs(engine, within=own, limit=len(own))) if own else {}
-    levels: dict[bool, Counter[str]] = {False: Counter(), True: Counter()}
-    for each in offices:
-        counts = levels[each.office.level is OfficeLevel.COMMUNE]
-        counts.update({"all": 1, each.reach: 1, "waiting": waiting.get(each.office.office_id, 0)})
-    silent = SystemReachability.SILENT
-    offices = [o for o in offices if o.reach is silent or o.office.office_id in waiting]
-    offices.sort(key=lambda o: (o.reach is not silent, -waiting.get(o.office.office_id, 0)))
+    communes = select_commune_ids(found.directory, own, request.now)
+    by_state = {
+        state: {key for group in found.select_groups(reach=state) for key in group.office_ids}
+        for state in SystemReachability
+    }
+    levels = [
+        {state.value: len(ids & members) for state, ids in by_state.items()}
+        | {"all": len(members), "waiting": sum(waiting[key] for key in waiting.keys() & members)}
+        for members in (own - communes, communes)
+    ]
+    silent = by_state[SystemReachability.SILENT]
+    ranked = sorted({*silent, *waiting}, key=lambda k: (k not in silent, -waiting.get(k, 0), k))
+    first = ranked[:_MAX_OFFICES]
+    groups = [
+        g._replace(office_ids=list({*first}.intersection(g.office_ids))) for g in found.groups
+    ]
+    offices = found.list_offices([group for group in groups if group.office_ids])
+    offices.sort(key=lambda each: first.index(each.office.office_id))
     links = list_link_statuses(engine, request.now)
     steps = load_checklist(request, links) if request.scope is None else []
     tasks = [
         *_iter_axis_tasks(request, health, alerts),
         *(task for link in links for task in _iter_link_tasks(request, link)),
-        *_iter_delivery_tasks(found, totals),
+        *_iter_office_tasks(found),
+        *_iter_delivery_tasks(totals),
     ]
     if pending := [step for step in steps if not step.is_done]:
         missing = [step for step in pending if step.name in ("link", "offices", "system")]
@@ -117,13 +131,23 @@ def _iter_link_tasks(request: ConsoleRequest, link: LinkStatus) -> Iterator[Prov
             yield ProvinceTask(flow, name, link, link.peer.system_id)
 
 
-def _iter_delivery_tasks(
-    found: ConnectionSnapshot, totals: StuckTotalsTable
-) -> Iterator[ProvinceTask]:
+def _iter_office_tasks(found: ConnectionSnapshot) -> Iterator[ProvinceTask]:
+    counts = found.count_offices(found.groups)
+    has_working = counts[SystemReachability.REACHED] or counts[SystemReachability.UNKNOWN]
+    trouble = FlowState.PARTIAL if has_working else FlowState.IDLE
     if silent := found.list_silent_systems():
         waiting, offices = sum(s.waiting for s in silent), sum(s.offices for s in silent)
-        flow = FlowState.PARTIAL if waiting else FlowState.FLOWING
+        flow = FlowState.FLOWING if has_working and not waiting else trouble
         yield ProvinceTask(flow, "silent", (offices, waiting))
+    unserved = found.select_groups(reach=SystemReachability.NO_SYSTEM)
+    if paused := [group for group in unserved if group.system_id]:  # suspended, or not ready
+        system_ids = sorted({group.system_id or "" for group in paused})
+        yield ProvinceTask(trouble, "paused", (found.count_offices(paused).total(), system_ids))
+    if count := sum(len(group.office_ids) for group in unserved if not group.system_id):
+        yield ProvinceTask(FlowState.FLOWING, "unserved", count)
+
+
+def _iter_delivery_tasks(totals: StuckTotalsTable) -> Iterator[ProvinceTask]:
     others = []
     for line in totals.lines:
         if line.group.code in FAILED_LINK_CAUSES and line.group.count.new:

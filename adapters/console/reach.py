@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from dataclasses import replace
 from typing import Final
 
 from adapters.console.connections import (
@@ -10,7 +11,7 @@ from adapters.console.connections import (
     summarize_connections,
 )
 from adapters.console.naming import make_system_name_lookup
-from adapters.console.paging import select_page
+from adapters.console.paging import select_page, sort_rows
 from adapters.console.render import render_page
 from adapters.console.request import ConsoleRequest
 from adapters.web.response import ConsoleResponse
@@ -34,6 +35,16 @@ def show_reachability(visit: ConsoleRequest) -> ConsoleResponse:
     ]
     if own is None and not (code or system_id or chosen):
         summary = summarize_connections(found)
+        provinces = sort_rows(
+            visit,
+            summary.provinces,
+            lambda p: (
+                p.province and p.province.name,
+                p.total,
+                *(p.offices.get(s, 0) for s in states),
+            ),
+        )
+        summary = replace(summary, provinces=provinces)
         return render_page(visit, "reach.html", states=states, connections=summary)
     _require_visible(visit, found, code, system_id)
     state = SystemReachability(chosen) if chosen else None

@@ -291,6 +291,12 @@ def _require_enrollment(request: ConsoleRequest, enrollment_id: str) -> Enrollme
     raise AxisError("console.enrollment-unknown", id=enrollment_id)
 
 
+def _name_enrolled_office(request: ConsoleRequest, enrollment_id: str) -> str:
+    name = make_office_lookup_by_code(get_current_directory(request), request.now)
+    found = (e for e in list_visible_enrollments(request) if e.id == enrollment_id)
+    return next((str(name(each.office_code)) for each in found), "")
+
+
 def require_usable_system(request: ConsoleRequest, system_id: str) -> None:
     """Check that an enrollment joins no system that the account does not administer."""
     if system_id in list_managed_systems(request):
@@ -321,7 +327,10 @@ _DAYS_LABEL: Final = BilingualText(
     vi="Thời hạn của gói (ngày)", en="Validity of the bundle in days"
 )
 _ID_FIELD: Final = FormField(
-    "enrollment_id", BilingualText(vi="Mã đăng ký", en="Enrollment id"), max_length=12
+    "enrollment_id",
+    BilingualText(vi="Mã đăng ký", en="Enrollment id"),
+    max_length=12,
+    explain=_name_enrolled_office,
 )
 _URL_FIELD: Final = FormField(
     "url",

@@ -26,6 +26,7 @@ from axis.operations.alerts.send import check_alert_settings, parse_mail_address
 from axis.operations.alerts.watch import send_test_alerts
 from axis.operations.doctor.machine import list_secret_files
 from axis.proxy import is_loopback_host
+from axis.services.accounts.admin_actions import list_admin_actions
 from axis.services.installation.records import name_secret_file, replace_secret_file, save_record
 from axis.services.peers.trial_document import find_test_system, send_test_document
 
@@ -119,6 +120,8 @@ def _prepare_test_document(request: ConsoleRequest, given: FormInput) -> ActionP
         installation.engine, directory, sender.code, recipient.code, request.now
     )
 
+    sent = list_admin_actions(installation.engine, who=None, command="send", since=None, limit=1)
+
     def apply() -> ActionResult:
         package_id = send_test_document(
             installation.engine, installation.settings, system_id, sender.code, recipient.code
@@ -136,6 +139,8 @@ def _prepare_test_document(request: ConsoleRequest, given: FormInput) -> ActionP
             "An unsigned document that is marked as a test will really be sent to the recipient.",
         ),
         facts=[(say(_SENDER_LABEL), sender), (say(_RECIPIENT_LABEL), recipient)],
+        # It changes with each document, so that a reloaded page does not send another one.
+        fingerprint=str(sent[0].id) if sent else "first",
     )
 
 

@@ -52,6 +52,8 @@ class FormField:
     max_length: int = 200
     #: returns whether a field that is optional in general must be filled in on this page
     is_needed: Callable[[ConsoleRequest], bool] | None = field(default=None, kw_only=True)
+    #: returns the name of what the field's value identifies, which the form shows below it
+    explain: Callable[[ConsoleRequest, str], str] | None = field(default=None, kw_only=True)
     accept: str = ""  #: file name extensions that the browser offers, such as ``.csv,.xlsx``
     maximum: int = 1_000_000
     #: returns the part of an uploaded file that the form uses, or raises AxisError; no other part

@@ -95,6 +95,7 @@ def _prepare_add(request: ConsoleRequest, given: FormInput) -> ActionPlan:
         vi = "Đã lưu liên kết. Trục sẽ kết nối sau vài giây."
         return _finish(request, given, vi, "The link was saved. It connects within a few seconds.")
 
+    last_day = format_date(given.get_date("until"))
     plain = say(
         "Địa chỉ không dùng HTTPS nên văn bản không được mã hóa trên đường truyền.",
         "The address does not use HTTPS, so documents travel unencrypted.",
@@ -106,7 +107,7 @@ def _prepare_add(request: ConsoleRequest, given: FormInput) -> ActionPlan:
         facts=[
             (say(_URL_LABEL), peer.url),
             (say(_ID_LABEL), peer.vxp_system_id),
-            (say(_UNSIGNED_LABEL), format_date(given.get_date("until")) if end else "–"),
+            (say(_UNSIGNED_LABEL), last_day if end else say("không thay đổi", "unchanged")),
         ],
         warnings=[] if peer.url.lower().startswith("https:") else [plain],
     )
@@ -204,9 +205,9 @@ FORMS: Final = (
         title=BilingualText(vi="Kết nối Trục quốc gia", en="Connect to the national axis"),
         description=BilingualText(
             vi="Nhập thông tin do đơn vị vận hành Trục quốc gia (VDXP) cấp. Biểu mẫu này cũng dùng "
-            "để đổi địa chỉ hoặc khóa bí mật.",
+            "để đổi địa chỉ hoặc khóa bí mật; lần nào cũng phải nhập khóa.",
             en="Enter the details from the operator of the national axis (VDXP). This form also "
-            "changes the address or the secret.",
+            "changes the address or the secret, and always asks for the secret.",
         ),
         fields=(
             FormField("url", _URL_LABEL, max_length=500),

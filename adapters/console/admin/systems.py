@@ -40,6 +40,7 @@ from axis.directory.systems import (
 )
 from axis.directory.values import ReceiveMethod, SystemState, to_micros
 from axis.errors import AxisError
+from axis.services.peers.links import list_peers
 from axis.services.systems.dossier_grants import list_dossier_grants, set_dossier_grants
 from axis.services.systems.registry import add_system_with_offices, assign_offices, update_system
 
@@ -49,6 +50,13 @@ _METHOD_LABEL: Final = BilingualText(vi="Phương thức nhận", en="Delivery m
 _STATE_LABEL: Final = BilingualText(vi="Trạng thái đăng ký", en="Registration state")
 _READY_LABEL: Final = BilingualText(vi="Sẵn sàng nhận văn bản", en="Ready to receive documents")
 _YES_NO: Final = {"yes": BilingualText(vi="có", en="yes"), "no": BilingualText(vi="chưa", en="no")}
+
+_REGISTRATION_NOTICE: Final = BilingualText(
+    vi="Hãy đề nghị Trục quốc gia thay đổi đăng ký của các cơ quan {}. Biểu mẫu “Chuyển cơ quan "
+    "giữa hai trục” xuất danh sách này ra tệp.",
+    en="Ask the national axis to change the registration of {}. The form “Move offices between the "
+    "axes” gives you that list as a file.",
+)
 
 #: The work on the server without which a delivery method does not function.
 SERVER_STEPS: Final[dict[ReceiveMethod, BilingualText]] = {
@@ -196,6 +204,12 @@ def _preview_assignment(
                 f"Offices that will stop using their current system: {moved}.",
             )
         )
+    links = {p.system_id for p in list_peers(request.installation.engine) if p.vxp_system_id}
+    is_outside = {key: bool(s and s.system_id in links) for key, s in former.items()}
+    crossing = [office_of(k).code for k in former if is_outside[k] != (system_id in links)]
+    if crossing:
+        codes = ", ".join(sorted(crossing)[:20]) + ", …" * (len(crossing) > 20)
+        warnings.append(say(_REGISTRATION_NOTICE).format(codes))
     return table, warnings
 
 

@@ -134,7 +134,8 @@ def _build_right(
     text: BilingualText,
     **scope: Any,
 ) -> RightChange:
-    text = text.map(lambda each: certificate.subject.join(each.rsplit("{}", 1)))
+    subject = certificate.subject.replace("2.5.4.97=", "organizationIdentifier=")
+    text = text.map(lambda each: subject.join(each.rsplit("{}", 1)))
     key, commands = certificate.sha256.hex(), (f"cert {action}",)
     return RightChange(commands=commands, text=text, key=key, **scope)
 

@@ -53,6 +53,11 @@ class LinkStatus:
     unsigned_until: datetime | None  #: the end of its permission for unsigned packages
     is_delayed: bool  #: an outgoing package has waited for a long time
 
+    @property
+    def last_unsigned_day(self) -> datetime | None:
+        """A time on the last day of the permission for unsigned packages."""
+        return self.unsigned_until and self.unsigned_until - timedelta(seconds=1)
+
 
 def list_link_statuses(engine: sa.Engine, now: datetime) -> list[LinkStatus]:
     """Return the status of each VXP link."""
@@ -70,7 +75,7 @@ def list_link_statuses(engine: sa.Engine, now: datetime) -> list[LinkStatus]:
         return [
             LinkStatus(
                 peer=peer,
-                state=derive_link_state(peer, now) if is_running else LinkState.STOPPED,
+                state=_derive_state(peer, now, is_running=is_running),
                 outgoing=(outgoing := count_peer_backlog(connection, peer.system_id)),
                 incoming=count_unconfirmed_incoming(connection, peer.system_id),
                 held=select_held_items(connection, peer.system_id),
@@ -82,8 +87,11 @@ def list_link_statuses(engine: sa.Engine, now: datetime) -> list[LinkStatus]:
         ]
 
 
-def derive_link_state(peer: PeerRecord, now: datetime) -> LinkState:
-    """Return the state of a link whose process is running."""
+def _derive_state(peer: PeerRecord, now: datetime, *, is_running: bool) -> LinkState:
+    # The process is started only after the first link has been added.
+    is_new = not (peer.answered_at or peer.failed_at) and now - peer.added_at < LINK_PATIENCE
+    if not (is_running or is_new):
+        return LinkState.STOPPED
     if peer.failed_at or now - (peer.answered_at or peer.added_at) > LINK_PATIENCE:
         return LinkState.DOWN
     return LinkState.UP if peer.answered_at else LinkState.NOT_TRIED

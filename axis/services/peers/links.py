@@ -83,7 +83,8 @@ def add_peer(
         AxisError: ``system.bad-id``: the id cannot be part of a queue's name.
     """
     system_id = peer.system_id
-    _require_http_url(peer.url)
+    if peer.url:  # a program may add a peer before it knows the address
+        _require_http_url(peer.url)
     with transaction(engine) as connection:
         directory = open_directory_for_change(connection, None, dry_run=False)
         known = [other for other in select_peers(connection) if other.system_id == system_id]

@@ -186,6 +186,8 @@ def test_the_checklist_leads_to_national_documents_and_a_refusal_is_resolved(ins
         admin.open_step("test")
         admin.fill("test", sender=H41, recipient=G22)
         assert "THỬ KẾT NỐI" in wait_for(lambda: nation.select(to=G22))[0].subject
+        page.reload()  # this repeats the confirmation
+        expect(page.get_by_role("button", name="Xác nhận")).to_be_visible()
         admin.wait_for_step("test", "receive")
         nation.post(package(document(7816, sender=G22, to=(H41,))))
         assert [row["from"] for row in wait_for(list_inbox)] == [G22]

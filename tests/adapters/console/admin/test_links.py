@@ -25,6 +25,7 @@ from axis.services.peers.vxp_receiving import ListedItem
 from axis.trust.roles import AdminRole
 from tests.support.commands import call
 from tests.support.documents import G22, H41, document, package
+from tests.support.installation import SYSTEM_OF
 from tests.support.national_axis import SECRET, SYSTEM, NationalAxis
 from tests.support.ports import REFUSING
 
@@ -119,6 +120,7 @@ def test_the_overview_never_says_that_documents_flow_over_a_link_that_does_not_w
         tasks = [name for name in page.find("//@data-task") if name.startswith("link")]
         return tasks, page.find("string(//*[@data-figure='link']/@class)")
 
+    assert read() == (["link-new"], "wait")  # its process needs a moment to start
     record_link_status(engine, "vdxp", None, now)
     assert read() == (["link-stopped"], "bad")
     with hold_link_lock(engine):
@@ -133,6 +135,19 @@ def test_the_overview_never_says_that_documents_flow_over_a_link_that_does_not_w
         for hoa.lang in ("vi", "en"):
             shown = hoa.get("/link").find("string(//main//bdi)")
             assert shown.lower() == error.refusal.text(hoa.lang).lower()
+
+
+def test_a_suspended_system_is_a_task_and_leaving_the_link_needs_a_registration(console, hoa):
+    hoa.carry_out("/admin/peer/add", **LINK)
+    assert not hoa.get("/").find("//*[@data-task='paused']")
+    hoa.carry_out("/admin/system/set", system_id=SYSTEM_OF[H41], state="suspended")
+    assert hoa.get("/").find("//*[@data-task='paused']/a/@href") == [
+        f"/console/systems/{SYSTEM_OF[H41]}"
+    ]
+    hoa.carry_out("/admin/system/assign", system_id="vdxp", office=G22)
+    preview = hoa.preview("/admin/system/add", system_id="new", office=f"{G22} {H41}")
+    warnings = preview.find("string(//*[@class='notice warning'])")
+    assert (G22 in warnings, H41 in warnings) == (True, False)
 
 
 @pytest.mark.parametrize("seed", range(3))

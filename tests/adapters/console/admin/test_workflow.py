@@ -25,10 +25,10 @@ def list_names(console):
 
 
 def test_every_form_opens_and_names_a_missing_field(console):
-    registrar = console.sign_in("hoa")
+    registrar, operator = console.sign_in("hoa"), console.sign_in("nam", "operator")
     for form in ADMIN_FORMS:
         assert form.command in REQUIRED_ROLES
-        page = registrar.get(form.path)
+        page = (registrar if "registrar" in form.kinds else operator).get(form.path)
         assert page.status == 200, form.path
         assert page.submit(step="confirm").codes == ["console.field-required"], form.path
     assert not list_actions(console)
