@@ -335,16 +335,19 @@ def check_auditor_downloads_files(showcase: RunningShowcase, page: Page) -> None
 
 
 def check_province_has_half_moved(below: RunningShowcase) -> None:
-    (link,) = below.list_rows("peer", "status")
-    assert (link["link"], link["refused"], link["held"]) == ("up", 1, 1)
+    def read_link() -> tuple:
+        (link,) = below.list_rows("peer", "status")
+        return link["link"], link["refused"], link["held"]
+
+    wait_for(lambda: read_link() == ("up", 1, 1))  # nothing is refused during a retry
     (held,) = below.list_rows("peer", "held")
     assert (held["recipients"], held["code"]) == (country.UNMOVED_OFFICE, "peer.not-served")
     assert not below.select("select id from package where not accepted")
-    assert below.select("select kind from package where system_id = 'vdxp'") == {
-        "document",
-        "status",
-    }
-    assert below.select("select id from delivery where system_id = 'vdxp' and state = 'confirmed'")
+    # The answers of the outside offices arrive with a later poll of the link.
+    kinds = "select kind from package where system_id = 'vdxp'"
+    wait_for(lambda: below.select(kinds) == {"document", "status"}, 300)
+    sent = "select id from delivery where system_id = 'vdxp' and state = 'confirmed'"
+    wait_for(lambda: below.select(sent), 300)
     waiting = below.select("select system_id from delivery where state = 'routed'")
     assert waiting >= province.SILENT_SYSTEMS.keys()
     report = json.loads(below.run("peer", "check", "vdxp", "--yes", "--json", exit_code=1))
@@ -359,7 +362,8 @@ def check_visitor_completes_the_moves(
     administrator = sign_in(registrar.context, below, "administrator")  # with the same cookies
     administrator.goto(f"{below.url}/admin/peer/move")
     submit_form(administrator, office=country.UNMOVED_OFFICE, system_id="eoffice")
-    (refused,) = below.select("select id from delivery where held_reason = 'national-refused'")
+    parked = "select id from delivery where held_reason = 'national-refused'"
+    (refused,) = wait_for(lambda: below.select(parked))
     operator = sign_in(browser, below, "administrator")
     operator.goto(f"{below.url}/stuck?cause=national-refused")
     operator.check("input[name=id]")
