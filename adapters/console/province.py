@@ -122,7 +122,7 @@ def _iter_link_tasks(request: ConsoleRequest, link: LinkStatus) -> Iterator[Prov
         (link.outgoing.refused, FlowState.PARTIAL, "refused"),
         (link.held, FlowState.PARTIAL, "held"),
         (is_up and link.is_delayed, FlowState.PARTIAL, "delayed"),
-        (until is None, FlowState.FLOWING, "policy-missing"),
+        (until is None, FlowState.PARTIAL, "policy-missing"),
         (until and until - request.now < POLICY_NOTICE, FlowState.FLOWING, "policy-ending"),
         (is_up and link.offices.failure, FlowState.FLOWING, "sync"),
     )

@@ -92,7 +92,8 @@ def test_the_approver_sees_names_and_carries_out_exactly_that(country):
     assert waiting.confirm().status == 202
     page = country.sign_in("quoc-gia").get(APPROVALS)
     assert "the code of another office" in page.text
-    assert f"Xã H41.1 (H41.1) may sign with the certificate {certificate.subject}" in page.text
+    subject = "organizationIdentifier=H14.2,CN=Mới,C=VN"
+    assert f"Xã H41.1 (H41.1) may sign with the certificate {subject}" in page.text
     assert "has been carried out" in page.submit(decision="approve").text
     assert certificate.sha256 in country.query("select sha256 from certificate")
 
