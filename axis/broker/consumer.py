@@ -113,6 +113,7 @@ class BatchConsumer:
                 async with asyncio.timeout(WATCH_INTERVAL_S):
                     await stop.wait()
             self._wakeup.set()
+        self._wakeup.set()  # the stop may have come before this task's first step
 
     async def _iter_batches(
         self, size: int, gather_s: float, stop: asyncio.Event

@@ -185,6 +185,15 @@ async def test_messages_that_come_one_by_one_do_not_wait_for_more(amqp_url: str)
                 await consumer.acknowledge(batch)
 
 
+async def test_a_consumer_ends_if_it_is_stopped_as_it_begins_to_wait(amqp_url: str) -> None:
+    async with channels(amqp_url) as (_, consuming):
+        consumer, stop = BatchConsumer(consuming, INTAKE_QUEUE, prefetch=50), asyncio.Event()
+        await consumer.start()
+        asyncio.get_running_loop().call_soon(stop.set)  # before any task that the consumer creates
+        async with asyncio.timeout(30):
+            assert [b async for b in consumer.iter_batches(size=1, gather_s=0, stop=stop)] == []
+
+
 async def test_a_message_past_its_delivery_limit_is_parked(amqp_url: str) -> None:
     async with channels(amqp_url) as (publishing, consuming):
         await publisher(publishing).publish(b"poison", routing_key=INTAKE_QUEUE)
