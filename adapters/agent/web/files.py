@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import os
 from collections.abc import Iterator, Sequence
+from contextlib import suppress
 from dataclasses import dataclass
 from pathlib import Path
 from typing import IO, Final
@@ -41,16 +42,18 @@ class DocumentFile:
 def list_document_files(paths: Sequence[Path], order: Sequence[str] = ()) -> list[DocumentFile]:
     """Describe the regular files among the paths, with the named attachments first."""
     rank = {make_safe_file_name(name, otherwise="tep"): index for index, name in enumerate(order)}
-    return [
-        DocumentFile(
-            name=path.name,
-            path=path,
-            size_bytes=path.stat().st_size,
-            is_attachment=path.name in rank or not _is_bookkeeping(path),
-        )
-        for path in sorted(paths, key=lambda path: (rank.get(path.name, len(rank)), path.name))
-        if path.is_file() and not path.is_symlink() and not path.name.startswith(".")
-    ]
+    files = []
+    for path in sorted(paths, key=lambda path: (rank.get(path.name, len(rank)), path.name)):
+        with suppress(FileNotFoundError):  # the agent or a clerk may be moving it
+            if path.is_file() and not path.is_symlink() and not path.name.startswith("."):
+                is_attachment = path.name in rank or not _is_bookkeeping(path)
+                size = path.stat().st_size
+                files.append(
+                    DocumentFile(
+                        name=path.name, path=path, size_bytes=size, is_attachment=is_attachment
+                    )
+                )
+    return files
 
 
 def _is_bookkeeping(path: Path) -> bool:
@@ -61,7 +64,9 @@ def list_folder(folder: Path | None) -> list[Path]:
     """Return the entries of a document's folder, or nothing if staff have moved it."""
     if folder is None or is_link(folder) or not folder.is_dir():
         return []
-    return list(folder.iterdir())
+    with suppress(FileNotFoundError):
+        return list(folder.iterdir())
+    return []
 
 
 def serve_document_file(files: Sequence[DocumentFile], name: str, *, inline: bool) -> Response:
