@@ -18,6 +18,7 @@ _QUIET = (
     "--disable-background-networking", "--disable-component-update", "--disable-sync",
     "--hide-scrollbars", "--lang=vi-VN",
 )  # fmt: skip
+_TWO_FRAMES = "new Promise((done) => requestAnimationFrame(() => requestAnimationFrame(done)))"
 
 
 def find_chromium() -> str | None:
@@ -34,8 +35,10 @@ def launch_chromium(playwright: Playwright, path: str) -> Browser:
 
 def check_page(page: Page, name: str) -> None:
     """Check for overflow in both widths and for violations of axe's rules."""
+    page.wait_for_load_state()  # a click returns before the next page has its styles
     for viewport in (SMALL, WIDE):
         page.set_viewport_size(viewport)
+        page.evaluate(_TWO_FRAMES)  # charts adapt to a new width in the next frame
         if os.environ.get("TEST_SCREENSHOTS"):
             page.screenshot(path=SCREENSHOTS / f"{name}-{viewport['width']}.png", full_page=True)
         assert page.evaluate("document.documentElement.scrollWidth") <= viewport["width"], name
