@@ -42,7 +42,7 @@ def show_checklist(request: ConsoleRequest) -> ConsoleResponse:
 
 
 def load_checklist(request: ConsoleRequest, links: Sequence[LinkStatus]) -> list[ChecklistStep]:
-    """Return the steps in their order. Only a province's axis has those of the link."""
+    """Return the steps in their order. Only a province's axis has the link's steps."""
     own = find_own_office_ids(request)
     steps = [_check_keys(request), _check_backup(request), _check_alerts(request)]
     if own is None:
@@ -105,12 +105,9 @@ def _check_link(links: Sequence[LinkStatus]) -> ChecklistStep:
 
 
 def _check_system(request: ConsoleRequest, *, has_link: bool) -> ChecklistStep:
-    """Find the local system that is furthest on its way to its first request."""
-    engine, directory, now = (
-        request.installation.engine,
-        get_current_directory(request),
-        request.now,
-    )
+    """Return the next step for the local system that is closest to being connected."""
+    engine, now = request.installation.engine, request.now
+    directory = get_current_directory(request)
     local = [key for key in directory.get_systems() if not directory.is_peer(key)]
     serving = {group.system_id for group in group_active_offices(directory, now)}
     ready = [key for key in local if key in serving]

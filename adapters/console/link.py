@@ -1,4 +1,4 @@
-"""The page of the link to the national axis, with its backlog and the remedies for its troubles."""
+"""The page of the link to the national axis, with its backlog, problems and remedies."""
 
 from __future__ import annotations
 

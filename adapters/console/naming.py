@@ -8,7 +8,7 @@ from typing import NamedTuple
 
 from adapters.console.request import ConsoleRequest
 from axis.directory.snapshot import Directory
-from axis.services.peers.links import list_peers
+from axis.services.peers.links import list_vxp_links
 
 
 class OfficeLabel(NamedTuple):
@@ -34,7 +34,7 @@ def is_province_axis(visit: ConsoleRequest) -> bool:
     """Return whether this installation is a province's own, below the national axis."""
     if visit.installation.settings.console.province:
         return True
-    return any(peer.vxp_system_id for peer in list_peers(visit.installation.engine))
+    return bool(list_vxp_links(visit.installation.engine))
 
 
 def make_office_lookup_by_code(directory: Directory, at: datetime) -> Callable[[str], OfficeLabel]:

@@ -28,6 +28,7 @@ from adapters.console import (
 )
 from adapters.console.admin import accounts, approvals, enrollments, quarantine
 from adapters.console.admin.directory import groups, imports
+from adapters.console.admin.forms import OPERATORS
 from adapters.console.admin.index import ADMIN_FORMS, show_admin_index
 from adapters.console.admin.office_fields import OFFICE_LOOKUP, suggest_offices
 from adapters.console.admin.workflow import handle_admin_form
@@ -82,7 +83,7 @@ PAGE_ROUTES: Final = (
         "/alerts/ack",
         overview.handle_acknowledgement,
         _POST_METHODS,
-        kinds=(ConsoleAccountKind.OPERATOR,),
+        kinds=OPERATORS,
     ),
     PageRoute("/wall", overview.show_wall_display, kinds=_STAFF, is_scoped=True),
     PageRoute("/link", link.show_link, kinds=_STAFF),
@@ -104,14 +105,14 @@ PAGE_ROUTES: Final = (
         "/stuck/preview",
         stuck.show_action_preview,
         _GET_METHODS | _POST_METHODS,
-        kinds=(ConsoleAccountKind.OPERATOR,),
+        kinds=OPERATORS,
         is_scoped=True,
     ),
     PageRoute(
         "/stuck/act",
         stuck.handle_operator_action,
         _POST_METHODS,
-        kinds=(ConsoleAccountKind.OPERATOR,),
+        kinds=OPERATORS,
         is_scoped=True,
     ),
     PageRoute("/tasks", tasks.show_tasks, is_scoped=True),

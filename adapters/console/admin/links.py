@@ -31,9 +31,14 @@ from adapters.web.uploads import UploadedFile
 from axis.bilingual import BilingualText
 from axis.services.installation.records import name_secret_file, replace_secret_file
 from axis.services.peers.check_offices import choose_check_offices
-from axis.services.peers.links import PeerRecord, add_peer, list_peers, require_vxp_link
+from axis.services.peers.links import PeerRecord, add_peer, list_vxp_links, require_vxp_link
 from axis.services.peers.office_list import request_office_list
-from axis.services.peers.vxp_held import list_held_items, require_held_item, schedule_retry
+from axis.services.peers.vxp_held import (
+    HeldItem,
+    list_held_items,
+    require_held_item,
+    schedule_retry,
+)
 from axis.trust.certificates import parse_certificates, refuse_private_keys
 
 SECTION: Final = BilingualText(vi="Trục quốc gia", en="National axis")
@@ -43,7 +48,7 @@ _ID_LABEL: Final = BilingualText(vi="Mã hệ thống được cấp (SystemId)"
 
 def list_links(request: ConsoleRequest) -> list[PeerRecord]:
     """Return the VXP links."""
-    return [peer for peer in list_peers(request.installation.engine) if peer.vxp_system_id]
+    return list_vxp_links(request.installation.engine)
 
 
 def _prefill(request: ConsoleRequest) -> dict[str, str]:
@@ -150,41 +155,47 @@ def _prepare_check(request: ConsoleRequest, given: FormInput) -> ActionPlan:
     )
 
 
-def _prepare_settlement(request: ConsoleRequest, given: FormInput) -> ActionPlan:
-    """Plan to retry held packages, or to refuse one if the form has the field ``no_report``."""
-    installation, say, doc_id = request.installation, request.say, given["doc_id"]
-    engine, is_refusal = installation.engine, "no_report" in given.values
-    peer = require_vxp_link(engine, given["system_id"])
-    items = (
-        [require_held_item(engine, peer.system_id, doc_id)]
-        if doc_id
-        else list_held_items(engine, peer.system_id)
-    )
-    name = make_office_lookup_by_code(get_current_directory(request), request.now)
-    facts: list[tuple[str, object]] = [(say("Số gói tin", "Packages"), len(items))]
-    if doc_id:
-        facts = [
-            (say("Nơi gửi", "Sender"), name(items[0].sender)),
-            *((say("Nơi nhận", "Recipient"), name(c)) for c in items[0].recipients.split(", ")),
-            (say("Nguyên nhân", "Cause"), items[0].refusal.text(request.lang)),
-        ]
+def _describe_held_item(request: ConsoleRequest, item: HeldItem) -> list[tuple[str, object]]:
+    say, name = request.say, make_office_lookup_by_code(get_current_directory(request), request.now)
+    return [
+        (say("Nơi gửi", "Sender"), name(item.sender)),
+        *((say("Nơi nhận", "Recipient"), name(code)) for code in item.recipients.split(", ")),
+        (say("Nguyên nhân", "Cause"), item.refusal.text(request.lang)),
+    ]
 
-    def retry() -> ActionResult:
+
+def _prepare_retry(request: ConsoleRequest, given: FormInput) -> ActionPlan:
+    engine, say = request.installation.engine, request.say
+    system_id = require_vxp_link(engine, given["system_id"]).system_id
+    if given["doc_id"]:
+        items = [require_held_item(engine, system_id, given["doc_id"])]
+        facts = _describe_held_item(request, items[0])
+    else:
+        items = list_held_items(engine, system_id)
+        facts = [(say("Số gói tin", "Packages"), len(items))]
+
+    def apply() -> ActionResult:
         schedule_retry(engine, items, request.now)
         return _finish(request, given, "Trục sẽ thử lại sau vài giây.", "The retry starts shortly.")
 
-    def refuse() -> ActionResult:
-        is_reported = not given["no_report"]
-        refuse_held_item(engine, installation.settings, peer, items[0], is_reported=is_reported)
+    summary = say("Trục sẽ thử tiếp nhận lại.", "The axis will try to accept this again.")
+    return ActionPlan(apply=apply, summary=summary, facts=facts)
+
+
+def _prepare_refusal(request: ConsoleRequest, given: FormInput) -> ActionPlan:
+    engine, settings, say = request.installation.engine, request.installation.settings, request.say
+    peer, is_reported = require_vxp_link(engine, given["system_id"]), not given["no_report"]
+    item = require_held_item(engine, peer.system_id, given["doc_id"])
+
+    def apply() -> ActionResult:
+        refuse_held_item(engine, settings, peer, item, is_reported=is_reported)
         return _finish(request, given, "Đã từ chối gói tin.", "The package was refused.")
 
-    if not is_refusal:
-        summary = say("Trục sẽ thử tiếp nhận lại.", "The axis will try to accept this again.")
-    elif given["no_report"]:
-        summary = say("Nơi gửi sẽ không được thông báo.", "The sender will not be told.")
-    else:
+    if is_reported:
         summary = say("Nơi gửi sẽ thấy việc gửi thất bại.", "The sender will see a failure.")
-    return ActionPlan(apply=refuse if is_refusal else retry, summary=summary, facts=facts)
+    else:
+        summary = say("Nơi gửi sẽ không được thông báo.", "The sender will not be notified.")
+    return ActionPlan(apply=apply, summary=summary, facts=_describe_held_item(request, item))
 
 
 _UNSIGNED_LABEL: Final = BilingualText(
@@ -293,7 +304,7 @@ FORMS: Final = (
             en="Leave the package id empty to retry all of them.",
         ),
         fields=(_LINK_FIELD, replace(_PACKAGE_FIELD, required=False)),
-        prepare=_prepare_settlement,
+        prepare=_prepare_retry,
         kinds=OPERATORS,
         is_listed=False,
     ),
@@ -318,7 +329,7 @@ FORMS: Final = (
                 required=False,
             ),
         ),
-        prepare=_prepare_settlement,
+        prepare=_prepare_refusal,
         kinds=OPERATORS,
         is_listed=False,
     ),

@@ -40,7 +40,7 @@ from axis.directory.systems import (
 )
 from axis.directory.values import ReceiveMethod, SystemState, to_micros
 from axis.errors import AxisError
-from axis.services.peers.links import list_peers
+from axis.services.peers.links import list_vxp_links
 from axis.services.systems.dossier_grants import list_dossier_grants, set_dossier_grants
 from axis.services.systems.registry import add_system_with_offices, assign_offices, update_system
 
@@ -204,7 +204,7 @@ def _preview_assignment(
                 f"Offices that will stop using their current system: {moved}.",
             )
         )
-    links = {p.system_id for p in list_peers(request.installation.engine) if p.vxp_system_id}
+    links = {p.system_id for p in list_vxp_links(request.installation.engine)}
     is_outside = {key: bool(s and s.system_id in links) for key, s in former.items()}
     crossing = [office_of(k).code for k in former if is_outside[k] != (system_id in links)]
     if crossing:

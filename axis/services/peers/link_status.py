@@ -11,11 +11,11 @@ from typing import Final
 import sqlalchemy as sa
 
 from axis.delivery.values import Package
-from axis.services.peers.links import DUPLICATE_PERIOD
+from axis.services.peers.links import DUPLICATE_PERIOD, list_vxp_links
 from axis.services.peers.office_list import OfficeListState, get_office_list_state
 from axis.store.engine import transaction
 from axis.store.lock import is_role_lock_held
-from axis.store.peers import PeerBacklog, PeerRecord, count_peer_backlog, select_peers
+from axis.store.peers import PeerBacklog, PeerRecord, count_peer_backlog
 from axis.store.trust import select_signature_policies
 from axis.store.vxp_links import HeldItem, select_held_items
 from axis.store.vxp_summary import (
@@ -25,7 +25,7 @@ from axis.store.vxp_summary import (
 )
 from axis.trust.registry import SignaturePolicy
 
-#: Trouble that has lasted less long may still pass by itself.
+#: A problem is reported only after this time, because a shorter one may be transient.
 LINK_PATIENCE: Final = timedelta(minutes=5)
 #: The end of a link's permission for unsigned packages is announced this early.
 POLICY_NOTICE: Final = timedelta(days=30)
@@ -61,8 +61,7 @@ class LinkStatus:
 
 def list_link_statuses(engine: sa.Engine, now: datetime) -> list[LinkStatus]:
     """Return the status of each VXP link."""
-    with transaction(engine) as connection:
-        peers = [peer for peer in select_peers(connection) if peer.vxp_system_id]
+    peers = list_vxp_links(engine)
     if not peers:
         return []
     is_running = is_role_lock_held(engine, "peers")

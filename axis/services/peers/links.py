@@ -158,14 +158,19 @@ def list_peers(engine: sa.Engine) -> Sequence[PeerRecord]:
         return select_peers(connection)
 
 
+def list_vxp_links(engine: sa.Engine) -> list[PeerRecord]:
+    """Return the peers that speak VXP, sorted by id."""
+    return [peer for peer in list_peers(engine) if peer.vxp_system_id]
+
+
 def require_vxp_link(engine: sa.Engine, system_id: str) -> PeerRecord:
     """Return a VXP link.
 
     Raises:
         AxisError: ``peer.not-vxp``: there is none with this id.
     """
-    for peer in list_peers(engine):
-        if peer.system_id == system_id and peer.vxp_system_id:
+    for peer in list_vxp_links(engine):
+        if peer.system_id == system_id:
             return peer
     raise AxisError("peer.not-vxp", system_id=system_id)
 
