@@ -55,6 +55,7 @@ from axis.services.deliveries.mailbox_batch import (
     get_mailbox_markers,
     list_pending_in_batch,
 )
+from axis.services.installation.cache import CACHE_TTL_S
 from axis.services.installation.key_files import read_key_file
 from axis.services.installation.resources import open_body_store, open_checked_database, open_sealer
 from axis.services.ledger.receipts import (
@@ -76,7 +77,7 @@ from axis.services.packages.results import (
 )
 from axis.services.packages.waiting import record_pending_packages
 from axis.settings import Settings
-from axis.trust.attachments import AttachmentReport
+from axis.trust.attachments import AttachmentReport, are_final
 
 if TYPE_CHECKING:
     from sqlalchemy import Engine
@@ -170,8 +171,10 @@ class GatewayServices:
         )
         self._is_relay_behind = False  #: the last wait for a verdict timed out
         self._refreshing: asyncio.Future[None] | None = None
+        self._next_checkpoint: asyncio.Task[None] | None = None
         self._published: object = None
-        self._published_at = float("-inf")
+        self._published_at = self._reports_until = float("-inf")
+        self._reports: dict[UUID, Sequence[AttachmentReport]] = {}
         self._listed_bodies: OrderedDict[tuple[str, UUID], CachedBodyInfo] = OrderedDict()
         self._threads = ThreadPoolExecutor(THREAD_POOL_SIZE, thread_name_prefix="gateway")
         self._threads_of = defaultdict[str, asyncio.Semaphore](
@@ -224,6 +227,7 @@ class GatewayServices:
             async with self.cleanups:
                 yield self
         finally:
+            tasks += filter(None, [self._next_checkpoint])
             for task in tasks:
                 task.cancel()
             await asyncio.gather(*tasks, return_exceptions=True)
@@ -400,13 +404,27 @@ class GatewayServices:
         clock = asyncio.get_running_loop().time
         until = clock() + timeout_s
         while True:
-            poll_at = min(clock() + POLL_AFTER_S, until)
-            while (mark := await self.get_checkpoint_marker()) == since and clock() < poll_at:  # noqa: ASYNC110  the notary sends no event
-                await asyncio.sleep(CHECKPOINT_POLL_INTERVAL_S)
-            since = mark
+            if await self.get_checkpoint_marker() == since:
+                await self.wait_for_checkpoint(until - clock())
+            since = self._published
             page = await self._receipts_requests.submit(request)
             if all(receipt.proof for receipt in page.receipts) or clock() >= until:
                 return page
+
+    async def wait_for_checkpoint(self, timeout_s: float) -> None:
+        """Wait for the next checkpoint, but no longer than ``POLL_AFTER_S`` or the timeout.
+
+        All waiting requests wake together, so their queries join one batch.
+        """
+        if self._next_checkpoint is None or self._next_checkpoint.done():
+            self._next_checkpoint = asyncio.create_task(self._watch_checkpoint())
+        await asyncio.wait([self._next_checkpoint], timeout=timeout_s)
+
+    async def _watch_checkpoint(self) -> None:
+        clock = asyncio.get_running_loop().time
+        since, until = await self.get_checkpoint_marker(), clock() + POLL_AFTER_S
+        while await self.get_checkpoint_marker() == since and clock() < until:  # noqa: ASYNC110  the notary sends no event
+            await asyncio.sleep(CHECKPOINT_POLL_INTERVAL_S)
 
     async def get_checkpoint_marker(self) -> object:
         """Return a value that changes whenever a new ledger checkpoint is published.
@@ -416,7 +434,7 @@ class GatewayServices:
         now = asyncio.get_running_loop().time()
         if now - self._published_at >= CHECKPOINT_POLL_INTERVAL_S:
             self._published_at = now
-            self._published = await self.in_thread(self.receipts.get_checkpoint_marker)
+            self._published = await self.in_shared_thread(self.receipts.get_checkpoint_marker)
         return self._published
 
     # --- receiving ---
@@ -428,6 +446,23 @@ class GatewayServices:
             DatabaseUnavailableError: the database cannot be reached.
         """
         return await self._list_requests.submit(MailboxListRequest(system_id, limit))
+
+    async def list_recent_reports(
+        self, package_ids: Iterable[UUID]
+    ) -> dict[UUID, Sequence[AttachmentReport]]:
+        """Return attachment reports by package. Recipients share a final report for a second."""
+        now = asyncio.get_running_loop().time()
+        if now >= self._reports_until:
+            self._reports, self._reports_until = {}, now + CACHE_TTL_S
+        cache, wanted = self._reports, set(package_ids)
+        found = {key: cache[key] for key in wanted if key in cache}
+        missing = list(wanted - found.keys())
+        loaded = await asyncio.gather(*map(self.attachment_reports.submit, missing))
+        for key, reports in zip(missing, loaded, strict=True):
+            found[key] = reports
+            if are_final(reports):
+                cache[key] = reports
+        return found
 
     def cache_bodies(self, system_id: str, waiting: Iterable[ListedDelivery]) -> None:
         """Cache the content digest and size of each listed delivery."""

@@ -190,7 +190,8 @@ class _PathEndpoint:
             path=scope["path_params"],
             _caller=caller,
         )
-        if operation.handler is not receiving.list_mailbox:  # which may not need a place at all
+        # The first may need no place at all, and the share of the second depends on its body.
+        if operation.handler not in (receiving.list_mailbox, receiving.confirm_deliveries):
             await get_ticket(scope).enter(_classify_request(operation, request))
         response = await operation.handler(request)
         response.limit_stream(scope)

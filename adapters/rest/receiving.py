@@ -4,12 +4,15 @@ from __future__ import annotations
 
 import asyncio
 import hashlib
+import logging
 from collections.abc import Awaitable, Callable, Mapping, Sequence
 from contextlib import suppress
 from datetime import UTC, datetime, timedelta
 from functools import partial
 from typing import Final
 from uuid import UUID
+
+import msgspec
 
 from adapters.gateway.admission import AdmissionTicket, WorkKind, get_ticket
 from adapters.gateway.arrivals import MailboxWatch
@@ -24,7 +27,13 @@ from adapters.rest.cursor import (
     encode_list_cursor,
     encode_mailbox_cursor,
 )
-from adapters.rest.operation import ApiContent, ApiOperation, ApiParameter, make_integer_parameter
+from adapters.rest.operation import (
+    ApiContent,
+    ApiOperation,
+    ApiParameter,
+    make_boolean_parameter,
+    make_integer_parameter,
+)
 from adapters.rest.schemas import (
     Confirming,
     Delivery,
@@ -34,9 +43,10 @@ from adapters.rest.schemas import (
     Stepped,
     SteppedList,
     to_api_delivery,
+    to_api_receipts,
     to_mailbox_item,
 )
-from adapters.rest.sending import to_api_error
+from adapters.rest.sending import MAX_RECEIPTS_WAIT_S, to_api_error
 from adapters.rest.sending_table import BODY_RESPONSES
 from axis.delivery.agents import parse_agent_report
 from axis.delivery.lanes import PriorityLane
@@ -51,14 +61,22 @@ from axis.errors import AxisError
 from axis.services.deliveries import BodyMissingError
 from axis.services.deliveries.mailbox import list_confirmed_page, list_pending_page
 from axis.services.deliveries.mailbox_batch import DeliveryBodyRequest
+from axis.services.ledger.receipts import ReceiptPage, RecipientReceiptsRequest
 from axis.trust.access.values import AccessScope
+
+log = logging.getLogger(__name__)
 
 #: Maximum number of deliveries confirmed by one request.
 MAX_BATCH_CONFIRMATIONS: Final = 500
+#: A response includes the reports or receipts of at most this many deliveries.
+MAX_EXPANDED_DELIVERIES: Final = 100
+MAX_INCLUDED_REPORT_BYTES: Final = 1024 * 1024  #: for all deliveries together
+MAX_INCLUDED_RECEIPTS: Final = 20  #: for each delivery
 #: Deliveries are indexed by the time of routing, so a search by confirmation needs this bound.
 _MAX_TIME_TO_CONFIRM: Final = timedelta(days=60)
 
 LanePositions = Mapping[PriorityLane, tuple[datetime, UUID]]
+_Confirmed = dict[UUID, StoredDelivery]
 
 
 async def list_mailbox(call: RestRequest) -> ApiResponse:
@@ -67,7 +85,7 @@ async def list_mailbox(call: RestRequest) -> ApiResponse:
     gateway = installation.settings.gateway
     limit = call.get_query_int("limit", 100, least=1, most=500)
     wait_s = call.get_wait_s(gateway.poll_s)
-    office = call.get_query_text("office")
+    office, with_reports = call.get_query_text("office"), call.get_query_flag("attachments")
     since, seen = _read_mailbox_cursor(call, timedelta(seconds=gateway.again_s))
     system_id, arrivals = call.caller.system_id, installation.arrivals
     answers_checks = CONNECTION_CHECK in (call.get_query_text("takes") or "").split(",")
@@ -90,7 +108,7 @@ async def list_mailbox(call: RestRequest) -> ApiResponse:
     if not found:
         arrivals.idle_systems.add(system_id)
         found = await _wait_for_deliveries(call, list_pending, wait_s) if wait_s > 0 else []
-    if found:
+    if len(found) > 1:  # after a lone delivery, the mailbox is probably empty again
         arrivals.idle_systems.discard(system_id)
     shown = found[:limit]
     installation.cache_bodies(call.caller.system_id, shown)
@@ -98,13 +116,22 @@ async def list_mailbox(call: RestRequest) -> ApiResponse:
     for waiting in shown:
         delivery = waiting.delivery
         seen[delivery.lane] = (delivery.routed_at, delivery.id)
-    return make_json_response(
-        Mailbox(
-            items=[to_mailbox_item(*pair) for pair in zip(shown, offices, strict=True)],
-            cursor=encode_mailbox_cursor(since, seen),
-            more=len(found) > limit,
-        )
-    )
+    items = list(map(to_mailbox_item, shown, offices))
+    if with_reports and items:
+        await _include_reports(call, items)
+    cursor = encode_mailbox_cursor(since, seen)
+    return make_json_response(Mailbox(items=items, cursor=cursor, more=len(found) > limit))
+
+
+async def _include_reports(call: RestRequest, items: list[Item]) -> None:
+    """Add attachment reports to the first items, as far as the size limit allows."""
+    first, room = items[:MAX_EXPANDED_DELIVERIES], MAX_INCLUDED_REPORT_BYTES
+    reports = await call.installation.list_recent_reports(item.package_id for item in first)
+    for position, item in enumerate(first):
+        room -= len(msgspec.json.encode(reports[item.package_id]))
+        if room < 0:
+            return
+        items[position] = msgspec.structs.replace(item, attachments=reports[item.package_id])
 
 
 async def list_confirmed_deliveries(call: RestRequest) -> ApiResponse:
@@ -164,11 +191,13 @@ async def download_delivery_body(call: RestRequest) -> ApiResponse:
 
 async def confirm_delivery(call: RestRequest) -> ApiResponse:
     """Record that a system has stored a delivery."""
-    return make_json_response(await _confirm(call, call.get_path_uuid("delivery_id")))
+    return make_json_response(await _confirm(call, call.get_path_uuid("delivery_id"), {}))
 
 
 async def confirm_deliveries(call: RestRequest) -> ApiResponse:
     """Confirm several deliveries, and return a separate result or error for each."""
+    with_receipts = call.get_query_flag("receipts")
+    wait_s = call.get_wait_s(MAX_RECEIPTS_WAIT_S) if with_receipts else 0.0
     request = await call.read_json(Confirming)
     if not 1 <= len(request.delivery_ids) <= MAX_BATCH_CONFIRMATIONS:
         raise AxisError(
@@ -176,10 +205,51 @@ async def confirm_deliveries(call: RestRequest) -> ApiResponse:
             name="delivery_ids",
             reason=f"expected 1 to {MAX_BATCH_CONFIRMATIONS} delivery IDs",
         )
-    items = await asyncio.gather(
-        *(_confirm_one(call, delivery_id) for delivery_id in request.delivery_ids)
-    )
-    return make_json_response(SteppedList(items=list(items)))
+    ids, system_id = request.delivery_ids, call.caller.system_id
+    kinds = {call.installation.classify_request(system_id, key) for key in ids}
+    await get_ticket(call.scope).enter(kinds.pop() if len(kinds) == 1 else WorkKind.OTHER)
+    began, confirmed = call.now, dict[UUID, StoredDelivery]()
+    items = await asyncio.gather(*(_confirm_one(call, key, confirmed) for key in ids))
+    if with_receipts:  # the confirmations are committed, whatever happens from here on
+        first = [confirmed.pop(key) for key in ids[:MAX_EXPANDED_DELIVERIES] if key in confirmed]
+        pages = await _wait_for_receipts(call, first, began, wait_s)
+        for position, item in enumerate(items):
+            if page := pages.pop(item.delivery_id, None):
+                items[position] = msgspec.structs.replace(item, receipts=to_api_receipts(page))
+    return make_json_response(SteppedList(items=items))
+
+
+async def _wait_for_receipts(
+    call: RestRequest, pending: Sequence[StoredDelivery], began: datetime, wait_s: float
+) -> dict[UUID, ReceiptPage]:
+    """Return the first receipts of deliveries, when all are signed or the time is up.
+
+    Receipts that cannot be read now are left out.
+    """
+    installation, clock = call.installation, asyncio.get_running_loop().time
+    until, pages = clock() + wait_s, dict[UUID, ReceiptPage]()
+    # No checkpoint covers a confirmation that was only just recorded.
+    must_wait = wait_s > 0 and any((each.confirmed_at or began) >= began for each in pending)
+
+    async def load(delivery: StoredDelivery) -> bool:
+        request = RecipientReceiptsRequest(delivery, 0, MAX_INCLUDED_RECEIPTS)
+        try:
+            page = pages[delivery.id] = await installation.recipient_receipts.submit(request)
+        except AxisError as error:
+            log.warning("could not load the receipts of a delivery", extra={"code": error.code})
+            return True
+        return all(receipt.proof for receipt in page.receipts)
+
+    while pending:
+        if must_wait:
+            get_ticket(call.scope).leave()
+            await installation.wait_for_checkpoint(until - clock())
+        done = await asyncio.gather(*map(load, pending))
+        pending = [each for each, is_done in zip(pending, done, strict=True) if not is_done]
+        if clock() >= until or installation.arrivals.is_closed:
+            break
+        must_wait = True
+    return pages
 
 
 async def refuse_delivery(call: RestRequest) -> ApiResponse:
@@ -209,14 +279,15 @@ async def load_own_delivery(call: RestRequest) -> DeliveryWithBody:
     return await call.installation.own_deliveries.submit(request)
 
 
-async def _confirm_one(call: RestRequest, delivery_id: UUID) -> Stepped:
+async def _confirm_one(call: RestRequest, delivery_id: UUID, confirmed: _Confirmed) -> Stepped:
     try:
-        return await _confirm(call, delivery_id)
+        return await _confirm(call, delivery_id, confirmed)
     except AxisError as error:
         return Stepped(delivery_id=delivery_id, refusal=to_api_error(error.refusal, call.lang))
 
 
-async def _confirm(call: RestRequest, delivery_id: UUID) -> Stepped:
+async def _confirm(call: RestRequest, delivery_id: UUID, confirmed: _Confirmed) -> Stepped:
+    """Confirm a connection check, or confirm a delivery and add it to ``confirmed``."""
     installation, system_id = call.installation, call.caller.system_id
     if is_connection_check_id(delivery_id):
         now = call.now
@@ -225,6 +296,7 @@ async def _confirm(call: RestRequest, delivery_id: UUID) -> Stepped:
             delivery_id=delivery_id, state=DeliveryState.CONFIRMED.value, confirmed_at=now
         )
     delivery = await installation.apply_delivery_step(system_id, delivery_id, DeliveryEvent.CONFIRM)
+    confirmed[delivery_id] = delivery
     return Stepped(
         delivery_id=delivery.id, state=delivery.state.value, confirmed_at=delivery.confirmed_at
     )
@@ -402,6 +474,10 @@ OPERATIONS: Final = (
             ApiParameter(
                 name="office", meaning="Return only deliveries for the office with this code"
             ),
+            make_boolean_parameter(
+                "attachments",
+                "Include the attachment reports of the first 100 deliveries, up to 1 MiB in all",
+            ),
             ApiParameter(
                 name="takes",
                 meaning=(
@@ -505,6 +581,18 @@ OPERATIONS: Final = (
         summary="Confirm several deliveries and get a separate result for each",
         handler=confirm_deliveries,
         scope=AccessScope.RECEIVE,
+        query=(
+            make_boolean_parameter(
+                "receipts",
+                "Include the first 20 ledger entries of each of the first 100 deliveries",
+            ),
+            make_integer_parameter(
+                "wait",
+                "Number of seconds to wait until the receipts are signed. At most 5 are used.",
+                most=3600,
+                default=0,
+            ),
+        ),
         body=ApiContent(
             meaning="The IDs of the deliveries",
             shape=Confirming,

@@ -14,6 +14,7 @@ from axis.delivery import values
 from axis.envelope.values import BusinessType
 from axis.ledger.entry import parse_leaf
 from axis.services.ledger.receipts import LedgerReceipt, ReceiptPage
+from axis.trust.attachments import AttachmentReport
 
 #: With more recipients than this, lists show only the number of recipients in each state.
 MAX_LISTED_RECIPIENTS: Final = 100
@@ -186,6 +187,8 @@ class Item(ApiSchema, frozen=True):
     #: the sender's latest package before it with the same DocumentId
     earlier_package_id: UUID | None
     weak: str | None = None  #: the weakness of its signature, such as ``legacy-unsigned``
+    #: only on request, and only while the page has room for them
+    attachments: Sequence[AttachmentReport] | msgspec.UnsetType = msgspec.UNSET
 
 
 class Mailbox(ApiSchema, frozen=True):
@@ -223,6 +226,7 @@ class Stepped(ApiSchema, frozen=True, omit_defaults=True):
     state: str | None = None
     confirmed_at: datetime | None = None
     refusal: Fault | None = None
+    receipts: Steps | None = None  #: the first page of the delivery's receipts, on request
 
 
 class SteppedList(ApiSchema, frozen=True):

@@ -43,14 +43,17 @@ def list_entries_about(
     if is_postgresql(connection) and subjects:
         columns = tuple(map(list, zip(*subjects, strict=True)))
         return _build_entries(connection.exec_driver_sql(_SELECT_PARTS_SQL, columns))
+    whole = {package for package, delivery in subjects if delivery is None}
+    parts = {delivery: package for package, delivery in subjects if delivery is not None}
+    queries = (
+        _select_entries(lambda c: c.package_id.in_(whole) & c.delivery_id.is_(None)),
+        _select_entries(lambda c: c.package_id.in_({*parts.values()}) & c.delivery_id.in_(parts)),
+    )
     rows = [
         row
-        for package_id, delivery_id in subjects
-        for row in connection.execute(
-            _select_entries(
-                lambda c: (c.package_id == package_id) & (c.delivery_id == delivery_id)  # noqa: B023
-            )
-        )
+        for query, keys in zip(queries, (whole, parts), strict=True)
+        if keys
+        for row in connection.execute(query)
     ]
     return _build_entries(sorted(rows, key=lambda row: (row.log is None, row.log, row.place)))
 

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Mapping
+from collections.abc import Iterable, Mapping
 from datetime import datetime
 from typing import Final
 
@@ -94,6 +94,11 @@ class AttachmentReport(msgspec.Struct, frozen=True, kw_only=True):
     def explain_reason(self) -> Refusal | None:
         """Return the explanation of the signature status, if the file has been checked."""
         return None if self.reason is None else Refusal(code=self.reason, fault=FaultCategory.INPUT)
+
+
+def are_final(reports: Iterable[AttachmentReport]) -> bool:
+    """Return whether none of the attachments still waits for its signature check."""
+    return all(report.status != PENDING_STATUS for report in reports)
 
 
 def translate_status(status: str, lang: Lang) -> str:

@@ -185,6 +185,7 @@ def list_receipts_of_recipients(
             for key in (None, *chain)
         }
         entries = _select_steps(list_entries_about(connection, subjects))
+    loaded_at = time.monotonic()
     positions: dict[UUID, list[int]] = defaultdict(list)
     for position, entry in enumerate(entries):
         positions[entry.delivery_id or entry.package_id].append(position)
@@ -198,7 +199,8 @@ def list_receipts_of_recipients(
             if parse_leaf(entries[position].leaf).event == LedgerEvent.CONSIGNMENT_REDIRECTED.value
         ]
         try:
-            return source.build_page([entries[at] for at in sorted(shown)], *request[1:])
+            listed = [entries[at] for at in sorted(shown)]
+            return source.build_page(listed, request.skip, request.limit, loaded_at=loaded_at)
         except AxisError as error:
             return error
 
@@ -265,7 +267,7 @@ def _is_in_scope(connection: sa.Connection, entry: StoredLedgerEntry, scope: Doc
 class ReceiptSource:
     """A thread-safe factory for ledger receipts.
 
-    It caches the hashes of tiles, which never change, and the newest checkpoints.
+    It caches the hashes of tiles, which never change, and the newest checkpoints and proofs.
     """
 
     def __init__(self, engine: sa.Engine, settings: Settings) -> None:
@@ -277,6 +279,8 @@ class ReceiptSource:
         self._nodes = lru_cache(maxsize=4)(
             lambda log: TileNodes(get_tile_folder(settings, log).read, 0, kept=MAX_CACHED_TILES)
         )
+        self._subtrees = lru_cache(maxsize=4)(self._make_subtree_hasher)
+        self._prove = lru_cache(maxsize=256)(self._make_proof)  # recipients share an acceptance
 
     def iter_receipts(
         self,
@@ -284,11 +288,13 @@ class ReceiptSource:
         *,
         stamped: bool = False,
         within: SignedCheckpoint | None = None,
+        loaded_at: float | None = None,
     ) -> Iterator[LedgerReceipt]:
         """Yield a receipt for each of the given ledger entries.
 
         With ``stamped`` the earliest checkpoint with a time stamp is preferred. ``within`` is a
-        checkpoint to use for all entries.
+        checkpoint to use for all entries. ``loaded_at`` is the monotonic time at which the entries
+        were read. Checkpoints that were read after it are not read again for an unsigned entry.
 
         Raises:
             DatabaseUnavailableError: the database cannot be reached.
@@ -296,22 +302,22 @@ class ReceiptSource:
             AxisError: ``ledger.opening-mismatch``: the stored entry was modified.
         """
         last: _StampedLookup | None = None
-        tree = None
         for entry in entries:
             signed = None
             if (log := entry.log) is not None and (index := entry.leaf_index) is not None:
                 if stamped and (last is None or not last.applies_to(log, index)):
                     last = _StampedLookup(log, index, self._find_stamped_checkpoint(log, index))
-                signed = within or (last and last.signed) or self._find_checkpoint(log, index)
-            if entry.leaf_index is None or signed is None:
-                yield LedgerReceipt(entry=entry, proof=None)
-                continue
-            if tree != (signed.log, signed.size):
-                tree = signed.log, signed.size
-                nodes = self._nodes(signed.log).with_size(signed.size)
-                hash_subtree = lru_cache(maxsize=256)(partial(compute_subtree_hash, nodes))
-            path = collect_inclusion_path(hash_subtree, entry.leaf_index, signed.size)
-            yield LedgerReceipt(entry=entry, proof=make_receipt(entry, path, signed.note))
+                signed = within or (last and last.signed)
+                signed = signed or self._find_checkpoint(log, index, loaded_at)
+            yield LedgerReceipt(entry=entry, proof=self._prove(entry, signed) if signed else None)
+
+    def _make_proof(self, entry: StoredLedgerEntry, signed: SignedCheckpoint) -> InclusionProof:
+        path = collect_inclusion_path(self._subtrees(signed), entry.leaf_index or 0, signed.size)
+        return make_receipt(entry, path, signed.note)
+
+    def _make_subtree_hasher(self, signed: SignedCheckpoint) -> Callable[[int, int], bytes]:
+        nodes = self._nodes(signed.log).with_size(signed.size)
+        return lru_cache(maxsize=256)(partial(compute_subtree_hash, nodes))
 
     def get_checkpoint_marker(self) -> object:
         """Return a value that changes whenever a new checkpoint is published.
@@ -322,17 +328,24 @@ class ReceiptSource:
         return max((TileFolder(path).published_at for path in folders), default=0)
 
     def build_page(
-        self, entries: Sequence[StoredLedgerEntry], skip: int, limit: int
+        self,
+        entries: Sequence[StoredLedgerEntry],
+        skip: int,
+        limit: int,
+        *,
+        loaded_at: float | None = None,
     ) -> ReceiptPage:
         """Return one page of receipts for the given entries.
 
         See :meth:`iter_receipts` for the errors.
         """
         entries = [entry for entry in entries if _ATTACHMENT_CHECK_MARKER not in entry.leaf]
-        receipts = list(self.iter_receipts(entries[skip : skip + limit]))
+        receipts = list(self.iter_receipts(entries[skip : skip + limit], loaded_at=loaded_at))
         return ReceiptPage(receipts=receipts, count=len(entries))
 
-    def _find_checkpoint(self, log: int, leaf_index: int) -> SignedCheckpoint | None:
+    def _find_checkpoint(
+        self, log: int, leaf_index: int, loaded_at: float | None
+    ) -> SignedCheckpoint | None:
         """Return a checkpoint that covers a ledger entry, or None if there is none yet."""
         with self._lock:
             newest = self._newest.get(log)
@@ -340,7 +353,7 @@ class ReceiptSource:
             if (
                 newest is None
                 or now - newest.read_at >= CACHE_TTL_S
-                or not newest.find_covering(leaf_index)
+                or (newest.read_at <= (loaded_at or now) and not newest.find_covering(leaf_index))
             ):
                 newest = self._newest[log] = _CheckpointCache(now, self._read_newest(log))
         return newest.find_covering(leaf_index)

@@ -86,6 +86,8 @@ async def test_a_full_share_delays_neither_submissions_nor_urgent_deliveries(axi
         assert int(refused.headers["retry-after"]) >= 1
         assert (await receiver.get(f"{urgent}/body")).is_success
         assert (await receiver.post(f"{urgent}/confirm")).is_success
+        batch = {"delivery_ids": [urgent.rpartition("/")[2]]}
+        assert (await receiver.post("/v1/deliveries/confirm", json=batch)).is_success
         assert (await sender.post("/v1/packages", content=signed, headers=EDXML)).is_success
         assert (await gateway.of(None).get("/health")).is_success
         release.set()
