@@ -9,7 +9,7 @@ from typing import IO
 from uuid import UUID
 
 from adapters.client.exchange import CHUNK_BYTES, UploadSource
-from adapters.client.values import Delivery, Received, Submission
+from adapters.client.values import ConfirmationResult, Delivery, Received, Submission
 from axis.durable import open_durably
 
 
@@ -46,12 +46,14 @@ def get_reporting_office(received: Received) -> str:
     return received.delivery.office or received.delivery.address
 
 
-def get_api_path_and_body(thing: Submission | Delivery | Received) -> tuple[str, bytes | None]:
+def get_api_path_and_body(
+    thing: Submission | Delivery | Received | ConfirmationResult,
+) -> tuple[str, bytes | None]:
     """Return the API path of a package or delivery, and its content if already loaded."""
     match thing:
         case Submission():
             return f"/v1/packages/{thing.package_id}", None
         case Received():
             return f"/v1/deliveries/{thing.delivery.delivery_id}", thing.body
-        case Delivery():
+        case Delivery() | ConfirmationResult():
             return f"/v1/deliveries/{thing.delivery_id}", None

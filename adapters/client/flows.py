@@ -8,6 +8,7 @@ from __future__ import annotations
 
 import base64
 import hashlib
+import math
 from collections.abc import Collection, Mapping, Sequence
 from datetime import UTC, datetime
 from typing import IO, Any, Final
@@ -52,7 +53,7 @@ from adapters.client.verification import open_delivered_package
 from axis.delivery.reach import CONNECTION_CHECK
 from axis.directory.values import GroupEntry
 from axis.errors import AxisError
-from axis.trust.attachments import AttachmentReport
+from axis.trust.attachments import AttachmentReport, are_final
 from axis.trust.values import SignedAttachment
 
 #: Attachments up to this size are sent in one request; larger ones in resumable pieces.
@@ -286,7 +287,12 @@ def _parse_upload_offset(response: ClientResponse) -> int:
 
 
 def poll_mailbox(
-    cursor: str | None, *, wait_s: float, limit: int, headers: Mapping[str, str] | None = None
+    cursor: str | None,
+    *,
+    wait_s: float,
+    limit: int,
+    headers: Mapping[str, str] | None = None,
+    attachments: bool = False,
 ) -> RequestFlow[MailboxPage]:
     """Fetch a page of pending deliveries, starting after the cursor if one is given.
 
@@ -295,6 +301,8 @@ def poll_mailbox(
     while True:
         query: dict[str, str | int] = {"wait": int(wait_s), "limit": limit}
         query["takes"] = CONNECTION_CHECK
+        if attachments:
+            query["attachments"] = "true"
         if cursor:
             query["cursor"] = cursor
         response = yield ClientRequest(
@@ -316,8 +324,15 @@ def list_confirmed_deliveries(since: datetime, cursor: str | None) -> RequestFlo
     return response.read(MailboxPage)
 
 
-def list_attachments(path: str) -> RequestFlow[Sequence[AttachmentReport]]:
-    """Fetch the attachment check reports for a package or delivery, given its API path."""
+def list_attachments(
+    path: str, listed: Sequence[AttachmentReport] | None = None
+) -> RequestFlow[Sequence[AttachmentReport]]:
+    """Fetch the attachment check reports for a package or delivery, given its API path.
+
+    No request is needed if the mailbox has ``listed`` final reports.
+    """
+    if listed is not None and are_final(listed):
+        return list(listed)
     response = yield ClientRequest(method="GET", path=f"{path}/attachments")
     return response.read(_AttachmentList).items
 
@@ -417,14 +432,20 @@ def confirm_delivery(delivery_id: UUID) -> RequestFlow[None]:
     yield ClientRequest(method="POST", path=f"/v1/deliveries/{delivery_id}/confirm", json={})
 
 
-def confirm_deliveries(delivery_ids: Collection[UUID]) -> RequestFlow[list[ConfirmationResult]]:
+def confirm_deliveries(
+    delivery_ids: Collection[UUID], *, receipts: bool = False, wait_s: float = 0
+) -> RequestFlow[list[ConfirmationResult]]:
     """Confirm up to 500 deliveries in one request and return a result for each.
 
     ``refusal`` gives the reason for each confirmation that failed.
     """
     wanted = [str(delivery_id) for delivery_id in delivery_ids]
     response = yield ClientRequest(
-        method="POST", path="/v1/deliveries/confirm", json={"delivery_ids": wanted}
+        method="POST",
+        path="/v1/deliveries/confirm",
+        json={"delivery_ids": wanted},
+        query={"receipts": "true", "wait": math.ceil(wait_s)} if receipts else {},
+        wait_s=wait_s,
     )
     return response.read(_ConfirmationList).items
 

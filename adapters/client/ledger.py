@@ -79,6 +79,7 @@ def fetch_verified_receipts(
     *,
     body: bytes | None = None,
     needed: Collection[str] | None = None,
+    first: LedgerProofPage | None = None,
 ) -> RequestFlow[list[Receipt]]:
     """Fetch and verify the receipts for a package or delivery, in ledger order.
 
@@ -88,6 +89,7 @@ def fetch_verified_receipts(
         memory: keeps the last checkpoint.
         body: the package's bytes, which the receipts must match; None: not checked.
         needed: events whose proofs are required; None: all.
+        first: the first page, if another response included it. It is used if it is fully signed.
 
     Raises:
         AxisError: ``client.no-log-key``: there is no key to verify with.
@@ -100,10 +102,13 @@ def fetch_verified_receipts(
     seen: set[str] = set()
     read, count = 0, 1
     while read < count:
-        response = yield ClientRequest(
-            method="GET", path=f"{path}/receipts", query={"skip": read, "limit": PAGE_SIZE}
-        )
-        page = response.read(LedgerProofPage)
+        if not read and first and first.items and all(each.receipt for each in first.items):
+            page = first
+        else:
+            response = yield ClientRequest(
+                method="GET", path=f"{path}/receipts", query={"skip": read, "limit": PAGE_SIZE}
+            )
+            page = response.read(LedgerProofPage)
         count = page.count if page.items else 0
         read += len(page.items)
         for proved in page.items:

@@ -265,21 +265,25 @@ class Client:
 
     # --- receiving ---
 
-    def waiting(self, *, limit: int = 100) -> MailboxPage:
+    def waiting(self, *, limit: int = 100, attachments: bool = False) -> MailboxPage:
         """Return the pending deliveries, ordered by urgency and then by age."""
-        return self.run(flows.poll_mailbox(None, wait_s=0, limit=limit))
+        return self.run(flows.poll_mailbox(None, wait_s=0, limit=limit, attachments=attachments))
 
-    def mailbox(self, *, wait_s: float = 60.0, forever: bool = True) -> Iterator[Delivery]:
+    def mailbox(
+        self, *, wait_s: float = 60.0, forever: bool = True, attachments: bool = False
+    ) -> Iterator[Delivery]:
         """Yield the pending deliveries, then new deliveries as they arrive.
 
         Args:
             wait_s: seconds that the axis holds a request open while the mailbox is empty.
             forever: never end; otherwise end when nothing came for ``wait_s`` seconds.
                 Unconfirmed deliveries are yielded again after some minutes.
+            attachments: include the attachment reports, which saves :meth:`attachments` a request.
         """
         cursor: str | None = None
         while True:
-            page = self.run(flows.poll_mailbox(cursor, wait_s=wait_s, limit=100))
+            flow = flows.poll_mailbox(cursor, wait_s=wait_s, limit=100, attachments=attachments)
+            page = self.run(flow)
             yield from page.items
             cursor = page.cursor
             if not page.items and not forever:
@@ -327,14 +331,16 @@ class Client:
         """
         self.run(flows.confirm_delivery(get_delivery_id(delivery)))
 
-    def confirm_all(self, deliveries: Collection[Delivery | UUID]) -> Sequence[ConfirmationResult]:
+    def confirm_all(
+        self, deliveries: Collection[Delivery | UUID], *, receipts: bool = False, wait_s: float = 0
+    ) -> Sequence[ConfirmationResult]:
         """Confirm up to 500 deliveries in one request and return a result for each.
 
-        ``refusal`` is None for each delivery that was confirmed.
+        ``refusal`` is None for each delivery that was confirmed. With ``receipts``, the axis waits
+        up to ``wait_s`` seconds to include them. Pass each result to :meth:`receipts`.
         """
-        return self.run(
-            flows.confirm_deliveries([get_delivery_id(delivery) for delivery in deliveries])
-        )
+        ids = [get_delivery_id(delivery) for delivery in deliveries]
+        return self.run(flows.confirm_deliveries(ids, receipts=receipts, wait_s=wait_s))
 
     def refuse(self, delivery: Delivery | UUID, why: str) -> None:
         """Report that this system cannot store a delivery.
@@ -350,11 +356,13 @@ class Client:
 
         The ``status`` of a PDF file is ``pending`` until the axis has checked its signatures.
         """
-        return self.run(flows.list_attachments(get_api_path_and_body(of)[0]))
+        item = of.delivery if isinstance(of, Received) else of
+        listed = item.attachments if isinstance(item, Delivery) else None
+        return self.run(flows.list_attachments(get_api_path_and_body(of)[0], listed))
 
     def receipts(
         self,
-        of: Submission | Delivery | Received,
+        of: Submission | Delivery | Received | ConfirmationResult,
         *,
         body: bytes | None = None,
         wait_s: float = 0,
@@ -364,7 +372,7 @@ class Client:
         Every receipt belongs to the log that continues the last checkpoint that we saw.
 
         Args:
-            of: a package that we sent, or a delivery that we received.
+            of: a package that we sent, a delivery that we received, or its confirmation.
             body: the package's bytes, which the receipts must match; not needed for a delivery.
             wait_s: seconds to wait until every entry has its proof; the notary needs about one.
 
@@ -374,10 +382,11 @@ class Client:
             AxisError: a receipt is invalid, or the log was altered.
         """
         path, known = get_api_path_and_body(of)
+        body, first = body or known, of.receipts if isinstance(of, ConfirmationResult) else None
         key, memory = self.setup.log_key, self.setup.memory
         for attempt in Retrying(**build_receipt_retry_options(wait_s)):
             with attempt:
-                flow = ledger.fetch_verified_receipts(path, key, memory, body=body or known)
+                flow = ledger.fetch_verified_receipts(path, key, memory, body=body, first=first)
                 return self.run(recovery.present_if_unknown(flow, key, memory))
         raise AssertionError("unreachable")
 

@@ -16,6 +16,7 @@ from adapters.client.problem import PackageErrorDetail
 from adapters.client.redirection import ProvenRedirection
 from axis.envelope.values import Envelope
 from axis.ledger.receipt import VerifiedReceipt
+from axis.trust.attachments import AttachmentReport
 from axis.trust.values import VerifiedSignature
 
 
@@ -76,6 +77,7 @@ class Delivery(msgspec.Struct, frozen=True, kw_only=True):
     fetched_at: datetime | None = None
     earlier_package_id: UUID | None = None  #: the sender's previous package with this DocumentId
     weak: str | None = None  #: the weakness of its signature, as the axis reports it
+    attachments: tuple[AttachmentReport, ...] | None = None  #: if the listing included them
 
 
 class MailboxPage(msgspec.Struct, frozen=True, kw_only=True):
@@ -110,6 +112,7 @@ class ConfirmationResult(msgspec.Struct, frozen=True, kw_only=True):
     state: str | None = None
     confirmed_at: datetime | None = None
     refusal: PackageErrorDetail | None = None
+    receipts: LedgerProofPage | None = None  #: unverified; pass the result to ``Client.receipts``
 
 
 class LedgerEntryProof(msgspec.Struct, frozen=True, kw_only=True):
