@@ -7,6 +7,7 @@ arrives, the note says so and is rewritten when the result is available.
 from __future__ import annotations
 
 import logging
+import math
 import time
 from collections.abc import Sequence
 from typing import Final
@@ -15,15 +16,15 @@ import msgspec
 
 from adapters.agent.folders import AgentFolders, write_file_atomically
 from adapters.agent.spool import AgentSpool, SpooledDelivery
-from adapters.client import Client
+from adapters.client import Client, Delivery
 from adapters.client.errors import ProblemError
 from adapters.client.flows import list_attachments
 from axis.errors import AxisError, FaultCategory, Lang
 from axis.formats.sanitizing import to_single_line
 from axis.structs import prepare_struct_type
 from axis.trust.attachments import (
-    PENDING_STATUS,
     AttachmentReport,
+    are_final,
     describe_report,
     summarize_report,
 )
@@ -37,6 +38,8 @@ _HEADINGS: Final = {
 }
 _PENDING_KEY: Final = "pending attachment reports"
 _FIRST_WAIT_S: Final = 2.0
+#: A report that was pending this recently (s) is probably still pending.
+_RECENT_LISTING_S: Final = 0.5
 _POLL_TIMEOUT_S: Final = 86400.0
 
 
@@ -60,6 +63,8 @@ class AttachmentNoteUpdater:
         self._places, self._spool, self._client = places, spool, client
         self._lang = lang
         self._keeps_summaries = keeps_summaries
+        self._listed: dict[str, Sequence[AttachmentReport] | None] = {}
+        self._listed_at = 0.0
         #: Maps a delivery id to the times of the first and the next request, in POSIX seconds.
         self._pending = msgspec.json.decode(
             spool.get_value(_PENDING_KEY) or "{}",
@@ -68,8 +73,13 @@ class AttachmentNoteUpdater:
 
     def limit_wait(self, wait_s: float) -> float:
         """Shorten a polling timeout so that it ends when the next attachment report is due."""
-        due = min((at for _, at in self._pending.values()), default=float("inf"))
-        return min(wait_s, max(1.0, due - time.time()))
+        due = min((at for _, at in self._pending.values()), default=time.time() + wait_s)
+        return min(wait_s, max(1, math.ceil(due - time.time())))
+
+    def keep_listed_reports(self, items: Sequence[Delivery]) -> None:
+        """Keep the reports of the latest mailbox page, which save a request each."""
+        self._listed = {str(item.delivery_id): item.attachments for item in items}
+        self._listed_at = time.monotonic()
 
     def fetch_section(self, delivery_id: str) -> bytes:
         """Fetch a delivery's attachment reports and format them for its information file.
@@ -78,8 +88,11 @@ class AttachmentNoteUpdater:
         """
         reports: Sequence[AttachmentReport] = ()
         try:
-            reports = self._client.run(list_attachments(f"/v1/deliveries/{delivery_id}"))
-            is_final = all(report.status != PENDING_STATUS for report in reports)
+            listed = self._listed.pop(delivery_id, None)
+            if listed is None or time.monotonic() - self._listed_at > _RECENT_LISTING_S:
+                listed = self._client.run(list_attachments(f"/v1/deliveries/{delivery_id}", listed))
+            reports = listed
+            is_final = are_final(reports)
         except AxisError as error:  # an earlier version of the axis has no reports
             is_final = isinstance(error, ProblemError) and error.fault is not FaultCategory.OUTAGE
         self._schedule_next_poll(delivery_id, is_final=is_final)

@@ -4,8 +4,9 @@
 2. Fetch, verify and save each package. A package that fails goes to ``suspect`` and is not
    confirmed. If the office's settings exclude its weakness, the delivery is also refused.
 3. Create the document's folder in ``inbox``, under a name that was recorded before.
-4. Confirm the delivery, which ends the responsibility of the axis.
-5. Fetch and verify receipts, save them in the folder, and report 01 (arrived).
+4. Confirm the saved deliveries together, which ends the responsibility of the axis.
+5. Verify the receipts, save them in the folder, and report 01 (arrived). Receipts that the
+   confirmation did not return are fetched.
 
 If a local eOffice receives by VXP, step 4 waits for its answer: ``done`` confirms, ``fail``
 refuses. The answer is in the spool before the eOffice gets its reply.
@@ -16,7 +17,7 @@ from __future__ import annotations
 import logging
 import math
 import time
-from collections.abc import Callable, Mapping
+from collections.abc import Callable, Mapping, Sequence
 from datetime import UTC, datetime
 from typing import Any, Final
 from uuid import UUID
@@ -47,7 +48,7 @@ from adapters.agent.reporting import (
     name_unambiguously,
 )
 from adapters.agent.retry import compute_retry_time
-from adapters.agent.settings import AgentSettings
+from adapters.agent.settings import RECEIPTS_WAIT_S, AgentSettings
 from adapters.agent.spool import (
     LAST_GAP,
     AgentSpool,
@@ -61,6 +62,7 @@ from adapters.client import Client, Delivery, Received
 from adapters.client.errors import ProblemError
 from adapters.client.files import get_reporting_office
 from adapters.client.flows import poll_mailbox, repeat_fetch
+from adapters.client.values import ConfirmationResult
 from adapters.client.verification import WEAK_REFUSED_PROBLEM
 from axis.delivery.lanes import PriorityLane
 from axis.envelope.values import (
@@ -80,6 +82,9 @@ log = logging.getLogger(__name__)
 RECEIVING_STATES = ("known", "kept", "shown")
 SETTLING_STATES = ("agreed", "declined", "confirmed")
 _UNSAVED_STATES: Final = ("known", "kept")
+#: Limits for the deliveries of one confirmation, so that none waits long for other downloads.
+_MAX_BATCH_DELIVERIES: Final = 100
+_MAX_BATCH_BYTES: Final = 4 * 1024 * 1024
 _DEFAULT_REFUSAL_REASON: Final = "updateStatus fail"
 #: Error codes of deliveries that were recalled, refused, expired, set aside or redirected.
 #: Only the axis's own codes count; a 404 from a proxy proves nothing.
@@ -132,6 +137,7 @@ class InboxReceiver:
         self._last_gap: str | None = None
         self._relist_at = math.inf  #: when to read the whole mailbox again
         self._failed_refusals = 0
+        self._unconfirmed: list[SpooledDelivery] = []  #: saved, and next to be confirmed
         self._offers = offers
         self._open = RECEIVING_STATES if offers else (*RECEIVING_STATES, *SETTLING_STATES)
         self._notes = AttachmentNoteUpdater(
@@ -175,6 +181,7 @@ class InboxReceiver:
                 current = self._spool.find(SpooledDelivery, delivery.id) or delivery
                 if current.state in _UNSAVED_STATES:
                     waiting.add(document)
+        self._confirm_saved()
         return progressed
 
     def settle(self) -> int:
@@ -185,6 +192,7 @@ class InboxReceiver:
         progressed = 0
         for delivery in self._spool.list_due(SpooledDelivery, SETTLING_STATES, time.time()):
             progressed += self._process_delivery(delivery)
+        self._confirm_saved()
         for delivery in self._spool.list_due(SpooledDelivery, ("stored",), time.time()):
             self._discard_content(delivery)
         return progressed
@@ -216,15 +224,17 @@ class InboxReceiver:
         if backup_at := self._spool.get_value(LAST_BACKUP_KEY):
             report["Axis-Agent-Backup"] = backup_at
         page = self._client.run(
-            poll_mailbox(self._cursor, wait_s=wait_s, limit=100, headers=report)
+            poll_mailbox(self._cursor, wait_s=wait_s, limit=100, headers=report, attachments=True)
         )
-        known = (self._spool.find(SpooledDelivery, str(item.delivery_id)) for item in page.items)
+        self._notes.keep_listed_reports(page.items)
+        items = [replace(item, attachments=None) for item in page.items]  # not for the spool
+        known = (self._spool.find(SpooledDelivery, str(item.delivery_id)) for item in items)
         repeated = [
             each is not None and is_repeated_offer(self._client, each, item)
-            for each, item in zip(known, page.items, strict=True)
+            for each, item in zip(known, items, strict=True)
         ]
         with self._spool.transaction():
-            new = sum(map(self._record_item, page.items, repeated))
+            new = sum(map(self._record_item, items, repeated))
         self._cursor = page.cursor
         return new
 
@@ -250,9 +260,32 @@ class InboxReceiver:
         self._spool.put(delivery)
         return True
 
-    def _process_delivery(self, delivery: SpooledDelivery) -> bool:
+    def _confirm_saved(self) -> None:
+        """Confirm the saved deliveries in one request (step 4), and finish each of them.
+
+        After a crash they are still due in the spool, and confirming again is idempotent.
+        """
+        saved, self._unconfirmed = self._unconfirmed, []
+        if not saved:
+            return
+        ids = [UUID(delivery.id) for delivery in saved]
         try:
-            self._run_steps(delivery)
+            results = self._client.confirm_all(ids, receipts=True, wait_s=RECEIPTS_WAIT_S)
+        except AxisError as error:
+            for delivery in saved:
+                self._schedule_retry(delivery, error)
+            return
+        for delivery, result in zip(saved, results, strict=True):
+            self._process_delivery(delivery, result)
+
+    def _process_delivery(
+        self, delivery: SpooledDelivery, result: ConfirmationResult | None = None
+    ) -> bool:
+        """Run a delivery's steps up to its confirmation, or those after a ``result``."""
+        if not _can_join_batch(self._unconfirmed, delivery):
+            self._confirm_saved()
+        try:
+            self._run_steps(delivery, result)
         except ProblemError as error:
             # Keep the steps that were recorded meanwhile, such as the name of the folder.
             delivery = self._spool.find(SpooledDelivery, delivery.id) or delivery
@@ -271,7 +304,7 @@ class InboxReceiver:
             return True
         return False
 
-    def _run_steps(self, delivery: SpooledDelivery) -> None:
+    def _run_steps(self, delivery: SpooledDelivery, result: ConfirmationResult | None) -> None:
         if delivery.state in _UNSAVED_STATES:
             try:
                 received = self._fetch_package(delivery)
@@ -297,18 +330,17 @@ class InboxReceiver:
             self._spool.put(replace(delivery, state="refused", tries=0, told=None))
             return
         if delivery.state in ("shown", "agreed"):
-            # 4. Confirming again is idempotent.
-            try:
-                self._client.confirm(UUID(delivery.id))
-            except ProblemError as error:
-                if error.code != "delivery.transition":
-                    raise
-                self._client.run(repeat_fetch(UUID(delivery.id)))
+            if result is None:
+                self._unconfirmed.append(delivery)
+                return
+            if result.refusal is not None:  # a request of its own raises the error, if it lasts
+                if result.refusal.code == "delivery.transition":
+                    self._client.run(repeat_fetch(UUID(delivery.id)))
                 self._client.confirm(UUID(delivery.id))
             delivery = replace(delivery, state="confirmed", tries=0, told=None)
             self._spool.put(delivery)
         if delivery.state == "confirmed":
-            self._finish_delivery(delivery)
+            self._finish_delivery(delivery, result)
 
     def _fetch_package(self, delivery: SpooledDelivery) -> Received:
         """Fetch, verify and save a delivery's package (step 2).
@@ -417,10 +449,12 @@ class InboxReceiver:
                 return True
         return False
 
-    def _finish_delivery(self, delivery: SpooledDelivery) -> None:
+    def _finish_delivery(
+        self, delivery: SpooledDelivery, result: ConfirmationResult | None
+    ) -> None:
         """Save a delivery's receipts and queue an "arrived" (01) status report (step 5)."""
         announced = msgspec.convert(delivery.facts, prepare_struct_type(Delivery), strict=False)
-        receipts = self._client.receipts(announced)
+        receipts = self._client.receipts(result or announced)
         folder = self._places.inbox / delivery.target if delivery.target else None
         if folder is not None and folder.is_dir():  # otherwise staff have moved it
             for name, proof in name_receipts(receipts, folder).items():
@@ -496,6 +530,16 @@ class InboxReceiver:
         log.warning(
             "could not receive a delivery; will retry", extra={"code": error.code, "tries": tries}
         )
+
+
+def _can_join_batch(batch: Sequence[SpooledDelivery], delivery: SpooledDelivery) -> bool:
+    """Return whether the confirmation of a batch may wait for another delivery."""
+    facts = [each.facts for each in (*batch, delivery)]
+    return (
+        len(facts) <= _MAX_BATCH_DELIVERIES
+        and sum(each.get("size_bytes", 0) for each in facts) <= _MAX_BATCH_BYTES
+        and facts[0].get("lane") == facts[-1].get("lane")
+    )
 
 
 def _get_mailbox_position(delivery: SpooledDelivery) -> tuple[bool, float]:

@@ -30,6 +30,8 @@ from axis.trust.values import SignatureWeakness
 SETTINGS_FILE_NAME: Final = "agent.toml"
 #: The restored office and settings wait in this file of the state folder for the enrollment.
 RESTORED_SETTINGS_NAME: Final = "restored.json"
+#: How long (s) a confirmation waits for its receipts. Later ones are fetched with a retry.
+RECEIPTS_WAIT_S: Final = 3
 
 
 class Pkcs11TokenSettings(msgspec.Struct, frozen=True, kw_only=True, forbid_unknown_fields=True):

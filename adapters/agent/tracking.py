@@ -200,7 +200,8 @@ class DeliveryTracker:
         Raises:
             AxisError: the axis does not answer.
         """
-        if not self._spool.has_tracked_jobs():
+        # Selecting first drops the automatic status 01 from tracking, which saves a request.
+        if not (self._select_jobs(now) or self._spool.has_tracked_jobs()):
             return 0
         pending = {str(sent.package_id): sent for sent in self._client.sent(open_only=True)}
         self._resume_tracking(pending)

@@ -83,7 +83,7 @@ def crash_at(point: str) -> None:
         case "shown":
             after_put(came("shown"))
         case "confirmed":
-            after(Client, "confirm")
+            after(Client, "confirm_all")
         case "written":
             after_put(came("confirmed"))
         case "receipted":

@@ -83,7 +83,7 @@ def test_a_recalled_letter_and_its_recall_can_both_arrive_again(world, receiver)
 def test_a_lost_confirmation_duplicates_nothing(world, receiver, monkeypatch, is_parked):
     sent = submit(world, sign(world, document()))
     with monkeypatch.context() as patch:
-        patch.setattr(Client, "confirm", fail)
+        patch.setattr(Client, "confirm_all", fail)
         receiver.take(until=lambda: states(receiver) == ["shown"])
     for act in (OperatorAction.PARK, OperatorAction.RELEASE) if is_parked else ():
         operate(world, act, sent.recipients[0].delivery_id)

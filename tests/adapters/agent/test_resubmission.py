@@ -300,7 +300,7 @@ def test_work_that_a_restore_interrupts_is_completed_once(
     drop_letter(sender, 1)
     with monkeypatch.context() as patch:
         patch.setattr("adapters.client.Client.receipts", fail)
-        patch.setattr("adapters.client.Client.confirm", fail)
+        patch.setattr("adapters.client.Client.confirm_all", fail)
         sender.send(until=lambda: [job.state for job in jobs(sender)] == ["accepted"])
         receiver.take(until=lambda: states(receiver) == ["shown"])
     shutil.move(receiver.only("inbox"), receiver.home / "archive")
