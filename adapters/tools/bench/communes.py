@@ -1,7 +1,7 @@
 """Benchmark a circular to thousands of communes, each of which is a system of its own.
 
 The communes wait in long polls. When the circular arrives, each one does what an agent does: it
-fetches and confirms the package, reads its receipts and signature reports, and sends a signed
+fetches and confirms the package, gets its receipts and signature reports, and sends a signed
 status 01. Some of the communes are real agents. Letters keep being submitted meanwhile.
 """
 
@@ -21,6 +21,9 @@ from datetime import UTC, datetime
 from pathlib import Path
 from typing import Any, Final
 
+import msgspec
+
+from adapters.agent.settings import RECEIPTS_WAIT_S
 from adapters.tools.agents import write_agent_folder
 from adapters.tools.bench.country import SENDER_CODE, SENDER_SYSTEM, create_bench_offices
 from adapters.tools.bench.http import BenchHttpClient, BenchHttpResponse, open_client
@@ -33,6 +36,7 @@ from axis.envelope.values import StatusCode
 from axis.envelope.writer import encode_package
 from axis.settings import Settings
 from axis.store.engine import open_engine
+from axis.trust.attachments import PENDING_STATUS
 from axis.trust.pki import issue_certificate_files
 from axis.trust.sign import sign_package
 from axis.workers.process import get_event_loop_factory, raise_open_file_limit
@@ -56,14 +60,16 @@ class _Caller:
     statuses: Counter[str]
     client: BenchHttpClient | None = None
 
-    async def ask(self, method: str, path: str, body: bytes = b"") -> BenchHttpResponse:
-        gateway = self.settings.gateway
+    async def ask(
+        self, method: str, path: str, body: bytes = b"", **media: Any
+    ) -> BenchHttpResponse:
+        gateway, keep = self.settings.gateway, "body" not in path
         while True:
             pause_s = 2.0
             try:
                 if self.client is None or self.client.is_closed:
                     self.client = await open_client(gateway.host, gateway.port, self.token)
-                reply = await self.client.send_request(method, path, body, keep="body" not in path)
+                reply = await self.client.send_request(method, path, body, keep=keep, **media)
             except OSError:
                 self.statuses["disconnected"] += 1
             else:
@@ -73,6 +79,12 @@ class _Caller:
                 self.statuses[reply.json()["code"] if reply.body else str(reply.status)] += 1
                 pause_s = reply.retry_after_s or pause_s
             await asyncio.sleep(pause_s * random.uniform(1, 1.5))  # noqa: S311
+
+    async def confirm(self, items: Sequence[Any], query: str = "") -> list[Any]:
+        """Confirm mailbox items in one request, and return the results."""
+        body = msgspec.json.encode({"delivery_ids": [item["delivery_id"] for item in items]})
+        path = f"/v1/deliveries/confirm{query}"
+        return list((await self.ask("POST", path, body, media="application/json")).json()["items"])
 
     def close(self) -> None:
         if self.client is not None:
@@ -96,31 +108,35 @@ class _CircularRun:
 
     async def receive(self, system_id: str, status: bytes, delay_s: float) -> None:
         await asyncio.sleep(delay_s)
-        ask = self.connect(system_id).ask
+        caller = self.connect(system_id)
+        ask, query = caller.ask, f"wait={_POLL_S}&takes=connection-check&attachments=true"
         while True:
-            mailbox = await ask("GET", f"/v1/mailbox?wait={_POLL_S}&takes=connection-check")
-            for item in mailbox.json()["items"]:
+            for item in (await ask("GET", f"/v1/mailbox?{query}")).json()["items"]:
+                if item["kind"] != "document":
+                    await caller.confirm([item])
+                    continue
                 path = f"/v1/deliveries/{item['delivery_id']}"
-                if item["kind"] == "document":
-                    await ask("GET", f"{path}/body")
+                await ask("GET", f"{path}/body")
+                (result,) = await caller.confirm([item], f"?receipts=true&wait={RECEIPTS_WAIT_S}")
+                receipts, pause_s = result.get("receipts"), 0
+                while not (receipts and all(step["receipt"] for step in receipts["items"])):
+                    await asyncio.sleep(pause_s)
+                    receipts, pause_s = (await ask("GET", f"{path}/receipts")).json(), 1
+                reports = item.get("attachments")
+                if not reports or any(each["status"] == PENDING_STATUS for each in reports):
                     await ask("GET", f"{path}/attachments")
-                await ask("POST", f"{path}/confirm")
-                if item["kind"] == "document":
-                    while not all(  # noqa: ASYNC110
-                        step["receipt"]
-                        for step in (await ask("GET", f"{path}/receipts")).json()["items"]
-                    ):
-                        await asyncio.sleep(1)
-                    self.finished[system_id] = time.monotonic()
-                    await ask("POST", "/v1/packages", status)
+                self.finished[system_id] = time.monotonic()
+                await ask("POST", "/v1/packages", status)
 
     async def collect_statuses(self) -> None:
-        ask = self.connect(SENDER_SYSTEM).ask
+        caller = self.connect(SENDER_SYSTEM)
         while True:
-            for item in (await ask("GET", f"/v1/mailbox?wait={_POLL_S}")).json()["items"]:
+            items = (await caller.ask("GET", f"/v1/mailbox?wait={_POLL_S}")).json()["items"]
+            for item in items:
                 self.reports.update([item["from"]] if item["kind"] == "status" else [])
-                await ask("GET", f"/v1/deliveries/{item['delivery_id']}/body")
-                await ask("POST", f"/v1/deliveries/{item['delivery_id']}/confirm")
+                await caller.ask("GET", f"/v1/deliveries/{item['delivery_id']}/body")
+            if items:
+                await caller.confirm(items)
 
     async def send_letters(self, letters: Sequence[bytes]) -> None:
         ask = self.connect(SENDER_SYSTEM).ask
