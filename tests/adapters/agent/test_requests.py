@@ -8,8 +8,12 @@ from datetime import UTC, datetime
 
 import pytest
 
+from adapters.agent.attachment_notes import read_attachment_reports
+from adapters.agent.spool import SpooledDelivery
 from adapters.client import Client
+from adapters.tools.signed_pdfs import create_pdf
 from tests.support.agent import FORM, Office, jobs, states
+from tests.support.attachments import check_all
 
 
 @pytest.mark.parametrize("ignored", [(), ("attachments", "receipts")], ids=["current", "1.0.0"])
@@ -44,3 +48,22 @@ def test_two_documents_share_one_confirmation(
     with receiver.agent.open_tracker() as tracker:
         tracker.check(datetime.now(UTC))
     assert not requests
+
+
+def test_a_report_that_was_listed_as_pending_is_fetched_later(
+    sender: Office, receiver: Office, monkeypatch
+):
+    monkeypatch.setattr("adapters.agent.attachment_notes._FIRST_WAIT_S", 0.05)
+    sender.drop("a.pdf", create_pdf("Quyết định"))
+    sender.drop("a.toml", FORM)
+    sender.send(until=lambda: bool(sender.names("sent")))
+
+    def list_statuses():
+        with receiver.open_spool() as spool:
+            (delivery,) = spool.list_all(SpooledDelivery)
+            return [report.status for report in read_attachment_reports(spool, delivery.id)]
+
+    receiver.take(until=lambda: states(receiver) == ["done"])
+    assert list_statuses() == ["pending"]
+    check_all(sender.world.axis)
+    receiver.take(until=lambda: list_statuses() == ["unsigned"])

@@ -91,11 +91,15 @@ async def test_the_asynchronous_client_does_the_same(world: Running) -> None:
         assert sent.state == "accepted"
         assert [submission.package_id async for submission in sender.sent()] == [sent.package_id]
     async with AsyncClient(world.url, token=world.tokens["nghean"], **words) as receiver:
-        async for delivery in receiver.mailbox(wait_s=1):
+        async for delivery in receiver.mailbox(wait_s=1, attachments=True):
             received = await receiver.fetch(delivery)
             await receiver.confirm(delivery)
             break
         assert received.delivery.package_id == sent.package_id
+        assert tuple(await receiver.attachments(received)) == delivery.attachments
+        (result,) = await receiver.confirm_all([delivery], receipts=True, wait_s=5)
+        receipts = await receiver.receipts(result, body=received.body, wait_s=30)
+        assert [each.event for each in receipts] == [each.event for each in result.receipts.items]
 
 
 def test_both_clients_have_the_same_words() -> None:
