@@ -7,7 +7,6 @@ from dataclasses import dataclass
 from pathlib import PurePosixPath
 from typing import Final
 
-import xmlschema
 from lxml import etree
 
 from axis.envelope.limits import DEFAULT_LIMITS
@@ -132,6 +131,8 @@ def _check_names(
 
 
 def _check_schemas(message_type: MessageType) -> tuple[SchemaInspector | None, list[AxisError]]:
+    import xmlschema
+
     rules, problems = message_type.rules, list[AxisError]()
     survey = None
     try:

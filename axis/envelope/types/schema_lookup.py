@@ -11,8 +11,6 @@ from pathlib import Path
 from tempfile import TemporaryDirectory
 from typing import Any
 
-import xmlschema
-
 from axis.errors import AxisError
 
 
@@ -36,6 +34,8 @@ class SchemaInspector:
     """
 
     def __init__(self, files: Mapping[str, bytes], schema: str, *, newest: bool = False) -> None:
+        import xmlschema  # takes 13 MB, and most processes never need it
+
         make = xmlschema.XMLSchema11 if newest else xmlschema.XMLSchema10
         with TemporaryDirectory(prefix="axis-type-") as folder:
             for name, data in files.items():
@@ -51,6 +51,8 @@ class SchemaInspector:
 
     def faults(self, payload: Any) -> list[str]:
         """Return xmlschema's validation error messages for a payload."""
+        import xmlschema
+
         resource: Any = xmlschema.XMLResource(payload, allow="none")
         return [str(error.reason or error.message) for error in self._schema.iter_errors(resource)]
 

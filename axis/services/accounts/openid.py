@@ -18,9 +18,6 @@ from typing import Any, Final
 from urllib.parse import quote_plus, urlencode, urlsplit
 
 import httpx
-from joserfc import jwt
-from joserfc.errors import JoseError
-from joserfc.jwk import KeySet
 
 from axis.errors import AxisError
 
@@ -184,6 +181,10 @@ def _verify_id_token(
     provider: OpenIDProvider, token: str, keys: Mapping[str, Any], *, nonce: str, now: datetime
 ) -> dict[str, Any]:
     """Verify an ID token and return its claims (OpenID Connect Core §3.1.3.7)."""
+    from joserfc import jwt  # most gateways never need this library
+    from joserfc.errors import JoseError
+    from joserfc.jwk import KeySet
+
     try:
         decoded = jwt.decode(token, KeySet.import_key_set(keys), algorithms=list(ALGORITHMS))  # type: ignore[arg-type]
     except (JoseError, ValueError, TypeError, KeyError) as error:
