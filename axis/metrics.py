@@ -27,9 +27,11 @@ def start_metrics(folder: Path, process: str) -> None:
     if _counters:
         return
     folder.mkdir(parents=True, exist_ok=True)
-    os.environ[MULTIPROCESS_DIR_VARIABLE] = str(folder)  # the library reads it when it is imported
-    from prometheus_client import CollectorRegistry, Counter, Histogram
+    os.environ[MULTIPROCESS_DIR_VARIABLE] = str(folder)
+    from prometheus_client import CollectorRegistry, Counter, Histogram, values
 
+    # The library chooses between files and memory when it is imported, which may have been earlier.
+    values.ValueClass = values.get_value_class()  # type: ignore[no-untyped-call]
     registry = CollectorRegistry()
     for metric in PROCESS_METRICS:
         arguments = (metric.name, metric.en, metric.labels)

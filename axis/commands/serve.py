@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import signal
+import sys
 import threading
 from contextlib import ExitStack, suppress
 from functools import partial
@@ -47,18 +48,16 @@ def serve(session: CommandSession, private_broker: bool) -> None:
     from axis.settings import RUNNING_SETTINGS_FILE
     from axis.workers.process import restrict_file_permissions
     from axis.workers.serve.logs import configure_logging
-    from axis.workers.serve.prepare import prepare_installation, write_running_settings
+    from axis.workers.serve.prepare import prepare_installation_in_fork, write_running_settings
     from axis.workers.serve.processes import get_on_demand_targets, get_process_targets
     from axis.workers.serve.startup import ServerWaiter, initialize_process
     from axis.workers.serve.supervise import ProcessSupervisor
 
     restrict_file_permissions()
     stop = _install_stop_handlers()
-    settings = session.load_configured_settings()
-    if private_broker:
-        settings = _avoid_default_port_conflict(settings, session.adapters)
-    session.adapters.check_gateway_address(settings)
-    settings = _assign_free_ports(settings, session.lang)
+    # httpx would import its optional command line, which takes 4 MB.
+    sys.modules.setdefault("httpx._main", None)  # type: ignore[arg-type]
+    settings = _choose_addresses(session, private_broker)
     with ExitStack() as stack:
         if private_broker:
             settings = _start_private_broker(settings, stack)
@@ -68,9 +67,10 @@ def serve(session: CommandSession, private_broker: bool) -> None:
         waiter = ServerWaiter(stop, partial(_print_outage, lang=session.lang))
         if not waiter.wait_for_database(engine):
             return
-        prepare_installation(settings)
+        engine.dispose()  # the forks must not inherit its connection
+        prepare_installation_in_fork(settings)
         # The processes start even without RabbitMQ, to answer health checks and send alerts.
-        broker = waiter.start_queue_check(settings)
+        waiter.check_queues_once(settings)
         config = write_running_settings(settings) if private_broker else None
         if config is None:
             settings.path(RUNNING_SETTINGS_FILE).unlink(missing_ok=True)
@@ -81,10 +81,11 @@ def serve(session: CommandSession, private_broker: bool) -> None:
             before=partial(initialize_process, is_waiting=waiter.is_waiting),
             on_demand=partial(get_on_demand_targets, adapters=session.adapters, engine=engine),
         )
-        supervisor.start()
+        supervisor.start(fork=True)  # no thread or connection may be open here
         stack.callback(
             lambda: supervisor.stop(_WAITING_STOP_TIMEOUT_S if waiter.is_waiting else None)
         )
+        broker = waiter.repeat_queue_check(settings)
         told = False
 
         def tell_address() -> None:
@@ -116,6 +117,15 @@ def serve(session: CommandSession, private_broker: bool) -> None:
 
         supervisor.watch(stop, also=tell_address)
     print_message("the axis has stopped; no accepted packages were lost")
+
+
+def _choose_addresses(session: CommandSession, private_broker: bool) -> Settings:
+    """Return the configured settings with addresses on which the processes can listen."""
+    settings = session.load_configured_settings()
+    if private_broker:
+        settings = _avoid_default_port_conflict(settings, session.adapters)
+    session.adapters.check_gateway_address(settings)
+    return _assign_free_ports(settings, session.lang)
 
 
 def _print_outage(error: AxisError, lang: str) -> None:

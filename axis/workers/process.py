@@ -5,8 +5,10 @@ from __future__ import annotations
 import asyncio
 import os
 import signal
+import time
 from collections.abc import Awaitable, Callable
 from contextlib import suppress
+from pathlib import Path
 
 
 def restrict_file_permissions(mask: int = 0o077) -> None:
@@ -15,6 +17,17 @@ def restrict_file_permissions(mask: int = 0o077) -> None:
     The setting applies to this process and its children.
     """
     os.umask(os.umask(0o077) | mask)
+
+
+def can_fork() -> bool:
+    """Return whether this process has a single thread, waiting a second for others to end.
+
+    A fork would inherit the locks of other threads. The result is false except on Linux.
+    """
+    threads, deadline = Path("/proc/self/task"), time.monotonic() + 1
+    while (count := len(list(threads.glob("*")))) > 1 and time.monotonic() < deadline:
+        time.sleep(0.005)
+    return count == 1
 
 
 def run_until_signal(work: Callable[[asyncio.Event], Awaitable[None]]) -> None:

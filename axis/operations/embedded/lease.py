@@ -42,6 +42,7 @@ class ServerLease:
     def __init__(self, folder: Path, descriptor: int) -> None:
         self._folder = folder
         self._descriptor: int | None = descriptor
+        os.register_at_fork(after_in_child=self.leave)  # a fork must not keep the server running
 
     @classmethod
     def start(

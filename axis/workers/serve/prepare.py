@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import os
 import re
 import secrets
 from pathlib import Path
@@ -20,6 +21,7 @@ from axis.settings import RUNNING_SETTINGS_FILE, Settings
 from axis.store.engine import require_durability
 from axis.store.migrate import upgrade_schema
 from axis.trust.access.sealing import KEY_BYTES
+from axis.workers.process import can_fork
 
 #: Settings lines written by earlier releases that would override the current private RabbitMQ. They
 #: hold the old address with a generated password, and an empty management API address.
@@ -54,6 +56,24 @@ def prepare_installation(settings: Settings) -> None:
     courier = settings.path(settings.courier.key)
     if not courier.exists():
         create_webhook_key(courier)
+
+
+def prepare_installation_in_fork(settings: Settings) -> None:
+    """Prepare the installation without leaving new keys or Alembic in this process's memory.
+
+    The caller must not have an open connection. After a failure, this process repeats the
+    preparation, and so raises the errors of :func:`prepare_installation`.
+    """
+    if can_fork():
+        if (pid := os.fork()) == 0:
+            try:
+                prepare_installation(settings)
+                os._exit(0)
+            finally:
+                os._exit(1)
+        if os.waitpid(pid, 0)[1] == 0:
+            return
+    prepare_installation(settings)
 
 
 def write_running_settings(settings: Settings) -> Path:

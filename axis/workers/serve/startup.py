@@ -53,42 +53,47 @@ class ServerWaiter:
 
     def __init__(self, stop: threading.Event, report: Callable[[AxisError], None]) -> None:
         self._stop, self._report = stop, report
+        self._reported: set[object] = set()
         self.is_waiting: c_bool = RawValue(c_bool)  #: shared with the supervised processes
 
     def wait_for_database(self, engine: sa.Engine) -> bool:
         """Wait for a database that cannot lose commits. Return False if stopped first."""
-        result = self._start(lambda: require_durability(engine), lambda: False)
-        return result.done() and result.result()
+        return self._wait(lambda: self._repeat(lambda: require_durability(engine)))
 
-    def start_queue_check(self, settings: Settings) -> Future[bool]:
-        """Check the queues once, and repeat the check in the background until RabbitMQ answers."""
-        return self._start(
-            lambda: asyncio.run(check_queues(settings)), lambda: self.is_waiting.value
+    def check_queues_once(self, settings: Settings) -> None:
+        """Refuse unsafe queues, or report that RabbitMQ is unavailable."""
+        self._wait(lambda: self._attempt(lambda: asyncio.run(check_queues(settings))))
+
+    def repeat_queue_check(self, settings: Settings) -> Future[bool]:
+        """If RabbitMQ was unavailable, repeat the check in the background until it answers."""
+        return BackgroundCall[bool]("server check").start(
+            lambda: not self.is_waiting or self._repeat(lambda: asyncio.run(check_queues(settings)))
         )
 
-    def _start(self, check: Callable[[], None], may_return: Callable[[], bool]) -> Future[bool]:
-        result = BackgroundCall[bool]("server check").start(lambda: self._repeat(check))
-        while not (result.done() or may_return() or self._stop.is_set()):
+    def _wait(self, check: Callable[[], bool]) -> bool:
+        result = BackgroundCall[bool]("server check").start(check)
+        while not (result.done() or self._stop.is_set()):
             time.sleep(0.05)
-        if result.done():
-            result.result()  # an unsafe setting is refused before any process starts
-        return result
+        return result.done() and result.result()
 
     def _repeat(self, check: Callable[[], None]) -> bool:
-        reported = set()
-        while not self._stop.is_set():
-            try:
-                check()
-            except (BusUnavailableError, DatabaseUnavailableError) as error:
-                if (problem := error.facts.get("problem")) not in reported:
-                    self._report(error)
-                reported.add(problem)
-                self.is_waiting.value = True
-                self._stop.wait(_STOP_CHECK_INTERVAL_S)
-            else:
-                self.is_waiting.value = False
-                return True
-        return False
+        while not self._attempt(check):
+            if self._stop.wait(_STOP_CHECK_INTERVAL_S):
+                return False
+        return True
+
+    def _attempt(self, check: Callable[[], None]) -> bool:
+        try:
+            check()
+        except (BusUnavailableError, DatabaseUnavailableError) as error:
+            if (problem := error.facts.get("problem")) not in self._reported:
+                self._report(error)
+            self._reported.add(problem)
+            self.is_waiting.value = True
+            return False
+        self._reported.clear()
+        self.is_waiting.value = False
+        return True
 
 
 def initialize_process(

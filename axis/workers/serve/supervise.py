@@ -6,6 +6,8 @@ at once is restarted with exponential back-off, so that a wrong setting does not
 
 from __future__ import annotations
 
+import ctypes
+import gc
 import logging
 import multiprocessing
 import os
@@ -15,10 +17,14 @@ import threading
 import time
 from collections.abc import Callable, Mapping
 from dataclasses import dataclass
+from functools import partial
 from multiprocessing.process import BaseProcess
+from types import ModuleType
 
 from axis.errors import AxisError
 from axis.settings import Settings
+from axis.tracing import stop_tracing
+from axis.workers.process import can_fork
 from axis.workers.serve.startup import log_startup_error
 
 log = logging.getLogger(__name__)
@@ -34,6 +40,9 @@ STOP_TIMEOUT_S = 20.0
 STABLE_UPTIME_S = 10.0
 #: The exit code of a process that has logged why it cannot work.
 STARTUP_ERROR_EXIT_CODE = 3
+#: Python's default, which the command line raises for its imports.
+_DEFAULT_GC_THRESHOLD = 700
+_PR_SET_PDEATHSIG = 1
 
 
 @dataclass(slots=True)
@@ -67,14 +76,27 @@ class ProcessSupervisor:
         """
         self._settings = settings
         self._before = before
-        self._context = multiprocessing.get_context("spawn")
         self._targets = targets
         self._on_demand = on_demand
         self._children: dict[str, _SupervisedProcess] = {}
 
-    def start(self) -> None:
-        """Start all supervised processes."""
-        self._start(self._targets)
+    def start(self, *, fork: bool = False) -> None:
+        """Start all supervised processes.
+
+        With ``fork``, they share the memory of the modules that are imported so far, if the
+        platform allows it. The caller must not have an open connection. Later starts always use a
+        new interpreter, because by then there are threads, and the code may have been upgraded.
+        """
+        if not (fork and can_fork()):
+            self._start(self._targets)
+            return
+        gc.freeze()  # a collection would write to the shared pages, and so copy them
+        # Until a fork has reset our handler, it would lose the signal.
+        mask = signal.pthread_sigmask(signal.SIG_BLOCK, {signal.SIGTERM})
+        try:
+            self._start(self._targets, fork=True)
+        finally:
+            signal.pthread_sigmask(signal.SIG_SETMASK, mask)
 
     def watch(self, stop: threading.Event, *, also: Callable[[], None] | None = None) -> None:
         """Keep the processes running until ``stop`` is set, and start on-demand processes.
@@ -113,10 +135,10 @@ class ProcessSupervisor:
                 child.process, child.started = self._spawn(name, child.target), now
                 child.due = None
 
-    def _start(self, targets: ProcessTargets) -> None:
+    def _start(self, targets: ProcessTargets, *, fork: bool = False) -> None:
         for name, target in targets.items():
             self._children[name] = _SupervisedProcess(
-                target=target, process=self._spawn(name, target), started=time.monotonic()
+                target=target, process=self._spawn(name, target, fork), started=time.monotonic()
             )
 
     def stop(self, timeout_s: float | None = None) -> None:
@@ -139,9 +161,17 @@ class ProcessSupervisor:
             if child.process.pid and child.process.is_alive()
         }
 
-    def _spawn(self, name: str, target: Callable[[Settings], None]) -> BaseProcess:
-        arguments = (target, self._settings, name, self._before)
-        process = self._context.Process(target=_run_child_process, args=arguments, name=name)
+    def _spawn(
+        self, name: str, target: Callable[[Settings], None], fork: bool = False
+    ) -> BaseProcess:
+        run = partial(_run_child_process, target, self._settings, name, self._before)
+        process: BaseProcess
+        if fork:
+            process = multiprocessing.get_context("fork").Process(
+                target=_run_forked_process, args=(run,), name=name
+            )
+        else:
+            process = multiprocessing.get_context("spawn").Process(target=run, name=name)
         process.start()
         return process
 
@@ -152,6 +182,21 @@ def _get_no_targets(_settings: Settings) -> ProcessTargets:
     This is the default callback of a supervisor.
     """
     return {}
+
+
+def _run_forked_process(run: Callable[[], None]) -> None:
+    """Run a fork with the signal handling and garbage collection of a new interpreter."""
+    signal.signal(signal.SIGTERM, signal.SIG_DFL)
+    signal.pthread_sigmask(signal.SIG_UNBLOCK, {signal.SIGTERM})
+    # Later forks inherit the pipe whose end would otherwise announce the supervisor's death.
+    ctypes.CDLL(None).prctl(_PR_SET_PDEATHSIG, signal.SIGTERM, 0, 0, 0)
+    gc.set_threshold(_DEFAULT_GC_THRESHOLD)
+    # Otherwise each validation process would import the command line.
+    sys.modules["__main__"] = ModuleType("__main__")
+    try:
+        run()
+    finally:
+        stop_tracing()  # a fork does not run exit handlers
 
 
 def _run_child_process(

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import re
 import socket
+from collections import Counter
 from contextlib import ExitStack, suppress
 from pathlib import Path
 from secrets import token_urlsafe
@@ -93,6 +94,28 @@ def test_the_axis_stops_while_it_waits_for_the_database(tmp_path: Path) -> None:
     assert process.returncode == 0
 
 
+@pytest.mark.system
+def test_processes_share_common_libraries_and_import_no_unused_ones(tmp_path: Path) -> None:
+    gateway, metrics = find_free_ports(2)
+    with serving(
+        tmp_path / "home",
+        AXIS_AMQP_URL=f"amqp://127.0.0.1:{REFUSING}/",
+        AXIS_HUB_MANAGEMENT=f"http://127.0.0.1:{REFUSING}",
+        AXIS_GATEWAY_PORT=str(gateway),
+        AXIS_METRICS_PORT=str(metrics),
+        PYTHONPROFILEIMPORTTIME="1",
+    ) as (process, log):
+        until(lambda: _get_status(f"http://127.0.0.1:{gateway}/health") == 200)
+        url = f"http://127.0.0.1:{metrics}/metrics"
+        until(lambda: _answers(url) and urlopen(url).read().count(b"starts_total{") == 6)
+    assert process.returncode == 0
+    imports = Counter(re.findall(r"\| +(\w+)$", log.read_text("utf-8"), re.MULTILINE))
+    once = ("sqlalchemy", "aiormq", "httpx", "prometheus_client", "click", "alembic", "jinja2")
+    never = ("xmlschema", "signxml", "pyhanko", "joserfc", "fpdf", "openpyxl", "rich")
+    assert {name: imports[name] for name in once} == dict.fromkeys(once, 1)
+    assert not imports.keys() & never
+
+
 def _get_status(url: str) -> int | None:
     with suppress(httpx.TransportError):
         return httpx.get(url, trust_env=False).status_code
@@ -142,7 +165,11 @@ def test_settings_files_of_people_are_used_and_kept(tmp_path: Path, monkeypatch)
             ) as management:  # by it, systems get their accounts
                 assert management.get("/whoami")["name"] == "axis"
             used = []  # Otherwise, a failure would connect to the default address of RabbitMQ.
-            monkeypatch.setattr(initialization, "_declare_queues", used.append)
+
+            async def record(settings: Settings) -> None:
+                used.append(settings)
+
+            monkeypatch.setattr(initialization, "check_queues", record)
             words = ["--config", str(home / "axis.toml"), "init"]
             assert CliRunner().invoke(cli.axis, words).exit_code == 0
             assert [settings.amqp.url for settings in used] == [told.amqp.url]

@@ -88,17 +88,24 @@ def test_a_process_is_started_on_demand(tmp_path: Path, monkeypatch: pytest.Monk
     assert not any(map(is_running, started(tmp_path)))
 
 
-def test_processes_end_with_a_supervisor_that_was_killed(tmp_path: Path) -> None:
+@pytest.mark.parametrize("fork", [False, True])
+def test_processes_end_with_a_supervisor_that_was_killed(tmp_path: Path, fork: bool) -> None:
     program = (
         "import threading; from tests.workers.serve.test_supervise import linger;"
         "from axis.workers.serve.supervise import ProcessSupervisor; from axis.settings "
         "import Settings;"
         f"s = ProcessSupervisor(Settings(home={str(tmp_path)!r}), "
         f"{{'one': linger, 'two': linger}});"
-        "s.start(); s.watch(threading.Event())"
+        f"s.start(fork={fork}); s.watch(threading.Event())"
     )
     supervisor = subprocess.Popen([sys.executable, "-c", program], cwd=CHECKOUT)
     until(lambda: len(started(tmp_path)) == 2)
+    first, last = sorted(started(tmp_path))
+    os.kill(last, signal.SIGSTOP)  # a process that hangs does not keep the others running
     supervisor.kill()
     supervisor.wait()
+    try:
+        until(lambda: not is_running(first))
+    finally:
+        os.kill(last, signal.SIGCONT)
     until(lambda: not any(map(is_running, started(tmp_path))))
