@@ -11,6 +11,7 @@ from typing import TYPE_CHECKING, Final
 from adapters.amqp.outbox import MessageObserver, ignore_message
 from adapters.gateway.batching import BatchExecutor
 from adapters.gateway.calls import SystemActivityRecorder
+from adapters.gateway.content import ContentCache
 from axis.broker.topology import get_amqp_account_name
 from axis.delivery.values import Delivery, DeliveryWithBody
 from axis.errors import AxisError
@@ -55,7 +56,7 @@ class HubContext:
 class HubBatchExecutors:
     """The executors that batch package lookups and delivery updates across systems.
 
-    Each batch runs in one transaction.
+    Each batch runs in one transaction. The systems also share the verified content.
     """
 
     def __init__(self, context: HubContext) -> None:
@@ -73,6 +74,7 @@ class HubBatchExecutors:
             find
         )
         self.step_requests: BatchExecutor[DeliveryStepRequest, Delivery] = BatchExecutor(take)
+        self.content = ContentCache(context.bodies, asyncio.to_thread)
 
 
 def open_hub_context(settings: Settings, *, watch: MessageObserver = ignore_message) -> HubContext:

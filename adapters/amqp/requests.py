@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import asyncio
 import logging
+from collections.abc import Iterable
 from uuid import UUID
 
 from adapters.amqp.checks import read_request, require_publisher
@@ -97,8 +98,11 @@ class AmqpRequestHandler:
             digest, size = part.digest, part.size_bytes
         if fetch.offset and fetch.offset >= size:
             raise AxisError("amqp.offset", size=size, got=fetch.offset)
-        # 2. Read the bytes. For the first chunk, verify the digest of the whole body.
-        piece = await asyncio.to_thread(self._read_chunk, digest, fetch.offset)
+        # 2. Read the bytes. For the first chunk, verify the digest of the whole body, once for all
+        #    of its recipients.
+        cached = () if fetch.offset else await self._executors.content.verify(digest, size)
+        source = cached or self._context.bodies.stream(digest, start=fetch.offset, verify=False)
+        piece = await asyncio.to_thread(self._read_chunk, source)
         # 3. Record the fetch. If the response is lost after this, the system fetches again.
         if found.delivery.state not in (DeliveryState.FETCHED, DeliveryState.CONFIRMED):
             await self._apply_step(fetch.delivery_id, DeliveryEvent.FETCH)
@@ -111,12 +115,9 @@ class AmqpRequestHandler:
         }
         await self._outbox.send_chunk(message, piece, headers)
 
-    def _read_chunk(self, digest: bytes, offset: int) -> bytes:
-        bodies, max_bytes = self._context.bodies, self._context.settings.hub.piece_bytes
-        if offset == 0:
-            bodies.check(digest)
-        found = bytearray()
-        for piece in bodies.stream(digest, start=offset):
+    def _read_chunk(self, source: Iterable[bytes]) -> bytes:
+        max_bytes, found = self._context.settings.hub.piece_bytes, bytearray()
+        for piece in source:
             found += piece
             if len(found) >= max_bytes:
                 break

@@ -35,7 +35,7 @@ class _VerifiedContent(NamedTuple):
 
 
 class ContentCache:
-    """The verified content of a gateway process."""
+    """The verified content of a gateway or hub process."""
 
     def __init__(self, bodies: BodyStore, in_thread: Callable[..., Awaitable[Any]]) -> None:
         self._bodies, self._in_thread = bodies, in_thread

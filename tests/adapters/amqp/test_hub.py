@@ -8,6 +8,7 @@ import threading
 from collections.abc import AsyncIterator
 from datetime import UTC, datetime, timedelta
 from hashlib import sha256
+from types import SimpleNamespace
 from uuid import UUID, uuid4
 
 import aio_pika
@@ -237,6 +238,30 @@ async def test_a_system_that_cannot_take_a_delivery_refuses_it_with_a_reason(doo
         await told.ack()
         answer = await receiver.ask("confirm", delivery_id=delivery["delivery_id"])
         assert json.loads(answer.body)["why"]["code"] == "delivery.over"
+
+
+@pytest.mark.parametrize("size", [100, 100_000])
+async def test_content_is_verified_once_for_all_recipients_and_again_if_damaged(
+    door: Door, size, monkeypatch
+):
+    signed = door.axis.sign(G22, package(document(to=(H41, H14)), bytes(size)))
+    hashed = []
+    async with (
+        door.serving(),
+        door.system("vpcp") as sender,
+        door.system("nghean") as first,
+        door.system("khac") as second,
+    ):
+        await sender.submit(signed)
+        deliveries = [(system, (await system.delivery())[0]) for system in (first, second)]
+        counting = SimpleNamespace(sha256=lambda *data: hashed.append(data) or sha256(*data))
+        monkeypatch.setattr("axis.store.bodies.disk.hashlib", counting)
+        for system, delivery in deliveries:
+            assert await system.fetch(delivery) == signed
+        assert hashed.count((signed,)) == 1
+        door.axis.bodies.get_local_path(sha256(signed).digest()).write_bytes(signed[:-1] + b"?")
+        answer = await second.ask("fetch", delivery_id=deliveries[1][1]["delivery_id"])
+    assert json.loads(answer.body)["why"]["code"] == "body.corrupt"
 
 
 async def test_a_piece_beyond_the_end_is_refused(door: Door):
