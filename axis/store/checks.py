@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Callable, Mapping, Sequence
 from datetime import datetime
 from typing import Any, Final, NamedTuple
 
@@ -260,24 +260,26 @@ def list_failing_systems(connection: sa.Connection) -> list[FailingSystem]:
     return sorted(found)
 
 
-def list_recent_send_times(connection: sa.Connection, *, most: int) -> Mapping[str, list[datetime]]:
-    """Return the times at which each active system sent its latest packages, newest first."""
-    systems = connection.scalars(
-        sa.select(SYSTEM.c.system_id)
+def list_recent_send_times(
+    connection: sa.Connection, *, most: int, is_idle: Callable[[datetime], bool] = bool
+) -> Mapping[str, list[datetime]]:
+    """Return the times at which each active system sent its latest packages, newest first.
+
+    A system gets only its newest time unless ``is_idle`` is true for that time. The others need no
+    query of their own.
+    """
+    times = sa.select(PACKAGE.c.decided_at).order_by(PACKAGE.c.decided_at.desc())
+    newest = times.where(PACKAGE.c.system_id == SYSTEM.c.system_id).limit(1).scalar_subquery()
+    systems = connection.execute(
+        sa.select(SYSTEM.c.system_id, newest)
         .where(SYSTEM.c.until_version.is_(None), SYSTEM.c.state == "active")
         .order_by(SYSTEM.c.system_id)
     )
-    return {
-        system_id: list(
-            connection.scalars(
-                sa.select(PACKAGE.c.decided_at)
-                .where(PACKAGE.c.system_id == system_id)
-                .order_by(PACKAGE.c.decided_at.desc())
-                .limit(most)
-            )
-        )
-        for system_id in list(systems)
-    }
+    found = {system_id: [at] if at else [] for system_id, at in systems}
+    for system_id, sent in found.items():
+        if sent and is_idle(sent[0]):
+            sent[:] = connection.scalars(times.where(PACKAGE.c.system_id == system_id).limit(most))
+    return found
 
 
 def count_bytes_received(connection: sa.Connection, since: datetime) -> int:

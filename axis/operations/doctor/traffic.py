@@ -159,9 +159,15 @@ def check_pending_packages(context: CheckContext, findings: CheckFindings) -> No
 def check_systems(context: CheckContext, findings: CheckFindings) -> None:
     """Check that every system is reachable, accepts notifications and sends as usual."""
     now, limits = context.now(), context.settings.doctor
+    days = WorkdayCalendar.from_settings(context.settings.workdays)
+    least = timedelta(hours=limits.quiet_least_h)
+
+    def is_idle(at: datetime) -> bool:
+        return now - at > least and compute_working_time(at, now, days) > least
+
     with transaction(context.engine) as connection:
         failed = list_failing_systems(connection)
-        sent = list_recent_send_times(connection, most=_RATE_SAMPLE_SIZE)
+        sent = list_recent_send_times(connection, most=_RATE_SAMPLE_SIZE, is_idle=is_idle)
         silent = list_silent_systems(connection, context.settings.clock, now=now)
         offices = count_system_offices(connection, now) if silent else {}
         served = sum(offices[key] for key in offices.keys() - select_vxp_link_ids(connection))
@@ -179,7 +185,6 @@ def check_systems(context: CheckContext, findings: CheckFindings) -> None:
         }
         names = {key: found.name or key for key, found in find_systems(connection, known).items()}
 
-    days = WorkdayCalendar.from_settings(context.settings.workdays)
     connections = list(_iter_connection_problems(silent, names, served=served, now=now, days=days))
     reported = {system.system_id for system in silent}
 
@@ -204,11 +209,7 @@ def check_systems(context: CheckContext, findings: CheckFindings) -> None:
         findings.add(problem)
     for system_id, timestamps in sent.items():
         silence = find_unusual_silence(
-            timestamps,
-            now,
-            factor=limits.quiet_factor,
-            least=timedelta(hours=limits.quiet_least_h),
-            days=days,
+            timestamps, now, factor=limits.quiet_factor, least=least, days=days
         )
         if silence is not None:
             quiet, usual = (round(length / timedelta(hours=1), 1) for length in silence)

@@ -26,6 +26,7 @@ from axis.services.ledger.signing import has_signing_key
 from axis.settings import NotarySettings
 from axis.store import ledger
 from axis.store.access import insert_token
+from axis.store.checks import list_recent_send_times
 from axis.store.engine import transaction
 from axis.store.lock import hold_role_lock, is_role_lock_held
 from axis.store.pending_packages import insert_pending_packages, mark_packages_set_aside
@@ -239,6 +240,10 @@ def test_a_system_that_refuses_notifications_or_is_silent_is_found(axis: Install
     }
     same_day = answer_of(axis.settings, "systems", now=lambda: MONDAY + timedelta(hours=5))
     assert {trouble.code for trouble in same_day.troubles} == {"doctor.system-failing"}
+    with transaction(axis.engine) as connection:  # only an idle system's history is read
+        sent = list_recent_send_times(connection, most=30, is_idle=lambda _: False)
+        assert (sent["vpcp"], sent["nghean"]) == ([MONDAY + timedelta(minutes=5 * 39)], [])
+        assert len(list_recent_send_times(connection, most=30)["vpcp"]) == 30
 
 
 def test_silence_is_counted_in_working_hours_against_the_usual_one() -> None:
