@@ -162,7 +162,7 @@ class InboxReceiver:
 
     def _process_due_deliveries(self) -> int:
         """Process the due deliveries in the mailbox's order, which is the order of versions."""
-        now, progressed = time.time(), 0
+        now, progressed, self._unconfirmed = time.time(), 0, []
         due = {each.id: each for each in self._spool.list_due(SpooledDelivery, self._open, now)}
         unsaved = self._spool.list_due(SpooledDelivery, _UNSAVED_STATES, float("inf"))
         waiting: set[tuple[object, object]] = set()
@@ -189,7 +189,7 @@ class InboxReceiver:
 
         Expired content is deleted as well.
         """
-        progressed = 0
+        progressed, self._unconfirmed = 0, []
         for delivery in self._spool.list_due(SpooledDelivery, SETTLING_STATES, time.time()):
             progressed += self._process_delivery(delivery)
         self._confirm_saved()
