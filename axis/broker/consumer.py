@@ -13,6 +13,7 @@ import aiormq
 from aiormq.abc import DeliveredMessage
 from aiormq.channel import Channel
 
+from axis.broker.connection import CONNECTION_ERRORS
 from axis.broker.errors import BusUnavailableError
 
 #: How often an idle consumer checks that it is still registered with RabbitMQ.
@@ -21,6 +22,8 @@ WATCH_INTERVAL_S = 5.0
 #: How often a message may be redelivered before it is processed alone.
 MAX_BATCHED_REDELIVERIES = 2
 
+#: How long (s) an acknowledgement may wait for those of later messages.
+MAX_ACK_DELAY_S = 0.1
 
 _prefetch_locks: WeakKeyDictionary[Channel, asyncio.Lock] = WeakKeyDictionary()
 
@@ -60,6 +63,8 @@ class BatchConsumer:
         #: possible poison messages, processed alone after all others
         self._suspects: deque[ConsumedMessage] = deque()
         self._postponed_tags: set[int] = set()  #: delivery tags of suspects not acknowledged yet
+        self._delayed_tags: list[int] = []  #: finished messages whose acknowledgement is not sent
+        self._flusher: asyncio.Task[None] | None = None
 
     async def start(self) -> None:
         """Start consuming the queue."""
@@ -182,12 +187,17 @@ class BatchConsumer:
         await self._channel.basic_ack(taken.delivery_tag)
 
     async def acknowledge(
-        self, batch: Sequence[ConsumedMessage], *, failed: Iterable[ConsumedMessage] = ()
+        self,
+        batch: Sequence[ConsumedMessage],
+        *,
+        failed: Iterable[ConsumedMessage] = (),
+        may_wait: bool = False,
     ) -> None:
         """Acknowledge a batch and requeue its ``failed`` messages.
 
         RabbitMQ counts each requeue as a failed delivery. Batches must be acknowledged in the order
-        in which they were yielded.
+        in which they were yielded. With ``may_wait``, the acknowledgement is sent shortly, together
+        with later ones, because each costs RabbitMQ a disk sync. Call :meth:`flush` at the end.
         """
         requeued = {message.delivery_tag for message in failed}
         for tag in sorted(requeued):
@@ -197,8 +207,24 @@ class BatchConsumer:
         if done and self._postponed_tags and min(self._postponed_tags) < done[-1]:
             for tag in done:  # multiple=True would acknowledge the postponed suspects too
                 await self._channel.basic_ack(tag)
+        elif may_wait and len(self._delayed_tags) + len(done) < self._current_prefetch // 2:
+            self._delayed_tags += done
+            self._flusher = self._flusher or asyncio.create_task(self._flush_later())
         elif done:
+            self._delayed_tags.clear()  # this includes them, and RabbitMQ refuses a repetition
             await self._channel.basic_ack(done[-1], multiple=True)
+
+    async def flush(self) -> None:
+        """Send the delayed acknowledgements. If that fails, their messages are redelivered."""
+        tags, self._delayed_tags = self._delayed_tags, []
+        if tags:
+            with suppress(*CONNECTION_ERRORS):
+                await self._channel.basic_ack(tags[-1], multiple=True)
+
+    async def _flush_later(self) -> None:
+        await asyncio.sleep(MAX_ACK_DELAY_S)
+        self._flusher = None
+        await self.flush()
 
     async def park(self, taken: ConsumedMessage) -> None:
         """Move a message to the parking (dead-letter) queue.

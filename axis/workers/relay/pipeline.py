@@ -12,6 +12,7 @@ import dataclasses
 import logging
 import time
 from collections.abc import Awaitable, Callable, Iterable, Iterator, Sequence
+from concurrent.futures import Future
 from contextlib import suppress
 from dataclasses import dataclass, field
 from datetime import datetime
@@ -135,7 +136,8 @@ class RelayPipeline:
         for message in outcome.parked:
             await self.consumer.park(message)
         await self.consumer.acknowledge(
-            [message for message in examined.batch if message not in outcome.parked]
+            [message for message in examined.batch if message not in outcome.parked],
+            may_wait=len(examined.batch) == 1,
         )
         outcome.ended = time.perf_counter()
         outcome.accepted += sum(committed.verdicts.values())
@@ -166,8 +168,8 @@ class RelayPipeline:
         self, batch: Sequence[ConsumedMessage], began: float, writes: PendingWrites | None = None
     ) -> ValidatedBatch:
         outcome = BatchOutcome(began=began)
-        with outcome.stages.stage("reference"):
-            reference = self.reference.get_current()
+        # The reference data is checked for changes while the packages are inspected.
+        reference = self.contents.writer.submit(self._load_reference, outcome.stages)
         parsed: list[tuple[ConsumedMessage, IntakeNotice]] = []
         for message in batch:
             try:
@@ -181,6 +183,7 @@ class RelayPipeline:
             list(_group_notices(parsed)),
             urgent=self.urgent,
         )
+        reference.result()  # its errors are not those of a package
         results = [result for group in groups for result in group]
         for (message, notice), result in zip(parsed, results, strict=True):
             if isinstance(result, Exception):
@@ -199,10 +202,14 @@ class RelayPipeline:
                 validated.append((message, result))
         return ValidatedBatch(batch=list(batch), judged=validated, outcome=outcome)
 
+    def _load_reference(self, stages: StageTimer) -> ReferenceData:
+        with stages.stage("reference"):
+            return self.reference.get_current()
+
     def _validate_with_fallback(
         self,
         group: Sequence[tuple[ConsumedMessage, IntakeNotice]],
-        reference: ReferenceData,
+        reference: Future[ReferenceData],
         stages: StageTimer,
         writes: PendingWrites | None = None,
     ) -> Sequence[ValidatedPackage | Exception]:
@@ -217,13 +224,18 @@ class RelayPipeline:
     def _validate_group(
         self,
         notices: Sequence[IntakeNotice],
-        reference: ReferenceData,
+        loading: Future[ReferenceData],
         stages: StageTimer,
         writes: PendingWrites | None,
     ) -> list[ValidatedPackage | Exception]:
         """Validate a group of packages and return a verdict or an error for each."""
         try:
-            inspected = self.contents.inspect_and_store(notices, reference.types, stages, writes)
+            types = self.reference.get_types() or loading.result().types
+            inspected = self.contents.inspect_and_store(notices, types, stages, writes)
+            if (reference := loading.result()).types is not types:  # they have just changed
+                inspected = self.contents.inspect_and_store(
+                    notices, reference.types, stages, writes
+                )
             requests = (
                 (notice.system_id, each)
                 for notice, each in zip(notices, inspected, strict=True)

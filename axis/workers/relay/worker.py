@@ -179,6 +179,8 @@ class RelayWorker:
                 )
                 if is_small or is_suspect:  # a suspect batch may crash the worker; drain first
                     await queue.wait_until_idle()
+                if is_suspect:
+                    await consumer.flush()
                 await queue.put(await pipeline.validate_batch(batch, record=is_small))
                 if is_suspect:
                     await (
@@ -221,6 +223,7 @@ async def _flush_periodically(pipeline: RelayPipeline) -> AsyncIterator[None]:
         flushing.cancel()
         with suppress(asyncio.CancelledError, DatabaseUnavailableError):
             await flushing
+        await pipeline.consumer.flush()
         with suppress(DatabaseUnavailableError):
             await pipeline.flush()
 

@@ -84,7 +84,11 @@ class InMemoryBroker:
         return messages
 
     async def acknowledge(
-        self, batch: Sequence[ConsumedMessage], *, failed: Iterable[ConsumedMessage] = ()
+        self,
+        batch: Sequence[ConsumedMessage],
+        *,
+        failed: Iterable[ConsumedMessage] = (),
+        may_wait: bool = False,
     ) -> None:
         """Acknowledge a batch of messages.
 
