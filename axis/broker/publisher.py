@@ -30,6 +30,8 @@ _NO_ID: Final = "0" * ID_DIGITS
 
 #: A message to publish: exchange (empty for the default one), routing key, JSON body.
 OutgoingMessage = tuple[str, str, bytes]
+_PublishResults = Sequence[PublishUnconfirmedError | None]
+_GatheredWindow = tuple[list[OutgoingMessage], asyncio.Task[_PublishResults]]
 
 
 class NoticePublisher:
@@ -58,6 +60,7 @@ class NoticePublisher:
         self._window = window
         self._timeout_s = timeout_s
         self._unconfirmed_channel = telling
+        self._gathering: dict[tuple[str, str], _GatheredWindow] = {}
 
     @property
     def is_closed(self) -> bool:
@@ -67,12 +70,23 @@ class NoticePublisher:
     async def publish(self, body: bytes, *, routing_key: str, exchange: str = "") -> None:
         """Publish one persistent notice and wait for RabbitMQ to confirm it.
 
+        Concurrent calls for one queue share a write. Otherwise they would queue for the channel's
+        lock, which admits only one of them in each turn of a busy event loop.
+
         Raises:
             PublishUnconfirmedError: refused, returned as unroutable, or not confirmed in time.
         """
-        (error,) = await self._publish([(exchange, routing_key, body)])
-        if error is not None:
+        key = exchange, routing_key
+        if key not in self._gathering:
+            self._gathering[key] = [], asyncio.create_task(self._publish_gathered(key))
+        messages, publishing = self._gathering[key]
+        place = len(messages)
+        messages.append((exchange, routing_key, body))
+        if (error := (await asyncio.shield(publishing))[place]) is not None:
             raise error
+
+    async def _publish_gathered(self, key: tuple[str, str]) -> _PublishResults:
+        return await self.publish_all(self._gathering.pop(key)[0])
 
     async def publish_all(
         self, notices: Iterable[OutgoingMessage]

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import asyncio
+import random
 from collections.abc import AsyncIterator
 from contextlib import asynccontextmanager, suppress
 from datetime import UTC, datetime
@@ -124,6 +125,58 @@ async def test_a_full_queue_refuses_and_keeps_what_it_confirmed(amqp_url: str) -
                 refused += 1
         assert refused > 0
         await until_depth(publishing, "short", confirmed)
+
+
+async def test_concurrent_publishes_share_a_write_and_keep_their_own_results(amqp_url: str) -> None:
+    async with channels(amqp_url) as (publishing, consuming):
+        sender, writes, put = publisher(publishing), [], publishing.write_queue.put
+        publishing.write_queue.put = lambda frame: writes.append(frame) or put(frame)
+        queues = [INTAKE_QUEUE if number % 3 else "missing" for number in range(30)]
+        calls = [
+            asyncio.create_task(sender.publish(b"%d" % number, routing_key=queue))
+            for number, queue in enumerate(queues)
+        ]
+        await asyncio.sleep(0)
+        calls[1].cancel()
+        results = await asyncio.gather(*calls, return_exceptions=True)
+        assert len(writes) == 2
+        assert [isinstance(result, PublishUnconfirmedError) for result in results] == [
+            queue == "missing" for queue in queues
+        ]
+        _, batches = await take(consuming, INTAKE_QUEUE, 20)
+        bodies = [int(taken.body) for batch in batches for taken in batch]
+        assert bodies == [number for number in range(30) if number % 3]
+
+
+@pytest.mark.parametrize("seed", range(3))
+async def test_delayed_acknowledgements_cover_exactly_the_finished_messages(amqp_url, seed) -> None:
+    chance = random.Random(seed)
+    async with channels(amqp_url) as (publishing, consuming):
+        await publisher(publishing).publish_all(("", INTAKE_QUEUE, b"%d" % n) for n in range(40))
+        consumer, batches = await take(consuming, INTAKE_QUEUE, 40)
+        for taken in [taken for batch in batches for taken in batch][:30]:
+            if chance.random() < 0.1:
+                await consumer.flush()
+            await consumer.acknowledge([taken], may_wait=chance.random() < 0.7)
+        await consumer.flush()
+        await consuming.queue_declare(INTAKE_QUEUE, passive=True)  # the channel is still open
+        await consuming.close()
+        await until_depth(publishing, INTAKE_QUEUE, 10)
+        assert (await publishing.basic_get(INTAKE_QUEUE)).body == b"30"
+
+
+@pytest.mark.parametrize("prefetch", [1, 2, 10])
+async def test_delayed_acknowledgements_never_stall_the_consumer(amqp_url, prefetch) -> None:
+    async with channels(amqp_url) as (publishing, consuming), asyncio.timeout(120):
+        await publisher(publishing).publish_all([("", INTAKE_QUEUE, b"a")] * 25)
+        consumer = BatchConsumer(consuming, INTAKE_QUEUE, prefetch=prefetch)
+        await consumer.start()
+        batches = consumer.iter_batches(size=1, gather_s=0, stop=asyncio.Event())
+        for _ in range(25):
+            await consumer.acknowledge(await anext(batches), may_wait=True)
+        await batches.aclose()
+        while consumer._delayed_tags:  # the last ones are sent without another call
+            await asyncio.sleep(0.02)
 
 
 async def test_each_lane_of_a_system_has_its_own_queue(amqp_url: str) -> None:
