@@ -27,7 +27,7 @@ from adapters.rest import app as rest
 from adapters.vxp import axis_backend as vxp
 from adapters.vxp.operations import VXP_OPERATION_NAMES
 from axis.settings import Settings
-from axis.workers.memory import keep_freed_buffers
+from axis.workers.memory import defer_full_collections, keep_freed_buffers
 from axis.workers.process import raise_open_file_limit, run_until_signal
 
 ApiFactory = Callable[[GatewayServices, GatewayRateLimiter], ASGIApp]
@@ -67,6 +67,7 @@ def run_gateway(
     """
     sys.setswitchinterval(THREAD_SWITCH_INTERVAL_S)
     keep_freed_buffers()
+    defer_full_collections()
     raise_open_file_limit()
     installation = open_gateway_services(settings)
 

@@ -10,7 +10,7 @@ from __future__ import annotations
 import asyncio
 import math
 from collections import defaultdict, deque
-from collections.abc import AsyncIterator, Callable
+from collections.abc import AsyncIterator, Awaitable, Callable
 from contextlib import asynccontextmanager, nullcontext
 from contextvars import ContextVar
 from enum import StrEnum
@@ -31,11 +31,13 @@ MAX_OPEN_PACKAGES: Final = 4
 _PACKAGE_QUEUE: Final = (256, 60.0)
 #: A share wakes this many long polls in each tick, unless requests are queued or the tick is late.
 WAKES_PER_TICK: Final = 12
+#: Paused requests continue all at once, so this many for each place also hold back long polls.
+PAUSED_PER_PLACE: Final = 2
 _WAKE_TICK_S: Final = 0.03
 _MAX_TICK_DELAY_S: Final = 0.05
 #: It wakes at least one in this time (s), however busy it is.
 _MAX_WAKE_PAUSE_S: Final = 0.2
-#: It also wakes one for this many finished requests, about twice as many as a delivery needs.
+#: It also wakes one for this many finished requests, more than twice as many as a delivery needs.
 REQUESTS_PER_WAKE: Final = 10
 #: Streamed responses of one share use at most this many of the gateway's threads.
 _STREAMING_THREADS: Final = 3
@@ -70,7 +72,8 @@ class WorkShare:
         self._queue: deque[asyncio.Future[bool]] = deque()
         self._sleepers: dict[asyncio.Future[None], None] = {}
         self._waker: asyncio.Task[None] | None = None
-        self._finished = 0
+        self._finished, self._places = 0, places
+        self.paused_systems: set[str | None] = set()  #: they wait in the middle of their work
         self.streaming = asyncio.Semaphore(_STREAMING_THREADS)
         self._refused_until = 0.0  #: when the clients that were refused so far will be back
 
@@ -138,7 +141,8 @@ class WorkShare:
         woken_at = clock()
         while self._sleepers:
             is_due = clock() - woken_at > _MAX_WAKE_PAUSE_S
-            allowed = int(is_due) if self._queue or is_late else WAKES_PER_TICK
+            is_full = self._queue or len(self.paused_systems) >= self._places * PAUSED_PER_PLACE
+            allowed = int(is_due) if is_full or is_late else WAKES_PER_TICK
             self._wake(allowed)
             woken_at = clock() if allowed else woken_at
             late_at = clock() + _WAKE_TICK_S + _MAX_TICK_DELAY_S
@@ -211,6 +215,16 @@ class AdmissionTicket:
         """Wait for the turn of a long poll that has a delivery."""
         if share := self._shares.get(kind):
             await share.wait_until_spare()
+
+    async def pause(self, event: Awaitable[None]) -> None:
+        """Give up the place, and wait for an event that many other requests wait for too."""
+        self.leave()
+        paused = share.paused_systems if (share := self._shares.get(self._kind)) else set()
+        paused.add(self.system_id)
+        try:
+            await event
+        finally:
+            paused.discard(self.system_id)
 
     def is_busy(self, kind: WorkKind) -> bool:
         """Return whether a share has more work than it can start now."""

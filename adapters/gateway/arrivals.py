@@ -23,6 +23,8 @@ log = logging.getLogger(__name__)
 MAX_SYSTEMS_PER_ROUND: Final = 100
 #: All of them are then asked about at this interval (s), which finds released deliveries too.
 FULL_ROUND_INTERVAL_S: Final = 5.0
+#: The interval grows with the crowd, so that full rounds ask about at most this many per second.
+MAX_CHECKS_PER_S: Final = 250
 
 #: The time of the newest open delivery in each lane that has one.
 MailboxMarks = Mapping[PriorityLane, object]
@@ -114,7 +116,8 @@ class MailboxWatcher:
 
     async def _run_round(self) -> None:
         systems, self._unchecked, now = self._unchecked, set(), time.monotonic()
-        if self.is_crowded and now - self._all_checked_at < FULL_ROUND_INTERVAL_S:
+        interval_s = max(FULL_ROUND_INTERVAL_S, len(self._waiting) / MAX_CHECKS_PER_S)
+        if self.is_crowded and now - self._all_checked_at < interval_s:
             self._wake(await self._query_marks(None))
         else:
             systems, self._all_checked_at = set(self._waiting), now

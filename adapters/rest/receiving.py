@@ -242,8 +242,7 @@ async def _wait_for_receipts(
 
     while pending:
         if must_wait:
-            get_ticket(call.scope).leave()
-            await installation.wait_for_checkpoint(until - clock())
+            await get_ticket(call.scope).pause(installation.wait_for_checkpoint(until - clock()))
         done = await asyncio.gather(*map(load, pending))
         pending = [each for each, is_done in zip(pending, done, strict=True) if not is_done]
         if clock() >= until or installation.arrivals.is_closed:

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import ctypes
+import gc
 import platform
 from typing import Final
 
@@ -10,6 +11,9 @@ from typing import Final
 MAX_HEAP_BUFFER_BYTES: Final = 4 * 1024 * 1024
 #: Free memory that a heap keeps at its top for the next packages.
 KEPT_FREE_BYTES: Final = 32 * 1024 * 1024
+
+#: Collections of the middle generation between two full collections. Python's default is 10.
+_FULL_COLLECTION_INTERVAL: Final = 50
 
 _M_TRIM_THRESHOLD: Final = -1
 _M_MMAP_THRESHOLD: Final = -3
@@ -25,3 +29,12 @@ def keep_freed_buffers() -> None:
         mallopt = ctypes.CDLL(None).mallopt
         mallopt(_M_MMAP_THRESHOLD, MAX_HEAP_BUFFER_BYTES)
         mallopt(_M_TRIM_THRESHOLD, KEPT_FREE_BYTES)
+
+
+def defer_full_collections() -> None:
+    """Run full garbage collections less often. Young objects are collected as usual.
+
+    Every long poll lives long enough to count towards a full collection, which then visits the
+    objects of all the others. With thousands of them, that takes half a second each time.
+    """
+    gc.set_threshold(*gc.get_threshold()[:2], _FULL_COLLECTION_INTERVAL)

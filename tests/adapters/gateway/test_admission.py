@@ -8,6 +8,7 @@ import random
 import pytest
 
 from adapters.gateway.admission import (
+    PAUSED_PER_PLACE,
     QUEUED_PER_PLACE,
     REQUESTS_PER_WAKE,
     AdmissionTicket,
@@ -109,6 +110,24 @@ async def test_long_polls_get_their_turns_although_the_queue_is_never_empty():
     assert all(poll.done() for poll in polls)
     share.return_place()
     await asyncio.gather(*queued)
+
+
+async def test_long_polls_are_held_back_while_many_systems_wait_for_receipts(monkeypatch):
+    monkeypatch.setattr("adapters.gateway.admission._MAX_WAKE_PAUSE_S", float("inf"))
+    shares, checkpoint = create_shares(GatewaySettings(working=1)), asyncio.Event()
+
+    def pause(system_id):
+        ticket = AdmissionTicket(shares, bool)
+        ticket.system_id = system_id
+        return asyncio.create_task(ticket.pause(checkpoint.wait()))
+
+    paused = [pause("one") for _ in range(10)]
+    await shares[WorkKind.OTHER].wait_until_spare()  # a single system holds nobody back
+    paused += [pause(f"system-{number}") for number in range(PAUSED_PER_PLACE)]
+    poll = asyncio.create_task(shares[WorkKind.OTHER].wait_until_spare())
+    assert not (await asyncio.wait([poll], timeout=0.2))[0]
+    checkpoint.set()
+    await asyncio.gather(poll, *paused)
 
 
 async def test_an_urgent_delivery_ends_the_wait_of_a_long_poll(axis_on_postgresql, monkeypatch):
