@@ -56,6 +56,17 @@ def copy_of(name: str, folder: Path) -> Path:
     return folder / name / "1"
 
 
+async def test_a_new_type_applies_to_the_very_next_package(axis: Installation) -> None:
+    due = (datetime.now(UTC) + timedelta(days=2)).replace(microsecond=0).isoformat()
+    request = framed(report("request", sender=G22, to=(H41,), due=due), "report/1")
+    async with axis.running():
+        ticket = await axis.submit(axis.sign(G22, package(document())), system="vpcp")
+        assert (await axis.verdict(ticket.package_id)).accepted
+        activate(axis, "report", systems=("vpcp", "nghean"))
+        ticket = await axis.submit(axis.sign(G22, request), system="vpcp")
+        assert (await axis.verdict(ticket.package_id)).refusal is None
+
+
 @pytest.mark.usefixtures("same_hour")
 async def test_reports_and_tasks_are_followed_to_their_end(
     axis: Installation, ask: Ask, tmp_path: Path
