@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import asyncio
 import logging
-from collections.abc import Iterable
 from uuid import UUID
 
 from adapters.amqp.checks import read_request, require_publisher
@@ -23,6 +22,7 @@ from axis.broker.errors import PublishUnconfirmedError
 from axis.delivery.states import DeliveryEvent, DeliveryState
 from axis.delivery.values import Delivery
 from axis.errors import AxisError, FaultCategory
+from axis.services.deliveries import BodyCorruptError
 from axis.services.deliveries.mailbox_batch import DeliveryBodyRequest, DeliveryStepRequest
 from axis.services.deliveries.notices import get_delivery_attachment
 from axis.services.packages.submissions import read_acceptance_receipt
@@ -98,11 +98,8 @@ class AmqpRequestHandler:
             digest, size = part.digest, part.size_bytes
         if fetch.offset and fetch.offset >= size:
             raise AxisError("amqp.offset", size=size, got=fetch.offset)
-        # 2. Read the bytes. For the first chunk, verify the digest of the whole body, once for all
-        #    of its recipients.
-        cached = () if fetch.offset else await self._executors.content.verify(digest, size)
-        source = cached or self._context.bodies.stream(digest, start=fetch.offset, verify=False)
-        piece = await asyncio.to_thread(self._read_chunk, source)
+        # 2. Read the bytes. The whole body is verified once for all of its chunks and recipients.
+        piece = await self._read_chunk(digest, size, fetch.offset)
         # 3. Record the fetch. If the response is lost after this, the system fetches again.
         if found.delivery.state not in (DeliveryState.FETCHED, DeliveryState.CONFIRMED):
             await self._apply_step(fetch.delivery_id, DeliveryEvent.FETCH)
@@ -115,13 +112,15 @@ class AmqpRequestHandler:
         }
         await self._outbox.send_chunk(message, piece, headers)
 
-    def _read_chunk(self, source: Iterable[bytes]) -> bytes:
-        max_bytes, found = self._context.settings.hub.piece_bytes, bytearray()
-        for piece in source:
-            found += piece
-            if len(found) >= max_bytes:
-                break
-        return bytes(found[:max_bytes])
+    async def _read_chunk(self, digest: bytes, size: int, offset: int) -> bytes:
+        content = self._executors.content
+        end = min(size, offset + self._context.settings.hub.piece_bytes)
+        for _ in range(2):  # the chunk is short if the file has just been replaced
+            await content.verify(digest, size)
+            chunk = b"".join([piece async for piece in content.stream(digest, offset, end)])
+            if len(chunk) == end - offset:
+                return chunk
+        raise BodyCorruptError(digest=digest.hex(), got="–")
 
     async def _apply_step(
         self, delivery_id: UUID, step: DeliveryEvent, *, why: str | None = None

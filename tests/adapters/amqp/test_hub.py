@@ -8,6 +8,7 @@ import threading
 from collections.abc import AsyncIterator
 from datetime import UTC, datetime, timedelta
 from hashlib import sha256
+from itertools import product
 from types import SimpleNamespace
 from uuid import UUID, uuid4
 
@@ -259,9 +260,14 @@ async def test_content_is_verified_once_for_all_recipients_and_again_if_damaged(
         for system, delivery in deliveries:
             assert await system.fetch(delivery) == signed
         assert hashed.count((signed,)) == 1
-        door.axis.bodies.get_local_path(sha256(signed).digest()).write_bytes(signed[:-1] + b"?")
-        answer = await second.ask("fetch", delivery_id=deliveries[1][1]["delivery_id"])
-    assert json.loads(answer.body)["why"]["code"] == "body.corrupt"
+        path, key = (
+            door.axis.bodies.get_local_path(sha256(signed).digest()),
+            delivery["delivery_id"],
+        )
+        for damaged, offset in product((signed[:-1] + b"?", signed[:9]), (0, len(signed) - 1)):
+            path.write_bytes(damaged)
+            answer = await second.ask("fetch", delivery_id=key, offset=offset)
+            assert json.loads(answer.body)["why"]["code"] == "body.corrupt"
 
 
 async def test_a_piece_beyond_the_end_is_refused(door: Door):
