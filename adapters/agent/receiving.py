@@ -138,6 +138,7 @@ class InboxReceiver:
         self._relist_at = math.inf  #: when to read the whole mailbox again
         self._failed_refusals = 0
         self._unconfirmed: list[SpooledDelivery] = []  #: saved, and next to be confirmed
+        self._failed_confirmations = 0  #: in this pass; those deliveries have not progressed
         self._offers = offers
         self._open = RECEIVING_STATES if offers else (*RECEIVING_STATES, *SETTLING_STATES)
         self._notes = AttachmentNoteUpdater(
@@ -162,7 +163,8 @@ class InboxReceiver:
 
     def _process_due_deliveries(self) -> int:
         """Process the due deliveries in the mailbox's order, which is the order of versions."""
-        now, progressed, self._unconfirmed = time.time(), 0, []
+        now, progressed = time.time(), 0
+        self._unconfirmed, self._failed_confirmations = [], 0
         due = {each.id: each for each in self._spool.list_due(SpooledDelivery, self._open, now)}
         unsaved = self._spool.list_due(SpooledDelivery, _UNSAVED_STATES, float("inf"))
         waiting: set[tuple[object, object]] = set()
@@ -182,20 +184,20 @@ class InboxReceiver:
                 if current.state in _UNSAVED_STATES:
                     waiting.add(document)
         self._confirm_saved()
-        return progressed
+        return progressed - self._failed_confirmations
 
     def settle(self) -> int:
         """Send the local eOffice's delivery confirmations and refusals to the server.
 
         Expired content is deleted as well.
         """
-        progressed, self._unconfirmed = 0, []
+        progressed, self._unconfirmed, self._failed_confirmations = 0, [], 0
         for delivery in self._spool.list_due(SpooledDelivery, SETTLING_STATES, time.time()):
             progressed += self._process_delivery(delivery)
         self._confirm_saved()
         for delivery in self._spool.list_due(SpooledDelivery, ("stored",), time.time()):
             self._discard_content(delivery)
-        return progressed
+        return progressed - self._failed_confirmations
 
     def _confirm_withdrawn(self) -> None:
         """Confirm deliveries still offered to an eOffice after the local VXP API is disabled.
@@ -274,9 +276,10 @@ class InboxReceiver:
         except AxisError as error:
             for delivery in saved:
                 self._schedule_retry(delivery, error)
+            self._failed_confirmations += len(saved)
             return
         for delivery, result in zip(saved, results, strict=True):
-            self._process_delivery(delivery, result)
+            self._failed_confirmations += not self._process_delivery(delivery, result)
 
     def _process_delivery(
         self, delivery: SpooledDelivery, result: ConfirmationResult | None = None
