@@ -181,7 +181,7 @@ class _Broken:
     def __getattr__(self, name: str) -> object:
         return getattr(self._client, name)
 
-    def confirm(self, _delivery: object) -> None:
+    def confirm_all(self, *_: object, **__: object) -> None:
         raise UnreachableError(url="", reason="it broke")
 
 
