@@ -88,9 +88,7 @@ class NoticePublisher:
     async def _publish_gathered(self, key: tuple[str, str]) -> _PublishResults:
         return await self.publish_all(self._gathering.pop(key)[0])
 
-    async def publish_all(
-        self, notices: Iterable[OutgoingMessage]
-    ) -> Sequence[PublishUnconfirmedError | None]:
+    async def publish_all(self, notices: Iterable[OutgoingMessage]) -> _PublishResults:
         """Publish notices and wait for RabbitMQ to confirm them.
 
         The result lists the error for each notice in order, or None if it was confirmed.

@@ -57,7 +57,7 @@ class PackageContents:
 
     bodies: BodyStore
     inspectors: PackageInspectors
-    writer: Executor  #: stores carried packages, and does other work, while they are inspected
+    writer: Executor  #: stores carried packages and checks reference data during an inspection
     urgent: bool
 
     def inspect_and_store(

@@ -92,7 +92,8 @@ class InMemoryBroker:
     ) -> None:
         """Acknowledge a batch of messages.
 
-        The messages in ``failed`` are redelivered instead.
+        The messages in ``failed`` are redelivered instead. This broker never delays an
+        acknowledgement, so ``may_wait`` has no effect.
         """
         self._injector.count_step(InjectionPoint.ACKNOWLEDGE)
         again = {message.delivery_tag for message in failed}
