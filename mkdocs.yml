@@ -38,12 +38,12 @@ nav:
       - tutorial.md
   - Concepts:
       - concepts.md
-      - delivery.md
+      - reference/delivery.md
       - directory.md
-      - attachments.md
-      - ledger.md
-      - reliability.md
-      - threats.md
+      - reference/attachments.md
+      - reference/ledger.md
+      - reference/reliability.md
+      - reference/threats.md
   - Integrate:
       - integrate/choose.md
       - integrate/ready.md
@@ -64,7 +64,7 @@ nav:
       - integrate/signing.md
       - integrate/peer.md
       - integrate/message-type.md
-      - integrate/statistics.md
+      - reference/statistics.md
   - Operate:
       - operate/install.md
       - operate/upgrade.md
@@ -92,8 +92,8 @@ nav:
   - Audit:
       - audit.md
   - Reference:
-      - command-line.md
-      - input.md
+      - reference/command-line.md
+      - reference/input.md
       - commands.md
       - settings.md
       - errors.md
@@ -102,13 +102,13 @@ nav:
       - metrics.md
       - states.md
       - columns.md
-      - edxml.md
+      - reference/edxml.md
       - project/schemas.md
       - project/certificates.md
-      - conformance.md
-      - operate/benchmarks.md
-      - compatibility.md
-      - glossary.md
+      - reference/conformance.md
+      - reference/benchmarks.md
+      - reference/compatibility.md
+      - reference/glossary.md
       - project/changelog.md
       - project/contributing.md
       - project/security.md

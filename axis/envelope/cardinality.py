@@ -1,6 +1,7 @@
 """Check the occurrence counts of unordered XML elements, which XSD 1.0 cannot express.
 
-The numbers follow the profile in ``docs/edxml.md``; all other cardinalities are in the schema.
+The numbers follow the profile in ``docs/reference/edxml.md``; all other cardinalities are in the
+schema.
 """
 
 from __future__ import annotations

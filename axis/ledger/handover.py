@@ -1,7 +1,7 @@
 """Create and verify handovers, which pass the signing of the ledger to another key.
 
 A handover is an additional signature line in every signed note, so any verifier finds it, and a
-verifier that does not know it ignores it. ``docs/ledger.md`` defines its format.
+verifier that does not know it ignores it. ``docs/reference/ledger.md`` defines its format.
 """
 
 from __future__ import annotations

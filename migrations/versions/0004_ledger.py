@@ -28,7 +28,7 @@ _ONLY_GROW = (
     ("ledger_timestamp", TIMESTAMP_KEYS),
 )
 
-#: Rights by role, granted where the role exists: docs/ledger.md says who is to have which.
+#: Rights by role, granted where the role exists. See docs/reference/ledger.md.
 _RIGHTS = {
     "axis_worker": (
         "grant select, insert on ledger_inbox to axis_worker",

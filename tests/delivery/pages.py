@@ -1,4 +1,4 @@
-"""Write the tables into docs/delivery.md: ``python -m tests.delivery.pages``."""
+"""Write the tables into docs/reference/delivery.md: ``python -m tests.delivery.pages``."""
 
 from __future__ import annotations
 
@@ -7,7 +7,7 @@ import re
 from axis.delivery.status_rules import ANSWER_RULES, STATUS_RULES, StatusEffect
 from tests.support.paths import CHECKOUT
 
-PAGE = CHECKOUT / "docs" / "delivery.md"
+PAGE = CHECKOUT / "docs" / "reference" / "delivery.md"
 
 
 def course_table() -> str:

@@ -1,4 +1,4 @@
-"""docs/delivery.md shows the current tables of the code."""
+"""docs/reference/delivery.md shows the current tables of the code."""
 
 from __future__ import annotations
 

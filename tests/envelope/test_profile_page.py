@@ -1,4 +1,4 @@
-"""docs/edxml.md describes every element in the schemas."""
+"""docs/reference/edxml.md describes every element in the schemas."""
 
 from __future__ import annotations
 
@@ -7,7 +7,7 @@ import pytest
 from axis.envelope.vocabulary import PackageKind, load_vocabulary
 from tests.support.paths import CHECKOUT
 
-PAGE = (CHECKOUT / "docs" / "edxml.md").read_text(encoding="utf-8")
+PAGE = (CHECKOUT / "docs" / "reference" / "edxml.md").read_text(encoding="utf-8")
 
 
 @pytest.mark.parametrize("kind", PackageKind)

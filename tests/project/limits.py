@@ -37,7 +37,7 @@ def limits_page() -> str:
         "\nThe name of an attachment may contain `/`, as document numbers do, and is never used as "
         "a path. It must not contain control characters, line or paragraph separators, or "
         "characters that change the writing direction (`attachment.name-unsafe`). "
-        "[Attachment inspection](attachments.md#limits) has its own limits.\n"
+        "[Attachment inspection](reference/attachments.md#limits) has its own limits.\n"
         "\n## Detached attachments\n"
         "Large attachments are uploaded separately. Set their limits in the `[parts]` section.\n"
     )

@@ -64,8 +64,8 @@ def states_page() -> str:
     """Return the page of the transitions of a delivery, and of the causes of delays."""
     page = (
         "# Delivery transitions and causes\n"
-        "The table shows the state after each event. [Deliveries](delivery.md) explains the "
-        "states. An event marked with a dash is refused with `delivery.transition`, or with "
+        "The table shows the state after each event. [Deliveries](reference/delivery.md) explains "
+        "the states. An event marked with a dash is refused with `delivery.transition`, or with "
         "`delivery.over` if the delivery has ended.\n"
     )
     transitions = [

@@ -59,7 +59,9 @@ The meaning of a code never changes. Each code has one of three categories:
 def commands_page() -> str:
     """Return the page with the help of every command."""
     page = "# Commands\n"
-    page += "[Command line](command-line.md) explains the output formats and exit codes.\n"
+    page += (
+        "[Command line](reference/command-line.md) explains the output formats and exit codes.\n"
+    )
     with activate_language("en"):
         return page + _every_help()
 

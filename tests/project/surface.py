@@ -41,7 +41,7 @@ def read_snapshot() -> list[str]:
 
 def list_public_modules() -> list[str]:
     """Return the modules that the manual calls public."""
-    page = (CHECKOUT / "docs" / "compatibility.md").read_text(encoding="utf-8")
+    page = (CHECKOUT / "docs" / "reference" / "compatibility.md").read_text(encoding="utf-8")
     return re.findall(r"(?m)^\| `([\w.]+)` \|", page.partition("## Python modules")[2])
 
 

@@ -87,7 +87,7 @@ def hours(
     The period is extended to whole hours. The maximum period is 31 days. A table with rows for
     every office is limited to two days; use --output, --csv or --json for a longer period.
 
-    The output has the same rows as GET /v1/statistics. See docs/integrate/statistics.md for a
+    The output has the same rows as GET /v1/statistics. See docs/reference/statistics.md for a
     description of each column.
 
     \b

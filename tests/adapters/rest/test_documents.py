@@ -228,7 +228,7 @@ async def test_the_real_packages_can_be_read(gateway, shared):
 
 
 async def test_the_example_package_of_the_manual_is_accepted(gateway):
-    page = (CHECKOUT / "docs/edxml.md").read_text(encoding="utf-8")
+    page = (CHECKOUT / "docs/reference/edxml.md").read_text(encoding="utf-8")
     signed = gateway.axis.sign(G22, page.partition("```xml\n")[2].partition("```")[0].encode())
     sent = await gateway.of("vpcp").post("/v1/packages", content=signed, headers=EDXML)
     assert sent.status_code == 201

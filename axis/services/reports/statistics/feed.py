@@ -46,7 +46,7 @@ class StatisticsGrouping(StrEnum):
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Row:
-    """One row of the statistics feed, with the columns defined in docs/integrate/statistics.md."""
+    """One row of the statistics feed, with the columns defined in docs/reference/statistics.md."""
 
     hour: str  #: start of the hour, in UTC
     level: str  #: central, provincial, commune; empty where the office is not known

@@ -63,7 +63,7 @@ def test_the_doctor_names_what_the_daemon_would_pass_unscanned(tmp_path_factory)
 
 
 def test_the_settings_in_the_manual_start_the_daemon_and_satisfy_the_doctor(tmp_path_factory):
-    manual = (CHECKOUT / "docs/attachments.md").read_text(encoding="utf-8")
+    manual = (CHECKOUT / "docs/reference/attachments.md").read_text(encoding="utf-8")
     (options,) = re.findall(r"(?s)`clamd.conf`[^`]*```text\n(.*?)```", manual)
     with running_clamd(tmp_path_factory.mktemp("clam"), options) as (_, address):
         assert diagnose(address)[1] <= {"RAR"}
