@@ -230,10 +230,8 @@ ALL_CHECKS: Final = (
         "too many rights",
         vi="các nhóm, phân công hệ thống, chứng thư số và tài khoản trao quyền quá mức cho một "
         "tỉnh hoặc một người",
-        why_en="earlier releases accepted changes that let a province receive or read the "
-        "documents of others",
-        why_vi="các phiên bản trước đã chấp nhận những thay đổi cho phép một tỉnh nhận hoặc đọc "
-        "văn bản của nơi khác",
+        why_en="such rights can let a province receive or read the documents of others",
+        why_vi="các quyền này có thể cho phép một tỉnh nhận hoặc đọc văn bản của nơi khác",
         needs=_NEEDS_DATABASE,
         is_watched=False,
     ),
