@@ -32,28 +32,40 @@ validation:
   nav: {omitted_files: warn, not_found: warn, absolute_links: warn}
   links: {not_found: warn, anchors: warn, absolute_links: warn, unrecognized_links: warn}
 nav:
-  - Start:
+  - Overview:
       - project/readme.md
+      - concepts.md
       - showcase.md
       - tutorial.md
-  - Concepts:
-      - concepts.md
-      - reference/delivery.md
-      - directory.md
-      - reference/attachments.md
-      - reference/ledger.md
-      - reference/reliability.md
-      - reference/threats.md
-  - Integrate:
-      - integrate/choose.md
-      - integrate/ready.md
-      - integrate/vxp.md
-      - integrate/portal.md
-      - integrate/rest.md
-      - integrate/amqp.md
-      - integrate/webhook.md
+  - Clerk:
+      - start/clerk.md
+      - clerk/mailbox.md
+      - clerk/folders.md
+      - clerk/backup.md
+  - Administrator:
+      - start/administrator.md
+      - operate/install.md
+      - console.md
+      - operate/province.md
+      - operate/peer-check.md
+      - operate/onboard.md
       - integrate/agent.md
       - integrate/windows.md
+      - directory.md
+      - operate/access.md
+      - operate/keys.md
+      - operate/doctor.md
+      - operate/alerts.md
+      - operate/reports.md
+      - operate/backup.md
+      - operate/disaster.md
+      - operate/recovery.md
+      - operate/upgrade.md
+      - operate/proxy.md
+  - Vendor:
+      - start/vendor.md
+      - integrate/vxp.md
+      - integrate/agent-vxp.md
       - integrate/clients.md
       - project/python.md
       - project/java.md
@@ -61,70 +73,95 @@ nav:
       - project/php.md
       - project/dotnet.md
       - project/examples.md
+      - integrate/rest.md
       - integrate/signing.md
+      - integrate/amqp.md
+      - integrate/webhook.md
+      - integrate/portal.md
+      - integrate/ready.md
+  - Auditor:
+      - start/auditor.md
+      - audit.md
+  - National operator:
+      - start/operator.md
+      - operate/capacity.md
+      - operate/cluster.md
+      - operate/storage.md
+      - operate/from-source.md
+      - operate/containers.md
+      - operate/metrics.md
+      - operate/rabbitmq.md
       - integrate/peer.md
       - integrate/message-type.md
-      - reference/statistics.md
-  - Operate:
-      - operate/install.md
-      - operate/upgrade.md
-      - operate/onboard.md
-      - operate/province.md
-      - operate/peer-check.md
-      - operate/proxy.md
-      - console.md
-      - operate/access.md
-      - operate/keys.md
-      - operate/doctor.md
-      - operate/alerts.md
-      - operate/metrics.md
-      - operate/reports.md
-      - operate/backup.md
-      - operate/disaster.md
-      - operate/recovery.md
-      - operate/storage.md
-      - operate/rabbitmq.md
-      - operate/from-source.md
-      - operate/upgrade-notes.md
-      - operate/cluster.md
-      - operate/containers.md
-      - operate/capacity.md
-  - Audit:
-      - audit.md
   - Reference:
-      - reference/command-line.md
-      - reference/input.md
-      - commands.md
-      - settings.md
-      - errors.md
-      - limits.md
-      - checks.md
-      - metrics.md
-      - states.md
-      - columns.md
-      - reference/edxml.md
-      - project/schemas.md
-      - project/certificates.md
-      - reference/conformance.md
-      - reference/benchmarks.md
-      - reference/compatibility.md
-      - reference/glossary.md
-      - project/changelog.md
-      - project/contributing.md
-      - project/security.md
+      - Documents:
+          - reference/glossary.md
+          - reference/delivery.md
+          - states.md
+          - reference/edxml.md
+          - project/schemas.md
+          - reference/message-type.md
+          - reference/attachments.md
+          - reference/input.md
+          - reference/directory.md
+          - limits.md
+      - Interfaces:
+          - reference/rest.md
+          - reference/vxp.md
+          - reference/amqp.md
+          - reference/webhook.md
+          - reference/portal.md
+          - reference/statistics.md
+          - reference/clients.md
+          - reference/ready.md
+          - reference/national-link.md
+          - reference/peer.md
+          - errors.md
+          - reference/conformance.md
+          - reference/compatibility.md
+      - Programs:
+          - reference/command-line.md
+          - commands.md
+          - settings.md
+          - reference/console.md
+          - reference/agent.md
+          - reference/windows.md
+          - reference/proxy.md
+      - Security:
+          - reference/access.md
+          - project/certificates.md
+          - reference/trust.md
+          - reference/ledger.md
+          - reference/evidence.md
+          - reference/threats.md
+      - Operation:
+          - reference/monitoring.md
+          - checks.md
+          - metrics.md
+          - reference/reports.md
+          - columns.md
+          - reference/backups.md
+          - reference/deployment.md
+          - reference/capacity.md
+          - reference/benchmarks.md
+          - reference/reliability.md
+      - Project:
+          - project/changelog.md
+          - project/contributing.md
+          - project/security.md
   - Tiếng Việt:
       - vi/README.md
-      - vi/bat-dau.md
-      - vi/cai-dat.md
-      - vi/sao-luu.md
-      - vi/nang-cap.md
       - vi/cai-hop-thu.md
       - vi/gui-van-ban.md
       - vi/thu-muc.md
+      - vi/chuyen-phat.md
+      - vi/bat-dau.md
+      - vi/cai-dat.md
       - vi/ket-noi-tinh.md
       - vi/kiem-tra-ket-noi.md
-      - vi/chuyen-phat.md
       - vi/quan-tri.md
+      - vi/sao-luu.md
+      - vi/nang-cap.md
       - vi/kiem-toan.md
       - vi/lenh.md
       - vi/ma-loi.md

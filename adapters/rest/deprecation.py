@@ -1,7 +1,7 @@
 """List the deprecated operations of the REST API and state the deprecation policy.
 
 A deprecation is announced in every response, in the OpenAPI description and in a list. An operation
-is removed no earlier than two years after its first announcement (docs/integrate/rest.md, section
+is removed no earlier than two years after its first announcement (docs/reference/rest.md, section
 "How this API changes"). The headers are ``Deprecation`` (RFC 9745), ``Sunset`` (RFC 8594) and
 ``Link``.
 """

@@ -4,7 +4,7 @@ Installs or upgrades the office agent from a wheel, and starts it as a scheduled
 
 .DESCRIPTION
 Run this script as an administrator. Running it again upgrades the agent and keeps its data.
-The script has not been run on Windows. See docs/integrate/windows.md for what has been tested.
+The script has not been run on Windows. See docs/reference/windows.md for what has been tested.
 
 .PARAMETER Wheel
 The wheel file of the axis. A constraints.txt in the same folder selects the dependency versions.

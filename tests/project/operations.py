@@ -20,7 +20,7 @@ def format_table(headings: Sequence[str], rows: Iterable[Sequence[object]]) -> s
 def checks_page() -> str:
     """Return the page of the checks that ``axis doctor`` runs."""
     page = "# Health checks\n`axis doctor` runs these checks. "
-    page += "[Troubleshooting](operate/doctor.md) explains the results.\n"
+    page += "[Monitoring](reference/monitoring.md#check-results) explains the results.\n"
     rows = [(f"`{check.name}`", check.en, check.why_en) for check in ALL_CHECKS]
     return page + format_table(("Check", "Subject", "Why it matters"), rows)
 
@@ -44,7 +44,7 @@ def _format_metrics(metrics: Sequence[MetricDefinition]) -> str:
 def columns_page() -> str:
     """Return the page of the columns of all reports."""
     page = "# Report columns\nThe keys are the field names in JSON output. "
-    page += "[Reports](operate/reports.md) explains how documents are counted.\n"
+    page += "[Reports](reference/reports.md) explains how documents are counted.\n"
     for group in (*COLUMN_GROUPS, DAILY_COLUMNS):
         rows = [(f"`{c.key}`", c.en, c.about_en) for c in group.columns]
         page += f"\n## {group.en}\n" + format_table(("Key", "Heading", "Description"), rows)

@@ -80,7 +80,7 @@ class Door:
 
 
 class System:
-    """An eOffice that uses AMQP as described in docs/integrate/amqp.md."""
+    """An eOffice that uses AMQP as described in docs/reference/amqp.md."""
 
     def __init__(self, user: str, channel: Any) -> None:
         self.user = user

@@ -270,7 +270,7 @@ def compare_with_measurements() -> Iterator[tuple[str, float, float]]:
 def render_capacity_tables() -> str:
     """Render the capacity tables and their inputs as Markdown.
 
-    The tables appear in ``docs/operate/capacity.md``.
+    The tables appear in ``docs/reference/capacity.md``.
     """
     nation, hundred = (
         TrafficVolume(per_month=NATIONAL_MONTHLY_PACKAGES * times) for times in (1, 100)

@@ -22,7 +22,7 @@ from axis.delivery.lanes import PriorityLane
 
 
 class AmqpDemoChannel(DemoChannel):
-    """A demo channel that uses AMQP as described in docs/integrate/amqp.md."""
+    """A demo channel that uses AMQP as described in docs/reference/amqp.md."""
 
     by_amqp = True
 

@@ -1,6 +1,6 @@
 """Calculate each office's statistics for a week or month from aggregated rows.
 
-``columns.py`` explains each column, and docs/operate/reports.md explains the counting rules.
+``columns.py`` explains each column, and docs/reference/reports.md has the counting rules.
 """
 
 from __future__ import annotations

@@ -29,8 +29,17 @@ pytestmark = pytest.mark.system
 
 __all__ = ["config"]
 
-PAGE = (CHECKOUT / "docs/integrate/agent.md").read_text(encoding="utf-8")
-POLL = (CHECKOUT / "docs/integrate/vxp.md").read_text(encoding="utf-8")
+#: The agent's guides, in the order in which an office follows them.
+GUIDES = (
+    "integrate/agent",
+    "clerk/mailbox",
+    "clerk/backup",
+    "clerk/folders",
+    "integrate/agent-vxp",
+)
+PAGE = "".join((CHECKOUT / f"docs/{name}.md").read_text(encoding="utf-8") for name in GUIDES)
+SETTINGS = (CHECKOUT / "docs/reference/agent.md").read_text(encoding="utf-8")
+POLL = (CHECKOUT / "docs/reference/vxp.md").read_text(encoding="utf-8")
 
 
 def blocks(kind: str, text: str = PAGE) -> list[str]:
@@ -144,4 +153,4 @@ def test_the_page_names_every_setting() -> None:
     for kind in (AgentSettings, AgentVxpSettings):
         names = [field.name for field in msgspec.structs.fields(kind)]
         unnamed = {"verdict_s", "vxp"}
-        assert [name for name in names if f"`{name}`" not in PAGE and name not in unnamed] == []
+        assert [name for name in names if f"`{name}`" not in SETTINGS and name not in unnamed] == []

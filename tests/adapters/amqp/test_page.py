@@ -1,4 +1,4 @@
-"""Runs the examples of docs/integrate/amqp.md exactly as written."""
+"""Runs the examples of docs/reference/amqp.md exactly as written."""
 
 from __future__ import annotations
 
@@ -14,7 +14,7 @@ from tests.support.amqp import Door
 from tests.support.documents import G22, document, package
 from tests.support.paths import CHECKOUT
 
-PAGE = CHECKOUT / "docs" / "integrate" / "amqp.md"
+PAGE = CHECKOUT / "docs" / "reference" / "amqp.md"
 
 
 @pytest.fixture

@@ -9,7 +9,7 @@ import tomllib
 from adapters.rest.app import build_operation_table
 from tests.support.paths import CHECKOUT
 
-FOLDER = CHECKOUT / "docs/integrate"
+FOLDER = CHECKOUT / "docs/reference"
 
 
 def _rows(page: str, header: str) -> list[list[str]]:

@@ -87,7 +87,7 @@ class Line:
 
 
 class AmqpDoor(Door):
-    """Speaks AMQP as described in docs/integrate/amqp.md."""
+    """Speaks AMQP as described in docs/reference/amqp.md."""
 
     unknown = "delivery.unknown"
     oversize = "amqp.inline-too-large"

@@ -100,7 +100,7 @@ def test_what_the_pages_say_to_operators_can_be_typed_as_it_stands(office: Path)
 
 
 def test_the_notice_of_the_page_is_the_one_that_is_pushed() -> None:
-    text = (CHECKOUT / "docs" / "integrate" / "webhook.md").read_text(encoding="utf-8")
+    text = (CHECKOUT / "docs" / "reference" / "webhook.md").read_text(encoding="utf-8")
     (block,) = re.findall(r"^```json\n(.*?)^```", text, re.MULTILINE | re.DOTALL)
     shown = json.loads(block)
     assert set(shown) == set(WebhookNotification.__struct_encode_fields__)

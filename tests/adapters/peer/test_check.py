@@ -184,7 +184,7 @@ def test_the_report_file_has_every_question_and_nothing_private(open_link, tmp_p
     text = (tmp_path / "report.json").read_text()
     assert [row["question"] for row in json.loads(text)["findings"]] == list(ASSUMPTIONS)
     assert [x for x in (SECRET, SYSTEM, "127.0.0.1", "H41", "THỬ", "Don vi") if x in text] == []
-    page = (CHECKOUT / "docs/operate/peer-check.md").read_text()
+    page = (CHECKOUT / "docs/reference/national-link.md").read_text()
     assert [name for name in ASSUMPTIONS if name not in printed or f"`{name}`" not in page] == []
     assert ("DA_NHAN" in printed, nation.list_unconfirmed()) == (True, [])
 

@@ -4,6 +4,7 @@ import asyncio
 import re
 import shlex
 from contextlib import chdir
+from datetime import UTC, datetime
 from pathlib import Path
 
 from axis.envelope.values import StatusCode
@@ -25,6 +26,7 @@ def follow(axis, block, url):
         if found := re.search(r"cat > (\S+) <<'END_OF_FILE'\n(.*)END_OF_FILE", block, re.DOTALL):
             Path(found[1]).write_text(found[2])
         block = block.replace("https://vxp.example.vn", url).replace("id h41", f"id {SYSTEM}")
+        block = block.replace("$(date -d '+1 year' +%F)", f"{datetime.now(UTC).year + 1}-12-31")
         results = [call(axis, *shlex.split(line)) for line in re.findall(r"(?m)^axis (.*)", block)]
     assert [result.output for result in results if result.exit_code] == []
     return "".join(result.stdout for result in results)

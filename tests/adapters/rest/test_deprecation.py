@@ -86,7 +86,7 @@ def test_what_takes_its_place_is_there() -> None:
 
 
 def test_the_page_shows_what_is_sent() -> None:
-    page = (CHECKOUT / "docs/integrate/rest.md").read_text(encoding="utf-8")
+    page = (CHECKOUT / "docs/reference/rest.md").read_text(encoding="utf-8")
     (deprecation,) = re.findall(r"`Deprecation: (@\d+)`", page)
     (sunset,) = re.findall(r"`Sunset: ([^`]+)`", page)
     assert (deprecation, sunset) == (SAID["deprecation"], SAID["sunset"])

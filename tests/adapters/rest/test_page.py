@@ -14,7 +14,8 @@ from tests.support.documents import H14, document, package
 from tests.support.gateway import Gateway
 from tests.support.paths import CHECKOUT
 
-PAGE = CHECKOUT / "docs" / "integrate" / "rest.md"
+PAGE = CHECKOUT / "docs" / "reference" / "rest.md"
+GUIDE = CHECKOUT / "docs" / "integrate" / "rest.md"
 
 
 def shown() -> list[dict]:
@@ -28,7 +29,7 @@ def shown() -> list[dict]:
 async def test_the_calls_by_hand_carry_a_document(gateway: Gateway, tmp_path: Path):
     if shutil.which("curl") is None:
         pytest.skip("there is no curl on this machine")
-    section = PAGE.read_text(encoding="utf-8").partition("\n## Try the API with curl\n")[2]
+    section = GUIDE.read_text(encoding="utf-8").partition("\n## Try the API with curl\n")[2]
     (block,) = re.findall(r"^```sh\n(.*?)^```", section, re.MULTILINE | re.DOTALL)
     calls = re.findall(r"curl(?:.*\\\n)*.*\n", block)
     assert len(calls) == 4

@@ -1,4 +1,4 @@
-"""Runs the example of docs/integrate/vxp.md exactly as written."""
+"""Runs the example of docs/reference/vxp.md exactly as written."""
 
 from __future__ import annotations
 
@@ -15,7 +15,7 @@ from tests.support.gateway import Gateway
 from tests.support.paths import CHECKOUT
 from tests.support.vxp_fixtures import SECRET, SYSTEM
 
-PAGE = (CHECKOUT / "docs" / "integrate" / "vxp.md").read_text()
+PAGE = (CHECKOUT / "docs" / "reference" / "vxp.md").read_text()
 
 
 async def test_the_example_sends_receives_and_confirms(gateway: Gateway, tmp_path: Path):

@@ -8,7 +8,10 @@ from axis.errors import load_error_catalogue
 from tests.support.paths import CHECKOUT
 from tests.support.project import refuse_wrong_call
 
-PAGE = (CHECKOUT / "docs" / "operate" / "alerts.md").read_text(encoding="utf-8")
+PAGE = "".join(
+    (CHECKOUT / "docs" / name).read_text(encoding="utf-8")
+    for name in ("operate/alerts.md", "reference/monitoring.md")
+)
 
 
 def test_every_error_code_on_the_page_exists() -> None:

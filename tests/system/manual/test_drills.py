@@ -20,7 +20,8 @@ def test_the_manual_is_followed_from_the_first_day_to_the_new_machine(machine: M
     follow(machine, "backup.md")
     follow(machine, "from-source.md", "Restore")
     follow(machine, "from-source.md", r"7\.")
-    follow(machine, "disaster.md", r"Simulate|2\.")
+    follow(machine, "disaster.md", "Simulate")
+    follow(machine, "disaster.md", r"2\.")
     assert "notary.restored" in machine.follow("axis recovery status || true\n")
     if os.geteuid() != 0:
         pytest.skip("only root can act as the second administrator")

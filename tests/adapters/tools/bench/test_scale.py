@@ -46,7 +46,7 @@ def test_the_first_limit_is_fully_used_at_the_maximum_load() -> None:
 
 
 def test_the_page_has_the_calculated_tables() -> None:
-    page = (CHECKOUT / "docs" / "operate" / "capacity.md").read_text()
+    page = (CHECKOUT / "docs" / "reference" / "capacity.md").read_text()
     needs, limits_, *_ = render_capacity_tables().strip().split("\n\n")
     assert needs in page
     assert limits_ in page
