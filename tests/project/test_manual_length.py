@@ -1,0 +1,50 @@
+"""The guides stay short. Words are counted as ``wc -w`` counts them."""
+
+from __future__ import annotations
+
+import runpy
+from collections.abc import Iterator
+
+import pytest
+import yaml
+
+from tests.support.paths import CHECKOUT
+
+READERS = ("Clerk", "Administrator", "Vendor", "Auditor", "National operator")
+#: Tabs without English guides. The site's hook adds the design decisions after them.
+OTHER_TABS = ("Reference", "Tiếng Việt")
+#: The source file of each page that is outside docs/.
+SOURCES = {
+    page: source
+    for source, page in runpy.run_path(str(CHECKOUT / "docs/.site.py"))["OUTSIDE"].items()
+}
+
+
+def read_tabs() -> dict[str, list[str]]:
+    """Return the pages of each tab of the navigation."""
+    config = yaml.load((CHECKOUT / "mkdocs.yml").read_text(encoding="utf-8"), yaml.BaseLoader)
+    return {name: list(list_pages(tab)) for tab in config["nav"] for name in tab}
+
+
+def list_pages(entry: str | list | dict) -> Iterator[str]:
+    if isinstance(entry, str):
+        yield entry
+        return
+    for child in entry.values() if isinstance(entry, dict) else entry:
+        yield from list_pages(child)
+
+
+def count_words(page: str) -> int:
+    source = CHECKOUT / SOURCES.get(page, f"docs/{page}")
+    return len(source.read_text(encoding="utf-8").split())
+
+
+@pytest.mark.parametrize("reader", READERS)
+def test_the_first_page_of_a_reader_has_under_600_words(reader: str):
+    assert count_words(read_tabs()[reader][0]) < 600
+
+
+def test_all_guides_together_have_under_30000_words():
+    guides = {page for name, tab in read_tabs().items() if name not in OTHER_TABS for page in tab}
+    assert "project/readme.md" in guides
+    assert sum(map(count_words, guides)) < 30_000
