@@ -16,9 +16,11 @@ import sys
 import threading
 import time
 from collections.abc import Callable, Mapping
+from contextlib import suppress
 from dataclasses import dataclass
 from functools import partial
 from multiprocessing.process import BaseProcess
+from pathlib import Path
 from types import ModuleType
 
 from axis.errors import AxisError
@@ -168,7 +170,7 @@ class ProcessSupervisor:
         process: BaseProcess
         if fork:
             process = multiprocessing.get_context("fork").Process(
-                target=_run_forked_process, args=(run,), name=name
+                target=_run_forked_process, args=(run, name), name=name
             )
         else:
             process = multiprocessing.get_context("spawn").Process(target=run, name=name)
@@ -184,12 +186,22 @@ def _get_no_targets(_settings: Settings) -> ProcessTargets:
     return {}
 
 
-def _run_forked_process(run: Callable[[], None]) -> None:
+def _set_process_title(title: str) -> None:
+    """Overwrite the command line that Linux shows for this process, as far as the title fits."""
+    with suppress(OSError):  # /proc is not mounted
+        start, end = map(int, Path("/proc/self/stat").read_bytes().split(b")")[-1].split()[45:47])
+        size = max(0, end - start - 1)
+        ctypes.memmove(start, title.encode().ljust(size, b"\0"), size)
+
+
+def _run_forked_process(run: Callable[[], None], name: str) -> None:
     """Run a fork with the signal handling and garbage collection of a new interpreter."""
     signal.signal(signal.SIGTERM, signal.SIG_DFL)
     signal.pthread_sigmask(signal.SIG_UNBLOCK, {signal.SIGTERM})
     # Later forks inherit the pipe whose end would otherwise announce the supervisor's death.
     ctypes.CDLL(None).prctl(_PR_SET_PDEATHSIG, signal.SIGTERM, 0, 0, 0)
+    # Scripts tell workers from the supervisor by this word, which new interpreters show too.
+    _set_process_title(f"axis {name} spawn_main")
     gc.set_threshold(_DEFAULT_GC_THRESHOLD)
     # Otherwise each validation process would import the command line.
     sys.modules["__main__"] = ModuleType("__main__")

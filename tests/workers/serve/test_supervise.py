@@ -101,6 +101,7 @@ def test_processes_end_with_a_supervisor_that_was_killed(tmp_path: Path, fork: b
     supervisor = subprocess.Popen([sys.executable, "-c", program], cwd=CHECKOUT)
     until(lambda: len(started(tmp_path)) == 2)
     first, last = sorted(started(tmp_path))
+    assert b"spawn_main" in Path(f"/proc/{first}/cmdline").read_bytes()
     os.kill(last, signal.SIGSTOP)  # a process that hangs does not keep the others running
     supervisor.kill()
     supervisor.wait()
