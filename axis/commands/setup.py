@@ -165,6 +165,7 @@ def _start(settings: Settings) -> None:
     if nginx.is_behind_local_proxy(settings):
         nginx.enable_site(urlsplit(settings.gateway.url).hostname or "localhost")
     print_message("creating the tables, keys and queues")
+    machine.take_over_home()
     machine.run_program(machine.PROGRAM, "init", "--wait=60")
     if machine.is_stopped(settings):
         raise AxisError("setup.stopped")

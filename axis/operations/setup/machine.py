@@ -13,7 +13,7 @@ from pathlib import Path
 from typing import Final
 
 from axis.errors import AxisError
-from axis.operations.backup.folder import act_as
+from axis.operations.backup.folder import act_as, create_private_folder
 from axis.services.installation.resources import use_database
 from axis.services.ledger.rollback import find_rollback
 from axis.settings import Settings, parse_settings
@@ -42,6 +42,11 @@ def has_systemd() -> bool:
 def is_current_release() -> bool:
     """Return whether the installation uses the release that is running this command."""
     return CURRENT.resolve() == Path(sys.prefix).resolve()
+
+
+def take_over_home() -> None:
+    """Give the home folder to the user ``axis``. A newly mounted disk belongs to root."""
+    create_private_folder(HOME, pwd.getpwnam("axis"))
 
 
 def read_settings() -> Settings:
@@ -110,7 +115,8 @@ def is_stopped(settings: Settings) -> bool:
 def run_doctor() -> int:
     """Print the problems that ``axis doctor`` finds, and return its exit code."""
     words = (PROGRAM, "doctor", "--quiet")
-    return subprocess.run(words, cwd="/", env=_build_environment(), check=False).returncode
+    env = _build_environment() | {"AXIS_DOCTOR_ANSWER_S": "30"}  # the services have just started
+    return subprocess.run(words, cwd="/", env=env, check=False).returncode
 
 
 def wait_until_running() -> None:
