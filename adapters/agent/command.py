@@ -132,12 +132,12 @@ def enroll(
             )
             break
         except ApprovalPendingError as error:
+            if not wait:
+                raise
             if not is_shown:
                 print_message(str(error.refusal.text(session.lang)))
                 print_message(error.refusal.hint(session.lang))
                 is_shown = True
-            if not wait:
-                raise
             time.sleep(5)
     if as_json:
         print_json_object(
