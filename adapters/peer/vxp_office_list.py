@@ -40,7 +40,10 @@ class VxpOfficeListReceiver:
     async def sync_offices_if_due(self, client: VxpClient) -> int:
         """Synchronise the office list if it is old, or if a package needs a newer one."""
         engine, system_id, now = self.engine, self.system_id, self.clock()
-        last = await asyncio.to_thread(office_list.load_office_list_state, engine, system_id)
+        link = await asyncio.to_thread(office_list.load_link, engine, system_id)
+        if link.failed_at:
+            return 0  # a further failure would delay the attempt after the outage
+        last = office_list.get_office_list_state(link)
         is_corrected = last.failure and last.failed_key != self.connection_key
         if last.tried_at is not None and not is_corrected:
             held = await asyncio.to_thread(vxp_held.list_held_items, engine, system_id)

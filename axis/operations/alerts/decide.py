@@ -9,6 +9,9 @@ over       the alarm has ended, and an alert had been sent
 
 An alarm in ``IMMEDIATE_ALARMS`` does not wait for ``settle_s``.
 
+An alarm in ``CONSEQUENCES`` waits while its cause is active, and for ``settle_s`` afterwards,
+but no longer than ``again_s``.
+
 A silenced alarm sends no alerts. If it is still active when the silence ends, they are sent then.
 """
 
@@ -28,6 +31,21 @@ AlarmKey = tuple[str, str]
 
 #: The codes of the alarms whose alert is sent as soon as they are raised.
 IMMEDIATE_ALARMS: Final = frozenset({"doctor.urgent-waiting"})
+#: What follows when the axis accepts no packages.
+_INTAKE_STOPPED: Final = frozenset({"doctor.peer-down", "doctor.system-quiet"})
+_LEDGER_STOPPED: Final = _INTAKE_STOPPED | {"doctor.witness-late", "notary.cosigners-overdue"}
+#: The alarms that follow from each cause, whose own alert is enough.
+CONSEQUENCES: Final[Mapping[str, frozenset[str]]] = {
+    "doctor.disk-full": _INTAKE_STOPPED | {"body.store-unavailable", "doctor.broker-alarm"},
+    "doctor.broker-alarm": _INTAKE_STOPPED,
+    "doctor.peer-down": frozenset({"doctor.peer-offices", "doctor.system-quiet"}),
+    "doctor.witness-late": frozenset({"notary.cosigners-overdue"}),
+    # The national axis returns the lost packages of local senders before these resubmit them.
+    "recovery.items-open": frozenset({"doctor.peer-held", "doctor.peer-further-failure"}),
+    "notary.restored": _LEDGER_STOPPED,
+    "notary.rewritten": _LEDGER_STOPPED,
+    "notary.rolled-back": _LEDGER_STOPPED,
+}
 
 
 class AlertKind(StrEnum):
@@ -70,7 +88,14 @@ def decide_alerts(
         settings: the alert settings, which define the delays.
         now: the current time.
     """
-    decision = AlertDecision()
+    decision, alarms = AlertDecision(), list(alarms)
+    recently = now - timedelta(seconds=settings.settle_s)
+    causes = [
+        alarm
+        for alarm in alarms
+        if alarm.code in CONSEQUENCES and not is_silenced(alarm, silences)
+        if alarm.ended_at is None or alarm.ended_at > recently
+    ]
     for alarm in alarms:
         key = (alarm.code, alarm.subject)
         state = states.get(key)
@@ -85,10 +110,20 @@ def decide_alerts(
             continue
         if state is None or not is_known:
             state = AlertState(code=alarm.code, subject=alarm.subject, first_at=alarm.first_at)
+        may_wait = (
+            state.told_at is None and (now - alarm.first_at).total_seconds() < settings.again_s
+        )
+        if may_wait and any(_is_cause(cause, alarm) for cause in causes):
+            continue
         new_state = _decide_for_alarm(alarm, state, settings, now, decision)
         if new_state != state or not is_known:
             decision.cares.append(new_state)
     return decision
+
+
+def _is_cause(cause: AlarmRecord, alarm: AlarmRecord) -> bool:
+    is_other_system = cause.code == "doctor.peer-down" and cause.subject != alarm.subject
+    return alarm.code in CONSEQUENCES[cause.code] and not is_other_system
 
 
 def _decide_for_alarm(

@@ -160,7 +160,7 @@ class HealthMonitor:
         with transaction(self._engine) as connection:
             known = list_alert_states(connection)
             current = select_alarms(connection)
-            if known.keys() - {(alarm.code, alarm.subject) for alarm in current}:
+            if known or current:
                 current = select_alarms(connection, over=True)
             decision = decide_alerts(
                 current, known, list_active_silences(connection, at=now), settings, now=now

@@ -64,12 +64,15 @@ def get_office_list_state(peer: PeerRecord) -> OfficeListState:
     return msgspec.convert(peer.office_list or {}, prepare_struct_type(OfficeListState))
 
 
+def load_link(engine: sa.Engine, system_id: str) -> PeerRecord:
+    """Read a link's current record from the database."""
+    with transaction(engine) as connection:
+        return next(p for p in select_peers(connection) if p.system_id == system_id)
+
+
 def load_office_list_state(engine: sa.Engine, system_id: str) -> OfficeListState:
     """Read the result of a link's last synchronisation from the database."""
-    with transaction(engine) as connection:
-        return get_office_list_state(
-            next(p for p in select_peers(connection) if p.system_id == system_id)
-        )
+    return get_office_list_state(load_link(engine, system_id))
 
 
 def record_office_list_failure(

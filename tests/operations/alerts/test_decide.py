@@ -2,14 +2,16 @@
 
 from __future__ import annotations
 
+import tomllib
 from dataclasses import replace
 from datetime import UTC, datetime, timedelta
 from uuid import uuid4
 
 from axis.operations.alerts.compose import build_alert_mail, build_alert_messages
-from axis.operations.alerts.decide import AlertDecision, AlertKind, decide_alerts
+from axis.operations.alerts.decide import CONSEQUENCES, AlertDecision, AlertKind, decide_alerts
 from axis.sections import AlertSettings
 from axis.store.alarms import AlarmRecord, AlertState, SilenceRule
+from tests.support.paths import CHECKOUT
 
 START = datetime(2026, 3, 2, 1, tzinfo=UTC)
 SETTINGS = AlertSettings(
@@ -119,3 +121,31 @@ def test_a_subject_adds_no_line_to_a_mail() -> None:
     lines = mail.get_content().splitlines()
     assert all(map(str.isprintable, lines))
     assert not any(line.startswith(("THƯ KHÁC", "Bcc")) for line in lines)
+
+
+def test_a_consequence_is_sent_only_if_it_outlasts_its_cause_or_a_day() -> None:
+    cause = replace(ALARM, code="doctor.disk-full")
+    effect = replace(ALARM, code="doctor.peer-down", subject="vdxp")
+    ended = replace(cause, ended_at=START + timedelta(seconds=600))
+    course = Course()
+    assert course.at(121, effect, cause) == [AlertKind.RAISED]
+    assert course.at(610, effect, ended) == [AlertKind.OVER]
+    assert course.at(700, effect, ended) == []
+    assert course.at(721, effect, ended) == [AlertKind.RAISED]
+
+    course = Course(AlertSettings(mail_to=SETTINGS.mail_to))
+    assert course.at(121, effect, cause) == [AlertKind.RAISED]
+    assert course.at(86400, effect, cause) == [AlertKind.RAISED]
+
+
+def test_a_link_outage_hides_nothing_about_other_systems() -> None:
+    cause = replace(ALARM, code="doctor.peer-down", subject="vdxp")
+    own, other = (replace(cause, code="doctor.system-quiet", subject=s) for s in ("vdxp", "xa"))
+    course = Course()
+    course.at(121, cause, own, other)
+    assert set(course.cares) == {(alarm.code, alarm.subject) for alarm in (cause, other)}
+
+
+def test_causes_and_consequences_are_error_codes() -> None:
+    codes = tomllib.loads((CHECKOUT / "axis/errors.toml").read_text("utf-8"))
+    assert set(CONSEQUENCES).union(*CONSEQUENCES.values()) <= set(codes)
