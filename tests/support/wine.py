@@ -6,7 +6,7 @@ import os
 import subprocess
 from collections.abc import Iterator
 from contextlib import contextmanager, suppress
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from pathlib import Path
 
 #: The diacritics and the spaces become part of the user's profile and temporary folder.
@@ -16,6 +16,7 @@ USER = "Nguyễn Thị Thư"
 @dataclass
 class Wine:
     prefix: Path
+    variables: dict[str, str] = field(default_factory=dict)
 
     @property
     def drive(self) -> Path:
@@ -32,7 +33,7 @@ class Wine:
             "WINEARCH": "win64",
             "WINEDEBUG": "-all",
             "WINEDLLOVERRIDES": "mscoree,mshtml,winemenubuilder.exe,winedbg.exe=",
-        }
+        } | self.variables
 
     def run(self, *argv, check=True, timeout=600, **variables) -> subprocess.CompletedProcess[str]:
         """Run a Windows program, and return its exit code and output."""
@@ -68,10 +69,10 @@ def to_windows_path(path: Path) -> str:
 
 
 @contextmanager
-def start_wine(prefix: Path) -> Iterator[Wine]:
+def start_wine(prefix: Path, **variables: str) -> Iterator[Wine]:
     """Run a new 64-bit Windows 10 machine."""
     prefix.mkdir(parents=True)
-    wine = Wine(prefix)
+    wine = Wine(prefix, variables)
     try:
         wine.boot()
         wine.run("winecfg", "-v", "win10")

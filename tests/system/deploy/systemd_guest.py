@@ -122,8 +122,10 @@ class Guest:
 
 
 @contextmanager
-def boot_guest(suite: str = SUITES[0], *, packages: Path | None = None) -> Iterator[Guest]:
-    """Boot a new system, and delete it afterwards. ``packages`` appears as ``/mnt/packages``."""
+def boot_guest(
+    suite: str = SUITES[0], *, packages: Path | None = None, disk: Path | None = None
+) -> Iterator[Guest]:
+    """Boot a new system, and delete it afterwards. The two folders appear in ``/mnt``."""
     template = get_server_root(suite)
     with ExitStack() as stack:
         folder = Path(tempfile.mkdtemp(prefix="guest-", dir=CACHE))
@@ -140,6 +142,7 @@ def boot_guest(suite: str = SUITES[0], *, packages: Path | None = None) -> Itera
             *(*NSPAWN, "--boot", "--private-network", "--console=read-only"),
             *(f"--directory={root}", f"--machine=axis-{folder.name.replace('_', '0')}"),
             *([f"--bind-ro={packages}:/mnt/packages"] if packages else []),
+            *([f"--bind={disk}:/mnt/disk"] if disk else []),
         ]
         guest = Guest(root, command)
         stack.callback(guest.cut_power)

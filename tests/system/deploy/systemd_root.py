@@ -13,6 +13,7 @@ from collections.abc import Callable, Iterator
 from contextlib import contextmanager
 from pathlib import Path
 
+from axis.store.engine import get_head_revision
 from tests.support.paths import CHECKOUT
 from tests.support.project import committed
 from tests.system.deploy.debian_root import CACHE, get_base_root
@@ -33,6 +34,18 @@ cd /mnt/source
 /tmp/venv/bin/pip wheel -q --use-pep517 -c constraints.txt -w /mnt/wheels setuptools .
 rm /mnt/wheels/axis-*.whl
 """
+#: The next version's migration fails halfway while the database has a table named "obstacle".
+_MIGRATION = """\
+from alembic import op
+
+revision = "9999_next"
+down_revision = "{head}"
+
+
+def upgrade():
+    op.execute("alter table delivery add column note text")
+    op.execute("create table obstacle (id integer)")
+"""
 
 
 def get_server_root(suite: str) -> Path:
@@ -46,7 +59,7 @@ def get_server_root(suite: str) -> Path:
         subprocess.run(["cp", "-a", get_base_root(suite, ("ca-certificates",)), root], check=True)
         _run_online(root, [], _PREPARE_SERVER, ", ".join(needs))
 
-    return _get_cached(f"server-{suite}", f"{needs}{_PREPARE_SERVER}".encode(), build)
+    return get_cached(f"server-{suite}", f"{needs}{_PREPARE_SERVER}".encode(), build)
 
 
 def build_package(source: Path, output: Path, revision: str) -> Path:
@@ -55,6 +68,15 @@ def build_package(source: Path, output: Path, revision: str) -> Path:
     subprocess.run([source / "deploy/debian/build", output], env=os.environ | variables, check=True)
     (package,) = output.glob(f"axis_*-{revision}_*.deb")
     return package
+
+
+def build_next_package(output: Path) -> None:
+    """Build revision 2 of the working tree's package, which has a further migration."""
+    copy_source(source := output / "source")
+    migration = _MIGRATION.format(head=get_head_revision())
+    (source / "migrations/versions/9999_next.py").write_text(migration)
+    build_package(source, output, "2")
+    shutil.rmtree(source)
 
 
 def get_wheels() -> Path:
@@ -71,7 +93,7 @@ def get_wheels() -> Path:
         shutil.rmtree(source)
 
     inputs = b"".join((CHECKOUT / n).read_bytes() for n in ("constraints.txt", "pyproject.toml"))
-    return _get_cached("systemd-wheels", inputs, build)
+    return get_cached("systemd-wheels", inputs, build)
 
 
 def copy_source(target: Path) -> None:
@@ -116,7 +138,7 @@ def create_cgroup(name: str) -> Iterator[list[str]]:
                 Path(child).rmdir()
 
 
-def _get_cached(name: str, inputs: bytes, build: Callable[[Path], None]) -> Path:
+def get_cached(name: str, inputs: bytes, build: Callable[[Path], None]) -> Path:
     """Return a cached folder, after building it if it is missing or its inputs have changed."""
     folder, stamp = CACHE / name, CACHE / f"{name}.done"
     digest = hashlib.sha256(inputs).hexdigest()

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import json
-import shutil
 import subprocess
 import tempfile
 from collections.abc import Iterator
@@ -11,7 +10,6 @@ from pathlib import Path
 
 import pytest
 
-from axis.store.engine import get_head_revision
 from tests.support.paths import CHECKOUT
 from tests.system.deploy.debian_root import CACHE, SUITES
 from tests.system.deploy.guest_checks import (
@@ -22,7 +20,7 @@ from tests.system.deploy.guest_checks import (
     send_document,
 )
 from tests.system.deploy.systemd_guest import SOURCE, Guest, boot_guest
-from tests.system.deploy.systemd_root import build_package, copy_source
+from tests.system.deploy.systemd_root import build_next_package, build_package
 from tests.system.manual.pages import PAGES, blocks, follow, resume_ledger
 
 pytestmark = pytest.mark.timeout(3600)  # the first run also builds the Debian systems
@@ -31,18 +29,6 @@ RELEASE = "a0322d0"
 PEOPLE = "--certificate self-signed --admins hoa,nam"
 ANSWERS = f"--host truc.example.vn --province H49 --backup /srv/backup {PEOPLE}"
 AS_HOA = "cd /srv/axis; export SUDO_UID=$(id -u hoa)\n"
-#: The next version's migration fails halfway while the database has a table named "obstacle".
-MIGRATION = """\
-from alembic import op
-
-revision = "9999_next"
-down_revision = "{head}"
-
-
-def upgrade():
-    op.execute("alter table delivery add column note text")
-    op.execute("create table obstacle (id integer)")
-"""
 
 
 @pytest.fixture(scope="module")
@@ -52,11 +38,7 @@ def packages() -> Iterator[Path]:
     with tempfile.TemporaryDirectory(prefix="packages-", dir=CACHE) as name:
         (folder := Path(name)).chmod(0o755)
         build_package(CHECKOUT, folder, "1")
-        copy_source(source := folder / "source")
-        migration = MIGRATION.format(head=get_head_revision())
-        (source / "migrations/versions/9999_next.py").write_text(migration)
-        build_package(source, folder / "next", "2")
-        shutil.rmtree(source)
+        build_next_package(folder / "next")
         yield folder
 
 

@@ -1,0 +1,1 @@
+"""The parties of a province's first year: its server, its offices and their calendar."""
