@@ -72,6 +72,15 @@ def select_slot_lags(connection: sa.Connection) -> dict[str, int | None]:
     return {row[0]: row[1] for row in connection.execute(sa.text(query))}
 
 
+def count_blocked_commits(connection: sa.Connection) -> int:
+    """Count the commits that have waited for a synchronous standby for over ten seconds."""
+    if connection.dialect.name != "postgresql":
+        return 0
+    query = """select count(*) from pg_stat_activity where datname = current_database()
+        and wait_event = 'SyncRep' and query_start < clock_timestamp() - interval '10 s'"""
+    return int(connection.scalar(sa.text(query)))
+
+
 def select_server_time(connection: sa.Connection) -> datetime | None:
     """Return the current time on the database server, or None for SQLite."""
     if connection.dialect.name != "postgresql":

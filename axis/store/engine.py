@@ -77,6 +77,20 @@ def open_engine(url: str, *, pool_size: int = 5) -> sa.Engine:
     return _open_postgresql(url, {}, pool_size=pool_size, max_overflow=pool_size)
 
 
+@contextmanager
+def use_local_commits(engine: sa.Engine) -> Iterator[sa.Engine]:
+    """Yield an engine for the same database whose commits do not wait for a standby or backup."""
+    if engine.dialect.name != "postgresql":
+        yield engine
+        return
+    url = engine.url.render_as_string(hide_password=False)
+    local = _open_postgresql(url, {"synchronous_commit": "local"}, pool_size=1)
+    try:
+        yield local
+    finally:
+        local.dispose()
+
+
 def _open_postgresql(url: str, parameters: Mapping[str, str], **options: Any) -> sa.Engine:
     """Create an engine whose sessions have the given parameters, and notice a vanished peer."""
     engine = sa.create_engine(url, hide_parameters=True, pool_use_lifo=True, **options)

@@ -36,7 +36,11 @@ _INTAKE_STOPPED: Final = frozenset({"doctor.peer-down", "doctor.system-quiet"})
 _LEDGER_STOPPED: Final = _INTAKE_STOPPED | {"doctor.witness-late", "notary.cosigners-overdue"}
 #: The alarms that follow from each cause, whose own alert is enough.
 CONSEQUENCES: Final[Mapping[str, frozenset[str]]] = {
-    "doctor.disk-full": _INTAKE_STOPPED | {"body.store-unavailable", "doctor.broker-alarm"},
+    "doctor.disk-full": _INTAKE_STOPPED
+    | {"body.store-unavailable", "doctor.backup-disk", "doctor.broker-alarm"},
+    "doctor.commits-blocked": _LEDGER_STOPPED
+    | {"doctor.backup-disk", "doctor.backup-overdue", "doctor.slot-behind", "doctor.notary-behind"}
+    | {"doctor.backlog", "doctor.packages-unjudged", "doctor.untold"},
     "doctor.broker-alarm": _INTAKE_STOPPED,
     "doctor.peer-down": frozenset({"doctor.peer-offices", "doctor.system-quiet"}),
     "doctor.witness-late": frozenset({"notary.cosigners-overdue"}),

@@ -9,11 +9,13 @@ from axis.errors import AxisError
 from axis.operations.doctor.disks import (
     VOLATILE_FILE_SYSTEMS,
     get_file_system_type,
+    get_free_space,
     is_network_file_system,
 )
 from axis.operations.doctor.values import CheckContext, CheckFindings
 from axis.store.checks import (
     PostgresServerInfo,
+    count_blocked_commits,
     find_privilege_mismatches,
     find_tables_without_trigger,
     select_server_info,
@@ -109,7 +111,9 @@ def check_backup(context: CheckContext, findings: CheckFindings) -> None:
     """Check that the backup is recent and verified, and that no replication slot falls behind."""
     settings, limits = context.settings, context.settings.backup
     with transaction(context.engine) as connection:
-        lags = select_slot_lags(connection)
+        lags, is_blocked = select_slot_lags(connection), count_blocked_commits(connection) > 0
+    if is_blocked:
+        findings.add(AxisError("doctor.commits-blocked"))
     for slot, lag in lags.items():
         if lag is None or lag > limits.wal_bytes:
             findings.add(AxisError("doctor.slot-behind", slot=slot))
@@ -118,6 +122,8 @@ def check_backup(context: CheckContext, findings: CheckFindings) -> None:
         if settings.gateway.url.startswith("https:"):  # a trial has no public address
             findings.add(AxisError("doctor.backup-unconfigured"))
         return
+    if (free := get_free_space(settings.path(limits.path)).free_bytes) < settings.intake.free_bytes:
+        findings.add(AxisError("doctor.backup-disk", path=limits.path, free_mb=free // 1_000_000))
     for step, command, limit_s in (
         ("files", "axis backup files", limits.files_minutes * 60),
         ("database", "axis backup", limits.database_hours * 3600),

@@ -9,6 +9,7 @@ from __future__ import annotations
 import asyncio
 import logging
 from collections.abc import AsyncIterator, Awaitable, Callable
+from concurrent.futures import ThreadPoolExecutor
 from contextlib import asynccontextmanager
 from datetime import UTC, datetime
 from typing import Final
@@ -36,7 +37,7 @@ from axis.services.installation.resources import open_body_store, open_sealer
 from axis.services.packages.pending import PARKED_CHECK_ROUNDS, PackageResubmitter
 from axis.services.systems.connection_checks import send_due_checks
 from axis.settings import Settings
-from axis.store.engine import open_engine, transaction
+from axis.store.engine import open_engine, transaction, use_local_commits
 from axis.store.errors import DatabaseUnavailableError
 from axis.store.lock import hold_role_lock
 from axis.store.systems import list_queued_systems
@@ -48,6 +49,7 @@ from axis.workers.scheduler.reports import ReportScheduler
 log = logging.getLogger(__name__)
 
 _STANDBY_RETRY_S: Final = 2.0  #: how often a standby tries to get the lock
+_MAX_THREADS: Final = 16
 _FIRST_ALERT_CHECK_DELAY_S: Final = (
     10.0  #: delay before the first checks, while other processes start
 )
@@ -81,10 +83,15 @@ class SchedulerProcess:
 
         The process stands by while another scheduler holds the lock.
         """
+        # Alerts must go out even if every other task is waiting for its commit.
+        asyncio.get_running_loop().set_default_executor(ThreadPoolExecutor(_MAX_THREADS))
         while not stop.is_set():
             try:
-                with hold_role_lock(self._engine, "clock") as lock:
-                    async with self._run_background_tasks():
+                with (
+                    hold_role_lock(self._engine, "clock") as lock,
+                    use_local_commits(self._engine) as alert_engine,
+                ):
+                    async with self._run_background_tasks(alert_engine):
                         while not stop.is_set():
                             await self.run_round()
                             await sleep_unless_stopped(stop, self._settings.clock.interval_s)
@@ -96,7 +103,7 @@ class SchedulerProcess:
                 await sleep_unless_stopped(stop, _STANDBY_RETRY_S)
 
     @asynccontextmanager
-    async def _run_background_tasks(self) -> AsyncIterator[None]:
+    async def _run_background_tasks(self, alert_engine: sa.Engine) -> AsyncIterator[None]:
         """Run the slow background tasks while this process is the active scheduler."""
         settings = self._settings
         upkeep = MaintenanceJob(engine=self._engine, settings=settings, clock=self._clock)
@@ -154,7 +161,7 @@ class SchedulerProcess:
             _run_periodically("reports", write_reports, every_s=settings.reports.every_s),
         ]
         if settings.alerts.every_s > 0:
-            watch = HealthMonitor(self._engine, settings, clock=self._clock)
+            watch = HealthMonitor(alert_engine, settings, clock=self._clock)
             first_s = min(settings.alerts.every_s, _FIRST_ALERT_CHECK_DELAY_S)
             works.append(
                 _run_periodically(

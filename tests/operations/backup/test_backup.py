@@ -18,6 +18,7 @@ import subprocess
 import sys
 import tempfile
 from collections.abc import Iterator
+from concurrent.futures import ThreadPoolExecutor
 from contextlib import ExitStack, closing, contextmanager
 from datetime import UTC, datetime, timedelta
 from pathlib import Path
@@ -40,7 +41,7 @@ from axis.services.installation.resources import open_body_store, open_sealer
 from axis.services.ledger.rollback import find_rollback
 from axis.services.ledger.rotation import find_retiring_key, rotate_ledger_key
 from axis.settings import load_settings
-from axis.store.engine import open_engine, transaction
+from axis.store.engine import open_engine, transaction, use_local_commits
 from axis.store.ledger import append_ledger_entries
 from axis.store.retention import PurgeableBody, mark_bodies_purged
 from axis.workers.notary.process import sequence_pending_entries
@@ -349,6 +350,44 @@ def test_a_restore_is_refused_while_the_axis_runs(site: Site) -> None:
         user.stdout.readline()
         assert site.run("restore", site.backup, "--yes") == "backup.in-use"
         user.communicate(b"\n")
+
+
+def test_a_backup_disk_that_is_nearly_full_is_reported(site: Site) -> None:
+    site.settings = replace(site.settings, intake=replace(site.settings.intake, free_bytes=1 << 60))
+    assert "doctor.backup-disk" in site.diagnose()
+
+
+@pytest.mark.system
+def test_blocked_commits_are_reported_and_do_not_block_alerts(
+    own_postgresql: PrivatePostgreSQL, tmp_path: Path
+) -> None:
+    site = Site(tmp_path, own_postgresql.create_database("axis"))
+    prepare_installation(site.settings)
+
+    def execute(engine: sa.Engine, *statements: str) -> None:
+        with engine.connect().execution_options(isolation_level="AUTOCOMMIT") as connection:
+            for statement in statements:
+                connection.exec_driver_sql(statement)
+
+    def require_standby(name: str) -> None:
+        setting = f"alter system set synchronous_standby_names = '{name}'"
+        execute(engine, setting, "select pg_reload_conf()")
+
+    def is_blocked() -> bool:
+        if not writes or writes[-1].done():  # the server applies the setting a moment later
+            writes.append(pool.submit(execute, engine, f"create table t{len(writes)} ()"))
+        return "doctor.commits-blocked" in site.diagnose()
+
+    with site.connect() as engine, ThreadPoolExecutor(1) as pool:
+        writes = []
+        require_standby("absent")
+        try:
+            wait_for(is_blocked)
+            with use_local_commits(engine) as local:
+                execute(local, "create table alerts_can_write ()")
+        finally:
+            require_standby("")
+    assert "doctor.commits-blocked" not in site.diagnose()
 
 
 @pytest.mark.slow

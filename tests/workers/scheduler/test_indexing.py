@@ -34,7 +34,7 @@ async def test_a_document_is_found_and_counted_while_the_clock_runs(
             rows = list_hourly_traffic(connection, since=NOW - timedelta(hours=1), until=now)
         return sum(row.deliveries for row in rows if row.bucket == DOCUMENTS_BUCKET)
 
-    async with clock._run_background_tasks(), asyncio.timeout(120):
+    async with clock._run_background_tasks(clock._engine), asyncio.timeout(120):
         while shelf.find("lien thong") != ["1/A"] or counted() != 1:
             await asyncio.sleep(0.05)
         shelf.put("Báo cáo mưa lũ", "2/A")
