@@ -194,10 +194,12 @@ def consistency(
       axis ledger consistency yesterday.checkpoint
       axis ledger consistency mine.checkpoint --with theirs.checkpoint --convict split.json
     """
+    from axis.ledger.logs import parse_log_number
     from axis.services.ledger.watching import compare_checkpoints
 
-    source, vkey, newest, checkpoint = open_ledger_log(context.obj, log, tiles, key)
     old_note = _read_signed_note(old)
+    log = log or parse_log_number(old_note.partition("\n")[0]) or None
+    source, vkey, newest, checkpoint = open_ledger_log(context.obj, log, tiles, key)
     note = _read_signed_note(other) if other else newest
     compared = compare_checkpoints(source, vkey, old_note, note, size=checkpoint.size)
     if compared.split is not None:

@@ -19,7 +19,13 @@ from axis.commands.support.ledger_files import (
     show_progress_bar,
     verifier_key_option,
 )
-from axis.commands.support.output import json_option, print_json_object, print_line, print_refusal
+from axis.commands.support.output import (
+    json_option,
+    print_json_object,
+    print_line,
+    print_message,
+    print_refusal,
+)
 from axis.commands.support.renamed_options import RenamedOption
 from axis.commands.support.session import CommandSession
 
@@ -68,7 +74,7 @@ def verify_(
     """
     import os
 
-    from axis.services.ledger.gaps import list_gaps
+    from axis.services.ledger.gaps import list_gaps, list_other_logs
     from axis.services.ledger.rollback import find_rollback
     from axis.services.ledger.signing import get_tile_folder
     from axis.services.ledger.verification import verify_log
@@ -99,6 +105,12 @@ def verify_(
         else:
             until = f"–{finding.until - 1}" if finding.until else ""
             print_line(f"#{finding.at}{until}: {finding.wrong}")
+    if log is None and (others := list_other_logs(session.engine, year)):
+        print_message(
+            "only log {log} was verified; select each of the others with --log: {others}",
+            log=year,
+            others=", ".join(map(str, others)),
+        )
     gaps = list_gaps(session.engine)
     for gap in gaps:
         print_gap(gap)

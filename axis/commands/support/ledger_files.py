@@ -75,6 +75,8 @@ def open_ledger_log(
     )
     vkey = load_verifier_key(key) if key is not None else get_local_verifier_key(session, year)
     note = source.read_checkpoint()
+    if note is None and tiles is not None:
+        raise AxisError("ledger.not-published", source=tiles)
     if note is None:
         raise AxisError("ledger.no-checkpoint", log=year)
     vkey = vkey.for_note(note).follow(note)

@@ -159,6 +159,7 @@ def _load_ledger_summary(connection: sa.Connection, year: int) -> LedgerSummary:
     stamped = find_last_timestamp(connection, year, only_tokens=True)
     return LedgerSummary(
         year=get_log_year(year),
+        log=year,
         gaps=tuple(gap.describe() for gap, _ in select_gaps(connection)),
         signed=signed.size if signed else 0,
         witnessed=cosigned.size if cosigned else 0,

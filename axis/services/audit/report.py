@@ -84,6 +84,7 @@ class LedgerSummary:
     timestamped: int = 0
     root: bytes | None = None
     gaps: tuple[BilingualText, ...] = ()
+    log: int = 0  #: the log's number, which differs from the year after a gap
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -284,6 +285,12 @@ def _build_ledger_section(ledger: LedgerSummary, lang: Lang) -> Section:
             vi=f"Mã băm gốc của {size} bản ghi đã ký", en=f"Root hash of the {size} signed entries"
         )
         blocks.append(Paragraph(f"{name.in_language(lang)}: {ledger.root.hex()}", is_note=True))
+    if ledger.log not in (0, ledger.year):
+        scope = BilingualText(
+            vi=f"Các số liệu này chỉ tính sổ cái {ledger.log}.",
+            en=f"These figures cover only log {ledger.log}.",
+        )
+        blocks.insert(1, Paragraph(scope.in_language(lang)))
     title = BilingualText(
         vi=f"Sổ cái năm {ledger.year} của toàn Trục", en=f"The axis's ledger for {ledger.year}"
     )

@@ -40,6 +40,7 @@ def export_tiles(
     Raises:
         AxisError: ``ledger.no-checkpoint``: the source has no checkpoint yet.
         AxisError: ``ledger.note-signature``: the checkpoint is not signed by the log.
+        AxisError: ``ledger.export-other-log``: the target holds another log.
         AxisError: ``ledger.tile-missing``: a tile is missing at the source.
         AxisError: ``ledger.tile-conflict``: the target has a file with the same name and different
             content.
@@ -48,6 +49,10 @@ def export_tiles(
     if note is None:
         raise AxisError("ledger.no-checkpoint", log=log)
     checkpoint = verify_checkpoint(note, key.for_note(note)).checkpoint
+    if (found := (target.read_checkpoint() or note).partition("\n")[0]) != checkpoint.origin:
+        raise AxisError(
+            "ledger.export-other-log", path=str(target.path), found=found, origin=checkpoint.origin
+        )
     done = 0
     total = sum(1 for _ in iter_new_tiles(checkpoint.size))
     for batch in _batch_tiles(iter_new_tiles(checkpoint.size)):

@@ -61,6 +61,12 @@ def list_logs_of_year(engine: sa.Engine, year: int) -> list[int]:
         return [log for log in list_logs(connection) if get_log_year(log) == year]
 
 
+def list_other_logs(engine: sa.Engine, log: int) -> list[int]:
+    """Return the ledger's logs apart from one."""
+    with open_read_connection(engine) as connection:
+        return [other for other in list_logs(connection) if other != log]
+
+
 def find_end_of_doubt(connection: sa.Connection) -> datetime | None:
     """Return the time until which the axis may have forgotten its own work, if it has."""
     times = [found.found_at for found in list_open_contradictions(connection)]

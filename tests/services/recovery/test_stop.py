@@ -11,10 +11,13 @@ from dataclasses import replace
 from datetime import UTC, datetime, timedelta
 from uuid import UUID
 
+import msgspec
 import pytest
+from click.testing import CliRunner
 from cryptography.hazmat.primitives.asymmetric.ed25519 import Ed25519PrivateKey
 from msgspec import structs
 
+import cli
 from axis.errors import AxisError
 from axis.ledger.entry import EntrySealer, LedgerEntry
 from axis.ledger.events import LedgerEvent
@@ -398,6 +401,26 @@ def test_a_monitor_follows_a_new_year_and_reports_a_gap(machine):
     machine.append()
     assert watch(2127).gap.common_size == gap.common_size
     assert {path.name for path in machine.folder.glob("seen.*")} == {"seen.2026", "seen.2027"}
+
+
+def test_an_auditor_returns_after_new_year_with_the_copy_of_the_earlier_log(machine):
+    config, copy = machine.folder / "audit.toml", machine.folder / "copy"
+    config.write_bytes(msgspec.toml.encode(machine.settings))
+
+    def call(*words):
+        done = CliRunner().invoke(cli.axis, ["--config", str(config), "ledger", *map(str, words)])
+        return getattr(done.exception, "code", 0)
+
+    assert call("export", "-o", copy, "--source", copy, "--key", machine.key) == (
+        "ledger.not-published"
+    )
+    assert call("export", "--output", copy) == 0
+    saved = (copy / "checkpoint").read_bytes()
+    machine.now += timedelta(days=3)
+    machine.append()
+    assert call("consistency", copy / "checkpoint") == 0
+    assert call("export", "--output", copy) == "ledger.export-other-log"
+    assert (copy / "checkpoint").read_bytes() == saved
 
 
 @pytest.mark.system
