@@ -25,6 +25,7 @@ STAGES = (
     stages.renew_certificate,
     stages.lose_national_axis,
     stages.fill_disk,
+    stages.fill_backup_disk,
     stages.change_key,
     stages.restore_last_night,
     stages.upgrade,

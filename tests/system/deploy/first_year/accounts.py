@@ -68,7 +68,8 @@ def check_witness(p: Province) -> None:
     assert httpx.get(url, trust_env=False).text.startswith(f"{origin}\n")
     for log in (p.year, p.year + 100, p.year + 101):
         p.run(f"axis ledger verify --log {log}")
-    p.run("axis audit consistency")
+    p.run("axis audit consistency\naxis ledger consistency copy/checkpoint")
+    assert "ledger.export-other-log" in p.run("axis ledger export --output copy || true")
 
 
 def check_growth(p: Province) -> None:

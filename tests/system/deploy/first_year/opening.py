@@ -28,12 +28,14 @@ from tests.system.deploy.systemd_guest import boot_guest
 from tests.system.deploy.systemd_root import build_next_package, get_cached
 from tests.system.deploy.windows_computer import build_installer
 
-#: The documents, the database and the queues share one small disk.
+#: The documents, the database and the queues share one small disk. The backup has another.
 _MOUNT_DISK = """\
 for name in axis postgresql rabbitmq; do
     mkdir /mnt/disk/$name /var/lib/$name
     mount --bind /mnt/disk/$name /var/lib/$name
 done
+mkdir /srv/backup
+mount -t tmpfs -o size=3G,mode=755 backup /srv/backup
 """
 _ISSUE_TLS = """\
 new="openssl req -x509 -newkey rsa:2048 -noenc -days 1500"

@@ -46,10 +46,10 @@ smtp_ca = "/srv/axis/tls-ca.pem"
 
 def install(p: Province) -> tuple[str, ...]:
     """Install the axis, a witness and the link, and move the province's own office."""
-    shutil.copytree(p.folder / "tls", p.guest.root / "root/tls")
+    shutil.copytree(p.folder / "tls", p.guest.root / "srv/safe")
     p.guest.follow("cd /mnt/packages\n")
     answers = "--host localhost --province H41 --backup /srv/backup --admins hoa,nam"
-    tls = "--certificate /root/tls/server.pem --key /root/tls/server.key"
+    tls = "--certificate /srv/safe/server.pem --key /srv/safe/server.key"
     follow(p.guest, "install.md", answers=f"{answers} {tls}")
     p.key = p.run("axis ledger key 2>/dev/null").strip()
     p.run(
@@ -61,7 +61,7 @@ def install(p: Province) -> tuple[str, ...]:
     p.run(
         "axis cert init-ca trial-ca\nfor kind in anchors intermediates; do\n"
         "sudo -u axis cp trial-ca/$kind/* /var/lib/axis/certs/$kind; done\n"
-        "install -o axis /root/tls/ca.pem tls-ca.pem\n"
+        "install -o axis /srv/safe/ca.pem tls-ca.pem\n"
         f"printf '{PASSWORD.decode()}' | install -o axis -m 600 /dev/stdin smtp.password\n"
         f"printf {SECRET} | install -o axis -m 600 /dev/stdin vdxp.secret"
     )
@@ -185,7 +185,20 @@ def fill_disk(p: Province) -> tuple[str, ...]:
     return ("doctor.disk-full",)
 
 
+def fill_backup_disk(p: Province) -> tuple[str, ...]:
+    """The backup server has no room for the next part of the database's log."""
+    p.run("fallocate -l $(($(df -B1 --output=avail /srv/backup | tail -1) - 8192)) /srv/backup/x")
+    p.run("sudo -iu postgres psql -c 'select pg_switch_wal()'")
+    # Commands that record an action would wait too, so the administrators only get the mail.
+    p.wait_until_empty(lambda: {"doctor.commits-blocked"} - set(p.list_alerts()))
+    p.skip(minutes=2)
+    p.wait_until_empty(lambda: not p.read_new_mail())
+    p.run("rm /srv/backup/x")
+    return ("doctor.commits-blocked",)
+
+
 def change_key(p: Province) -> tuple[str, ...]:
+    p.run("axis ledger export --output copy")  # an auditor compares it in the next year
     p.run_with_approval('axis notary rotate --yes --why "thay khóa định kỳ"')
     assert p.run("axis ledger key 2>/dev/null").split()[0] != p.key
     return ()
