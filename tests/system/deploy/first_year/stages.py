@@ -262,6 +262,10 @@ def pass_new_year(p: Province) -> tuple[str, ...]:
 def renew_token(p: Province) -> tuple[str, ...]:
     """The tokens of the first day expire. The agent renews its own."""
     p.skip_to(datetime(p.year + 1, 2, 26, 9, tzinfo=VIETNAM_TIMEZONE), "doctor.token-ends")
+    # The agent asks for a renewal at its start, and its timer ignores the skipped time.
+    p.computer.wine.run("net", "stop", "AxisAgent")
+    p.wait_until_empty(p.computer.list_programs)
+    p.computer.wine.run("net", "start", "AxisAgent")
     p.wait_for_alert("doctor.token-ends")
     _give_token(p, "--rotate")
     p.wait_until_empty(p.list_alerts)
