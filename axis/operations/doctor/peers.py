@@ -53,7 +53,10 @@ def check_peers(context: CheckContext, findings: CheckFindings) -> None:
         if peer.vxp_system_id is None:
             continue
         own = [item for item in held if item.system_id == system]
-        times = _check_held_items(own, now, findings) | _check_outcomes(context, system, findings)
+        # An outage has its own alert, so a package does not become overdue during it.
+        overdue_before = (peer.failed_at or now) - LINK_PATIENCE
+        times = _check_held_items(own, overdue_before, findings)
+        times |= _check_outcomes(context, system, overdue_before, findings)
         # An acknowledged alert sends no notifications, so the latest failure gets its own alert.
         latest = max(times, key=times.__getitem__, default="")
         if len(times) > 1 and now - times[latest] < _NEW_FAILURE_PERIOD:
@@ -68,7 +71,7 @@ def check_peers(context: CheckContext, findings: CheckFindings) -> None:
 
 
 def _check_held_items(
-    items: Sequence[HeldItem], now: datetime, findings: CheckFindings
+    items: Sequence[HeldItem], overdue_before: datetime, findings: CheckFindings
 ) -> dict[str, datetime]:
     """Report held packages, and return since when each has been held."""
     undelivered = [item for item in items if item.state is HeldState.UNDELIVERED]
@@ -76,7 +79,7 @@ def _check_held_items(
         item
         for item in items
         if item.state is HeldState.HELD
-        if item.refusal.code not in _PASSING_CODES or now - item.since > LINK_PATIENCE
+        if item.refusal.code not in _PASSING_CODES or item.since < overdue_before
     ]
     if late:
         ((reason, _),) = Counter(item.refusal.code for item in late).most_common(1)
@@ -89,7 +92,7 @@ def _check_held_items(
 
 
 def _check_outcomes(
-    context: CheckContext, system: str, findings: CheckFindings
+    context: CheckContext, system: str, overdue_before: datetime, findings: CheckFindings
 ) -> dict[str, datetime]:
     """Report refusals and overdue unknown outcomes, and return the failure time of each package."""
     now = context.now()
@@ -100,7 +103,7 @@ def _check_outcomes(
     with transaction(context.engine) as connection:
         for group in count_by_cause(connection, chosen):
             count, cause = group.deliveries, group.key
-            is_late = cause == LinkCause.UNKNOWN and now - (group.oldest or now) > LINK_PATIENCE
+            is_late = cause == LinkCause.UNKNOWN and (group.oldest or now) < overdue_before
             if not (is_late or cause in {LinkCause.REFUSED, *FAILED_LINK_CAUSES}):
                 continue
             findings.add(AxisError("doctor.peer-refused", system=system, count=count, cause=cause))

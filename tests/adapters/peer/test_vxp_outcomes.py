@@ -199,6 +199,24 @@ async def test_a_refusal_after_a_lost_answer_leaves_the_outcome_unknown(province
     assert province.count_entries("possible-duplicate") == 1
 
 
+@pytest.mark.parametrize(
+    ("dropped", "overdue"),
+    [({"sendEdoc"}, "doctor.peer-refused"), ({"downloadEdoc", "getEdoc"}, "doctor.peer-held")],
+)
+async def test_a_package_that_an_outage_interrupts_is_no_second_problem(province, dropped, overdue):
+    nation, hour = province.nation, timedelta(hours=1)
+    nation.fault = lambda name: "drop" if name in dropped else None
+    nation.post(package(document(2, sender=G22, to=(H41,))))
+    await province.send(package(document(1, sender=H41, to=(G22,))))
+    await province.run_link()
+    nation.fault = lambda _: "page"
+    await province.run_link()
+    assert province.diagnose(hour) - {"doctor.peer-unlisted"} == {"doctor.peer-down"}
+
+    province.query("update peer set failed_at = failed_at + interval '30 minutes'")
+    assert overdue in province.diagnose(hour)  # it was overdue before the outage began
+
+
 @pytest.mark.parametrize("fault", ["drop", "lose"])
 async def test_a_row_without_number_and_subject_matches_only_for_its_recipient(province, fault):
     nation, faults = province.nation, [fault]
