@@ -60,6 +60,7 @@ from axis.store.alarms import (
     select_alarms,
 )
 from axis.store.engine import transaction
+from axis.store.errors import DatabaseUnavailableError
 
 log = logging.getLogger(__name__)
 
@@ -113,7 +114,7 @@ class HealthMonitor:
     def record_alarms(self, answers: Iterable[CheckOutcome]) -> None:
         """Raise or clear alarms based on the health check results.
 
-        This is step 2 of :meth:`run_once`. A check that could not run leaves its alarms unchanged.
+        This is step 2 of :meth:`run_once`. A check that did not finish leaves its alarms active.
         """
         now = self._clock()
         with transaction(self._engine) as connection:
@@ -132,8 +133,9 @@ class HealthMonitor:
                 }
                 old = before.get(outcome.check.name)
                 known = {(code, subject) for code, subject in (old.troubles if old else ())}
-                if outcome.verdict is CheckStatus.UNKNOWN:
-                    raised |= known
+                if outcome.verdict is CheckStatus.UNKNOWN or not outcome.is_complete:
+                    # An earlier outage of the database is over, because it has just answered.
+                    raised |= {key for key in known if key[0] != DatabaseUnavailableError.code}
                 for code, subject in sorted(known - raised):
                     mark_alarms_ended(connection, code, [subject], at=now)
                 results.append(

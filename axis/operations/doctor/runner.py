@@ -160,26 +160,30 @@ class _CheckThread:
         except TimeoutError:
             waited = self._call.elapsed_s
             late = _build_incomplete_error(self._check, f"timed out after {waited:.1f} s")
-            return _build_outcome(self._check, CheckFindings(troubles=[late]), waited)
+            return _build_outcome(self._check, CheckFindings(), waited, stopped_by=late)
 
 
 def _run_check(
     check: HealthCheck, context: CheckContext, resources: _CheckResources
 ) -> CheckOutcome:
-    findings, began = CheckFindings(), time.monotonic()
+    findings, began, stopped_by = CheckFindings(), time.monotonic(), None
     try:
         with resources.hold():
             check.look(context, findings)
     except AxisError as error:
-        findings.add(error)
+        stopped_by = error
     except Exception as error:
         # Catch everything: a bug in one check must not hide the results of the others.
         log.exception("health check failed with an exception", extra={"check": check.name})
-        findings.add(_build_incomplete_error(check, f"{type(error).__name__}: {error}"))
-    return _build_outcome(check, findings, time.monotonic() - began)
+        stopped_by = _build_incomplete_error(check, f"{type(error).__name__}: {error}")
+    return _build_outcome(check, findings, time.monotonic() - began, stopped_by=stopped_by)
 
 
-def _build_outcome(check: HealthCheck, findings: CheckFindings, took_s: float) -> CheckOutcome:
+def _build_outcome(
+    check: HealthCheck, findings: CheckFindings, took_s: float, *, stopped_by: AxisError | None
+) -> CheckOutcome:
+    if stopped_by is not None:
+        findings.add(stopped_by)
     statuses = [get_problem_status(problem) for problem in findings.troubles]
     return CheckOutcome(
         check=check,
@@ -187,6 +191,7 @@ def _build_outcome(check: HealthCheck, findings: CheckFindings, took_s: float) -
         facts=dict(findings.facts),
         troubles=tuple(findings.troubles),
         took_s=took_s,
+        is_complete=stopped_by is None,
     )
 
 
@@ -207,4 +212,4 @@ def _build_incomplete_error(check: HealthCheck, reason: str) -> CheckIncompleteE
 
 def _build_skipped_outcome(check: HealthCheck, needs: str) -> CheckOutcome:
     error = AxisError("doctor.skipped", check=check.name, needs=needs)
-    return _build_outcome(check, CheckFindings(troubles=[error]), 0.0)
+    return _build_outcome(check, CheckFindings(), 0.0, stopped_by=error)

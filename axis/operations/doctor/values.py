@@ -124,3 +124,4 @@ class CheckOutcome:
     facts: Mapping[str, Fact]
     troubles: tuple[AxisError, ...]
     took_s: float
+    is_complete: bool = True  #: False if the check stopped before it had examined everything

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import asyncio
+import dataclasses
 import json
 from collections.abc import Iterator
 from contextlib import ExitStack
@@ -18,10 +19,12 @@ from click.testing import CliRunner, Result
 from cryptography.hazmat.primitives.serialization import Encoding, PublicFormat
 from msgspec.structs import replace
 
+from axis.broker.errors import BusUnavailableError
 from axis.errors import AxisError
 from axis.ledger.entry import EntrySealer
 from axis.operations.alerts.send import check_alert_settings
 from axis.operations.alerts.watch import HealthMonitor
+from axis.operations.doctor import runner
 from axis.operations.doctor.runner import run_checks
 from axis.sections import AlertSettings
 from axis.services.systems.webhooks.keys import read_webhook_key
@@ -153,6 +156,32 @@ def installation(
             certificate=tmp_path / "endpoint.pem",
             stack=stack,
         )
+
+
+@pytest.mark.parametrize("has_found_another", [False, True])
+@pytest.mark.parametrize(
+    "error", [DatabaseUnavailableError.code, BusUnavailableError.code, "a bug"]
+)
+async def test_an_alert_is_not_over_because_its_check_was_interrupted(
+    installation, monkeypatch, error, has_found_another
+):
+    def interrupted(_, findings):
+        if has_found_another:
+            findings.add(AxisError("doctor.slot-behind", slot="backup"))
+        raise ValueError(error) if error == "a bug" else AxisError(error)
+
+    installation.serve_mail()
+    await installation.round()
+    await installation.round(minutes=3)
+    with monkeypatch.context() as patch:
+        checks = [dataclasses.replace(runner.CHECKS["disk"], look=interrupted)]
+        patch.setattr(runner, "ALL_CHECKS", checks)
+        await installation.round(minutes=1)
+    await installation.round(minutes=1)
+    await installation.round(minutes=3)
+    assert installation.kinds(OPERATOR) == ["raised"]
+    await installation.round(installation.settings, minutes=1)
+    assert installation.kinds(OPERATOR) == ["raised", "over"]
 
 
 async def test_a_full_disk_sends_one_alert_after_the_mail_server_was_down(
