@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import secrets
+from copy import copy
 from datetime import UTC, datetime
 from typing import Final
 
@@ -60,7 +61,7 @@ def open_delivered_package(
         envelope, signature = trust.open(body, at=at)
         return envelope, trust.apply_weakness(envelope, signature, delivery.weak)
     except AxisError as error:
-        failure = error
+        failure = copy(error)  # its traceback would form a cycle that keeps the package in memory
     refused = None
     if key is not None and (trust.tolerates(delivery.weak) or trust.refuses(delivery.weak)):
         key.follow(memory.checkpoint(key.name))

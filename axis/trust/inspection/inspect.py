@@ -6,6 +6,7 @@ Whether the sender is authorised is checked later, by :mod:`axis.delivery.admiss
 from __future__ import annotations
 
 from collections.abc import Sequence
+from copy import copy
 
 import msgspec
 
@@ -32,7 +33,7 @@ from axis.trust.values import SignatureWeakness, VerifiedSignature
 from axis.trust.verify import verify_signature_in_steps
 
 
-class PackageInspection(msgspec.Struct, frozen=True, kw_only=True, gc=False):
+class PackageInspection(msgspec.Struct, frozen=True, kw_only=True):
     """The result of inspecting a package that has a valid envelope.
 
     It holds the envelope and either the verified signature or the verification error.
@@ -53,7 +54,7 @@ class PackageInspection(msgspec.Struct, frozen=True, kw_only=True, gc=False):
             AxisError: the reason why the package has no valid signature.
         """
         if isinstance(self.signature, AxisError):
-            raise self.signature
+            raise copy(self.signature)  # the original would get a traceback that refers to it
         return self.signature
 
     def discard_signature(self, cause: AxisError) -> VerifiedSignature:
@@ -172,6 +173,8 @@ def _run_inspection_steps(
             weak = _verify_weak_signature(body, package)
         except AxisError as error:
             signature = _choose_cause(signature, error)
+    if isinstance(signature, AxisError):
+        signature = copy(signature)  # without the traceback, which keeps the package in memory
     yield
     # 4. The attachments, for executable content.
     return PackageInspection(

@@ -3,8 +3,10 @@
 from __future__ import annotations
 
 import asyncio
+import gc
 import hashlib
 import math
+import sys
 from datetime import UTC, datetime
 from io import BytesIO
 from threading import Event
@@ -130,6 +132,21 @@ def test_a_client_accepts_exactly_what_the_axis_confirms_and_its_settings_allow(
     with world.client("vpcp") as other:
         about = str(deliveries[0].delivery_id)
         assert other.run(fetch_trust_statement(setup.log_key, delivery=about)) is None
+
+
+def test_a_client_keeps_no_package_in_memory_after_it_has_been_received(world: Running):
+    truth, kept = post_every_kind(world), {}
+    with world.client("nghean", trust=Trust(anchors=world.anchors)) as client:
+        gc.disable()  # the collector counts objects, so it would let large packages pile up
+        try:
+            for delivery in client.waiting().items:
+                body = client.fetch(delivery).body
+                unshared = bytes(len(body))
+                others = sys.getrefcount(body) - sys.getrefcount(unshared)
+                kept[delivery.sign.partition("/")[0]] = others
+        finally:
+            gc.enable()
+    assert kept == dict.fromkeys(truth, 0)
 
 
 def count_refused(world: Running) -> int:
