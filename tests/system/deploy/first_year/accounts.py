@@ -48,10 +48,13 @@ def check_evidence(p: Province, seed: int) -> None:
         )
         evidence = read_evidence(p, letter.number)
         (attachment,), (document,) = evidence["attachments"], evidence["documents"]
-        assert attachment["sha256"] == hashlib.sha256(letter.content).hexdigest()
+        assert attachment["file_sha256"] == hashlib.sha256(letter.content).hexdigest()
         others = {G22, H14} if letter.sender in (G22, H14) else set()
         named = {code for group in document["recipients"] for code in group["addresses"]}
-        assert named == set(letter.recipients) - others
+        addressed = set(letter.recipients) - others
+        # A merged office and its successor are one recipient.
+        twice = {old for old, new in p.traffic.successors.items() if new in addressed}
+        assert addressed - twice <= named <= addressed, (letter.number, document)
         for group in document["recipients"]:
             assert group["text"][1].startswith("đã nhận"), document
         with ZipFile(p.desk / f"{letter.number}.zip") as file:

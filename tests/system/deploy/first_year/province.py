@@ -141,16 +141,19 @@ class Province:
         self.usage[name]["letters"] = len(self.traffic.letters)
 
     def _measure(self) -> dict[str, int]:
-        usage = {n: int(v) for n, v in re.findall(r"(?m)^(\w+) (\d+)$", self.run(_MEASURE))}
+        """Return the lowest of several samples, because a round of health checks adds threads."""
+        usage, temporary = {}, self.list_temporary_files()
+        for _ in range(4):
+            for name, value in re.findall(r"(?m)^(\w+) (\d+)$", self.run(_MEASURE)):
+                usage[name] = min(int(value), usage.get(name, int(value)))
+            time.sleep(2)  # a file that is being written is gone afterwards
         for process in Path("/proc").glob("[0-9]*") if self.computer else ():
             with suppress(OSError):
                 is_ours = (process / "cwd").resolve().is_relative_to(self.computer.wine.prefix)
                 if is_ours and b"axis_windows.host" in (process / "cmdline").read_bytes():
                     size = re.search(r"RssAnon:\s*(\d+)", (process / "status").read_text())
                     usage["agent"] = int(size[1]) // 1024
-        first = self.list_temporary_files()
-        time.sleep(3)  # a file that is being written is gone by then
-        return usage | {"temporary": len(first & self.list_temporary_files())}
+        return usage | {"temporary": len(temporary & self.list_temporary_files())}
 
     def list_temporary_files(self) -> set[str]:
         found = self.run("find /var/lib/axis /srv/backup -type f || true").splitlines()
