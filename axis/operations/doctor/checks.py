@@ -275,6 +275,15 @@ ALL_CHECKS: Final = (
         needs=_NEEDS_DATABASE,
     ),
     HealthCheck(
+        name="weak-signatures",
+        look=trust.check_signature_policies,
+        en="permissions for weak signatures that end soon",
+        vi="các quyền dùng chữ ký yếu sắp hết hạn",
+        why_en="without it, a system's unsigned or weakly signed packages are refused",
+        why_vi="khi quyền hết hạn, gói tin chưa ký số hoặc có chữ ký yếu của hệ thống bị từ chối",
+        needs=_NEEDS_DATABASE,
+    ),
+    HealthCheck(
         name="revocation",
         look=trust.check_revocation_data,
         en="CRLs and OCSP responses are available and up to date",

@@ -26,6 +26,7 @@ from axis.services.certificates.trust_source import TrustSource
 from axis.services.ledger.cosigning import parse_witness
 from axis.services.ledger.rollback import find_rollback
 from axis.services.ledger.witness_monitor import require_cosignatures
+from axis.services.peers.link_status import POLICY_NOTICE
 from axis.services.recovery.items import iter_lost_content, list_items
 from axis.store.access import select_tokens
 from axis.store.checkpoints import find_cosigned_size, find_first_checkpoint_above
@@ -33,9 +34,10 @@ from axis.store.checks import select_notary_backlog
 from axis.store.engine import transaction
 from axis.store.ledger import find_latest_log
 from axis.store.lock import is_role_lock_held
+from axis.store.peers import select_peers
 from axis.store.revocation import list_valid_ocsp_digests
 from axis.store.systems import list_system_states
-from axis.store.trust import select_registered_certificates
+from axis.store.trust import select_registered_certificates, select_signature_policies
 from axis.trust.certificates import (
     format_issuer,
     format_subject,
@@ -45,6 +47,7 @@ from axis.trust.certificates import (
 from axis.trust.file_problems import find_file_problems
 from axis.trust.material import TrustFolder
 from axis.trust.registry import CertificateState, RegisteredCertificate
+from axis.trust.values import SignaturePolicy
 
 #: The certificate with which nginx serves the gateway, as installed by the guides.
 TLS_CHAIN: Final = Path("/etc/axis/tls/chain.pem")
@@ -121,6 +124,28 @@ def check_tokens(context: CheckContext, findings: CheckFindings) -> None:
             findings.add(
                 AxisError("doctor.token-ends", system_id=system_id, name=token_id, at=at, mark=mark)
             )
+
+
+def check_signature_policies(context: CheckContext, findings: CheckFindings) -> None:
+    """Check that no system is about to lose its permission for weak signatures.
+
+    The check of the links covers the permission that a VXP link needs.
+    """
+    with transaction(context.engine) as connection:
+        policies, states = select_signature_policies(connection), list_system_states(connection)
+        links = {peer.system_id for peer in select_peers(connection) if peer.vxp_system_id}
+    findings.note(policies=len(policies))
+    ending = [
+        each
+        for each in policies
+        if each.policy is not SignaturePolicy.STRICT
+        and each.system_id not in links
+        and states.get(each.system_id) == SystemState.ACTIVE
+        and abs(each.until - context.now()) < POLICY_NOTICE
+    ]
+    for each in ending[:_MAX_FINDINGS]:
+        system, policy, at = each.system_id, each.policy.value, each.until.isoformat("T", "minutes")
+        findings.add(AxisError("doctor.policy-ends", system=system, policy=policy, at=at))
 
 
 def _find_warning_threshold(days: list[int], left: int) -> int:

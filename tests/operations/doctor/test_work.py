@@ -23,6 +23,7 @@ from axis.operations.doctor.values import CheckContext, CheckFindings, CheckStat
 from axis.sections import DoctorSettings
 from axis.services.installation.key_files import create_notary_key
 from axis.services.ledger.signing import has_signing_key
+from axis.services.systems.policies import set_signature_policy
 from axis.settings import NotarySettings
 from axis.store import ledger
 from axis.store.access import insert_token
@@ -34,6 +35,7 @@ from axis.store.systems import save_last_requests, save_queue_health
 from axis.store.tables.delivery import DELIVERY, PACKAGE
 from axis.trust.access.values import CredentialValidity, StoredToken
 from axis.trust.pki import write_crls
+from axis.trust.values import SignaturePolicy
 from axis.workers.notary.process import sequence_pending_entries
 from tests.operations.doctor.conftest import answer_of, codes, now
 from tests.support.commands import call
@@ -107,6 +109,18 @@ def test_disconnected_systems_are_reported_on_a_weekend(axis: Installation) -> N
             save_last_requests(connection, {system_id: last})
         answer = answer_of(axis.settings, "systems", now=lambda: saturday + timedelta(hours=2))
         assert ([trouble.code for trouble in answer.troubles], answer.verdict) == ([code], verdict)
+
+
+def test_a_permission_for_weak_signatures_is_reported_before_it_ends(axis: Installation) -> None:
+    def find(policy, days_left):
+        until = now() + timedelta(days=days_left)
+        set_signature_policy(axis.engine, "vpcp", policy, until=until, reason="cũ", now=now())
+        return codes(axis.settings, "weak-signatures")
+
+    assert codes(axis.settings, "weak-signatures") == []
+    for policy in SignaturePolicy:
+        ending = [] if policy is SignaturePolicy.STRICT else ["doctor.policy-ends"]
+        assert [find(policy, days) for days in (31, 29, -1, -31)] == [[], ending, ending, []]
 
 
 def test_expiring_certificates_and_revocation_lists_are_found_in_time(axis: Installation) -> None:

@@ -260,17 +260,20 @@ def pass_new_year(p: Province) -> tuple[str, ...]:
 
 
 def renew_token(p: Province) -> tuple[str, ...]:
-    """The tokens of the first day expire. The agent renews its own."""
-    p.skip_to(datetime(p.year + 1, 2, 26, 9, tzinfo=VIETNAM_TIMEZONE), "doctor.token-ends")
+    """The first day's tokens and its permission for unsigned packages expire."""
+    alerts = ("doctor.token-ends", "doctor.policy-ends")
+    p.skip_to(datetime(p.year + 1, 2, 26, 9, tzinfo=VIETNAM_TIMEZONE), *alerts)
     # The agent asks for a renewal at its start, and its timer ignores the skipped time.
     p.computer.wine.run("net", "stop", "AxisAgent")
     p.wait_until_empty(p.computer.list_programs)
     p.computer.wine.run("net", "start", "AxisAgent")
-    p.wait_for_alert("doctor.token-ends")
+    for code in alerts:
+        p.wait_for_alert(code)
     _give_token(p, "--rotate")
+    p.run(f"axis policy signing eoffice legacy-unsigned --until {p.year + 2}-03-09 --why 'gia hạn'")
     p.wait_until_empty(p.list_alerts)
     p.skip_to(datetime(p.year + 1, 3, 16, 9, tzinfo=VIETNAM_TIMEZONE))
-    return ("doctor.token-ends",)
+    return alerts
 
 
 def _register(p: Province, code: str, system) -> None:
