@@ -20,7 +20,7 @@ from adapters.tools.chaos.model.views import (
     VERDICT_ASPECT,
 )
 from axis.delivery import changes, references, resubmission, states, statuses, tasks
-from axis.delivery.admission import admit
+from axis.delivery.admission import admit, routes
 from axis.delivery.document_set import DocumentSet
 from axis.delivery.states import DeliveryEvent, DeliveryState
 from axis.delivery.status_rules import StatusEffect
@@ -141,7 +141,7 @@ def an_urgent_recall_overtakes_its_document(patch):
 
 @planted("new office", VERDICT_ASPECT)
 def one_unknown_address_refuses_a_peers_package(patch):
-    patch.setattr(admit, "_UNKNOWN_ADDRESS_ERRORS", ())
+    patch.setattr(routes, "_UNKNOWN_ADDRESS_ERRORS", ())
 
 
 @planted("proxy", STATE_ASPECT)
