@@ -96,7 +96,9 @@ def _usually_holds(compare: Callable[[], bool]) -> bool:
 
 def _measure(field: TextField, units: Sequence[str], frame: tuple[str, str], size: int) -> float:
     length = (size - len("".join(frame))) // len(units)
-    text = "".join([frame[0], *(unit * (length // len(unit)) for unit in units), frame[1]])
+    # A character counts as at most two bytes, so that twice the size still fits into a URL.
+    runs = (unit * int(length / max(len(unit), len(unit.encode()) / 2)) for unit in units)
+    text = "".join([frame[0], *runs, frame[1]])
     started = time.process_time()
     field.submit(text)
     return time.process_time() - started
