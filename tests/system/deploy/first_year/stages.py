@@ -187,7 +187,7 @@ def fill_disk(p: Province) -> tuple[str, ...]:
 
 def fill_backup_disk(p: Province) -> tuple[str, ...]:
     """The backup server has no room for the next part of the database's log."""
-    p.run("fallocate -l $(($(df -B1 --output=avail /srv/backup | tail -1) - 8192)) /srv/backup/x")
+    p.run("cat /dev/zero > /srv/backup/x || truncate --size -8192 /srv/backup/x")
     p.run("sudo -iu postgres psql -c 'select pg_switch_wal()'")
     # Commands that record an action would wait too, so the administrators only get the mail.
     p.wait_until_empty(lambda: {"doctor.commits-blocked"} - set(p.list_alerts()))
