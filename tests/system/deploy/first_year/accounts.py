@@ -52,9 +52,9 @@ def check_evidence(p: Province, seed: int) -> None:
         others = {G22, H14} if letter.sender in (G22, H14) else set()
         named = {code for group in document["recipients"] for code in group["addresses"]}
         addressed = set(letter.recipients) - others
-        # A merged office and its successor are one recipient.
-        twice = {old for old, new in p.traffic.successors.items() if new in addressed}
-        assert addressed - twice <= named <= addressed, (letter.number, document)
+        # A merged office and its successor are one recipient, under either address.
+        twins = {code for pair in p.traffic.successors.items() if named & {*pair} for code in pair}
+        assert addressed - twins <= named <= addressed, (letter.number, document)
         for group in document["recipients"]:
             assert group["text"][1].startswith("đã nhận"), document
         with ZipFile(p.desk / f"{letter.number}.zip") as file:
