@@ -279,7 +279,7 @@ ALL_CHECKS: Final = (
         look=trust.check_signature_policies,
         en="permissions for weak signatures that end soon",
         vi="các quyền dùng chữ ký yếu sắp hết hạn",
-        why_en="without it, a system's unsigned or weakly signed packages are refused",
+        why_en="when a permission ends, unsigned or weakly signed packages are refused",
         why_vi="khi quyền hết hạn, gói tin chưa ký số hoặc có chữ ký yếu của hệ thống bị từ chối",
         needs=_NEEDS_DATABASE,
     ),

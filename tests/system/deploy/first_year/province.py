@@ -146,7 +146,7 @@ class Province:
         for _ in range(4):
             for name, value in re.findall(r"(?m)^(\w+) (\d+)$", self.run(_MEASURE)):
                 usage[name] = min(int(value), usage.get(name, int(value)))
-            time.sleep(2)  # a file that is being written is gone afterwards
+            time.sleep(2)  # spreads the samples, and lets files that are being written disappear
         for process in Path("/proc").glob("[0-9]*") if self.computer else ():
             with suppress(OSError):
                 is_ours = (process / "cwd").resolve().is_relative_to(self.computer.wine.prefix)

@@ -267,7 +267,7 @@ def renew_token(p: Province) -> tuple[str, ...]:
     p.computer.wine.run("net", "stop", "AxisAgent")
     p.wait_until_empty(p.computer.list_programs)
     p.computer.wine.run("net", "start", "AxisAgent")
-    # Both mails are due after one skip. A second one would make the first one's effects last.
+    # Both mails are due after one skip. A second skip would mail the first one's brief alarms.
     p.wait_for_alert("doctor.token-ends")
     _give_token(p, "--rotate")
     p.run(f"axis policy signing eoffice legacy-unsigned --until {p.year + 2}-03-09 --why 'gia hạn'")
