@@ -29,7 +29,7 @@ from tests.system.manual.pages import PAGES, blocks, follow
 
 WITNESS = "env AXIS_CONFIG=/srv/witness/axis.toml /srv/witness/usr/lib/axis/bin/axis witness"
 AGENT = (rf"{PROGRAM}\Scripts\axis.exe", "agent")
-#: The only setting that differs from a real installation is the interval of the health checks.
+#: These differ from a real installation's settings only in the interval of the health checks.
 SETTINGS = """
 [trust]
 crl_urls = ["{crls}/root.crl", "{crls}/issuing.crl"]
@@ -73,6 +73,9 @@ def install(p: Province) -> tuple[str, ...]:
     settings.write_text(settings.read_text().replace("[notary]\n", notary) + more)
     p.run("systemctl restart axis")
     p.run("axis alert silence clock.gap --for 400d --why 'the test skips time'")
+    # PostgreSQL would take each skip for a timeout of the backup's connection, and close it.
+    no_timeout = "alter system set wal_sender_timeout = 0"
+    p.run(f"sudo -iu postgres psql -c '{no_timeout}' -c 'select pg_reload_conf()'")
 
     first, second, *_ = blocks(PAGES / "province.md")
     others = [f"{DEPARTMENT},Sở Y tế,provincial,{H41}"]
@@ -267,8 +270,7 @@ def renew_token(p: Province) -> tuple[str, ...]:
     p.computer.wine.run("net", "stop", "AxisAgent")
     p.wait_until_empty(p.computer.list_programs)
     p.computer.wine.run("net", "start", "AxisAgent")
-    # Both mails are due after one skip. A second skip would mail the first one's brief alarms.
-    p.wait_for_alert("doctor.token-ends")
+    p.wait_for_alert("doctor.token-ends")  # both alerts are due at the same time
     _give_token(p, "--rotate")
     p.run(f"axis policy signing eoffice legacy-unsigned --until {p.year + 2}-03-09 --why 'gia hạn'")
     p.wait_until_empty(p.list_alerts)
