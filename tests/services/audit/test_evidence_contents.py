@@ -103,6 +103,22 @@ def test_a_declined_recall_is_told_as_by_trace(world: World, tmp_path: Path) -> 
         assert any(text in printed and text in trace.stdout for text in item["text"])
 
 
+@pytest.mark.parametrize("is_under_way", [False, True])
+@pytest.mark.parametrize("addresses", [(H14,), (H14, H41), (H41, H14)])
+def test_the_summary_names_the_successor_that_has_received_a_document(
+    world: World, addresses: tuple[str, ...], is_under_way: bool
+) -> None:
+    package_id = world.send(document(to=addresses)) if is_under_way else None
+    world.reorganise("merge", H14, H41)
+    world.scheduler().run_round()
+    package_id = package_id or world.send(document(to=addresses))
+    (delivery,) = (d for d in world.deliveries(package_id).values() if d.state != "redirected")
+    world.take(delivery)
+    (described,) = verify(world, make_evidence(world, package_id)).statement.documents
+    (group,) = described.recipients
+    assert "H41" in f"{group.addresses} {group.text.en}"
+
+
 def test_a_recall_by_status_has_its_reason_and_its_answer(world: World) -> None:
     paper = document(to=(H41,))
     package_id = world.send(paper)

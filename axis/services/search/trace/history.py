@@ -114,9 +114,8 @@ class DocumentHistory:
 
     def _add_successor(self, recipient: RecipientState) -> RecipientState:
         codes = self.office_codes.get(recipient.delivery.office_id)
-        if not codes or any(
-            list_code_spellings(a).intersection(codes) for a in recipient.addresses
-        ):
+        # Readers name a recipient by its first address, even if another is the successor's own.
+        if not codes or list_code_spellings(recipient.addresses[0]).intersection(codes):
             return recipient
         return replace(recipient, successor=codes[-1])
 

@@ -37,6 +37,7 @@ def check_evidence(p: Province, seed: int) -> None:
     with ZipFile(next(p.release.glob("axis-manual-*.zip"))) as manual:
         script = manual.extract(*(n for n in manual.namelist() if n.endswith(".py")), p.folder)
     ends, chance = [usage["letters"] for usage in p.usage.values()][2:], random.Random(seed)
+    copies = p.traffic.count_copies()
     for numbers in map(range, ends, ends[1:]):
         letter = chance.choice(
             [
@@ -57,6 +58,9 @@ def check_evidence(p: Province, seed: int) -> None:
         assert addressed - twins <= named <= addressed, (letter.number, document)
         for group in document["recipients"]:
             assert group["text"][1].startswith("đã nhận"), document
+            for code in group["addresses"]:
+                if not copies[letter.number, code]:
+                    assert p.traffic.successors[code] in group["text"][1], document
         with ZipFile(p.desk / f"{letter.number}.zip") as file:
             assert file.read(attachment["file"]) == letter.content
             receipts = [file.extract(row["file"], p.folder) for row in evidence["receipts"]]
