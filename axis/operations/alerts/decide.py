@@ -12,11 +12,14 @@ An alarm in ``IMMEDIATE_ALARMS`` does not wait for ``settle_s``.
 An alarm in ``CONSEQUENCES`` waits while its cause is active, and for ``settle_s`` afterwards,
 but no longer than ``again_s``.
 
+An alarm that has given way to a worse stage of its problem is over only when that stage has ended.
+
 A silenced alarm sends no alerts. If it is still active when the silence ends, they are sent then.
 """
 
 from __future__ import annotations
 
+import re
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from datetime import datetime, timedelta
@@ -43,6 +46,7 @@ CONSEQUENCES: Final[Mapping[str, frozenset[str]]] = {
     | {"doctor.backlog", "doctor.packages-unjudged", "doctor.untold"},
     "doctor.broker-alarm": _INTAKE_STOPPED,
     "doctor.peer-down": frozenset({"doctor.peer-offices", "doctor.system-quiet"}),
+    "doctor.list-ended": frozenset({"doctor.path-invalid", "doctor.packages-unjudged"}),
     "doctor.witness-late": frozenset({"notary.cosigners-overdue"}),
     # The national axis returns the lost packages of local senders before these resubmit them.
     "recovery.items-open": frozenset({"doctor.peer-held", "doctor.peer-further-failure"}),
@@ -50,6 +54,18 @@ CONSEQUENCES: Final[Mapping[str, frozenset[str]]] = {
     "notary.rewritten": _LEDGER_STOPPED,
     "notary.rolled-back": _LEDGER_STOPPED,
 }
+#: The codes that replace each other, with the same subject, while a problem gets worse.
+STAGES: Final = (
+    ("doctor.disk", "doctor.disk-full"),
+    ("doctor.list-stale", "doctor.list-ended", "doctor.list-absent"),
+    ("doctor.certificate-ends", "doctor.certificate-urgent"),
+    (
+        *("doctor.system-quiet", "doctor.system-not-fetching", "doctor.system-failing"),
+        *("doctor.system-unreached", "doctor.urgent-waiting"),
+    ),
+)
+#: The subject of an expiry ends with its warning threshold in days.
+_EXPIRY_SUBJECT: Final = re.compile(r"(.*) (\d+) d")
 
 
 class AlertKind(StrEnum):
@@ -100,12 +116,14 @@ def decide_alerts(
         if alarm.code in CONSEQUENCES and not is_silenced(alarm, silences)
         if alarm.ended_at is None or alarm.ended_at > recently
     ]
+    worst = dict(sorted(_get_stage(alarm) for alarm in alarms if alarm.ended_at is None))
     for alarm in alarms:
         key = (alarm.code, alarm.subject)
         state = states.get(key)
         is_known = state is not None and state.first_at == alarm.first_at
         if alarm.ended_at is not None:
-            if state is not None:
+            problem, stage = _get_stage(alarm)
+            if state is not None and worst.get(problem, stage) <= stage:
                 if state.told and not is_silenced(alarm, silences):
                     decision.add_alert(AlertKind.OVER, alarm)
                 decision.forgotten.append(key)
@@ -125,7 +143,17 @@ def decide_alerts(
     return decision
 
 
+def _get_stage(alarm: AlarmRecord) -> tuple[AlarmKey, tuple[int, int]]:
+    """Return a key that all stages of an alarm's problem share, and a rank that grows with them."""
+    codes = next((codes for codes in STAGES if alarm.code in codes), (alarm.code,))
+    expiry = _EXPIRY_SUBJECT.fullmatch(alarm.subject)
+    subject, days = expiry.groups() if expiry else (alarm.subject, "0")
+    return (codes[0], subject), (codes.index(alarm.code), -int(days))
+
+
 def _is_cause(cause: AlarmRecord, alarm: AlarmRecord) -> bool:
+    if alarm.code == "doctor.path-invalid" and "certificate.revocation-" not in alarm.subject:
+        return False
     is_other_system = cause.code == "doctor.peer-down" and cause.subject != alarm.subject
     return alarm.code in CONSEQUENCES[cause.code] and not is_other_system
 

@@ -47,6 +47,7 @@ from axis.store.systems import (
 #: The sample size for a system's usual sending rate, and the minimum sample size.
 _RATE_SAMPLE_SIZE: Final = 200
 _MIN_RATE_SAMPLE_SIZE: Final = 20
+_HOUR: Final = timedelta(hours=1)
 #: The maximum number of offices or systems listed by name; the others are only counted.
 _MAX_NAMED: Final = 5
 #: The working hours in which silence is measured.
@@ -233,9 +234,7 @@ def _iter_connection_problems(
         return
     offices = sum(system.offices for system in silent)
     listed = ", ".join(names[system.system_id] for system in silent[:_MAX_NAMED])
-    hours = [
-        compute_working_time(system.since, now, days) // timedelta(hours=1) for system in silent
-    ]
+    hours = [compute_working_time(system.since, now, days) // _HOUR for system in silent]
     has_own_alert = len(silent) == 1 and bool(silent[0].urgent or hours[0])
     is_general = 2 * offices > served and not has_own_alert
     yield AxisError(
@@ -245,11 +244,13 @@ def _iter_connection_problems(
         total=served,
         names=listed + (", …" if len(silent) > _MAX_NAMED else ""),
     )
+    # A system keeps the alert that it had before most others were disconnected, as every night.
+    until = _find_outage_start(silent, served) if is_general else now
     for system, silent_hours in zip(silent, hours, strict=True):
         key, name = system.system_id, names[system.system_id]
         if system.urgent:
             yield AxisError("doctor.urgent-waiting", system=key, name=name, count=system.urgent)
-        elif silent_hours and not is_general:
+        elif system.since < until and compute_working_time(system.since, until, days) >= _HOUR:
             yield AxisError(
                 "doctor.system-unreached",
                 system=key,
@@ -257,6 +258,15 @@ def _iter_connection_problems(
                 hours=silent_hours,
                 offices=system.offices,
             )
+
+
+def _find_outage_start(silent: Sequence[SilentSystem], served: int) -> datetime:
+    """Return the time since which more than half of the served offices have been disconnected."""
+    offices = 0
+    for system in sorted(silent, key=lambda system: system.since):
+        if 2 * (offices := offices + system.offices) > served:
+            break
+    return system.since
 
 
 def _find_missing_accounts(context: CheckContext, systems: Sequence[str]) -> Sequence[str]:

@@ -7,8 +7,16 @@ from dataclasses import replace
 from datetime import UTC, datetime, timedelta
 from uuid import uuid4
 
+import pytest
+
 from axis.operations.alerts.compose import build_alert_mail, build_alert_messages
-from axis.operations.alerts.decide import CONSEQUENCES, AlertDecision, AlertKind, decide_alerts
+from axis.operations.alerts.decide import (
+    CONSEQUENCES,
+    STAGES,
+    AlertDecision,
+    AlertKind,
+    decide_alerts,
+)
 from axis.sections import AlertSettings
 from axis.store.alarms import AlarmRecord, AlertState, SilenceRule
 from tests.support.paths import CHECKOUT
@@ -146,6 +154,47 @@ def test_a_link_outage_hides_nothing_about_other_systems() -> None:
     assert set(course.cares) == {(alarm.code, alarm.subject) for alarm in (cause, other)}
 
 
+def test_an_expired_revocation_list_does_not_hide_a_revoked_certificate() -> None:
+    cause = replace(ALARM, code="doctor.list-ended", subject="CN=CA")
+    unchecked, revoked = (
+        replace(ALARM, code="doctor.path-invalid", subject=f"certificate.{problem} CA")
+        for problem in ("revocation-old-list", "revoked")
+    )
+    course = Course()
+    course.at(121, cause, unchecked, revoked, replace(ALARM, code="doctor.packages-unjudged"))
+    assert set(course.cares) == {(alarm.code, alarm.subject) for alarm in (cause, revoked)}
+
+
+@pytest.mark.parametrize(
+    ("first", "second", "is_worse"),
+    [
+        ("disk /srv", "disk-full /srv", True),
+        ("disk /srv", "disk-full /var", False),
+        ("disk-full /srv", "disk /srv", False),
+        ("list-stale CN=CA", "list-ended CN=CA", True),
+        ("certificate-ends chain.pem 60 d", "certificate-ends chain.pem 30 d", True),
+        ("certificate-ends chain.pem 30 d", "certificate-ends chain.pem 60 d", False),
+        ("certificate-ends chain.pem 30 d", "certificate-urgent chain.pem 7 d", True),
+        ("token-ends a1 30 d", "token-ends a1 7 d", True),
+        ("token-ends a1 30 d", "token-ends b2 7 d", False),
+        ("system-unreached xa", "urgent-waiting xa", True),
+    ],
+)
+def test_a_problem_that_gets_worse_is_not_reported_as_resolved(first, second, is_worse) -> None:
+    before, after = (
+        replace(ALARM, code=f"doctor.{code}", subject=subject)
+        for code, subject in (first.split(" ", 1), second.split(" ", 1))
+    )
+    course, end = Course(), START + timedelta(seconds=200)
+    assert course.at(121, before) == [AlertKind.RAISED]
+    before = replace(before, ended_at=end)
+    kinds = course.at(400, before, after)
+    assert AlertKind.RAISED in kinds
+    assert (AlertKind.OVER not in kinds) == is_worse
+    assert course.at(500, before, replace(after, ended_at=end)) == [AlertKind.OVER] * (1 + is_worse)
+    assert not course.cares
+
+
 def test_causes_and_consequences_are_error_codes() -> None:
     codes = tomllib.loads((CHECKOUT / "axis/errors.toml").read_text("utf-8"))
-    assert set(CONSEQUENCES).union(*CONSEQUENCES.values()) <= set(codes)
+    assert set(CONSEQUENCES).union(*CONSEQUENCES.values(), *STAGES) <= set(codes)

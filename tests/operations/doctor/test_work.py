@@ -7,6 +7,7 @@ from datetime import UTC, datetime, timedelta
 from pathlib import Path
 from uuid import uuid4
 
+import pytest
 import sqlalchemy as sa
 from msgspec.structs import replace
 
@@ -109,6 +110,20 @@ def test_disconnected_systems_are_reported_on_a_weekend(axis: Installation) -> N
             save_last_requests(connection, {system_id: last})
         answer = answer_of(axis.settings, "systems", now=lambda: saturday + timedelta(hours=2))
         assert ([trouble.code for trouble in answer.troubles], answer.verdict) == ([code], verdict)
+
+
+@pytest.mark.parametrize(("earlier_days", "reported"), [(0, []), (2, ["vpcp"])])
+def test_a_system_keeps_its_alert_while_most_others_are_disconnected(
+    axis: Installation, earlier_days: int, reported: list[str]
+) -> None:
+    friday = MONDAY + timedelta(days=4)
+    for system_id, at in (("vpcp", friday - timedelta(days=earlier_days)), ("khac", friday)):
+        last = LastSystemActivity(at=at, door="rest", answers_checks=True, answered_at=at)
+        with transaction(axis.engine) as connection:
+            save_last_requests(connection, {system_id: last})
+    found = answer_of(axis.settings, "systems", now=lambda: friday + timedelta(days=1)).troubles
+    assert "doctor.most-disconnected" in [problem.code for problem in found]
+    assert [p.facts["system"] for p in found if p.code == "doctor.system-unreached"] == reported
 
 
 def test_a_permission_for_weak_signatures_is_reported_before_it_ends(axis: Installation) -> None:
