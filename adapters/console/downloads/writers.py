@@ -5,7 +5,6 @@ from __future__ import annotations
 import shutil
 import time
 from collections.abc import Callable, Iterator, Mapping
-from datetime import UTC
 from pathlib import Path
 from typing import Final
 
@@ -20,7 +19,7 @@ from axis.services.audit.export_source import ProgressCallback
 from axis.services.audit.period_report import create_audit_report
 from axis.services.audit.rows import ExportFilter
 from axis.services.installation.resources import open_audit_database
-from axis.services.ledger.gaps import list_logs_of_year
+from axis.services.ledger.gaps import list_period_logs
 from axis.services.reports.creation import create_period_report
 from axis.services.reports.rendering import ReportFormat
 from axis.services.reports.scope import ReportGrouping
@@ -130,16 +129,15 @@ def _write_audit_export(
     branch = None
     if order.scope is not None:
         branch = build_province_branch(directory, order.scope, is_restricted=bool(visit.scope))
+    choice = ExportFilter(begin=order.first, end=order.last, branch=branch)
     with open_audit_database(visit.installation.settings, visit.installation.engine) as engine:
-        # Logs follow UTC, so the first hours of 1 January in Vietnam are in the previous year's.
-        years = range(order.bounds[0].astimezone(UTC).year, order.last.year + 1)
-        logs = [log for year in years for log in list_logs_of_year(engine, year)]
+        logs = list_period_logs(engine, *choice.utc_bounds)
         for log in logs or [order.first.year]:  # without a log, the export raises the error
             export_audit_rows(
                 engine,
                 visit.installation.settings,
                 folder / str(log) if len(logs) > 1 else folder,
-                ExportFilter(begin=order.first, end=order.last, branch=branch),
+                choice,
                 why=order.why,
                 form=order.form,
                 now=visit.now,

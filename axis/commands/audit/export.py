@@ -11,6 +11,7 @@ from axis.commands.support.dates import DATE_PARAM_TYPE
 from axis.commands.support.file_formats import choose_file_format
 from axis.commands.support.language import translate
 from axis.commands.support.ledger_files import (
+    period_log_option,
     print_gap,
     required_reason_option,
     show_progress_bar,
@@ -70,11 +71,7 @@ _FORMATS = ("csv", "jsonl", "parquet", "xlsx")
     show_default=True,
     help="Maximum number of rows per file.",
 )
-@click.option(
-    "--log",
-    type=int,
-    help="Number of the log, usually its year. Default: the last log in the year of --until.",
-)
+@period_log_option
 @json_option
 @click.pass_obj
 def export(
@@ -111,8 +108,10 @@ def export(
     from datetime import UTC
 
     from axis.commands.office.directory import parse_time_option
+    from axis.ledger.logs import parse_log_number
     from axis.services.audit.export import export_audit_rows
     from axis.services.audit.rows import ExportFilter
+    from axis.services.ledger.gaps import list_period_logs
     from axis.workers.process import restrict_file_permissions
 
     restrict_file_permissions(0o027)
@@ -151,9 +150,12 @@ def export(
         )
     for gap in manifest.gaps:
         print_gap(gap)
-    if manifest.gaps:
+    logs = list_period_logs(session.auditing, *choice.utc_bounds)
+    if others := [str(each) for each in logs if each != parse_log_number(manifest.origin)]:
         print_message(
-            "this export covers only {origin}; export other logs with --log", origin=manifest.origin
+            "this export covers only {origin}; export each of the other logs with --log: {others}",
+            origin=manifest.origin,
+            others=", ".join(others),
         )
     row = {
         "rows": manifest.rows,

@@ -9,7 +9,7 @@ import click
 
 from axis.commands.support.dates import DATE_PARAM_TYPE
 from axis.commands.support.file_formats import choose_file_format
-from axis.commands.support.ledger_files import log_year_option, required_reason_option
+from axis.commands.support.ledger_files import period_log_option, required_reason_option
 from axis.commands.support.letterhead import add_letterhead_options
 from axis.commands.support.session import CommandSession
 from axis.durable import write_output_file
@@ -43,7 +43,7 @@ _FORMATS = ("html", "pdf", "xlsx")
 )
 @add_letterhead_options
 @required_reason_option
-@log_year_option
+@period_log_option
 @click.pass_obj
 def report(
     session: CommandSession,

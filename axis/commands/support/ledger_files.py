@@ -30,6 +30,11 @@ if TYPE_CHECKING:
 log_year_option = click.option(
     "--log", type=int, help="Number of the log, usually its year. Default: the latest log."
 )
+period_log_option = click.option(
+    "--log",
+    type=int,
+    help="Number of the log, usually its year. Default: the last log in the year of --until.",
+)
 verifier_key_option = click.option(
     "--key",
     help="Verifier key of the ledger, or a file that contains the key; default: this "

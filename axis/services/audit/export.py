@@ -21,7 +21,6 @@ from axis.durable import replace_durably, write_durably
 from axis.errors import AxisError, Lang
 from axis.ledger.canonical import encode_canonical
 from axis.ledger.gap import GapStatement
-from axis.ledger.logs import get_log_year
 from axis.ledger.note import VerifierKey
 from axis.services.accounts.access_log import DocumentAccess, record_access
 from axis.services.audit.access import authorize_auditor, create_export_sealer, record_audit_export
@@ -43,10 +42,10 @@ from axis.services.audit.manifest import (
     sign_manifest,
 )
 from axis.services.audit.rows import ExportFilter, ExportRow
-from axis.services.ledger.checkpoints import require_latest_checkpoint, resolve_log_year
+from axis.services.ledger.checkpoints import require_latest_checkpoint, resolve_period_log
 from axis.services.ledger.gaps import list_gaps
 from axis.settings import Settings
-from axis.store.checkpoints import find_first_checkpoint_above, list_final_checkpoints
+from axis.store.checkpoints import find_first_checkpoint_above
 from axis.store.directory import load_directory
 from axis.store.engine import transaction
 from axis.structs import prepare_struct_type
@@ -144,9 +143,7 @@ def export_audit_rows(
     # 1. Authorise the auditor and log the access before reading anything, and select the rows.
     with transaction(engine) as connection:
         auditor = authorize_auditor(connection, settings.audit, why, who=who)
-        for final in list_final_checkpoints(connection) if log is None and choice.end else ():
-            log = final.log if choice.end and get_log_year(final.log) == choice.end.year else log
-        year = resolve_log_year(connection, log)
+        year = resolve_period_log(connection, log, choice.end)
         directory = load_directory(connection)
         earlier = _read_progress(folder)
         checkpoint = require_latest_checkpoint(connection, year)

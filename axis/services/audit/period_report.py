@@ -20,7 +20,7 @@ from axis.services.audit.report import (
     LedgerSummary,
     build_audit_document,
 )
-from axis.services.ledger.checkpoints import resolve_log_year
+from axis.services.ledger.checkpoints import resolve_period_log
 from axis.services.ledger.gaps import select_gaps
 from axis.services.reports.locations import OfficeSnapshot, get_office_snapshot, make_lineage_lookup
 from axis.services.reports.presentation import complete_letterhead
@@ -66,7 +66,7 @@ def create_audit_report(
         form: ``html``, ``pdf`` or ``xlsx``.
         why: the reason, which is recorded in the ledger.
         now: the current time.
-        log: the year of the log whose signed size is stated; default: the newest log.
+        log: the log whose signed size is stated; default: that of the last day, or the newest.
         lang: the reader's language.
         province: limits the report to the province with this code.
         office_ids: limits the report to these offices.
@@ -111,7 +111,7 @@ def _load_audit_report(
     office_ids: Collection[str] | None,
 ) -> AuditReport:
     """Load the figures. Offices have the names and provinces of the end of the period."""
-    ledger = _load_ledger_summary(connection, resolve_log_year(connection, log))
+    ledger = _load_ledger_summary(connection, resolve_period_log(connection, log, end))
     until = get_local_midnight(end + timedelta(days=1))
     at = min(until, now) - timedelta(microseconds=1)
     directory = load_directory(connection)

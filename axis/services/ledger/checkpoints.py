@@ -2,12 +2,13 @@
 
 from __future__ import annotations
 
-from datetime import UTC, datetime
+from datetime import UTC, date, datetime
 from typing import NamedTuple
 
 import sqlalchemy as sa
 
 from axis.errors import AxisError
+from axis.ledger.logs import get_log_year
 from axis.settings import Settings
 from axis.store.checkpoints import (
     SignedCheckpoint,
@@ -16,6 +17,7 @@ from axis.store.checkpoints import (
     find_last_cosigned_checkpoint,
     find_last_timestamp,
     list_cosignatures,
+    list_final_checkpoints,
     select_cosigned_note,
 )
 from axis.store.engine import transaction
@@ -52,6 +54,14 @@ def resolve_log_year(connection: sa.Connection, log: int | None) -> int:
     if year is None:
         raise AxisError("ledger.no-checkpoint", log=datetime.now(UTC).year)
     return year
+
+
+def resolve_period_log(connection: sa.Connection, log: int | None, end: date | None) -> int:
+    """Like :func:`resolve_log_year`, but prefer the last signed log in the year of ``end``."""
+    if log is None and end is not None:
+        signed = (final.log for final in list_final_checkpoints(connection))
+        log = max((each for each in signed if get_log_year(each) == end.year), default=None)
+    return resolve_log_year(connection, log)
 
 
 def get_latest_checkpoint(engine: sa.Engine, log: int | None = None) -> SignedCheckpoint:

@@ -55,10 +55,14 @@ def read_published_gap(source: TileSource, checkpoint: Checkpoint) -> GapStateme
     return read_gap(read_first_leaf(source, checkpoint), log) if get_segment(log) else None
 
 
-def list_logs_of_year(engine: sa.Engine, year: int) -> list[int]:
-    """Return the logs of a year. There is more than one if the year has a gap."""
+def list_period_logs(engine: sa.Engine, since: datetime, until: datetime) -> list[int]:
+    """Return the logs of a period's years, with its bounds in UTC. A gap adds a log to a year.
+
+    The first hours of 1 January in Vietnam are in the previous year's log.
+    """
+    years = range(since.year, until.year + 1)
     with open_read_connection(engine) as connection:
-        return [log for log in list_logs(connection) if get_log_year(log) == year]
+        return [log for log in list_logs(connection) if get_log_year(log) in years]
 
 
 def list_other_logs(engine: sa.Engine, log: int) -> list[int]:

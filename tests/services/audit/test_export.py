@@ -291,6 +291,30 @@ def test_a_period_of_last_year_is_read_from_the_ledger_of_that_year(
     assert "2027" in make(filled, settings, tmp_path / "new", "csv", end=date.max).origin
 
 
+def test_the_commands_name_the_logs_of_a_period_after_new_year(
+    filled: sa.Engine, settings: Settings, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    january = datetime(2027, 1, 4, tzinfo=UTC)
+    with transaction(filled) as connection:
+        ledger.append_ledger_entries(connection, [SEALER.seal(entry(2_000, at=january))])
+    sequence_pending_entries(filled, settings, now=lambda: january, elapsed=lambda: 0.0)
+    monkeypatch.setenv("AXIS_HOME", settings.home)
+    monkeypatch.setenv("AXIS_DATABASE_URL", filled.url.render_as_string(hide_password=False))
+
+    def run(command: str, name: str, *words: str) -> str:
+        result = CliRunner().invoke(axis, ["audit", command, str(tmp_path / name), *words, *WHY])
+        assert result.exit_code == 0, result.output
+        return result.stderr
+
+    assert "--log: 2026" in run("export", "all")
+    assert "--log: 2026" in run("export", "night", "--from", "2027-01-01")
+    assert "--log" not in run("export", "new", "--from", "2027-01-02")
+    assert "--log" not in run("export", "old", "--until", "2026-12-31")
+    run("report", "old.html", "--from", "2026-01-01", "--until", "2026-12-31")
+    root = get_latest_checkpoint(filled, 2026).root
+    assert root.hex() in (tmp_path / "old.html").read_text("utf-8")
+
+
 def test_another_export_is_not_mixed_into_the_folder(
     filled: sa.Engine, settings: Settings, tmp_path: Path
 ) -> None:
