@@ -476,6 +476,17 @@ def test_what_waits_is_found_by_names_and_an_unknown_name_is_no_empty_list(
     assert kept == {"province": H14, "need": "yes"}
 
 
+def test_an_alarm_keeps_the_remedy_for_its_cause(operator: Caller) -> None:
+    cause = AxisError("doctor.list-absent", issuer="CA").describe_cause()
+    refusal = AxisError("doctor.path-invalid", count=1, name="a", **cause).refusal
+    with transaction(operator.world.axis.engine) as connection:
+        save_alarm(connection, refusal, "CA", at=datetime.now(UTC))
+    page = operator.http.get("/").text
+    with transaction(operator.world.axis.engine) as connection:
+        mark_alarms_ended(connection, refusal.code, ["CA"], at=datetime.now(UTC))
+    assert "<code>axis cert fetch</code>" in page
+
+
 def test_an_alarm_leads_to_the_page_that_helps_and_names_people_know(operator: Caller) -> None:
     world = operator.world
     refusal = AxisError(
