@@ -287,8 +287,9 @@ class DeliveryTracker:
         names = find_office_names(self._client, self._spool, codes)
         note = None
         if failed or blocked:
+            failure = "agent.status-not-delivered" if job.report_of else "agent.not-delivered"
             error = AxisError(
-                "agent.not-delivered" if failed else "agent.delivery-blocked",
+                failure if failed else "agent.delivery-blocked",
                 sign=sent.sign or job.name,
                 recipients=staff_notes.format_recipients(failed or blocked, names, lang),
             )
@@ -296,7 +297,7 @@ class DeliveryTracker:
         if not failed:
             job = self._withdraw_notice(job)
         elif note is not None and (note != job.told or job.notice is None):
-            job = self._write_notice(job, note)
+            job = self._write_notice(job, note, "unreported" if job.report_of else "undelivered")
         folder = self._places.sent / job.target if job.target else None
         if folder is not None and folder.is_dir():  # otherwise staff have moved it
             write_file_atomically(
@@ -321,7 +322,7 @@ class DeliveryTracker:
         ended = tuple(r if r["state"] in FINAL_STATES else r | failed for r in job.recipients)
         return replace(job, told=told, shown_states=states, recipients=ended, document_state=())
 
-    def _write_notice(self, job: SendJob, told: StaffNote, head: str = "undelivered") -> SendJob:
+    def _write_notice(self, job: SendJob, told: StaffNote, head: str) -> SendJob:
         if job.notice is None:
             # Record the name first, so that after a crash the folder is not created twice.
             job = replace(

@@ -148,6 +148,7 @@ def test_a_status_that_is_not_delivered_is_reported_to_its_author(
             client.refuse(delivery, "không đọc được")
     track(receiver)
     assert "trang-thai 03" in receiver.only("rejected").name
+    assert "agent.status-not-delivered" in text_of(receiver, "rejected/*/ly-do.txt")
 
 
 def test_the_outgoing_register_follows_a_delivery_that_the_axis_reopens(
