@@ -29,10 +29,13 @@ from tests.system.manual.pages import PAGES, blocks, follow
 
 WITNESS = "env AXIS_CONFIG=/srv/witness/axis.toml /srv/witness/usr/lib/axis/bin/axis witness"
 AGENT = (rf"{PROGRAM}\Scripts\axis.exe", "agent")
-#: These differ from a real installation's settings only in the interval of the health checks.
+#: These differ from a real installation's settings only in the timing of the health checks. The
+#: server shares its cores with all offices, and a skip would make one slow answer a long outage.
 SETTINGS = """
 [trust]
 crl_urls = ["{crls}/root.crl", "{crls}/issuing.crl"]
+[doctor]
+answer_s = 20.0
 [alerts]
 every_s = 10.0
 mail_to = ["truc@example.vn"]
