@@ -12,6 +12,7 @@ from __future__ import annotations
 from collections.abc import Mapping
 from dataclasses import dataclass
 from datetime import datetime, timedelta
+from functools import partial
 
 import sqlalchemy as sa
 
@@ -28,6 +29,7 @@ from axis.directory.succession import (
 )
 from axis.directory.values import OfficeState, from_micros, to_micros
 from axis.formats.problems import TableErrorCollector
+from axis.services.offices.enrolled_agents import add_agent_check
 from axis.store.directory import list_bound_certificates, list_unfinished_deliveries, load_directory
 from axis.store.directory_changes import (
     ChangeGuard,
@@ -179,9 +181,11 @@ def reorganise_offices(
     guard: ChangeGuard | None = None,
 ) -> tuple[ReorganisationPlan, int]:
     """Record a reorganisation that merges, splits, renames, recodes, moves or closes offices."""
+    source = "the reorganisation"
+    planner = partial(plan_reorganisation, acts=[act], source=source)
     return update_directory(
         engine,
-        lambda directory: plan_reorganisation(directory, [act], source="the reorganisation"),
+        add_agent_check(engine, planner, source=source),
         kind=act.kind.value,
         by=by,
         at=now,
@@ -204,7 +208,7 @@ def apply_reorganisation_plan(
     """Record the reorganisations listed in a plan file, in file order."""
     return update_directory(
         engine,
-        read_reorganisation_file(data, source=source),
+        add_agent_check(engine, read_reorganisation_file(data, source=source), source=source),
         kind="plan",
         by=by,
         at=now,
@@ -280,7 +284,8 @@ def simulate_reorganisation_plan(
             list_unfinished_deliveries(connection),
             list_bound_certificates(connection),
         )
-    plan = plan_reorganisation_file(directory, data, source=source)
+    planner = partial(plan_reorganisation_file, data=data, source=source)
+    plan = add_agent_check(engine, planner, source=source)(directory)
     last = max(
         (act.at for act in read_reorganisation_plan(data, TableErrorCollector())[0]), default=0
     )

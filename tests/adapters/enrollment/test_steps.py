@@ -14,9 +14,12 @@ import sqlalchemy as sa
 from cryptography.hazmat.primitives.serialization import Encoding, PublicFormat
 
 from adapters.agent import enrollment
+from axis.directory.errors import DirectoryRefusedError
 from axis.directory.importing import plan_office_import
-from axis.directory.values import ReceiveMethod
+from axis.directory.reorganisations import OfficeReorganisation, SuccessorOffice
+from axis.directory.values import ReceiveMethod, SuccessionKind, to_micros
 from axis.errors import AxisError
+from axis.services.offices.changes import apply_reorganisation_plan, reorganise_offices
 from axis.services.systems.credentials import revoke_token
 from axis.services.systems.enrollment.renewal import (
     TOKEN_OVERLAP,
@@ -141,6 +144,35 @@ def code_of(call: Callable[[], object]) -> str:
     with pytest.raises(AxisError) as caught:
         call()
     return caught.value.code
+
+
+def merge(office: Office, into: SuccessorOffice, system: str = "") -> None:
+    act = OfficeReorganisation(
+        kind=SuccessionKind.MERGE,
+        old=("H49.12",),
+        at=to_micros(office.now + timedelta(days=1)),
+        legal_basis="NQ 1",
+        new=(into,),
+        system=system,
+    )
+    reorganise_offices(office.engine, act, by="test", now=office.now)
+
+
+def test_a_successor_cannot_inherit_an_agent_unless_it_keeps_the_code(office: Office) -> None:
+    office.approve()
+    new, day = SuccessorOffice(code="H49.20", name="UBND xã Mới"), office.now + timedelta(days=2)
+    row = f"merge,H49.12,H49.20=UBND xã Mới,{day:%Y-%m-%d},NQ 1"
+    plan = f"kind,from,to,effective,legal_basis\n{row}\n".encode()
+    for change in (
+        lambda: merge(office, new),
+        lambda: merge(office, new, "xa"),
+        lambda: merge(office, SuccessorOffice(code="H49-12")),
+        lambda: apply_reorganisation_plan(office.engine, plan, source="", by="t", now=office.now),
+    ):
+        with pytest.raises(DirectoryRefusedError) as refused:
+            change()
+        assert [problem.code for problem in refused.value.problems] == ["directory.agent-system"]
+    merge(office, SuccessorOffice(code="H49.12", name="UBND xã Mới"))
 
 
 def test_calls_that_overtake_each_other_mean_the_same_token(office: Office) -> None:
