@@ -28,7 +28,8 @@ def check_arrivals(p: Province) -> None:
         assert number in p.during_moves or number in p.before_restore
         admitted = {(number, row["to"]) for row in read_evidence(p, number)["possible_copies"]}
         assert {key for key in repeated if key[0] == number} <= admitted
-    assert not traffic.refusals  # a sender may be told, but no incident of this year is a reason
+    # A sender may be told, but no incident of this year is a reason.
+    assert not traffic.refusals, traffic.refusals
     print(f"{len(traffic.letters)} letters, {copies.total()} copies, {len(repeated)} duplicates")
 
 

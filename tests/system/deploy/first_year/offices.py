@@ -210,6 +210,7 @@ class FolderOffice:
     def __init__(self, traffic: Traffic, code: str, home: Path, *, names_sender: bool) -> None:
         self.traffic, self.code, self.home = traffic, code, home
         self._sender, self._filed = {"sender": code} if names_sender else {}, set()
+        self._notes: dict[int, str] = {}
 
     def send(self, letter: Letter) -> None:
         form = {"recipients": letter.recipients, "number": str(letter.number), "notation": NOTATION}
@@ -222,5 +223,14 @@ class FolderOffice:
         for file in set(self.home.glob("inbox/[!.]*/*.edxml")) - self._filed:
             self._filed.add(file)
             self.traffic.record_arrival(self.code, file.read_bytes())
+        notes, refusals = {}, self.traffic.refusals
         for path in self.home.glob("rejected/*letter-*"):
-            self.traffic.refusals[int(re.search(r"letter-(\d+)", path.name)[1])] = path.name
+            with suppress(FileNotFoundError):  # it is being written or removed
+                text = (path / "ly-do.txt" if path.is_dir() else path).read_text("utf-8")
+                notes[int(re.search(r"letter-(\d+)", path.name)[1])] = text
+        # After a restore, the agent withdraws this one note when it has resubmitted the letter.
+        for number in self._notes.keys() - notes.keys():
+            if "agent.package-unknown" in self._notes[number]:
+                del refusals[number]
+        refusals.update(notes)
+        self._notes = notes
