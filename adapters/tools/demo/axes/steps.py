@@ -6,7 +6,6 @@ import hashlib
 from collections import Counter
 from collections.abc import Sequence
 from dataclasses import dataclass
-from datetime import UTC, datetime
 from typing import Final
 
 from adapters.client.values import Receipt, Received, Submission
@@ -18,7 +17,6 @@ from adapters.tools.demo.sample_packages import SamplePackage, SamplePackageBuil
 from adapters.tools.demo.steps import DemoReporter
 from axis.envelope.values import DocumentEnvelope, DocumentNumber, StatusCode, StatusEnvelope
 from axis.ledger.events import LedgerEvent
-from axis.services.ledger.signing import get_log_origin
 
 COMMUNE: Final = COMMUNES[2]
 #: Numbers and notations of the documents that are sent while the connection is interrupted.
@@ -220,9 +218,8 @@ class TwoAxesDemo:
         of_commune = await self.clients.wait_for_receipts(COMMUNE, received, None)
         here = _get_single_receipt(of_sender, LedgerEvent.SUBMISSION_ACCEPTANCE)
         there = _get_single_receipt(of_commune, LedgerEvent.SUBMISSION_ACCEPTANCE)
-        year = datetime.now(UTC).year
-        cited_here = f"{get_log_origin(self.province.settings, year)} {there.verified.leaf.id}"
-        cited_there = f"{get_log_origin(self.nation.settings, year)} {here.verified.leaf.id}"
+        cited_here = f"{there.verified.signed.checkpoint.origin} {there.verified.leaf.id}"
+        cited_there = f"{here.verified.signed.checkpoint.origin} {here.verified.leaf.id}"
         relayed = [
             receipt for receipt in of_sender if receipt.event == LedgerEvent.RELAY_ACCEPTANCE
         ]
