@@ -60,6 +60,7 @@ function renewSession() {
   const current = new DOMParser().parseFromString(request.responseText, "text/html").querySelector("form[data-session]");
   if (!current) return false;
   if (current.dataset.account !== signout.dataset.account) {
+    tabs.onmessage = window.onfocus = null; // another check would abort this navigation
     document.querySelector("main").replaceChildren();
     location.replace(document.querySelector("a.site").href);
     return false;

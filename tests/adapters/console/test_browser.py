@@ -346,8 +346,18 @@ def test_a_form_keeps_its_input_and_file_for_the_same_user_only(visitor: Visitor
 
     expire_sessions(world, "thu")
     page.locator("[value=confirm]").click()
+    # The tab can regain the focus while it is leaving. That must not restart the navigation.
+    page.evaluate(
+        """() => {
+            navigation.onnavigate = () => { sessionStorage.departures++; };
+            sessionStorage.departures = 0;
+            new MutationObserver(() => dispatchEvent(new Event("focus")))
+                .observe(document.querySelector("main"), { childList: true });
+        }"""
+    )
     sign_in_beside(visitor, "trang")
     page.wait_for_url("**/console/")
+    assert page.evaluate("sessionStorage.departures") == "1"
     assert world.command("admin", "acts", "--command", "attachment block") == []
 
 
