@@ -26,9 +26,10 @@ from adapters.portal import app as portal
 from adapters.rest import app as rest
 from adapters.vxp import axis_backend as vxp
 from adapters.vxp.operations import VXP_OPERATION_NAMES
+from axis.resource_limits import raise_open_file_limit
 from axis.settings import Settings
 from axis.workers.memory import defer_full_collections, keep_freed_buffers
-from axis.workers.process import raise_open_file_limit, run_until_signal
+from axis.workers.process import run_until_signal
 
 ApiFactory = Callable[[GatewayServices, GatewayRateLimiter], ASGIApp]
 

@@ -9,12 +9,18 @@ from collections.abc import Callable
 from typing import Final, TypeVar, cast
 
 from axis.errors import AxisError
+from axis.resource_limits import limit_parser_process
 
 T = TypeVar("T")
 
 MAX_MEMORY_BYTES: Final = 1024 * 1024 * 1024
 MAX_CPU_SECONDS: Final = 60
-_PROGRAM: Final = f"import sys; sys.path = sys.argv[1:]; import {__name__} as m; m._main()"
+
+
+def build_isolated_command(module: str) -> list[str]:
+    """Return the command that calls a module's ``_main`` with this process's import path."""
+    program = f"import sys; sys.path = sys.argv[1:]; import {module} as m; sys.exit(m._main())"
+    return [sys.executable, "-I", "-c", program, *filter(None, sys.path)]
 
 
 def run_isolated(parse: Callable[[], T]) -> T:
@@ -24,7 +30,7 @@ def run_isolated(parse: Callable[[], T]) -> T:
         AxisError: ``table.too-large``: the process has exceeded a limit.
     """
     process = subprocess.run(
-        [sys.executable, "-I", "-c", _PROGRAM, *filter(None, sys.path)],
+        build_isolated_command(__name__),
         input=pickle.dumps(parse),
         stdout=subprocess.PIPE,
         check=False,
@@ -37,17 +43,7 @@ def run_isolated(parse: Callable[[], T]) -> T:
 
 
 def _main() -> None:
-    if sys.platform != "win32":
-        import resource
-
-        for kind, limit in (
-            (resource.RLIMIT_AS, MAX_MEMORY_BYTES),
-            (resource.RLIMIT_CPU, MAX_CPU_SECONDS),
-            (resource.RLIMIT_CORE, 0),
-        ):
-            _, hard = resource.getrlimit(kind)
-            allowed = limit if hard == resource.RLIM_INFINITY else min(limit, hard)
-            resource.setrlimit(kind, (allowed, allowed))
+    limit_parser_process(memory_bytes=MAX_MEMORY_BYTES, cpu_s=MAX_CPU_SECONDS)
     try:
         pickle.dump(pickle.load(sys.stdin.buffer)(), sys.stdout.buffer)  # noqa: S301
     except MemoryError:

@@ -1,7 +1,7 @@
 """Read the visible sheets of a workbook as rows of text.
 
-When run as a program, this module reads any workbook from stdin and writes JSON Lines: the name of
-each sheet, followed by its rows. If it exceeds its memory or time limit, only that process is
+In a process of its own, this module reads any workbook from stdin and writes JSON Lines: the name
+of each sheet, followed by its rows. If it exceeds its memory or time limit, only that process is
 terminated.
 """
 
@@ -21,6 +21,8 @@ from python_calamine import (
     SheetTypeEnum,
     SheetVisibleEnum,
 )
+
+from axis.resource_limits import limit_parser_process
 
 #: The resource limits of the subprocess.
 MAX_MEMORY_BYTES: Final = 288 * 1024 * 1024
@@ -84,12 +86,7 @@ def _format_cell(cell: object) -> str:
 
 
 def _main() -> int:
-    if sys.platform != "win32":
-        import resource
-
-        resource.setrlimit(resource.RLIMIT_AS, (MAX_MEMORY_BYTES, MAX_MEMORY_BYTES))
-        resource.setrlimit(resource.RLIMIT_CPU, (_MAX_CPU_SECONDS, _MAX_CPU_SECONDS))
-        resource.setrlimit(resource.RLIMIT_CORE, (0, 0))
+    limit_parser_process(memory_bytes=MAX_MEMORY_BYTES, cpu_s=_MAX_CPU_SECONDS)
     try:
         for name, rows in read_visible_sheets(sys.stdin.buffer.read()):
             print(json.dumps(name))
@@ -100,7 +97,3 @@ def _main() -> int:
     except CalamineError as error:
         return 1 if "limit exceeded" in str(error) else EXIT_NOT_A_WORKBOOK
     return 0
-
-
-if __name__ == "__main__":
-    sys.exit(_main())

@@ -6,7 +6,6 @@ import io
 import json
 import re
 import subprocess
-import sys
 import tempfile
 import zipfile
 import zlib
@@ -16,6 +15,7 @@ from typing import Final
 
 from axis.errors import AxisError
 from axis.formats.file_types import detect_file_type
+from axis.formats.isolation import build_isolated_command
 from axis.formats.table_limits import MAX_CELLS, check_cell_lengths, check_table_size
 
 #: The maximum uncompressed size of all sheets, and of each other member, which is held in memory.
@@ -105,7 +105,7 @@ def _read_in_subprocess(data: bytes, fallback_kind: str) -> list[tuple[str, Shee
         file.write(data)
         file.seek(0)
         with subprocess.Popen(
-            [sys.executable, "-I", sheets.__file__],
+            build_isolated_command(sheets.__name__),
             stdin=file,
             stdout=subprocess.PIPE,
             stderr=subprocess.DEVNULL,

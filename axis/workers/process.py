@@ -54,12 +54,3 @@ def get_event_loop_factory() -> type[asyncio.AbstractEventLoop] | None:
     except ImportError:
         return None  # Windows has no uvloop
     return uvloop.Loop
-
-
-def raise_open_file_limit() -> None:
-    """Allow as many connections as the system does. A process often starts with only 1,024."""
-    import resource  # missing on Windows, where the agent imports this module
-
-    _, hard = resource.getrlimit(resource.RLIMIT_NOFILE)
-    with suppress(ValueError):  # macOS refuses its own "unlimited"
-        resource.setrlimit(resource.RLIMIT_NOFILE, (hard, hard))

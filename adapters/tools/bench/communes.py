@@ -34,12 +34,13 @@ from adapters.tools.country import bind_certificates, read_signer
 from adapters.tools.documents import build_document_envelope, build_status_envelope
 from axis.envelope.values import StatusCode
 from axis.envelope.writer import encode_package
+from axis.resource_limits import raise_open_file_limit
 from axis.settings import Settings
 from axis.store.engine import open_engine
 from axis.trust.attachments import PENDING_STATUS
 from axis.trust.pki import issue_certificate_files
 from axis.trust.sign import sign_package
-from axis.workers.process import get_event_loop_factory, raise_open_file_limit
+from axis.workers.process import get_event_loop_factory
 from axis.workers.serve.supervise import ProcessSupervisor
 
 ATTACHMENT_BYTES: Final = 1_000_000

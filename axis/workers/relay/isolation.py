@@ -11,7 +11,6 @@ import gc
 import math
 import multiprocessing
 import os
-import resource
 import signal
 import socket
 import struct
@@ -28,6 +27,7 @@ from typing import Final, Self
 from axis.envelope.limits import PackageLimits
 from axis.envelope.package import EDXML_ONLY_READER, MessageTypeReader
 from axis.errors import AxisError, FaultCategory, Refusal
+from axis.resource_limits import limit_parser_process, set_cpu_deadline
 from axis.trust.inspection.files import PackageFile
 from axis.trust.inspection.inspect import PackageInspection, inspect_packages
 from axis.trust.inspection.slots import PrioritySlotPool
@@ -376,8 +376,7 @@ def _run_inspection_loop(
     The loop inspects the packages that arrive on the pipe until the pipe is closed.
     """
     signal.signal(signal.SIGINT, signal.SIG_IGN)  # only the parent process ends this one
-    resource.setrlimit(resource.RLIMIT_CORE, (0, 0))  # a core dump would contain the package
-    resource.setrlimit(resource.RLIMIT_AS, (budget.memory_bytes, budget.memory_bytes))
+    limit_parser_process(memory_bytes=budget.memory_bytes)
     keep_freed_buffers()
     pipe.send(os.getpid())
     allowance = _CpuTimeLimiter()
@@ -437,8 +436,7 @@ class _CpuTimeLimiter:
         spent = math.ceil(time.process_time())
         if not spent + seconds <= self._until <= spent + seconds + 1:
             self._until = spent + seconds + 1
-            _, hard = resource.getrlimit(resource.RLIMIT_CPU)
-            resource.setrlimit(resource.RLIMIT_CPU, (self._until, hard))
+            set_cpu_deadline(self._until)
 
 
 class _GarbageCollector:

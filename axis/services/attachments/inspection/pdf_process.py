@@ -25,6 +25,7 @@ from axis.envelope.executables import FILE_HEAD_BYTES
 from axis.envelope.file_formats import is_pdf
 from axis.envelope.unzip import ZipLimits, unwrap_zip
 from axis.errors import AxisError
+from axis.resource_limits import limit_parser_process
 from axis.structs import prepare_struct_type
 from axis.trust.pdf.values import MAX_PDF_BYTES, PdfFacts, SignatureReason
 
@@ -165,12 +166,9 @@ def _limit_process() -> None:
     On Windows, only the parent's timeout applies.
     """
     if sys.platform != "win32":
-        import resource
-
-        os.nice(10)  # deliveries come first
-        resource.setrlimit(resource.RLIMIT_CORE, (0, 0))  # a core dump would contain the document
-        with suppress(ValueError):  # macOS does not support this limit
-            resource.setrlimit(resource.RLIMIT_AS, (MEMORY_LIMIT_BYTES, MEMORY_LIMIT_BYTES))
+        with suppress(OSError):
+            os.nice(10)  # deliveries come first
+    limit_parser_process(memory_bytes=MEMORY_LIMIT_BYTES)
 
 
 def _limit_cpu(seconds: float) -> None:
