@@ -31,7 +31,7 @@ _STATIC_FILES: Final = {
     "downloads.js": (("downloads.js",), "text/javascript; charset=utf-8"),
     "icon.svg": (("icon.svg",), "image/svg+xml"),
 }
-#: Font files, taken from the font package that is also used for PDFs.
+#: The font files, which PDF reports use too.
 _FONTS: Final = {"roboto.ttf": "Roboto-Regular.ttf", "roboto-bold.ttf": "Roboto-Bold.ttf"}
 
 
@@ -59,5 +59,5 @@ def get_static_url(name: str) -> str:
 @cache
 def _read_static_file(name: str) -> bytes:
     if name in _FONTS:
-        return (files("font_roboto") / "files" / _FONTS[name]).read_bytes()
+        return files("axis.formats").joinpath("fonts", _FONTS[name]).read_bytes()
     return files("adapters.web").joinpath("static", *_STATIC_FILES[name][0]).read_bytes()

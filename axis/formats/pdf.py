@@ -34,7 +34,7 @@ class ReportPdf(FPDF):
         self.set_lang(lang)
         self.set_title(title)
         self.set_margin(_MARGIN_MM)
-        fonts = files("font_roboto") / "files"
+        fonts = files("axis.formats") / "fonts"
         for style, name in (("", "Regular"), ("B", "Bold"), ("I", "Italic")):
             self.add_font(FONT, style=style, fname=str(fonts / f"Roboto-{name}.ttf"))
         self._running_title = title

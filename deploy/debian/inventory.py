@@ -52,26 +52,30 @@ def describe_wheel(wheel: Distribution) -> tuple[Component, list[Path]]:
     }, texts
 
 
-def describe_assets(folder: Path) -> Iterator[tuple[Component, list[Path]]]:
+def describe_assets(folder: Path, registry: str = "npm") -> Iterator[tuple[Component, list[Path]]]:
     """Yield the component and the licence file of each row in the folder's README."""
     for row in re.findall(r"^\| `.*", (folder / "README.md").read_text("utf-8"), re.MULTILINE):
         name, version, licence, file = re.search(
             r"\| `(\S+)` ([\d.]+),.*\| (\S+), `(\S+)`", row
         ).groups()
-        purl, licences = f"pkg:npm/{name.replace('@', '%40')}@{version}", [{"expression": licence}]
+        purl = f"pkg:{registry}/{name.replace('@', '%40')}@{version}"
         yield (
-            {"name": name, "version": version, "purl": purl, "licenses": licences},
+            {"name": name, "version": version, "purl": purl, "licenses": [{"expression": licence}]},
             [folder / file],
         )
+
+
+def describe_vendored_files() -> Iterator[tuple[Component, list[Path]]]:
+    """Yield the third-party components that the project's own wheel contains."""
+    yield from describe_assets(Path("adapters/web/static/vendor"))
+    yield from describe_assets(Path("axis/formats/fonts"), "pypi")
 
 
 def describe_server(site: str) -> list[tuple[Component, list[Path]]]:
     """Return the components of the Debian package, with their licence files."""
     wheels = [*distributions(path=[site]), distribution("mkdocs-material")]
     found = [describe_wheel(wheel) for wheel in wheels if wheel.name != "axis"]
-    for folder in ("adapters/web/static/vendor", "deploy/dist/theme/vendor"):
-        found += describe_assets(Path(folder))
-    return found
+    return [*found, *describe_vendored_files(), *describe_assets(Path("deploy/dist/theme/vendor"))]
 
 
 def write_inventory(

@@ -15,7 +15,7 @@ from zipfile import ZipFile
 
 sys.path.insert(0, "deploy/debian")
 from bundle import unpack_wheel
-from inventory import describe_assets, describe_wheel, write_inventory
+from inventory import describe_vendored_files, describe_wheel, write_inventory
 
 UNUSED = (
     *("migrations", "distlib", "adodbapi", "isapi", "pythonwin", "win32com*", "PyWin32.chm"),
@@ -48,7 +48,7 @@ def isolate_python(runtime: Path, site: Path) -> None:
 def list_licences(runtime: Path, site: Path, version: str) -> None:
     """Write the bill of materials and the licence texts into the runtime's folder."""
     wheels = [wheel for wheel in distributions(path=[str(site)]) if wheel.name != "axis"]
-    found = [*map(describe_wheel, wheels), *describe_assets(Path("adapters/web/static/vendor"))]
+    found = [*map(describe_wheel, wheels), *describe_vendored_files()]
     for folder in (runtime / "licences").iterdir():
         name, number = folder.name.rsplit("-", 1)
         if name == "libsqlite":

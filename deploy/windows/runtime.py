@@ -22,8 +22,7 @@ from packaging.utils import canonicalize_name
 sys.path.insert(0, "deploy/debian")
 from bundle import unpack_wheel
 
-WHEELS = Path(os.environ.get("WHEELS", "var/wheels"))
-CACHE = WHEELS / "windows"
+CACHE = Path(os.environ.get("WHEELS", "var/wheels"), "windows")
 #: pip evaluates markers only for the machine on which it runs.
 MARKERS = {
     "os_name": "nt",
@@ -75,10 +74,7 @@ def add_python(output: Path) -> None:
 def add_libraries(site: Path, wanted: list[Requirement]) -> None:
     """Unpack the pinned wheels of the requirements and of their dependencies."""
     pip = [sys.executable, "-m", "pip", "-q"]
-    options = ["--no-deps", "-c", "constraints.txt", "-f", str(WHEELS), "-f", str(CACHE)]
-    # font-roboto is not published as a wheel.
-    build = ["wheel", "--no-build-isolation", "-w", str(WHEELS), *options, "font-roboto"]
-    subprocess.run([*pip, *build], check=True)
+    options = ["--no-deps", "-c", "constraints.txt", "-f", str(CACHE)]
     options += ["--only-binary", ":all:", "--platform", "win_amd64", "--python-version", "3.11"]
     seen: set[Requirement] = set()
     while wanted:

@@ -108,7 +108,7 @@ def test_every_bundled_distribution_is_pinned_listed_and_licensed(release: Path,
     components = json.loads((release / "axis.cdx.json").read_text())["components"]
     listed = {(component["name"], component["version"]) for component in components}
     assert bundled <= listed
-    assets = {"@picocss/pico", "chart.js", "iframe-worker", "mkdocs-material"}
+    assets = {"@picocss/pico", "chart.js", "font-roboto", "iframe-worker", "mkdocs-material"}
     assert dict(listed - bundled).keys() == assets
 
     licences = (release / "third-party-licences.txt").read_text("utf-8")
