@@ -20,7 +20,7 @@ from adapters.tools.chaos.errors import ClusterError
 from adapters.tools.chaos.network import SimulatedMachine
 from adapters.tools.chaos.shipped_files import read_shipped_file
 from axis.operations.embedded.lease import ProgramSpec, ServerLease
-from axis.operations.embedded.rabbitmq import find_epmd, find_rabbitmq
+from axis.operations.embedded.rabbitmq import find_epmd, find_erlang_path, find_rabbitmq
 
 START_TIMEOUT_S: Final = 120.0
 SEARCH_PATH: Final = "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin"
@@ -171,14 +171,14 @@ class RabbitMQNode(ServerNode):
     def _list_programs(self) -> list[ProgramSpec]:
         env = self._build_environment()
         return [
-            self._build_program(find_epmd(SEARCH_PATH), env=env),
+            self._build_program(find_epmd(env["PATH"]), env=env),
             self._build_program(str(find_rabbitmq() / "rabbitmq-server"), env=env),
         ]
 
     def _build_environment(self) -> dict[str, str]:
         folder = str(self.folder)
         return {
-            "PATH": SEARCH_PATH,
+            "PATH": find_erlang_path(),
             "HOME": f"{folder}/home",
             "LANG": "C.UTF-8",
             "LC_ALL": "C.UTF-8",

@@ -22,7 +22,7 @@ from axis.errors import AxisError
 from axis.operations.embedded.errors import NoPostgreSQLError, ServerCommandError
 from axis.operations.embedded.lease import ProgramSpec, ServerLease
 from axis.operations.embedded.ports import find_free_ports
-from axis.operations.embedded.server import PrivateServer
+from axis.operations.embedded.server import PrivateServer, list_programs
 
 _BINARY_FOLDERS = (
     "/usr/lib/postgresql/*/bin",
@@ -59,9 +59,10 @@ def find_postgresql() -> Path:
         programs += Path("/").glob(f"{pattern.lstrip('/')}/initdb")
     if programs:
         return max(programs, key=_parse_version).parent
-    on_path = shutil.which("initdb")
-    if on_path:
-        return Path(on_path).resolve().parent
+    for program in list_programs("initdb"):
+        # Homebrew's libpq has initdb, but no server.
+        if program.resolve().with_name("postgres").exists():
+            return program.resolve().parent
     raise NoPostgreSQLError
 
 

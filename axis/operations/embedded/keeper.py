@@ -53,9 +53,8 @@ def main() -> int:
             _stop_gracefully(programs[-1], int(spec["stop_signal"]), float(spec["grace_s"]))
     finally:
         _kill_all_descendants(programs)
-        if abandoned:
-            for folder in spec["remove"]:
-                shutil.rmtree(folder, ignore_errors=True)
+        for folder in spec["temporary"] + (spec["remove"] if abandoned else []):
+            shutil.rmtree(folder, ignore_errors=True)
     return programs[-1].returncode or 0
 
 

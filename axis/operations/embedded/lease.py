@@ -55,6 +55,7 @@ class ServerLease:
         grace_s: float = 20.0,
         disposable: bool = False,
         remove: Sequence[str] = (),
+        temporary: Sequence[str] = (),
     ) -> ServerLease:
         """Start ``programs`` under a supervisor process and return a lease on the server.
 
@@ -68,6 +69,7 @@ class ServerLease:
             grace_s: seconds that an orderly shutdown may take before the server is killed.
             disposable: kill the server at once if the last holder exits without a command.
             remove: folders that the keeper deletes if the last holder exits without a command.
+            temporary: folders that the keeper deletes however the server ends.
 
         Raises:
             AxisError: ``sandbox.in-use``: another keeper runs in the folder.
@@ -87,6 +89,7 @@ class ServerLease:
             "grace_s": grace_s,
             "disposable": disposable,
             "remove": list(remove),
+            "temporary": list(temporary),
         }
         spec_file = folder / "keeper.json"
         spec_file.write_text(json.dumps(spec), encoding="utf-8")

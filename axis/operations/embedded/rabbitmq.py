@@ -12,11 +12,13 @@ from __future__ import annotations
 import base64
 import http.client
 import json
+import os
 import re
 import secrets
 import shutil
 import socket
 import subprocess
+import tempfile
 from dataclasses import dataclass
 from pathlib import Path
 from signal import SIGTERM
@@ -27,7 +29,7 @@ from axis.errors import AxisError
 from axis.operations.embedded.errors import NoRabbitMQError, ServerCommandError
 from axis.operations.embedded.lease import ProgramSpec, ServerLease
 from axis.operations.embedded.ports import find_free_ports
-from axis.operations.embedded.server import PrivateServer
+from axis.operations.embedded.server import PrivateServer, list_programs
 from axis.trust.file_modes import restrict_to_owner
 
 _INSTALL_PATTERNS = (
@@ -43,6 +45,14 @@ _INSTALL_PATTERNS = (
 _PATH = (
     "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin"
     ":/opt/homebrew/bin:/home/linuxbrew/.linuxbrew/bin"
+)
+#: Where ``epmd`` is if it is not on the PATH. Homebrew does not link a versioned Erlang.
+_EPMD_PATTERNS = (
+    "usr/lib*/erlang/erts-*/bin/epmd",
+    "usr/local/lib/erlang/erts-*/bin/epmd",
+    "opt/homebrew/opt/erlang*/bin/epmd",
+    "usr/local/opt/erlang*/bin/epmd",
+    "home/linuxbrew/.linuxbrew/opt/erlang*/bin/epmd",
 )
 _NODE = "axis@localhost"
 _USER = "axis"
@@ -100,15 +110,29 @@ def find_rabbitmq() -> Path:
     Raises:
         NoRabbitMQError: RabbitMQ is neither in the usual folders nor on the PATH.
     """
+    return _find_installation()[0]
+
+
+def find_erlang_path() -> str:
+    """Return the PATH on which RabbitMQ's scripts find the Erlang that was installed with them.
+
+    Raises:
+        NoRabbitMQError: RabbitMQ is neither in the usual folders nor on the PATH.
+    """
+    return os.pathsep.join([_find_installation()[1], _PATH, *os.get_exec_path()])
+
+
+def _find_installation() -> tuple[Path, str]:
+    """Return the folder of the server scripts, and the folders to search first for Erlang."""
     for pattern in _INSTALL_PATTERNS:
         for home in sorted(Path("/").glob(pattern.lstrip("/")), reverse=True):
             if (home / "sbin" / "rabbitmq-server").exists():
-                return home / "sbin"
-    on_path = shutil.which("rabbitmq-server")
-    if on_path:
-        script = Path(on_path).resolve()
-        if script.name == "rabbitmq-server" and (script.parent / "rabbitmq-env").exists():
-            return script.parent
+                return home / "sbin", _PATH
+    for launcher in list_programs("rabbitmq-server"):
+        # The launcher is the script itself or, with conda, links to a wrapper beside the script.
+        scripts = launcher.resolve().parent
+        if (scripts / "rabbitmq-server").exists() and (scripts / "rabbitmq-env").exists():
+            return scripts, str(launcher.parent)
     raise NoRabbitMQError
 
 
@@ -199,10 +223,11 @@ class PrivateRabbitMQ(PrivateServer):
             AxisError: ``sandbox.stopped``: the server does not run.
         """
         self._require_running()
+        scripts = find_rabbitmq()
         result = subprocess.run(
-            [find_rabbitmq() / "rabbitmqctl", *args],
-            env=self._build_environment(),
-            cwd=self.folder,
+            [scripts / "rabbitmqctl", *args],
+            env=self._build_environment(self.folder),
+            cwd=scripts if _has_whitespace(scripts) else self.folder,
             stdin=subprocess.DEVNULL,
             capture_output=True,
             text=True,
@@ -219,7 +244,6 @@ class PrivateRabbitMQ(PrivateServer):
         home = self.folder / "home"
         for folder in (home, self.folder / "log", self.folder / "data", self.folder / "conf.d"):
             folder.mkdir(exist_ok=True)
-        _update_queue_paths(self.folder / "data")
         # If Erlang creates the cookie, a node on a busy machine may read it while it is too short.
         cookie = home / ".erlang.cookie"
         if not cookie.exists():
@@ -251,7 +275,9 @@ class PrivateRabbitMQ(PrivateServer):
         plugins = ["rabbitmq_management"] if self._has_management else []
         plugins += ["rabbitmq_auth_mechanism_ssl"] if self._tls else []
         (self.folder / "enabled_plugins").write_text(f"[{','.join(plugins)}].\n")
-        environment = self._build_environment()
+        place = self._choose_path()
+        _update_queue_paths(place / "data")
+        environment = self._build_environment(place)
         # Run our own epmd in the foreground: the system's is not used, and none is left behind.
         programs = [[find_epmd(environment["PATH"])], [str(scripts / "rabbitmq-server")]]
         return ServerLease.start(
@@ -260,7 +286,7 @@ class PrivateRabbitMQ(PrivateServer):
                 ProgramSpec(
                     argv=argv,
                     env=environment,
-                    folder=str(home),
+                    folder=str(scripts if _has_whitespace(scripts) else home),
                     output=str(self.folder / "output.log"),
                 )
                 for argv in programs
@@ -269,7 +295,19 @@ class PrivateRabbitMQ(PrivateServer):
             stop_signal=SIGTERM,
             disposable=self.disposable,
             remove=[str(self.folder)] if self.disposable else [],
+            temporary=[] if place == self.folder else [str(place.parent)],
         )
+
+    def _choose_path(self) -> Path:
+        """Return the server's folder, or a temporary link to it if RabbitMQ cannot use its path.
+
+        Quorum queues and the management plugin of RabbitMQ 3 fail in a folder like ``Tài liệu``.
+        """
+        if str(self.folder).isascii():
+            return self.folder
+        link = Path(tempfile.mkdtemp(prefix="axis-rabbitmq-", dir="/var/tmp"), "server")
+        link.symlink_to(self.folder)
+        return link
 
     def _is_ready(self) -> bool:
         """Return whether the AMQP port and the management API (if enabled) respond."""
@@ -316,11 +354,10 @@ class PrivateRabbitMQ(PrivateServer):
                 server=self.name, command=f"{method} {path}", reason=f"{response.status} {text}"
             )
 
-    def _build_environment(self) -> dict[str, str]:
-        folder = str(self.folder)
+    def _build_environment(self, folder: Path) -> dict[str, str]:
         loopback = "-kernel inet_dist_use_interface {127,0,0,1}"
         return {
-            "PATH": _PATH,
+            "PATH": find_erlang_path(),
             "HOME": f"{folder}/home",
             "LANG": "C.UTF-8",
             "LC_ALL": "C.UTF-8",
@@ -339,8 +376,14 @@ class PrivateRabbitMQ(PrivateServer):
             "RABBITMQ_NODE_PORT": str(self._state["amqp"]),
             "RABBITMQ_PID_FILE": f"{folder}/rabbitmq.pid",
             "RABBITMQ_PLUGINS_EXPAND_DIR": f"{folder}/data/plugins",
+            "RABBITMQ_SCRIPTS_DIR": "." if _has_whitespace(find_rabbitmq()) else "",
             "RABBITMQ_SERVER_ADDITIONAL_ERL_ARGS": loopback,
         }
+
+
+def _has_whitespace(scripts: Path) -> bool:
+    """Return whether RabbitMQ's scripts must run in their own folder, whose path they split."""
+    return any(map(str.isspace, str(scripts)))
 
 
 def _update_queue_paths(data: Path) -> None:
@@ -366,7 +409,7 @@ def find_epmd(path: str) -> str:
     program = shutil.which("epmd", path=path)
     if program:
         return program
-    for pattern in ("usr/lib/erlang/erts-*/bin/epmd", "usr/local/lib/erlang/erts-*/bin/epmd"):
+    for pattern in _EPMD_PATTERNS:
         for candidate in sorted(Path("/").glob(pattern), reverse=True):
             return str(candidate)
     raise NoRabbitMQError

@@ -3,7 +3,9 @@
 from __future__ import annotations
 
 import json
+import os
 import shutil
+import sys
 import time
 from abc import ABC, abstractmethod
 from pathlib import Path
@@ -15,6 +17,17 @@ from axis.operations.embedded.lease import ServerLease, is_keeper_running, wait_
 
 _STATE_FILE_NAME = "server.json"
 _MAX_START_ATTEMPTS = 3
+
+
+def list_programs(name: str) -> list[Path]:
+    """Return the programs of a name on the PATH, and then the one beside this Python.
+
+    The latter finds the servers of a conda environment that is not activated, and those that
+    ``./run`` has installed without privileges.
+    """
+    folders = [*os.get_exec_path(), str(Path(sys.executable).parent)]
+    found = (shutil.which(name, path=folder) for folder in folders)
+    return [Path(program).absolute() for program in found if program]
 
 
 class PrivateServer(ABC):

@@ -157,6 +157,15 @@ def test_queues_keep_their_messages_when_their_folder_is_moved(tmp_path: Path):
     assert not (tmp_path / "before").exists()
 
 
+@pytest.mark.slow
+def test_queues_in_a_vietnamese_folder_survive_restarts(tmp_path: Path):
+    for start in range(3):
+        with PrivateRabbitMQ(tmp_path / "Tài liệu của tôi", management=start == 0) as server:
+            assert not start or asyncio.run(_get(server.url)) == b"kept"
+            asyncio.run(_put(server.url))
+    assert len(list(tmp_path.iterdir())) == 1
+
+
 async def _put(url: str) -> None:
     async with open_connection(url, name="test") as connection:
         channel = await open_channel(connection, confirms=True)
@@ -216,10 +225,13 @@ def test_a_server_that_does_not_run_is_asked_for_nothing(tmp_path: Path):
     assert refused.value.code == "sandbox.stopped"
 
 
-def test_a_machine_without_servers_is_told_how_to_get_them(monkeypatch: pytest.MonkeyPatch):
+def test_a_missing_server_is_reported_with_installation_instructions(
+    monkeypatch: pytest.MonkeyPatch,
+):
     monkeypatch.setattr(rabbitmq, "_INSTALL_PATTERNS", ())
     monkeypatch.setattr(postgresql, "_BINARY_FOLDERS", ())
     monkeypatch.setenv("PATH", "/nowhere")
+    monkeypatch.setattr(sys, "executable", "/nowhere/python")
     with pytest.raises(NoRabbitMQError) as no_rabbitmq:
         find_rabbitmq()
     with pytest.raises(NoPostgreSQLError) as no_postgresql:
