@@ -3,11 +3,13 @@
 from __future__ import annotations
 
 import os
+import re
 import shutil
 import subprocess
 import tarfile
 from contextlib import nullcontext
 from datetime import UTC, datetime, timedelta
+from pathlib import Path
 
 import pytest
 import sqlalchemy as sa
@@ -31,6 +33,7 @@ from axis.store.bodies import DiskBodyStore
 from axis.store.engine import open_engine
 from tests.project.surface import describe_json, read_snapshot
 
+ARCHIVES = Path(__file__).with_name("releases")
 #: The archive of each stored installation, and its folder in the archive.
 INSTALLATIONS = [
     pytest.param(("11b8b0a", "."), id="11b8b0a-sqlite"),
@@ -41,6 +44,8 @@ INSTALLATIONS = [
     pytest.param(("4e83cd5", "postgresql"), id="4e83cd5-postgresql"),
     pytest.param(("a0322d0", "sqlite"), id="a0322d0-sqlite"),
     pytest.param(("a0322d0", "postgresql"), id="a0322d0-postgresql"),
+    pytest.param(("21511fd", "sqlite"), id="21511fd-sqlite"),
+    pytest.param(("21511fd", "postgresql"), id="21511fd-postgresql"),
 ]
 PRESERVED = (
     "select id, system_id, digest, accepted, document_id, sign from package order by id",
@@ -77,9 +82,9 @@ class StoredInstallation:
 
 
 @pytest.fixture
-def stored(request, shared, tmp_path):
+def stored(request, tmp_path):
     release, name = request.param
-    with tarfile.open(shared / "data" / f"release-{release}.tar.xz") as archive:
+    with tarfile.open(ARCHIVES / f"release-{release}.tar.xz") as archive:
         archive.extraction_filter = getattr(tarfile, "data_filter", None)  # absent in 3.11.2
         archive.extractall(tmp_path)
     folder = tmp_path / name
@@ -87,8 +92,10 @@ def stored(request, shared, tmp_path):
     if name == "postgresql":
         url = request.getfixturevalue("postgresql_url")
         psql = shutil.which("psql", path=find_postgresql())
-        load = [psql, "-q", "-v", "ON_ERROR_STOP=1", "-f", folder / "axis.sql", url]
-        subprocess.run(load, check=True, capture_output=True)
+        # A psql from before August 2025 does not know these commands.
+        dump = re.sub(rb"(?m)^\\(un)?restrict .*", b"", (folder / "axis.sql").read_bytes())
+        load = [psql, "-X", "-q", "-v", "ON_ERROR_STOP=1", url]
+        subprocess.run(load, input=dump, check=True, capture_output=True)
         url = url.replace("postgresql://", "postgresql+psycopg://", 1)
     installation = StoredInstallation(folder, url)
     yield installation
@@ -127,7 +134,12 @@ def test_an_installation_of_an_earlier_release_is_upgraded_without_loss(stored):
     assert sign in stored.run("evidence", "verify", evidence, "--key", key)
 
 
-@pytest.mark.parametrize("stored", INSTALLATIONS[1:5], indirect=True)
+def test_every_archive_is_tested():
+    archives = {f"release-{case.values[0][0]}.tar.xz" for case in INSTALLATIONS}
+    assert archives == {path.name for path in ARCHIVES.glob("*.tar.xz")}
+
+
+@pytest.mark.parametrize("stored", [INSTALLATIONS[1], *INSTALLATIONS[2::2]], indirect=True)
 def test_the_spool_of_an_earlier_agent_can_be_read(stored):
     with AgentSpool(stored.folder / "agent" / ".agent" / "spool.db") as spool:
         assert spool.check_integrity() == "ok"
