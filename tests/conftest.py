@@ -60,7 +60,12 @@ from axis.operations.embedded.server import PrivateServer
 from axis.store.engine import open_engine
 from axis.store.migrate import upgrade_schema
 from tests.support.edxml_library import real_rebuild
-from tests.support.installation import axis, axis_on_postgresql, build_empty_database
+from tests.support.installation import (
+    axis,
+    axis_on_postgresql,
+    build_empty_database,
+    lend_installation,
+)
 from tests.support.markers import mark_test
 from tests.support.passwords import cheap_passwords, make_database_login_cheap
 from tests.support.paths import CHECKOUT
@@ -70,7 +75,15 @@ from tests.support.reused_vhost import ReusedVirtualHost
 from tests.support.shortcuts import shortcuts
 from tests.support.syncs import syncs
 
-__all__ = ["axis", "axis_on_postgresql", "cheap_passwords", "real_rebuild", "shortcuts", "syncs"]
+__all__ = [
+    "axis",
+    "axis_on_postgresql",
+    "cheap_passwords",
+    "lend_installation",
+    "real_rebuild",
+    "shortcuts",
+    "syncs",
+]
 
 #: Renamed, because the axis refuses unknown variables that start with AXIS_.
 os.environ["TEST_SHARED"] = (

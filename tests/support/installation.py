@@ -3,8 +3,8 @@
 from __future__ import annotations
 
 import asyncio
-from collections.abc import AsyncIterator, Callable, Iterable, Sequence
-from contextlib import asynccontextmanager
+from collections.abc import AsyncIterator, Callable, Iterable, Iterator, Sequence
+from contextlib import AbstractContextManager, asynccontextmanager, contextmanager
 from dataclasses import dataclass, field
 from datetime import UTC, datetime, timedelta
 from functools import cache
@@ -45,6 +45,7 @@ from axis.workers.relay.batches import BatchOutcome
 from axis.workers.relay.inspectors import PackageInspectors
 from axis.workers.relay.worker import RelayWorker
 from tests.support.installation_template import Template, read_files, read_rows
+from tests.support.reuse import Lender
 
 OFFICES = """\
 code,name,level,parent_code
@@ -312,6 +313,24 @@ def axis(tmp_path: Path, engine: sa.Engine, amqp_url: str) -> Installation:
 def axis_on_postgresql(tmp_path: Path, postgresql_engine: sa.Engine, amqp_url: str) -> Installation:
     """An installation on PostgreSQL, for tests that do not depend on the database."""
     return build(tmp_path, postgresql_engine, amqp_url, now=_now())
+
+
+@pytest.fixture(scope="module")
+def lend_installation(
+    databases: Lender, vhosts: Lender, tmp_path_factory: pytest.TempPathFactory
+) -> Callable[[], AbstractContextManager[Installation]]:
+    """Provides installations on PostgreSQL for fixtures that a module's tests share."""
+
+    @contextmanager
+    def lend() -> Iterator[Installation]:
+        with databases.lend_reused() as url, vhosts.lend_reused() as amqp_url:
+            engine = open_engine(url.replace("postgresql://", "postgresql+psycopg://", 1))
+            try:
+                yield build(tmp_path_factory.mktemp("axis"), engine, amqp_url, now=_now())
+            finally:
+                engine.dispose()
+
+    return lend
 
 
 def open_empty_database(url: str) -> sa.Engine:

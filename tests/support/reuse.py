@@ -39,8 +39,9 @@ class Lender:
         self._idle: list[Resettable] = []
 
     def lend(self, test: pytest.Item):
-        """Provide a URL. System tests start their own processes, so they always get a new one."""
-        is_fresh = test.get_closest_marker(self._marker) or test.get_closest_marker("system")
+        """Provide a URL. System tests start processes of the axis, so they get a new one."""
+        markers = {marker.name for marker in test.iter_markers()}
+        is_fresh = markers & {self._marker, "slow"} or markers & {"system", "browser"} == {"system"}
         return self.lend_fresh() if is_fresh else self.lend_reused()
 
     @contextmanager

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import AsyncIterator
+from collections.abc import AsyncIterator, Iterator
 from datetime import UTC, datetime, timedelta
 
 import pytest
@@ -12,8 +12,10 @@ from axis.store.engine import transaction
 from axis.store.systems import insert_connected_system
 from axis.store.trust import save_signature_policy
 from axis.trust.registry import SignaturePolicy
+from tests.support import running_axis
 from tests.support.gateway import Gateway, gateway_of
 from tests.support.installation import SYSTEM_OF, Installation
+from tests.support.ports import free_port
 from tests.support.vxp_client import JavaClient
 from tests.support.vxp_secrets import give_secret
 
@@ -25,7 +27,11 @@ SECRET = b"axis-test-secret"
 @pytest.fixture
 def own(axis_on_postgresql: Installation) -> Installation:
     """The small axis; the captured requests' system acts for all offices, and may send unsigned."""
-    axis, now = axis_on_postgresql, datetime.now(UTC)
+    return add_captured_system(axis_on_postgresql)
+
+
+def add_captured_system(axis: Installation) -> Installation:
+    now = datetime.now(UTC)
     insert_connected_system(
         axis.engine,
         SYSTEM,
@@ -59,3 +65,19 @@ async def gateway(own: Installation) -> AsyncIterator[Gateway]:
 def client(gateway: Gateway) -> JavaClient:
     """The client of that system."""
     return JavaClient(f"{gateway.url}/vxp", SYSTEM, SECRET)
+
+
+@pytest.fixture(scope="module")
+def shared_gateway(lend_installation) -> Iterator[running_axis.Running]:
+    """A gateway that a module's tests share, for requests that change nothing."""
+    with (
+        lend_installation() as axis,
+        running_axis.gateway(add_captured_system(axis), free_port(), relay=False) as url,
+    ):
+        yield running_axis.Running(axis=axis, url=url, tokens={})
+
+
+@pytest.fixture
+def shared_client(shared_gateway: running_axis.Running) -> JavaClient:
+    """The client of that system at the shared gateway."""
+    return JavaClient(f"{shared_gateway.url}/vxp", SYSTEM, SECRET)

@@ -33,7 +33,7 @@ from tests.adapters.contract.interface import Door, DoorError, Listed, Outcome, 
 from tests.support.agent import open_office
 from tests.support.gateway import Gateway, gateway_of
 from tests.support.installation import Installation
-from tests.support.running_axis import Running, prepare_keys
+from tests.support.running_axis import Running, notary, prepare_keys
 
 P = ParamSpec("P")
 R = TypeVar("R")
@@ -123,9 +123,10 @@ class FolderDoor(Door):
         agent = self._agents[self.sender]
         with self._turns[self.sender], _line(agent) as (spool, client):
             sender = OutboxSender(agent.settings, agent.places, spool, client, lambda: agent.signer)
+            rejected = set(agent.places.rejected.iterdir())
             (agent.places.outbox / "half.edxml.part").write_bytes(package[: len(package) // 2])
             assert [sender.run_once(clock=number * 100.0) for number in range(3)] == [0, 0, 0]
-            assert not list(agent.places.rejected.iterdir())
+            assert set(agent.places.rejected.iterdir()) == rejected
 
     def _mailbox(self, system: str) -> list[Listed]:
         agent = self._agents[system]
@@ -242,6 +243,7 @@ async def open_folder(axis: Installation, *, package_bytes: int) -> AsyncIterato
         }
         door = FolderDoor(gateway, agents)
         try:
-            yield door
+            with notary(axis):  # an agent waits for the receipts of what it has received
+                yield door
         finally:
             door.close()

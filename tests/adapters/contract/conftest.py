@@ -7,6 +7,7 @@ from contextlib import AbstractAsyncContextManager
 from typing import Final
 
 import pytest
+import pytest_asyncio
 from msgspec import structs
 
 from axis.operations.embedded.rabbitmq import PrivateRabbitMQ
@@ -29,30 +30,38 @@ DOORS: Final[dict[str, Callable[..., AbstractAsyncContextManager[Door]]]] = {
 }
 
 
-@pytest.fixture
-def installation(axis_on_postgresql: Installation, rabbitmq: PrivateRabbitMQ) -> Installation:
-    """The small axis; its RabbitMQ accounts have unique names."""
-    axis = axis_on_postgresql
+def open_door(
+    name: str, axis: Installation, rabbitmq: PrivateRabbitMQ
+) -> AbstractAsyncContextManager[Door]:
+    """Open an API of an installation, whose RabbitMQ accounts get unique names."""
     vhost = axis.settings.amqp.url.rpartition("/")[2]
     hub = structs.replace(axis.settings.hub, management=rabbitmq.management_url, prefix=f"{vhost}.")
     axis.settings = structs.replace(axis.settings, hub=hub)
-    return axis
+    return DOORS[name](axis, package_bytes=PACKAGE_BYTES)
 
 
-@pytest.fixture(params=DOORS)
+@pytest_asyncio.fixture(params=DOORS, loop_scope="module")
 async def closed_relay(
-    request: pytest.FixtureRequest, installation: Installation
+    request: pytest.FixtureRequest, axis_on_postgresql: Installation, rabbitmq: PrivateRabbitMQ
 ) -> AsyncIterator[Door]:
     """Each API in turn, without a relay: packages get no verdict."""
-    async with DOORS[request.param](installation, package_bytes=PACKAGE_BYTES) as door:
+    async with open_door(request.param, axis_on_postgresql, rabbitmq) as door:
         yield door
 
 
-@pytest.fixture(params=DOORS)
-async def door(request: pytest.FixtureRequest, installation: Installation) -> AsyncIterator[Door]:
-    """Each API in turn, with a running relay."""
-    async with (
-        DOORS[request.param](installation, package_bytes=PACKAGE_BYTES) as door,
-        installation.running(),
-    ):
-        yield door
+@pytest_asyncio.fixture(params=DOORS, scope="module", loop_scope="module")
+async def _running_door(
+    request: pytest.FixtureRequest, lend_installation, rabbitmq: PrivateRabbitMQ
+) -> AsyncIterator[Door]:
+    with lend_installation() as axis:
+        async with open_door(request.param, axis, rabbitmq) as door, axis.running():
+            yield door
+
+
+@pytest_asyncio.fixture(loop_scope="module")
+async def door(_running_door: Door) -> AsyncIterator[Door]:
+    """Each API in turn, with a relay and empty mailboxes. A module's tests share its history."""
+    yield _running_door
+    for listed in await _running_door.mailbox():
+        await _running_door.fetch(listed.id)
+        await _running_door.confirm(listed.id)

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import asyncio
+from itertools import count
 from uuid import uuid4
 
 import pytest
@@ -15,15 +16,16 @@ from tests.adapters.contract.conftest import PACKAGE_BYTES
 from tests.adapters.contract.interface import Door, DoorError, Outcome
 from tests.support.documents import document, package
 
-pytestmark = pytest.mark.system
+pytestmark = pytest.mark.asyncio(loop_scope="module")
+_NUMBERS = count(7816000)
 
 
-def _signed(door: Door, number: int = 7816, content: bytes = b"%PDF-1.4 content") -> bytes:
-    paper = document(number, sender=door.sender_office, to=(door.receiver_office,))
+def _signed(door: Door, content: bytes = b"%PDF-1.4 content") -> bytes:
+    paper = document(next(_NUMBERS), sender=door.sender_office, to=(door.receiver_office,))
     return door.axis.sign(door.sender_office, package(paper, content))
 
 
-async def test_a_package_that_is_right_is_accepted_and_delivered_byte_for_byte(door: Door):
+async def test_a_valid_package_is_accepted_and_delivered_byte_for_byte(door: Door):
     signed = _signed(door)
     assert (await door.submit(signed)).outcome is Outcome.ACCEPTED
     (listed,) = await door.mailbox()
@@ -39,13 +41,13 @@ def called(door: Door) -> set[str]:
         return set(list_last_requests(connection))
 
 
-async def test_the_same_bytes_again_are_no_news(door: Door):
-    signed = _signed(door)
+async def test_a_repeated_submission_is_idempotent(door: Door):
+    signed, before = _signed(door), door.axis.count("package")
     answers = await asyncio.gather(*(door.submit(signed) for _ in range(8)))
     assert {answer.outcome for answer in answers} == {Outcome.ACCEPTED}
     assert len({answer.package for answer in answers}) == 1
     assert len(await door.mailbox()) == 1
-    assert door.axis.count("package") == 1
+    assert door.axis.count("package") == before + 1
 
 
 async def test_a_package_that_was_changed_is_refused_with_its_code(door: Door):
@@ -73,14 +75,19 @@ async def test_to_fetch_again_before_and_after_the_confirmation_is_no_news(door:
     assert await door.mailbox() == []
 
 
-async def test_to_confirm_twice_is_no_news(door: Door):
+async def test_a_repeated_confirmation_is_idempotent(door: Door):
+    before = count_delivery_entries(door)
     await door.submit(_signed(door))
     (listed,) = await door.mailbox()
     await door.fetch(listed.id)
     await asyncio.gather(*(door.confirm(listed.id) for _ in range(5)))
     await door.confirm(listed.id)
-    handovers = door.axis.count("ledger_inbox", "delivery_id is not null")
-    assert handovers == 3  # consignment, fetch, handover
+    assert count_delivery_entries(door) == before + 3  # consignment, fetch, handover
+
+
+def count_delivery_entries(door: Door) -> int:
+    entries = "select delivery_id from ledger_inbox union all select delivery_id from ledger_entry"
+    return door.axis.count(f"({entries}) entries", "delivery_id is not null")
 
 
 async def test_what_was_not_fetched_cannot_be_confirmed(door: Door):
@@ -111,13 +118,13 @@ async def test_a_package_over_the_limit_is_refused(door: Door):
     assert await door.mailbox() == []
 
 
-async def test_a_package_that_breaks_off_is_none(door: Door):
-    whole = _signed(door)
+async def test_an_interrupted_submission_records_no_package(door: Door):
+    whole, before = _signed(door), door.axis.count("package")
     await door.submit_half(whole)
-    assert door.axis.count("package") == 0
+    assert door.axis.count("package") == before
     # After reconnecting, the package can be sent again normally.
     assert (await door.submit(whole)).outcome is Outcome.ACCEPTED
-    assert door.axis.count("package") == 1
+    assert door.axis.count("package") == before + 1
 
 
 async def test_a_sender_is_told_later_before_anything_is_accepted(

@@ -22,8 +22,6 @@ from tests.adapters.peer.actions import assign, outcomes, recall, refusals, take
 from tests.adapters.peer.axes import PROVINCE, ask_now, delivery, letter, send
 from tests.support.documents import G22, H14, H41, document, package, status
 
-pytestmark = pytest.mark.system
-
 G17 = "000.00.00.G17"
 
 

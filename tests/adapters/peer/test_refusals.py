@@ -45,8 +45,6 @@ from tests.adapters.peer.axes import (
 from tests.support.documents import G22, H14, H41, document, package
 from tests.support.running_axis import gateway, notary, proxy_without_axis
 
-pytestmark = pytest.mark.system
-
 
 def send_again_now(axis: Axis) -> None:
     with transaction(axis.installation.engine) as connection:

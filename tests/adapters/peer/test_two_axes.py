@@ -21,8 +21,6 @@ from axis.store.peers import ForwardingBundle
 from tests.adapters.peer.axes import PROVINCE, Axis, ask_now, delivery, entries, facts, letter, send
 from tests.support.documents import H14, H41
 
-pytestmark = pytest.mark.system
-
 
 def test_a_document_goes_over_unchanged_and_both_ledgers_cite_each_other(
     pair: tuple[Axis, Axis],

@@ -7,7 +7,6 @@ from uuid import UUID
 
 import aio_pika
 import httpx
-import pytest
 
 from adapters.portal import dossiers
 from adapters.portal.packages import unwrap_call
@@ -35,8 +34,6 @@ from tests.support.portal import (
     step,
     wait_until,
 )
-
-pytestmark = pytest.mark.system
 
 ONE, TWO = code_of(1), code_of(2)
 

@@ -5,8 +5,6 @@ import pytest
 from adapters.portal import app, services
 from tests.support.portal import DSTCODE, PATH, code_of, configure, dump_database
 
-pytestmark = pytest.mark.system
-
 IDENTITY = "099123456789"
 
 

@@ -3,6 +3,6 @@
 from __future__ import annotations
 
 from tests.support.vxp_client import captures
-from tests.support.vxp_fixtures import client, gateway, own
+from tests.support.vxp_fixtures import client, gateway, own, shared_client, shared_gateway
 
-__all__ = ["captures", "client", "gateway", "own"]
+__all__ = ["captures", "client", "gateway", "own", "shared_client", "shared_gateway"]

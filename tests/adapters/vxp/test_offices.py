@@ -86,14 +86,14 @@ async def test_the_list_is_ascii_json_that_is_written_while_it_is_read(
     ],
 )
 async def test_registering_changes_nothing_and_says_why(
-    gateway: Gateway, client: JavaClient, body: object, code: str | None
+    shared_gateway, shared_client: JavaClient, body: object, code: str | None
 ):
-    before = gateway.axis.count("office")
+    before = shared_gateway.axis.count("office")
     text = body if isinstance(body, str) else json.dumps(body)
-    said = (await client.call("registerAgency", text.encode())).json()
+    said = (await shared_client.call("registerAgency", text.encode())).json()
     assert said["status"] == ("OK" if code is None else "FAIL")
     assert code is None or f"[{code}]" in said["ErrorDesc"]
-    assert gateway.axis.count("office") == before
+    assert shared_gateway.axis.count("office") == before
 
 
 async def test_deleting_is_refused_and_the_operator_is_told(

@@ -238,10 +238,10 @@ async def test_24_digits_of_an_id_mean_the_same(gateway: Gateway, client: JavaCl
         ("deleteAgency", {}, "vxp.parameter"),
     ],
 )
-async def test_a_parameter_that_is_wrong_is_named(
-    client: JavaClient, operation: str, parameters: dict[str, str], code: str
+async def test_an_invalid_parameter_is_reported(
+    shared_client: JavaClient, operation: str, parameters: dict[str, str], code: str
 ):
-    said = await client.ask(operation, **parameters)
+    said = await shared_client.ask(operation, **parameters)
     assert said["status"] == "FAIL"
     assert f"[{code}]" in said["ErrorDesc"]
 
