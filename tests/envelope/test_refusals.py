@@ -67,14 +67,19 @@ def test_a_refusal_costs_little(name: str):
     assert_bounded_cost(lambda: refusal(body))
 
 
-@pytest.mark.parametrize("name", [*SCHEMA, *RULES])
+def reaches_a_schema(name: str) -> bool:
+    try:
+        schema.select_schema_kind(parse_tree(BAD[name][1]()))
+    except EnvelopeError:
+        return False
+    return True
+
+
+@pytest.mark.parametrize("name", list(filter(reaches_a_schema, [*SCHEMA, *RULES])))
 def test_libxml2_and_xmlschema_agree_on_the_schemas(name: str):
     body = BAD[name][1]()
     tree = parse_tree(body)
-    try:
-        kind = schema.select_schema_kind(tree)
-    except EnvelopeError:
-        pytest.skip("refused before either of them sees it")
+    kind = schema.select_schema_kind(tree)
     ours = {error.code for error in schema.list_schema_errors(tree)}
     theirs = {error.code for error in find_xmlschema_errors(body, prescan_package(body), kind)}
     assert bool(ours) == bool(theirs)

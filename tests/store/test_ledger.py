@@ -161,18 +161,21 @@ def test_a_notary_that_was_succeeded_gives_no_place(engine: sa.Engine, sealer: E
         "update ledger_entry set package_id = entry_id",
         "delete from ledger_entry where leaf_index = 2",
         "delete from ledger_entry",
-        "truncate ledger_entry",
-        "insert or replace into ledger_entry select * from ledger_entry where leaf_index = 1",
+        {
+            "postgresql": "truncate ledger_entry",
+            "sqlite": "insert or replace into ledger_entry"
+            " select * from ledger_entry where leaf_index = 1",
+        },
         "update ledger_checkpoint set note = 'x'",
         "delete from ledger_checkpoint",
     ],
 )
-def test_the_database_refuses_to_change_or_remove_what_has_its_place(
-    engine: sa.Engine, sealer: EntrySealer, statement: str
+def test_the_database_refuses_to_change_or_remove_sequenced_entries_and_checkpoints(
+    engine: sa.Engine, sealer: EntrySealer, statement: str | dict[str, str]
 ) -> None:
     postgresql = engine.dialect.name == "postgresql"
-    if ("truncate" in statement and not postgresql) or ("replace" in statement and postgresql):
-        pytest.skip("not a statement of this database")
+    if isinstance(statement, dict):
+        statement = statement[engine.dialect.name]
     with transaction(engine) as connection:
         ledger.append_ledger_entries(connection, sealed(sealer, 3))
         connection.execute(

@@ -421,12 +421,11 @@ def test_a_package_is_signed_and_mended_with_a_p12_file(
 
 
 def test_real_seals_are_registered_with_the_state_of_their_path(
-    axis: Call, shared: Path, tmp_path: Path
+    axis: Call, shared: Path, tmp_path: Path, time_machine
 ) -> None:
     government, certs = shared / "data" / "government", tmp_path / "home" / "certs"
     seal = government / "seals" / "ministry-of-education-g1.pem"
-    if parse_leaf_certificate(seal.read_bytes(), source="seal").not_after < datetime.now(UTC):
-        pytest.skip("the seal expired in April 2029")
+    time_machine.move_to(datetime(2027, 1, 4, tzinfo=UTC))  # the seal expires in April 2029
     code, _, err = axis("cert", "register", seal)
     assert (code, "certificate.no-anchors" in err) == (0, True)
     certs.mkdir()

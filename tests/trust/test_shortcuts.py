@@ -130,15 +130,22 @@ def test_comparing_forms_is_reading_again(office: Office, shape: SignatureShape)
     assert agreed > 3
 
 
-@pytest.mark.parametrize("part", ["covered", "signed_info", "value", "digest", "contents"])
-def test_a_first_verification_that_errs_is_contradicted(
+@pytest.mark.parametrize(
+    ("shape", "part"),
+    [
+        (shape, part)
+        for shape in SignatureShape
+        for part in ("covered", "signed_info", "value", "digest", "contents")
+        # The whole shape covers attachments by the digest of the document.
+        if (shape, part) != (SignatureShape.WHOLE, "contents")
+    ],
+)
+def test_the_second_verifier_contradicts_a_wrong_first_verification(
     office: Office, shape: SignatureShape, part: str
 ) -> None:
     """Whatever the first found, the second finds by itself; one that is fooled is not believed."""
     from msgspec.structs import replace
 
-    if part == "contents" and shape is SignatureShape.WHOLE:
-        pytest.skip("the whole shape covers attachments by the digest of the document")
     body = sign_package(package(), office.signer, shape)
     skeleton = PackageSkeleton(body, prescan_package(body).attachment_texts)
     verified, forms = verify_with_canonical_data(parse_tree(skeleton.skeleton), skeleton=skeleton)

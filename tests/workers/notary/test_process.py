@@ -79,9 +79,8 @@ def test_the_standby_takes_over_when_the_notary_stops(
     wait_for_size(engine, 50)
 
 
+@pytest.mark.parametrize("engine", ["postgresql"], indirect=True)  # SQLite's lock has no session
 def test_a_lock_whose_session_died_is_noticed(engine: sa.Engine) -> None:
-    if engine.dialect.name != "postgresql":
-        pytest.skip("the kernel holds the file lock; it cannot be lost alive")
     with hold_role_lock(engine) as lock:
         lock.check()
         with engine.connect() as other:
