@@ -106,8 +106,8 @@ def test_a_token_that_says_something_else_lets_nobody_in(way: Way, claims: dict)
 
 
 def test_the_provider_opens_no_account_that_has_a_password(way: Way) -> None:
-    way.world.command("console", "account", "add", "thu", "--role", "auditor")
-    way.provider.name = "thu"
+    way.world.command("console", "account", "add", "namesake", "--role", "auditor")
+    way.provider.name = "namesake"
     assert _code(way.go()) == "signin.openid-stranger"
 
 
