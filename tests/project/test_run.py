@@ -57,8 +57,8 @@ def test_an_unknown_argument_is_a_usage_error(bare: Path):
 
 @pytest.mark.parametrize("word", ["demo", "test", "serve"])
 def test_without_python_it_names_the_ways_to_get_it(bare: Path, word: str):
-    if any(Path(place, "python3").exists() for place in ("/opt/homebrew/bin", "/usr/local/bin")):
-        pytest.skip("this machine has a Python where the script looks beside the PATH")
+    script = (bare / "run").read_text()  # it also looks in Homebrew's folders
+    (bare / "run").write_text(re.sub(r"(/opt/homebrew|/usr/local)/bin/", "/nowhere/", script))
     done = _run(bare, word)
     assert done.returncode == 3
     for way in ("apt-get install python3", "brew install python", "docker run", "PYTHON"):

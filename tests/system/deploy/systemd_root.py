@@ -57,7 +57,7 @@ def get_server_root(suite: str) -> Path:
 
     def build(root: Path) -> None:
         subprocess.run(["cp", "-a", get_base_root(suite, ("ca-certificates",)), root], check=True)
-        _run_online(root, [], _PREPARE_SERVER, ", ".join(needs))
+        run_online(root, [], _PREPARE_SERVER, ", ".join(needs))
 
     return get_cached(f"server-{suite}", f"{needs}{_PREPARE_SERVER}".encode(), build)
 
@@ -88,7 +88,7 @@ def get_wheels() -> Path:
         copy_source(source)
         subprocess.run(["cp", "-a", get_base_root(), root], check=True)
         binds = [f"--bind={source}:/mnt/source", f"--bind={wheels}:/mnt/wheels"]
-        _run_online(root, binds, _BUILD_WHEELS)
+        run_online(root, binds, _BUILD_WHEELS)
         shutil.rmtree(root)
         shutil.rmtree(source)
 
@@ -153,7 +153,7 @@ def get_cached(name: str, inputs: bytes, build: Callable[[Path], None]) -> Path:
     return folder
 
 
-def _run_online(root: Path, options: list[str], script: str, *arguments: str) -> None:
+def run_online(root: Path, options: list[str], script: str, *arguments: str) -> None:
     """Run a script in ``root`` with this machine's network, proxy, pip and CA settings."""
     variables = {k: v for k, v in os.environ.items() if _NETWORK_VARIABLES.fullmatch(k)}
     shared = [variables.get(name, "") for name in ("PIP_CERT", "SSL_CERT_FILE", "PIP_FIND_LINKS")]
