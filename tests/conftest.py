@@ -38,7 +38,6 @@ import socket
 import tempfile
 import time
 import uuid
-from collections import defaultdict
 from collections.abc import Iterator
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import contextmanager, suppress
@@ -72,7 +71,9 @@ from tests.support.paths import CHECKOUT
 from tests.support.reuse import Lender
 from tests.support.reused_database import ReusedDatabase
 from tests.support.reused_vhost import ReusedVirtualHost
+from tests.support.shards import ShardPlugin
 from tests.support.shortcuts import shortcuts
+from tests.support.skips import SkipPlugin
 from tests.support.syncs import syncs
 
 __all__ = [
@@ -116,6 +117,9 @@ def pytest_addoption(parser: pytest.Parser) -> None:
 
 def pytest_configure(config: pytest.Config) -> None:
     gc.set_threshold(20_000)
+    config.pluginmanager.register(SkipPlugin(is_strict=bool(os.environ.get("TEST_STRICT_SKIPS"))))
+    if shard := os.environ.get("TEST_SHARD"):
+        config.pluginmanager.register(ShardPlugin(shard))
     if get_file_system_type(Path(tempfile.gettempdir())) in VOLATILE_FILE_SYSTEMS:
         # Some tests judge disks, and all together write more than memory should hold.
         os.environ["TMPDIR"] = tempfile.tempdir = "/var/tmp"
@@ -152,18 +156,6 @@ def pytest_collection() -> Iterator[None]:
     finally:
         gc.freeze()
         gc.enable()
-
-
-@pytest.hookimpl(wrapper=True, tryfirst=True)
-def pytest_terminal_summary(terminalreporter: pytest.TerminalReporter) -> Iterator[None]:
-    """End with the number of skipped tests and their files, for each reason."""
-    yield
-    skipped = defaultdict(list)
-    for report in terminalreporter.stats.get("skipped", ()):
-        skipped[report.longrepr[2].removeprefix("Skipped: ")].append(report.fspath)
-    for reason, files in sorted(skipped.items()):
-        terminalreporter.write_line(f"skipped {len(files)}: {reason}", yellow=True)
-        terminalreporter.write_line(f"  in {', '.join(sorted(set(files)))}")
 
 
 @pytest.hookimpl(optionalhook=True)
@@ -226,7 +218,7 @@ def shared() -> Path:
     """The folder of external test data, by default beside the checkout."""
     folder = Path(os.environ["TEST_SHARED"])
     if not folder.is_dir():
-        pytest.skip(f"no test data in {folder} (AXIS_SHARED names another place)")
+        pytest.skip(f"needs the external test data in {folder}, or in the folder AXIS_SHARED")
     return folder
 
 
@@ -434,6 +426,8 @@ def _has_memory() -> bool:
     if not MEMORY.parent.is_dir() or shutil.disk_usage(MEMORY.parent).free < _NEEDED_BYTES:
         return False
     if os.statvfs(MEMORY.parent).f_flag & os.ST_NOEXEC:  # some tests write programs
+        return False
+    if not Path("/proc/meminfo").exists():
         return False
     given = dict(line.split(":") for line in Path("/proc/meminfo").read_text().splitlines())
     return int(given["MemAvailable"].split()[0]) * 1024 > 2 * _NEEDED_BYTES

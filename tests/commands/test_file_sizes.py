@@ -45,6 +45,7 @@ def files(tmp_path: Path) -> None:
     ],
 )
 @pytest.mark.usefixtures("files")
+@pytest.mark.slow
 def test_an_oversized_file_is_not_loaded(axis: Call, line: str, code: str) -> None:
     axis(*line.split())  # imports the command
     tracemalloc.start()

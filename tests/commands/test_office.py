@@ -204,7 +204,7 @@ def test_groups_are_made_and_expanded(filled):
     assert [row["group_id"] for row in filled.read("group", "list")] == ["xa"]
 
 
-@pytest.mark.system
+@pytest.mark.slow
 def test_the_real_files_are_imported_and_given_back(shell, shared, tmp_path):
     folder = shared / "data" / "directory"
     words = ("office", "import", "--format", "vn2025", str(folder))

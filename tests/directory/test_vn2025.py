@@ -237,6 +237,7 @@ def test_the_files_are_recorded_and_given_back_to_the_byte(engine: sa.Engine, co
         (SUCCESSION_FILE, "00001,Thành phố", ",Thành phố", "directory.contradiction"),
     ],
 )
+@pytest.mark.slow
 def test_a_contradiction_is_refused_with_its_place(contents, name, old, new, code):
     changed = {**contents, name: contents[name].replace(old.encode(), new.encode(), 1)}
     assert changed[name] != contents[name]

@@ -51,6 +51,7 @@ def test_threads_see_only_their_own_faults():
 
 
 @pytest.mark.parametrize("name", HOSTILE)
+@pytest.mark.slow
 def test_the_worst_packages_have_a_bounded_cost(name: str):
     body = HOSTILE[name]()
     for work in (parse_package, diagnose_package):

@@ -23,7 +23,7 @@ def real_rebuild(shared: Path, tmp_path_factory: pytest.TempPathFactory) -> Iter
     """
     jars = os.environ.get("TEST_EDXML_JARS")
     if not jars or shutil.which("javac") is None:
-        pytest.skip("the EdXML102 library needs a JDK and its JAR files in AXIS_EDXML_JARS")
+        pytest.skip("needs the Government's EdXML102 library in AXIS_EDXML_JARS, and a JDK")
     folder, lock = tmp_path_factory.mktemp("edxml-library"), threading.Lock()
     classes = ["-cp", f"{jars}/*{os.pathsep}{folder}"]
     sources = [shared / "tools/rebuild/Rebuild.java", Path(__file__).with_name("RebuildMany.java")]

@@ -1,10 +1,10 @@
-"""Mark each test with the servers that it needs, so that ``./run test`` can select tests."""
+"""Mark each test with its suite and the servers that it needs, so that it can be selected."""
 
 from __future__ import annotations
 
 import pytest
 
-from tests.support.paths import CHECKOUT
+from tests.support.quick_suite import is_quick
 
 _FIXTURE_MARKERS = {
     "browser": ("browser", "system"),
@@ -14,23 +14,29 @@ _FIXTURE_MARKERS = {
     "rabbitmq": ("rabbitmq",),
     "swift": ("s3",),
 }
-_SYSTEM_FOLDERS = [
-    CHECKOUT / "tests" / name for name in ("adapters/tools", "system/faults", "system/manual")
-]
+_SYSTEM_FOLDERS = ("tests/adapters/tools/", "tests/system/faults/", "tests/system/manual/")
 
 
 def mark_test(item: pytest.Function) -> None:
     """Add the markers that follow from the fixtures, parameters and folder of a test."""
     markers = {name for fixture in item.fixturenames for name in _FIXTURE_MARKERS.get(fixture, ())}
+    markers |= (given := {marker.name for marker in item.iter_markers()})
     # A fixture that runs a test on each database or storage requests its server at run time.
     if hasattr(item, "callspec"):
         markers |= {"postgresql", "s3"} & set(item.callspec.id.replace("_", "-").split("-"))
-        # Tests with RabbitMQ use PostgreSQL by default, and repeat on SQLite outside CI.
+        # Tests with RabbitMQ use PostgreSQL by default, and repeat on SQLite among the slow tests.
         if "rabbitmq" in markers and item.callspec.params.get("engine") == "sqlite":
-            markers |= {"system", "slow"}
-    if item.get_closest_marker("slow") or any(map(item.path.is_relative_to, _SYSTEM_FOLDERS)):
+            markers.add("slow")
+    if "slow" in markers or item.nodeid.startswith(_SYSTEM_FOLDERS):
         markers.add("system")
-    if item.path.is_relative_to(CHECKOUT / "tests/system/deploy"):
+    if item.nodeid.startswith("tests/system/deploy/"):
         markers.add("deploy")
-    for name in markers:
+    if is_quick(item.nodeid, markers):
+        markers.add("quick")
+    for name in markers - given:
         item.add_marker(name)
+
+
+def mark_later_seeds_slow(seeds: range, *, regular: int) -> list:
+    """Return the parameters of a random test, of which every CI run tries only the first."""
+    return [*seeds[:regular], *(pytest.param(n, marks=pytest.mark.slow) for n in seeds[regular:])]

@@ -4,10 +4,13 @@ from __future__ import annotations
 
 import ast
 import inspect
+import os
 import re
 import shlex
+import shutil
 import subprocess
 from collections.abc import Iterator
+from fnmatch import fnmatchcase
 from functools import cache
 from pathlib import Path
 
@@ -20,15 +23,37 @@ from tests.support.paths import CHECKOUT
 
 
 def committed(*patterns: str) -> list[Path]:
-    """Return the files of the project, also new ones, but not those that git ignores."""
-    listed = subprocess.run(
-        ["git", "ls-files", "-z", "--cached", "--others", "--exclude-standard", "--", *patterns],
-        cwd=CHECKOUT,
-        capture_output=True,
-        text=True,
-        check=True,
-    ).stdout
-    return [CHECKOUT / name for name in sorted(listed.split("\0")) if (CHECKOUT / name).is_file()]
+    """Return the project's files, including new ones, without those that Git ignores.
+
+    A pattern is a folder, or a name in which ``*`` also matches slashes.
+    """
+    return [
+        CHECKOUT / name
+        for name in _list_file_names()
+        if not patterns or any(fnmatchcase(name, p) or name.startswith(f"{p}/") for p in patterns)
+    ]
+
+
+@cache
+def _list_file_names() -> list[str]:
+    """Ask Git, which also knows tracked files that match .gitignore. Without it, search."""
+    listing = ["git", "ls-files", "-z", "--cached", "--others", "--exclude-standard"]
+    names = []
+    if (CHECKOUT / ".git").exists() and shutil.which("git"):
+        done = subprocess.run(listing, cwd=CHECKOUT, capture_output=True, text=True, check=False)
+        names = [name for name in done.stdout.split("\0") if (CHECKOUT / name).is_file()]
+    return sorted(names or search_file_names(CHECKOUT))
+
+
+def search_file_names(root: Path) -> Iterator[str]:
+    """Yield the relative paths of the files that the .gitignore in ``root`` does not exclude."""
+    from pathspec import GitIgnoreSpec  # the tests under Wine lack it
+
+    ignored = GitIgnoreSpec.from_lines([".git", *(root / ".gitignore").read_text().splitlines()])
+    for folder, subfolders, files in os.walk(root):
+        prefix = "".join(f"{part}/" for part in Path(folder).relative_to(root).parts)
+        subfolders[:] = [name for name in subfolders if not ignored.match_file(f"{prefix}{name}/")]
+        yield from (prefix + name for name in files if not ignored.match_file(prefix + name))
 
 
 @cache

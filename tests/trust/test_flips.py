@@ -53,7 +53,7 @@ def flip(body: bytes, at: int, bits: int) -> bytes:
     return body[:at] + bytes([body[at] ^ bits]) + body[at + 1 :]
 
 
-@pytest.mark.system
+@pytest.mark.slow
 def test_flipping_any_byte_is_refused_or_changes_nothing_that_is_read(
     office: Office, shape: SignatureShape, capsys: pytest.CaptureFixture[str]
 ) -> None:

@@ -4,6 +4,7 @@ import threading
 from datetime import UTC, datetime, timedelta
 
 import httpx
+import pytest
 
 from adapters.agent import daily_backup, get_agent_version
 from adapters.gateway import calls
@@ -14,6 +15,7 @@ from tests.support.documents import H41
 from tests.support.mailbox import wait_for
 
 
+@pytest.mark.rabbitmq
 def test_a_running_receiver_reports_each_new_backup(monkeypatch, request, tmp_path):
     monkeypatch.setattr(calls, "FLUSH_INTERVAL_S", 0.05)
     world = request.getfixturevalue("world")

@@ -90,6 +90,7 @@ def test_a_clerk_sees_each_failure_and_starts_again(
     assert UNSERVED in OfficeAgent(tmp_path / "xa").signer.certificate.subject
 
 
+@pytest.mark.slow
 def test_a_clerk_enrolls_with_a_usb_token(
     browser: Browser,
     world: Running,

@@ -107,7 +107,7 @@ class SimulatedWindows:
 def windows(tmp_path_factory: pytest.TempPathFactory) -> SimulatedWindows:
     pwsh = shutil.which("pwsh")
     if pwsh is None:
-        pytest.skip("no pwsh on this machine (install PowerShell 7)")
+        pytest.skip("needs PowerShell 7")
     return SimulatedWindows(tmp_path_factory.mktemp("windows"), pwsh)
 
 

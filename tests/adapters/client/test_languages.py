@@ -245,7 +245,7 @@ def test_the_dotnet_client_does_the_same_as_a_project_of_the_dotnet_sdk(
     world: Running, busy: str, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     if shutil.which("dotnet") is None:
-        pytest.skip("the .NET SDK is not on this machine")
+        pytest.skip("needs the .NET SDK")
     monkeypatch.setenv("DOTNET_CLI_TELEMETRY_OPTOUT", "1")
     monkeypatch.setenv("DOTNET_CLI_WORKLOAD_UPDATE_NOTIFY_DISABLE", "true")
     page = CHECKOUT / "clients/dotnet/README.md"

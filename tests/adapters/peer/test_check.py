@@ -130,6 +130,7 @@ def combine(seed):
     return Behaviour(*(chance.choice(sorted(set(values))) for values in choices))
 
 
+@pytest.mark.slow
 def test_every_setting_gets_its_own_report_and_real_traffic_is_left_alone(open_link):
     varied = {
         f.name for b in SETTINGS.values() for f in fields(b) if getattr(b, f.name) != f.default

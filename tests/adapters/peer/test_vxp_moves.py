@@ -125,7 +125,9 @@ def update(about, to, kind, office):
     return change(about, BusinessType.UPDATE, to, sender=about.sender.organ_id, **flags)
 
 
-@pytest.mark.parametrize("here", [True, False], ids=["here", "back"])
+@pytest.mark.parametrize(
+    "here", [True, pytest.param(False, marks=pytest.mark.slow)], ids=["here", "back"]
+)
 @pytest.mark.parametrize("first", ["assign", "register"])
 @with_other_settings
 async def test_each_package_arrives_once_or_its_duplicate_is_recorded(scene, here, first):

@@ -27,8 +27,6 @@ from tests.support.portal import (
     wait_until,
 )
 
-pytestmark = pytest.mark.system
-
 ONE, TWO = code_of(1), code_of(2)
 
 
@@ -72,6 +70,7 @@ def count_in_daily_reports(axis) -> dict[str, int]:
 
 
 @pytest.mark.timeout(900)
+@pytest.mark.slow
 async def test_the_portal_ends_with_every_final_state_and_step(axis, portal, connect, request):
     """Set ``--portal-dossiers`` to 500 for the full acceptance run."""
     total, chance = request.config.getoption("--portal-dossiers"), random.Random(1)

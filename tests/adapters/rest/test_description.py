@@ -60,6 +60,7 @@ def _served(axis: Installation) -> Iterator[tuple[str, str]]:
 
 
 @pytest.mark.filterwarnings("ignore::DeprecationWarning")
+@pytest.mark.slow
 def test_every_operation_answers_as_described(axis_on_postgresql: Installation):
     own = axis_on_postgresql.settings
     create_notary_key(own.path(own.notary.key))

@@ -67,7 +67,7 @@ def run_as_root(home):
     try:
         subprocess.run(probe, user=SERVICE.pw_uid, cwd="/", check=True, capture_output=True)
     except (OSError, subprocess.CalledProcessError):
-        pytest.skip("other accounts cannot read this checkout")
+        pytest.skip("needs a checkout that other accounts can read")
 
     def run(*words, cwd=home, **variables):
         return subprocess.run(

@@ -188,7 +188,7 @@ async def test_a_full_queue_is_tried_less_and_less_then_parked_then_released(
     assert states(axis, packages) == [DeliveryState.OFFERED] * 6
 
 
-@pytest.mark.system
+@pytest.mark.slow
 async def test_the_notices_wiped_out_of_rabbitmq_come_back_ten_thousand_of_them(
     axis_on_postgresql: Installation, rabbitmq: PrivateRabbitMQ
 ) -> None:

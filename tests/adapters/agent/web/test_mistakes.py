@@ -276,6 +276,7 @@ def test_a_draft_survives_reloading_back_and_a_second_tab(page, clerk):
 
 @pytest.mark.system
 @pytest.mark.parametrize("page", ["en-US"], indirect=True)
+@pytest.mark.slow
 def test_a_mistyped_number_is_questioned_and_corrected(page, agent, clerk):
     last_year = receive(agent, at=datetime(now().year - 1, 12, 31, 23, 59, tzinfo=VIETNAM_TIMEZONE))
     clerk.post(f"{last_year}/status", code="03", number="1287")

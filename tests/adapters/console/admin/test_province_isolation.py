@@ -10,6 +10,7 @@ import pytest
 from adapters.console.admin.index import ADMIN_FORMS
 from axis.trust.effects import ChangeEffect
 from tests.support import two_provinces as two
+from tests.support.markers import mark_later_seeds_slow
 from tests.support.random_admin import RandomUser
 
 FIRST, LAST = map(int, os.environ.get("ISOLATION_SEEDS", "1-2").split("-"))
@@ -54,7 +55,7 @@ def test_the_observer_sees_working_offices(untouched):
         assert {system for system, _ in routes.values()} == systems, address
 
 
-@pytest.mark.parametrize("seed", range(FIRST, LAST + 1))
+@pytest.mark.parametrize("seed", mark_later_seeds_slow(range(FIRST, LAST + 1), regular=1))
 @pytest.mark.system
 def test_no_sequence_of_forms_affects_others(two_provinces, untouched, tmp_path, seed):
     user, violations = run_sequence(two_provinces, untouched, tmp_path, seed)
@@ -62,7 +63,7 @@ def test_no_sequence_of_forms_affects_others(two_provinces, untouched, tmp_path,
     assert len(user.done) >= 8, user.done
 
 
-@pytest.mark.system
+@pytest.mark.slow
 def test_the_observer_notices_a_missing_guard(two_provinces, untouched, tmp_path, monkeypatch):
     monkeypatch.setattr(ChangeEffect, "require_within", lambda *_: None)
     assert run_sequence(two_provinces, untouched, tmp_path, 1)[1]

@@ -2,12 +2,14 @@
 
 import json
 
+import pytest
 from click.testing import CliRunner
 
 from axis.services.packages import commit
 from cli import axis
 
 
+@pytest.mark.slow
 def test_consecutive_seeds_that_keep_every_promise_exit_0():
     done = CliRunner().invoke(
         axis, ["chaos", "model", "--seed", "1", "--count", "2", "--length", "5"]

@@ -59,6 +59,7 @@ PLANTED = [
 
 
 @pytest.mark.parametrize(("plant", "promise", "seed"), PLANTED)
+@pytest.mark.slow
 def test_a_random_sequence_finds_a_planted_fault(province, monkeypatch, plant, promise, seed):
     assert run_link_walk(province, seed, length=30)[1] == []
     plant(monkeypatch)

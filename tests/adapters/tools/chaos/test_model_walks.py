@@ -25,6 +25,7 @@ def test_accepted_documents_arrive_despite_faults(running):
     assert fault_count
 
 
+@pytest.mark.slow
 def test_a_seed_repeats_a_walk(running):
     first, second = (run_random_walk(running, 7, length=12) for _ in range(2))
     assert first == second

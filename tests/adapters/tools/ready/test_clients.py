@@ -161,6 +161,7 @@ def test_a_good_vxp_client_passes(axis: PracticeAxis) -> None:
     demand_passes(axis, connected(VxpOffice(axis)))
 
 
+@pytest.mark.slow
 def test_load_is_measured_and_signed(axis: PracticeAxis, tmp_path: Path) -> None:
     with connected(Vendor(axis)):
         load = asyncio.run(run_load_test(axis, 20, patience_s=60))

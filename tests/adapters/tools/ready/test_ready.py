@@ -117,6 +117,7 @@ def test_the_command_writes_a_signed_report(tmp_path: Path, amqp_url: str) -> No
 
 
 @pytest.mark.parametrize(("kind", "fault", "name", "code"), FAULTS)
+@pytest.mark.slow
 def test_a_fault_is_named(
     running: PracticeAxis, kind: type[Vendor | VxpVendor], fault: str, name: str, code: str
 ) -> None:
@@ -146,6 +147,7 @@ def test_without_a_system_nothing_is_judged(running: PracticeAxis) -> None:
     assert caught.value.code == "ready.no-call"
 
 
+@pytest.mark.slow
 def test_a_system_can_be_told_at_its_own_address(running: PracticeAxis) -> None:
     running.stop_apis()
     with endpoint_at(running.connect.parent) as endpoint:
@@ -157,6 +159,7 @@ def test_a_system_can_be_told_at_its_own_address(running: PracticeAxis) -> None:
     assert {notice["type"] for notice in endpoint.notices} == {"test", "deliveries.waiting"}
 
 
+@pytest.mark.slow
 def test_a_system_can_use_amqp(running: PracticeAxis) -> None:
     running.stop_apis()
     configure_vendor_system(running, VendorApi.AMQP)

@@ -59,7 +59,8 @@ def get_release() -> Path:
         wheel = next(folder.glob("axis_client-*.whl"))
         subprocess.run([folder / "client/bin/pip", "install", "-q", wheel], check=True)
 
-    return get_cached("release", b"".join(map(Path.read_bytes, committed(":!tests"))), build)
+    sources = [path for path in committed() if not path.is_relative_to(CHECKOUT / "tests")]
+    return get_cached("release", b"".join(map(Path.read_bytes, sources)), build)
 
 
 @contextmanager
