@@ -18,6 +18,7 @@ import secrets
 import shutil
 import socket
 import subprocess
+import sys
 import tempfile
 from dataclasses import dataclass
 from pathlib import Path
@@ -78,6 +79,11 @@ _MANAGEMENT_CONFIGURATION = """\
 management.tcp.ip = 127.0.0.1
 management.tcp.port = {management}
 management_agent.disable_metrics_collector = true
+"""
+#: On Linux, RabbitMQ 3 otherwise measures memory in /proc, and crashes without it.
+_NO_PROC_CONFIGURATION = """\
+vm_memory_calculation_strategy = allocated
+total_memory_available_override_value = {memory_bytes}
 """
 _TLS_CONFIGURATION = """\
 listeners.ssl.default = 127.0.0.1:{tls}
@@ -258,23 +264,7 @@ class PrivateRabbitMQ(PrivateServer):
             "epmd": epmd,
             "password": self._state.get("password") or secrets.token_urlsafe(18),
         }
-        configuration = self.folder / "rabbitmq.conf"
-        configuration.touch(mode=0o600)
-        template = _CONFIGURATION + (_MANAGEMENT_CONFIGURATION if self._has_management else "")
-        values = {
-            **self._state,
-            "user": _USER,
-            "max_message_size": _MAX_MESSAGE_SIZE,
-            "wal_size": _WAL_SIZE,
-        }
-        if self._tls is not None:
-            template += _TLS_CONFIGURATION
-            values |= {name: getattr(self._tls, name) for name in TlsFiles.__slots__}
-        configuration.write_text(template.format(**values))
-        (self.folder / "environment.conf").touch()
-        plugins = ["rabbitmq_management"] if self._has_management else []
-        plugins += ["rabbitmq_auth_mechanism_ssl"] if self._tls else []
-        (self.folder / "enabled_plugins").write_text(f"[{','.join(plugins)}].\n")
+        self._write_configuration()
         place = self._choose_path()
         _update_queue_paths(place / "data")
         environment = self._build_environment(place)
@@ -297,6 +287,28 @@ class PrivateRabbitMQ(PrivateServer):
             remove=[str(self.folder)] if self.disposable else [],
             temporary=[] if place == self.folder else [str(place.parent)],
         )
+
+    def _write_configuration(self) -> None:
+        configuration = self.folder / "rabbitmq.conf"
+        configuration.touch(mode=0o600)
+        template = _CONFIGURATION + (_MANAGEMENT_CONFIGURATION if self._has_management else "")
+        values = {
+            **self._state,
+            "user": _USER,
+            "max_message_size": _MAX_MESSAGE_SIZE,
+            "wal_size": _WAL_SIZE,
+        }
+        if self._tls is not None:
+            template += _TLS_CONFIGURATION
+            values |= {name: getattr(self._tls, name) for name in TlsFiles.__slots__}
+        if sys.platform == "linux" and not Path("/proc/meminfo").exists():
+            template += _NO_PROC_CONFIGURATION
+            values["memory_bytes"] = os.sysconf("SC_PHYS_PAGES") * os.sysconf("SC_PAGE_SIZE")
+        configuration.write_text(template.format(**values))
+        (self.folder / "environment.conf").touch()
+        plugins = ["rabbitmq_management"] if self._has_management else []
+        plugins += ["rabbitmq_auth_mechanism_ssl"] if self._tls else []
+        (self.folder / "enabled_plugins").write_text(f"[{','.join(plugins)}].\n")
 
     def _choose_path(self) -> Path:
         """Return the server's folder, or a temporary link to it if RabbitMQ cannot use its path.
@@ -356,6 +368,7 @@ class PrivateRabbitMQ(PrivateServer):
 
     def _build_environment(self, folder: Path) -> dict[str, str]:
         loopback = "-kernel inet_dist_use_interface {127,0,0,1}"
+        # Without +MIscs and MALLOC_ARENA_MAX, Erlang reserves 2 GB, which "ulimit -v" may forbid.
         return {
             "PATH": find_erlang_path(),
             "HOME": f"{folder}/home",
@@ -364,6 +377,7 @@ class PrivateRabbitMQ(PrivateServer):
             "ERL_CRASH_DUMP_BYTES": "0",
             "ERL_EPMD_ADDRESS": "127.0.0.1",
             "ERL_EPMD_PORT": str(self._state["epmd"]),
+            "MALLOC_ARENA_MAX": "2",
             "RABBITMQ_CONFIG_FILE": f"{folder}/rabbitmq.conf",
             "RABBITMQ_CONFIG_FILES": f"{folder}/conf.d",
             "RABBITMQ_CONF_ENV_FILE": f"{folder}/environment.conf",
@@ -377,7 +391,7 @@ class PrivateRabbitMQ(PrivateServer):
             "RABBITMQ_PID_FILE": f"{folder}/rabbitmq.pid",
             "RABBITMQ_PLUGINS_EXPAND_DIR": f"{folder}/data/plugins",
             "RABBITMQ_SCRIPTS_DIR": "." if _has_whitespace(find_rabbitmq()) else "",
-            "RABBITMQ_SERVER_ADDITIONAL_ERL_ARGS": loopback,
+            "RABBITMQ_SERVER_ADDITIONAL_ERL_ARGS": f"{loopback} +MIscs 256",
         }
 
 

@@ -241,3 +241,12 @@ def test_a_missing_server_is_reported_with_installation_instructions(
     for way in ("apt-get install", "brew install", "container"):
         assert way in no_rabbitmq.value.refusal.hint()
         assert way in no_postgresql.value.refusal.hint()
+
+
+@pytest.mark.slow
+@pytest.mark.skipif(os.geteuid() != 0, reason="only root can hide /proc")
+def test_the_demo_runs_without_proc(tmp_path: Path):
+    script = 'mount -t tmpfs none /proc && exec "$0" -m cli demo'
+    subprocess.run(
+        ["unshare", "--mount", "sh", "-c", script, sys.executable], cwd=tmp_path, check=True
+    )
