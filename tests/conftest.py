@@ -94,6 +94,10 @@ os.environ["TEST_SHARED"] = (
 )
 if "AXIS_EDXML_JARS" in os.environ:
     os.environ["TEST_EDXML_JARS"] = os.environ.pop("AXIS_EDXML_JARS")
+# The user's settings must not reach the tests, least of all those of a real installation.
+for _name in [name for name in os.environ if name.startswith("AXIS_")]:
+    if _name != "AXIS_DEPLOY_CACHE":
+        del os.environ[_name]
 
 # The same examples in every run, and no limit on wall-clock time.
 settings.register_profile("seeded", derandomize=True, database=None, deadline=None)
