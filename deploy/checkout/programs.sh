@@ -73,19 +73,23 @@ unpack_debian_server() {
 }
 
 create_conda_server() {
+    has micromamba || has mamba || has conda || return 1
+    step "install $2 in var/servers from conda-forge" create_conda_environment "$server" "$4" || return 1
+    # Conda writes the environment's path into this script without quotes. The axis does not need it.
+    defaults=$server/lib/rabbitmq/sbin/rabbitmq-defaults
+    if [ -f "$defaults" ]; then
+        sed 's/^SYS_PREFIX=.*/SYS_PREFIX=/' "$defaults" >"$defaults.new" && mv "$defaults.new" "$defaults"
+    fi
+    finish_server "$@"
+}
+
+# create_conda_environment FOLDER PACKAGE: keep the package cache in var, and register nothing.
+create_conda_environment() {
     for conda in micromamba mamba conda; do
-        has $conda || continue
-        rm -rf "$server"
-        # The package cache is in var too, and the environment is not registered in the home folder.
-        step "install $2 in var/servers with $conda" env CONDA_PKGS_DIRS="$here/var/conda/pkgs" \
-            MAMBA_ROOT_PREFIX="$here/var/conda" CONDA_REGISTER_ENVS=false \
-            $conda create --yes --prefix "$server" --override-channels --channel conda-forge "$4" || continue
-        # Conda writes the environment's path into this script without quotes. The axis does not need it.
-        defaults=$server/lib/rabbitmq/sbin/rabbitmq-defaults
-        if [ -f "$defaults" ]; then
-            sed 's/^SYS_PREFIX=.*/SYS_PREFIX=/' "$defaults" >"$defaults.new" && mv "$defaults.new" "$defaults"
-        fi
-        finish_server "$@" && return 0
+        has $conda && rm -rf "$1" &&
+            env CONDA_PKGS_DIRS="$here/var/conda/pkgs" MAMBA_ROOT_PREFIX="$here/var/conda" \
+                CONDA_REGISTER_ENVS=false MAMBA_REGISTER_ENVS=false \
+                $conda create --yes --prefix "$1" --override-channels --channel conda-forge "$2" && return 0
     done
     return 1
 }
@@ -144,8 +148,7 @@ become_root() {
     sudo -n true >/dev/null 2>&1 && return 0
     [ -t 0 ] && [ -t 2 ] || return 1
     as_root=sudo
-    say "To install $1, this command will run with sudo:"
-    say "  $2"
+    say "Installing $1 on this system needs sudo ($2)."
     say "Enter your password, or press Ctrl+D to continue without changing the system."
     sudo -v && return 0
     is_sudo_refused=yes
@@ -156,6 +159,6 @@ become_root() {
 install_with_apt() {
     title=$1
     shift
-    has apt-get && become_root "$title" "apt-get install $*" &&
+    has apt-get && become_root "$title" "deploy/checkout/install-packages runs apt-get install $*" &&
         step "install $title with apt" $as_root deploy/checkout/install-packages "$@"
 }

@@ -101,9 +101,47 @@ def test_stopping_an_axis_that_does_not_run_succeeds(bare: Path):
     assert _run(bare, "stop").returncode == 0
 
 
+def test_stop_spares_another_program_with_the_recorded_process_id(bare: Path):
+    (bare / "var" / "axis").mkdir(parents=True)
+    with subprocess.Popen(["cat"], stdin=subprocess.PIPE) as other:
+        (bare / "var" / "axis" / "serve.pid").write_text(str(other.pid))
+        assert _run(bare, "stop", path="/usr/bin:/bin").returncode == 0
+    assert other.returncode == 0
+
+
 def test_clean_keeps_files_that_it_did_not_create(bare: Path):
     (bare / "var" / "log").mkdir(parents=True)
     (bare / "axis" / "__pycache__").mkdir(parents=True)
     (bare / "axis" / "kept.py").touch()
     assert _run(bare, "clean", path="/usr/bin:/bin").returncode == 0
     assert sorted(path.name for path in bare.rglob("*")) == ["axis", "kept.py", "run"]
+
+
+@pytest.mark.parametrize(
+    ("words", "markers"),
+    [
+        ("", "quick"),
+        ("-x --coverage", "quick"),
+        ("--junitxml=var/results.xml", "quick"),
+        ("-x --all", "not (slow or soak or deploy)"),
+        ("-x tests/ledger", None),
+        ("-k receipt", None),
+    ],
+)
+def test_the_quick_suite_runs_unless_tests_are_selected(bare: Path, words: str, markers):
+    for name in ("setup.cfg", "pyproject.toml", "constraints.txt"):
+        (bare / name).touch()
+    (bare / "deploy" / "checkout").mkdir(parents=True)
+    names = (
+        "need_rabbitmq need_postgresql has_rabbitmq has_postgresql has_chromium want_test_programs"
+    )
+    (bare / "deploy/checkout/programs.sh").write_text(
+        "".join(f"{n}() {{ :; }}\n" for n in names.split())
+    )
+    (python := bare / ".venv/bin/python").parent.mkdir(parents=True)
+    python.write_text('#!/bin/sh\nshift 2\nprintf "%s\\n" "$@"\n')
+    python.chmod(0o755)
+    (bare / ".venv/axis-installed").write_text(f"4294967295 0 {bare.resolve()} [test]\n")
+    arguments = _run(bare, "test", *words.split(), path="/usr/bin:/bin").stdout.splitlines()
+    assert "--require-servers" in arguments
+    assert (arguments[arguments.index("-m") + 1] if "-m" in arguments else None) == markers
