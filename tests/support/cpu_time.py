@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import sys
 import time
 from collections.abc import Callable
 from functools import cache
@@ -19,6 +20,9 @@ _REFERENCE_XML: Final = b"<list>" + b"<item code='1'>text</item>" * 5_000 + b"</
 
 def assert_bounded_cost(work: Callable[[], object], *, max_ratio: int = QUICK) -> None:
     """Assert that ``work`` takes less CPU time than ``max_ratio`` runs of the reference task."""
+    if "coverage" in sys.modules and sys.modules["coverage"].Coverage.current():
+        work()  # measuring the coverage slows down the work, but not the reference task
+        return
     ratios = []
     for _ in range(TRIES):
         work_s = _measure_cpu_s(work)
