@@ -83,12 +83,12 @@ create_conda_server() {
     finish_server "$@"
 }
 
-# create_conda_environment FOLDER PACKAGE: keep the package cache in var, and register nothing.
+# create_conda_environment FOLDER PACKAGE: install from conda-forge, with the package cache in var.
 create_conda_environment() {
     for conda in micromamba mamba conda; do
         has $conda && rm -rf "$1" &&
             env CONDA_PKGS_DIRS="$here/var/conda/pkgs" MAMBA_ROOT_PREFIX="$here/var/conda" \
-                CONDA_REGISTER_ENVS=false MAMBA_REGISTER_ENVS=false \
+                CONDA_REGISTER_ENVS=false \
                 $conda create --yes --prefix "$1" --override-channels --channel conda-forge "$2" && return 0
     done
     return 1
