@@ -183,10 +183,12 @@ def list_rest_fields(console, call):
             yield from list_operation_fields(method.upper(), template, operation)
 
 
+@pytest.mark.slow
 def test_no_field_of_the_rest_api_is_costly(console, call, check):
     check(list_rest_fields(console, call), at_least=70)
 
 
+@pytest.mark.slow
 def test_a_quadratic_pattern_is_found(console, call, monkeypatch):
     monkeypatch.setattr(package_form, "_SPACED_SEPARATOR", re.compile(r"\s*([-/])\s*"))
     fields = list_rest_fields(console, call)
@@ -264,6 +266,7 @@ def choose_value(field):
     return by_kind.get(field.kind) or (H41 if field.lookup else SYSTEM if field.suggest else "a1")
 
 
+@pytest.mark.slow
 def test_no_field_of_the_console_is_costly(console, call, check):
     sessions = {
         kind: console.sign_in(kind, kind).session for kind in ("registrar", "operator", "auditor")
@@ -306,6 +309,7 @@ def test_no_field_of_the_console_is_costly(console, call, check):
     check(fields, at_least=60)
 
 
+@pytest.mark.slow
 def test_no_field_of_the_agents_mailbox_is_costly(tmp_path, check):
     with serve_offline(tmp_path), sign_in(tmp_path) as clerk:
         draft = uuid4().hex

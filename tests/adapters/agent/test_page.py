@@ -46,6 +46,7 @@ def blocks(kind: str, text: str = PAGE) -> list[str]:
     return re.findall(rf"```{kind}\n(.*?)```", text, re.DOTALL)
 
 
+@pytest.mark.slow
 def test_the_page_from_enrolment_to_an_eoffice(
     world: Running, config: Path, tmp_path: Path
 ) -> None:

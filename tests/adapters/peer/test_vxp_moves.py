@@ -128,7 +128,7 @@ def update(about, to, kind, office):
 @pytest.mark.parametrize(
     "here", [True, pytest.param(False, marks=pytest.mark.slow)], ids=["here", "back"]
 )
-@pytest.mark.parametrize("first", ["assign", "register"])
+@pytest.mark.parametrize("first", ["assign", pytest.param("register", marks=pytest.mark.slow)])
 @with_other_settings
 async def test_each_package_arrives_once_or_its_duplicate_is_recorded(scene, here, first):
     province, numbers, expected = (

@@ -85,6 +85,7 @@ def _wait_for(condition: Callable[[], bool], timeout_s: float = 120.0) -> None:
         (PrivateRabbitMQ, signal.SIGKILL),
     ],
 )
+@pytest.mark.slow
 def test_a_server_ends_with_its_holder_however_that_ends(
     kind: type, how: signal.Signals, tmp_path: Path
 ):

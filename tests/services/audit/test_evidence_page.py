@@ -239,6 +239,7 @@ def test_a_later_or_foreign_fingerprint_leaves_the_page_unconfirmed(
     ],
     ids=["statement", "files", "signature", "style", "text", "code"],
 )
+@pytest.mark.slow
 def test_a_changed_byte_in_any_part_turns_the_page_red(
     reader: Reader, html: bytes, start: bytes, end: bytes, state: str
 ) -> None:

@@ -184,6 +184,7 @@ def test_a_reader_goes_from_the_key_to_the_verdict_as_the_page_says(
     assert "NOT VALID" not in said
 
 
+@pytest.mark.slow
 def test_one_changed_byte_turns_every_verdict(desk: Console, tools: Path) -> None:
     assert tools.is_dir()
     for block in blocks()[:6]:

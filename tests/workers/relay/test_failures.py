@@ -72,7 +72,13 @@ async def test_a_package_that_wakes_a_bug_is_set_aside_and_its_neighbours_are_ju
 
 
 @pytest.mark.system
-@pytest.mark.parametrize("how", ["missing", "unreadable", "not mounted"])
+@pytest.mark.parametrize(
+    "how",
+    [
+        "missing",
+        *(pytest.param(how, marks=pytest.mark.slow) for how in ("unreadable", "not mounted")),
+    ],
+)
 async def test_while_the_store_is_away_packages_wait_and_none_is_blamed(
     axis_on_postgresql: Installation, how: str
 ) -> None:

@@ -94,7 +94,7 @@ def test_the_axis_stops_while_it_waits_for_the_database(tmp_path: Path) -> None:
     assert process.returncode == 0
 
 
-@pytest.mark.system
+@pytest.mark.slow
 def test_processes_share_common_libraries_and_import_no_unused_ones(tmp_path: Path) -> None:
     gateway, metrics = find_free_ports(2)
     with serving(

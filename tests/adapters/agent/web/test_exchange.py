@@ -63,6 +63,7 @@ def download_register(clerk, register: str) -> list[tuple]:
     return [row for sheet in load_workbook(io.BytesIO(response.content)) for row in sheet.values]
 
 
+@pytest.mark.slow
 def test_the_recipient_reads_the_text_that_was_sent_in_any_way(clerks, world):
     (sender, receiver), chance = clerks, Random(5)
     expected = {str(n): (make_text(chance), make_text(chance)) for n in range(1, 21)}

@@ -240,7 +240,7 @@ def press(page, name):
     page.get_by_role("button", name=name, exact=True).click()
 
 
-@pytest.mark.system
+@pytest.mark.slow
 def test_a_draft_survives_reloading_back_and_a_second_tab(page, clerk):
     page.goto(page.url.replace("/incoming", clerk.draft(recipients="G22").url.path[:-8]))
     typed = {

@@ -18,6 +18,7 @@ def test_consecutive_seeds_that_keep_every_promise_exit_0():
     assert " 4 " in done.stderr, "two sequences for each seed"
 
 
+@pytest.mark.slow
 def test_a_walk_that_breaks_a_promise_exits_1_and_prints_its_history(monkeypatch):
     def dies(*_args, **_words):
         raise ValueError("a mistake of the relay")
