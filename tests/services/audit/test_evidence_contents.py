@@ -119,6 +119,13 @@ def test_the_summary_names_the_successor_that_has_received_a_document(
     assert "H41" in f"{group.addresses} {group.text.en}"
 
 
+def test_a_statement_of_an_earlier_release_leaves_open_who_lacks_the_document(world: World) -> None:
+    page = read_container(make_evidence(world, world.send(document(to=(H41,)))))[PAGE_PATH]
+    earlier = page.replace(b',"lacks_document":true', b"")
+    groups = [parse_statement(each).documents[0].recipients[0] for each in (page, earlier)]
+    assert [group.lacks_document for group in groups] == [True, None]
+
+
 def test_a_recall_by_status_has_its_reason_and_its_answer(world: World) -> None:
     paper = document(to=(H41,))
     package_id = world.send(paper)

@@ -148,6 +148,24 @@ def test_the_intact_page_is_green_and_says_who_sent_what_to_whom(
         page.click("#language")
 
 
+def test_the_summary_marks_the_recipients_without_the_document_and_lists_them_first(
+    reader: Reader, html: bytes
+) -> None:
+    page, marks = reader.page, set()
+    assert reader.open(html) == "valid"
+    lines = page.locator("#outcome .states li").all()
+    for media in ("screen", "print"):
+        page.emulate_media(media=media)
+        page.locator("#outcome").screenshot(path=SCREENSHOTS / f"evidence-summary-{media}.png")
+        assert [line.locator(".mark").is_visible() for line in lines] == [True, True, False]
+        colours = [line.evaluate("(line) => getComputedStyle(line).color") for line in lines]
+        assert [colour == RED for colour in colours] == [True, True, False]
+        assert "H41" in lines[-1].inner_text()
+        marks.add(lines[0].locator(".mark").inner_text())
+        page.dispatch_event("#language", "click")
+    assert len(marks) == 2
+
+
 def test_the_first_screen_tells_of_a_recall_and_opens_the_attachments(
     reader: Reader, case: Case
 ) -> None:
@@ -171,6 +189,7 @@ def test_the_first_screen_tells_of_a_recall_and_opens_the_attachments(
     codes = [re.findall(r"H\d\d|\b(?:03|15|16)\b", line) for line in lines.all_inner_texts()]
     assert codes == [["H41", "15"], ["H14", "03", "16"]]
     expect(lines.last).to_be_in_viewport(ratio=1)
+    assert page.locator("#outcome .lacking").count() == 0
     statuses = [
         [
             re.findall(r"(?m)^(\d\d),", cell)

@@ -13,7 +13,7 @@ import sqlalchemy as sa
 
 from axis.bilingual import BilingualText, translated
 from axis.delivery.causes import describe_reason
-from axis.delivery.document_state import DocumentState
+from axis.delivery.document_state import DocumentState, ReceptionState
 from axis.delivery.labels import BUSINESS_STATUS_LABELS
 from axis.delivery.states import DeliveryState
 from axis.delivery.status_rules import SENDER_STATUSES
@@ -191,11 +191,16 @@ def build_labels(entries: Iterable[StoredLedgerEntry]) -> dict[str, dict[str, Bi
 
 
 def _group_recipients(state: DocumentState) -> tuple[RecipientGroup, ...]:
-    groups: dict[BilingualText, list[str]] = {}
+    groups: dict[tuple[BilingualText, bool], list[str]] = {}
     for recipient in state.recipients:
         text = translated(partial(describe_recipient, recipient, state))
-        groups.setdefault(text, []).append(recipient.addresses[0])
-    return tuple(RecipientGroup(text=text, addresses=tuple(groups[text])) for text in groups)
+        is_settled = recipient.reception in {ReceptionState.RECEIVED, ReceptionState.RECALLED}
+        lacks = recipient.is_wanted and not is_settled
+        groups.setdefault((text, lacks), []).append(recipient.addresses[0])
+    return tuple(
+        RecipientGroup(text=text, addresses=tuple(addresses), lacks_document=lacks)
+        for (text, lacks), addresses in groups.items()
+    )
 
 
 def _find_office_name(directory: Directory, code: str, at: datetime) -> str | None:

@@ -94,6 +94,9 @@ class RecipientGroup(msgspec.Struct, frozen=True, kw_only=True):
 
     text: BilingualText
     addresses: tuple[str, ...]
+    #: they should have the document, but have not confirmed it or have returned it; None in the
+    #: files of earlier releases
+    lacks_document: bool | None = None
 
 
 class DocumentDescription(msgspec.Struct, frozen=True, kw_only=True):

@@ -14,15 +14,19 @@ function renderOutcomes({ statement, packages }, selected) {
 function renderOutcome(item, packages, offices, selected) {
   const withdrawals = item.withdrawn_by.map((id) => packages.get(id));
   const reasons = new Set(withdrawals.map((change) => change?.reason).filter(Boolean));
-  const renderLine = (label, text) => element("li", {}, element("strong", {}, label), ": ", pick(text));
-  const renderLines = ({ addresses, text }) => addresses.map((code) =>
-    renderLine(isolate(Object.hasOwn(offices, code) ? `${offices[code]} (${code})` : code), text));
+  const renderLine = (label, group) => [
+    group.lacks_document && [element("b", { class: "mark" }, "✗ ", say("lacksDocument")), " "],
+    element("strong", {}, label), ": ", pick(group.text),
+  ];
+  const renderItem = (group, content) => element("li", group.lacks_document ? { class: "lacking" } : {}, content);
+  const renderLines = (group) => group.addresses.map((code) =>
+    renderItem(group, renderLine(isolate(Object.hasOwn(offices, code) ? `${offices[code]} (${code})` : code), group)));
   const renderGroup = (group) => group.addresses.length <= MAX_LISTED ? renderLines(group)
-    : element("li", {}, element("details", {},
-      element("summary", {}, element("strong", {}, say("manyRecipients", { count: formatNumber(group.addresses.length) })),
-        ": ", pick(group.text)),
+    : renderItem(group, element("details", {},
+      element("summary", {}, renderLine(say("manyRecipients", { count: formatNumber(group.addresses.length) }), group)),
       element("ul", {}, renderLines(group))));
-  const groups = [...item.recipients].sort((a, b) => b.addresses.length - a.addresses.length);
+  const groups = [...item.recipients].sort((a, b) =>
+    b.lacks_document - a.lacks_document || b.addresses.length - a.addresses.length);
   return element("div", { "data-outcome": item.outcome },
     element("h2", {}, joinNodes([item.number, item.subject].filter(Boolean).map(isolate), ": ")),
     element("p", { class: "result" }, pick(item.text)),

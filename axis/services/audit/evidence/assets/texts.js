@@ -66,6 +66,7 @@ const TEXTS = {
     "Trang chỉ kiểm chứng chữ ký của Trục trên phần này, không tự suy ra từ biên nhận. Các sự kiện đã kiểm chứng ở bên dưới."],
   summaryAhead: ["It includes events that have no receipt in this file.",
     "Phần tóm tắt có tính cả những sự kiện chưa có biên nhận trong gói này."],
+  lacksDocument: ["Not known to have the document", "Chưa ghi nhận có văn bản"],
   reason: ["Reason given by the sender: “{reason}”", "Lý do của nơi gửi: “{reason}”"],
   reasonUnavailable: ["A reason cannot be shown, because the content of that request is not in the container.",
     "Không hiển thị được lý do vì nội dung của yêu cầu này không có trong gói chứng cứ."],
