@@ -12,7 +12,7 @@ import io
 import math
 import re
 import textwrap
-from collections.abc import Iterable, Iterator, Sequence
+from collections.abc import Collection, Iterable, Iterator, Sequence
 from contextlib import contextmanager
 from datetime import datetime
 from itertools import chain, islice
@@ -31,6 +31,9 @@ _MIN_COLUMN_WIDTH, _MAX_COLUMN_WIDTH = 9, 60
 _LINE_HEIGHT_PT: Final = 15
 _PAGE_WIDTH: Final = 190
 MAX_ROW_HEIGHT_PT: Final = 409  #: Excel's limit
+#: Figures that show a problem are red, and also bold for printing in black and white.
+PROBLEM_COLOUR: Final = "#B3261E"
+PROBLEM_CELL: Final = {"bold": True, "font_color": PROBLEM_COLOUR}
 _WRAPPED_CELL: Final = {"text_wrap": True, "valign": "top", "border": 1, "border_color": "#BFBFBF"}
 
 #: Leading apostrophes match too, so that reading returns exactly the written text.
@@ -85,6 +88,11 @@ def create_workbook(file: str | IO[bytes], *, constant_memory: bool = False) -> 
         yield book
 
 
+def find_problem_cells(values: Sequence[object], problem_columns: Collection[int]) -> set[int]:
+    """Return the positions in a row at which a problem column has a count other than zero."""
+    return {place for place in problem_columns if isinstance(values[place], int) and values[place]}
+
+
 def write_sheet(
     book: Workbook,
     name: str,
@@ -97,6 +105,7 @@ def write_sheet(
     widths: Sequence[int] = (),
     printed: int = 0,
     wraps: bool = False,
+    problem_columns: Collection[int] = (),
 ) -> Any:
     """Add a sheet with a frozen header row, filters and fitted column widths.
 
@@ -111,6 +120,7 @@ def write_sheet(
         widths: the column widths in characters; default: fitted to the first rows.
         printed: the number of columns that are printed, on one page across; default: all.
         wraps: whether long texts continue on further lines, and cells have borders.
+        problem_columns: the positions of the columns in which counts are highlighted.
     """
     cell = _WRAPPED_CELL if wraps else {}
     bold = book.add_format({**cell, "bold": True, "text_wrap": True, "valign": "top"})
@@ -118,6 +128,7 @@ def write_sheet(
         {**cell, "bold": True, "text_wrap": True, "valign": "top", "align": "right"}
     )
     number = book.add_format({**cell, "num_format": "#,##0"})
+    problem = book.add_format({**cell, "num_format": "#,##0", **PROBLEM_CELL})
     plain = book.add_format(cell) if wraps else None
     time = book.add_format({"num_format": "dd/mm/yyyy hh:mm:ss", "align": "center"})
     sheet = book.add_worksheet(name)
@@ -140,8 +151,11 @@ def write_sheet(
     for last, row in enumerate(chain(first, ahead), start=top + 1):
         if wraps:  # LibreOffice does not fit the height of rows in a workbook with charts
             sheet.set_row(last, _compute_row_height(row, widths))
+        problems = find_problem_cells(row, problem_columns)
         for place, value in enumerate(row):
-            if isinstance(value, int | float) and not isinstance(value, bool):
+            if place in problems:
+                sheet.write_number(last, place, value, problem)
+            elif isinstance(value, int | float) and not isinstance(value, bool):
                 sheet.write_number(last, place, value, number if has_total or wraps else None)
             elif isinstance(value, datetime):
                 sheet.write_datetime(last, place, value, time)
@@ -153,10 +167,11 @@ def write_sheet(
     sheet.autofilter(top, 0, max(top, last - has_total), len(headings) - 1)
     sheet.repeat_rows(top)
     if has_total and last > top:
-        sums = book.add_format({**cell, "num_format": "#,##0", "bold": True, "top": 1})
+        total = {**cell, "num_format": "#,##0", "bold": True, "top": 1}
+        sums, problem = book.add_format(total), book.add_format({**total, **PROBLEM_CELL})
         for place in range(len(headings)):
             value = row[place] if place < len(row) else None
-            sheet.write(last, place, value, sums)
+            sheet.write(last, place, value, problem if place in problems else sums)
     _set_up_a4_printing(sheet, widths, fixed)
     if printed:
         sheet.print_area(0, 0, last, printed - 1)

@@ -6,13 +6,14 @@ clerk of the issuing body assigns it.
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Collection, Sequence
 from dataclasses import dataclass
 from datetime import datetime
 from typing import Final, NamedTuple
 
 from axis import VIETNAM_TIMEZONE
 from axis.errors import Lang
+from axis.formats.writing import find_problem_cells
 
 TableValue = str | int | float | None
 
@@ -50,6 +51,7 @@ class Table:
     headings: Sequence[str]
     rows: Sequence[TableRow]
     total: Sequence[TableValue] = ()
+    problem_columns: Collection[int] = ()  #: the positions in ``headings`` that count problems
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -98,6 +100,7 @@ class DataSheet:
     rows: Sequence[Sequence[TableValue]]
     fixed: int = 0  #: the number of frozen columns
     has_total: bool = False
+    problem_columns: Collection[int] = ()  #: the positions in ``headings`` that count problems
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -178,6 +181,7 @@ class TableLine(NamedTuple):
     remark: str = ""
     group: str = ""  #: set in the first row of a group
     is_total: bool = False
+    problems: Collection[int] = ()  #: the positions of the cells to highlight
 
 
 def list_table_headings(table: Table, document: ReportDocument) -> list[str]:
@@ -198,7 +202,8 @@ def list_table_lines(table: Table, document: ReportDocument) -> list[TableLine]:
     if table.total and len(lines) > 1:
         label = document.translate("Tổng cộng", "Total")
         lines.append(TableLine(["", label, *table.total], is_total=True))
-    return lines
+    columns = [place + 2 for place in table.problem_columns]  # after the code and the label
+    return [line._replace(problems=find_problem_cells(line.cells, columns)) for line in lines]
 
 
 def format_value(value: TableValue, lang: Lang) -> str:

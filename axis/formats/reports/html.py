@@ -16,6 +16,7 @@ from axis.formats.reports.document import (
     list_table_lines,
 )
 from axis.formats.reports.layout import compute_label_interval, compute_scale
+from axis.formats.writing import PROBLEM_COLOUR
 
 
 def render_html(document: ReportDocument) -> bytes:
@@ -25,6 +26,7 @@ def render_html(document: ReportDocument) -> bytes:
         heading=build_heading(document),
         signatures=build_signature_fields(document),
         colours=SERIES_COLOURS,
+        problem_colour=PROBLEM_COLOUR,
         format_value=partial(format_value, lang=document.lang),
         list_table_headings=list_table_headings,
         list_table_lines=list_table_lines,

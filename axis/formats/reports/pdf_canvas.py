@@ -22,11 +22,12 @@ _ALIGNMENT_FACTORS: Final = {"left": 0.0, "centre": 0.5, "right": 1.0}
 
 
 class TextStyle(NamedTuple):
-    """The size, weight and alignment of a text."""
+    """The size, weight, alignment and colour of a text."""
 
     size_pt: float
     emphasis: Literal["", "B", "I"] = ""
     alignment: Alignment = "left"
+    colour: str = ""  #: default: black
 
     @property
     def line_height(self) -> float:
@@ -83,10 +84,14 @@ class TextCanvas(ReportPdf):
         """Draw lines of text in a box whose top left corner is at ``x`` and ``y``."""
         if lines:
             self.set_font(FONT, style=style.emphasis, size=style.size_pt)
+        if style.colour:
+            self.set_text_color(style.colour)
         factor = _ALIGNMENT_FACTORS[style.alignment]
         for number, line in enumerate(lines):
             indent = (width - self.measure(line, style)) * factor if factor else 0
             self.text(x + indent, y + (number + 0.77) * style.line_height, line)
+        if style.colour:
+            self.set_text_color(0)
 
     def draw_rule(self, x1: float, y1: float, x2: float, y2: float, *, grey: int = 0) -> None:
         """Draw a thin line."""

@@ -15,6 +15,7 @@ from axis.formats.reports.document import (
 )
 from axis.formats.reports.layout import Strip, allows_break_after, keep_with_next
 from axis.formats.reports.pdf_canvas import LEFT_MM, WIDTH_MM, PdfStrip, ReportCanvas, TextStyle
+from axis.formats.writing import PROBLEM_COLOUR
 
 #: A table uses the largest font size that leaves enough room for the labels.
 _FONT_SIZES_PT: Final = (8.5, 8, 7.5, 7, 6.5, 6, 5.5, 5)
@@ -44,6 +45,8 @@ def lay_out_table(canvas: ReportCanvas, table: Table, document: ReportDocument) 
         style = TextStyle(size, "B" if line.is_total else "", "right")
         styles = [style._replace(alignment="centre"), style._replace(alignment="left")]
         styles += [style] * len(table.headings)
+        for place in line.problems:
+            styles[place] = style._replace(emphasis="B", colour=PROBLEM_COLOUR)
         parts = [_lay_out_row(canvas, list(zip(row, widths, styles, strict=True)))]
         if line.group:
             group = [(line.group, WIDTH_MM, TextStyle(size, "B"))]

@@ -31,7 +31,7 @@ from axis.formats.reports.layout import (
     paginate,
 )
 from axis.formats.reports.xlsx_charts import FONT, ChartWriter
-from axis.formats.writing import MAX_ROW_HEIGHT_PT, create_workbook, write_sheet
+from axis.formats.writing import MAX_ROW_HEIGHT_PT, PROBLEM_CELL, create_workbook, write_sheet
 
 #: A strip is one row of the sheet. Its height is in points, and it is drawn at a row number.
 _Row = Strip[int]
@@ -77,6 +77,7 @@ def render_xlsx(document: ReportDocument) -> bytes:
                 has_total=data.has_total,
                 widths=_compute_column_widths(data),
                 wraps=True,
+                problem_columns=data.problem_columns,
             )
         report_sheet.write()
     return file.getvalue()
@@ -170,6 +171,8 @@ class _ReportSheetWriter:
         for number, line in enumerate(lines, start=1):
             style = {**_CELL, "bold": line.is_total}
             styles = [{**style, "align": "center"}] + [style] * (len(spans) - 1)
+            for place in line.problems:
+                styles[place] = {**style, **PROBLEM_CELL}
             row = self._lay_out_row(list(map(_Cell, line.cells, spans, styles)))
             rows += [row] if allows_break_after(number, len(lines)) else keep_with_next([row])
         return rows

@@ -27,7 +27,7 @@ from axis.formats.reports.document import (
     format_value,
 )
 from axis.services.audit.labels import describe_value
-from axis.services.reports.columns import DAILY_COLUMNS_BY_KEY
+from axis.services.reports.columns import DAILY_COLUMNS_BY_KEY, ReportColumn, find_problem_columns
 from axis.services.reports.locations import OfficeSnapshot
 from axis.services.reports.presentation import (
     PROVINCE_HEADING,
@@ -56,14 +56,12 @@ _PACKAGES, _DELIVERIES = (
     BilingualText(vi="Số lượt", en="Deliveries"),
 )
 _UNKNOWN_SENDER: Final = BilingualText(vi="Không xác định được nơi gửi", en="Unidentified senders")
-_OFFICE_HEADINGS: Final = (
-    BilingualText(vi="Gói tin được tiếp nhận", en="Packages accepted"),
-    BilingualText(vi="Gói tin bị từ chối", en="Packages refused"),
-    *(
-        BilingualText(vi=DAILY_COLUMNS_BY_KEY[key].vi, en=DAILY_COLUMNS_BY_KEY[key].en)
-        for key in ("arose", "delivered", "left", "ended")
-    ),
+_OFFICE_COLUMNS: Final = (
+    ReportColumn(key="accepted", vi="Gói tin được tiếp nhận", en="Packages accepted"),
+    ReportColumn(key="refused", vi="Gói tin bị từ chối", en="Packages refused", is_problem=True),
+    *(DAILY_COLUMNS_BY_KEY[key] for key in ("arose", "delivered", "left", "ended")),
 )
+_OFFICE_HEADINGS: Final = [BilingualText(vi=column.vi, en=column.en) for column in _OFFICE_COLUMNS]
 _SUMMARY_NOTE: Final = BilingualText(
     vi="Gói tin mọi loại được tính cho nơi gửi. Lượt đến chỉ gồm văn bản, như trong báo cáo tuần; "
     "không gồm gói tin trạng thái và lượt đã chuyển hướng. Kết thúc khác gồm các lượt bị thu "
@@ -155,6 +153,7 @@ def _build_summary(report: AuditReport, lang: Lang) -> Section:
         headings=[heading.in_language(lang) for heading in _OFFICE_HEADINGS],
         rows=[TableRow(label=name, values=_sum_counts(lines)) for name, lines in groups],
         total=_sum_counts(report.lines),
+        problem_columns=find_problem_columns(_OFFICE_COLUMNS),
     )
     note = Paragraph(_SUMMARY_NOTE.in_language(lang), is_note=True)
     return Section(title=title, blocks=[table, note, *_build_chart(report, lang)])
@@ -340,11 +339,13 @@ def _build_data_sheets(
             rows=[*office_rows, (total, "", "", *_sum_counts(report.lines))],
             fixed=2,
             has_total=True,
+            problem_columns=[3 + place for place in find_problem_columns(_OFFICE_COLUMNS)],
         ),
         DataSheet(
             name=days,
             headings=translate(BilingualText(vi="Ngày", en="Day"), _ACCEPTED, _REFUSED),
             rows=[(f"{day:%d/%m/%Y}", *pair) for day, pair in report.statistics.days.items()],
+            problem_columns=[2],
         ),
     ]
 

@@ -2,8 +2,8 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping, Sequence
-from dataclasses import dataclass
+from collections.abc import Iterable, Mapping, Sequence
+from dataclasses import dataclass, replace
 from typing import Final
 
 from axis.bilingual import BilingualText, VietnameseFirstText
@@ -19,6 +19,7 @@ class ReportColumn:
     en: str
     about_vi: str = ""
     about_en: str = ""
+    is_problem: bool = False  #: any count other than zero is highlighted
 
     def title(self, lang: Lang) -> str:
         """Return the column heading in the given language."""
@@ -44,6 +45,15 @@ class ColumnGroup:
 
 def _make_column(key: str, vi: str, en: str, about_vi: str, about_en: str) -> ReportColumn:
     return ReportColumn(key=key, vi=vi, en=en, about_vi=about_vi, about_en=about_en)
+
+
+def _make_problem_column(key: str, vi: str, en: str, about_vi: str, about_en: str) -> ReportColumn:
+    return replace(_make_column(key, vi, en, about_vi, about_en), is_problem=True)
+
+
+def find_problem_columns(columns: Iterable[ReportColumn]) -> list[int]:
+    """Return the positions of the columns that count problems."""
+    return [place for place, column in enumerate(columns) if column.is_problem]
 
 
 SENT_COLUMNS: Final = ColumnGroup(
@@ -72,7 +82,7 @@ SENT_COLUMNS: Final = ColumnGroup(
             "ngày ký (QĐ 28/2018/QĐ-TTg)",
             "documents sent by noon on the first working day after signing (QĐ 28/2018/QĐ-TTg)",
         ),
-        _make_column(
+        _make_problem_column(
             "sent_late",
             "Gửi muộn",
             "Sent late",
@@ -143,14 +153,14 @@ RECEIVED_COLUMNS: Final = ColumnGroup(
             "deliveries confirmed by noon on the next working day or, if urgent, within "
             "the configured time limit",
         ),
-        _make_column(
+        _make_problem_column(
             "late",
             "Nhận muộn",
             "Received late",
             "văn bản được nhận sau thời hạn nhưng trước khi chốt số liệu",
             "deliveries confirmed after the deadline but before the report was closed",
         ),
-        _make_column(
+        _make_problem_column(
             "not_taken",
             "Quá hạn chưa nhận",
             "Overdue, not received",
@@ -171,14 +181,14 @@ RECEIVED_COLUMNS: Final = ColumnGroup(
             "văn bản bị thu hồi trước khi nơi nhận tải về",
             "deliveries recalled before the recipient fetched them",
         ),
-        _make_column(
+        _make_problem_column(
             "refused",
             "Hệ thống từ chối",
             "Refused by system",
             "văn bản bị hệ thống của nơi nhận từ chối",
             "deliveries refused by the recipient's system",
         ),
-        _make_column(
+        _make_problem_column(
             "lapsed",
             "Hết hạn hoặc bị hủy",
             "Expired or cancelled",
@@ -212,21 +222,21 @@ DUE_DATE_COLUMNS: Final = ColumnGroup(
             "đã báo hoàn thành (trạng thái 06) hoặc có văn bản trả lời trước khi hết ngày đến hạn",
             "tasks reported as completed (status 06) or answered by the end of the due date",
         ),
-        _make_column(
+        _make_problem_column(
             "answered_late",
             "Trả lời muộn",
             "Answered late",
             "văn bản được trả lời sau ngày đến hạn",
             "tasks answered after the due date",
         ),
-        _make_column(
+        _make_problem_column(
             "declined",
             "Trả lại",
             "Declined",
             "văn bản bị trả lại (trạng thái 02) hoặc bị từ chối nhận",
             "tasks returned with status 02 or refused",
         ),
-        _make_column(
+        _make_problem_column(
             "unanswered",
             "Chưa trả lời",
             "Not answered",
@@ -267,7 +277,7 @@ PDF_SIGNATURE_COLUMNS: Final = ColumnGroup(
             "tệp PDF có mọi chữ ký số hợp lệ tại thời điểm ký",
             "PDF files whose signatures were all valid at the time of signing",
         ),
-        _make_column(
+        _make_problem_column(
             "pdf_invalid",
             "Không hợp lệ",
             "Invalid",
@@ -342,7 +352,7 @@ DAILY_COLUMNS: Final = ColumnGroup(
             "số lượt văn bản cơ quan gửi đi trong ngày",
             "deliveries sent by the office during the day",
         ),
-        _make_column(
+        _make_problem_column(
             "refused",
             "Trục từ chối",
             "Refused by axis",
@@ -400,7 +410,7 @@ DAILY_COLUMNS: Final = ColumnGroup(
             "số lượt đến hạn trong ngày đã hoàn thành đúng hạn",
             "deliveries due that day that were completed by the deadline",
         ),
-        _make_column(
+        _make_problem_column(
             "late",
             "Trễ hạn trong ngày",
             "Missed the day's deadline",
@@ -429,7 +439,7 @@ DAILY_COLUMNS: Final = ColumnGroup(
             "bên chịu trách nhiệm xử lý tiếp",
             "the parties responsible for the next step",
         ),
-        _make_column(
+        _make_problem_column(
             "overdue",
             "Tồn quá hạn",
             "Overdue backlog",

@@ -18,7 +18,12 @@ from axis.formats.reports.document import (
     TableValue,
     format_value,
 )
-from axis.services.reports.columns import DELIVERY_TIME_COLUMNS, RECEIPT_COLUMNS, ReportColumn
+from axis.services.reports.columns import (
+    DELIVERY_TIME_COLUMNS,
+    RECEIPT_COLUMNS,
+    ReportColumn,
+    find_problem_columns,
+)
 from axis.services.reports.periods import PeriodKind
 from axis.services.reports.presentation import (
     PROVINCE_HEADING,
@@ -125,6 +130,7 @@ def _build_summary(sheet: ReportSheet, keys: Sequence[str]) -> Section:
             for row in sheet.provinces
         ],
         total=_list_values(sheet, sheet.total, columns),
+        problem_columns=find_problem_columns(columns),
     )
     chart = build_bar_chart(sheet.chart.title, sheet.chart.bars, sheet.lang)
     return Section(title=title, blocks=[table, *chart])
@@ -199,6 +205,7 @@ def _build_table(
             for row in rows
         ],
         total=_list_values(sheet, total, columns),
+        problem_columns=find_problem_columns(columns),
     )
 
 
@@ -251,6 +258,7 @@ def _build_data_sheets(sheet: ReportSheet) -> list[DataSheet]:
             rows=[sheet.list_cells(row) for row in (*sheet.rows, sheet.total)],
             fixed=min(2, len(sheet.labels)),
             has_total=True,
+            problem_columns=find_problem_columns((*sheet.labels, *sheet.columns)),
         ),
         DataSheet(
             name=BilingualText(vi="Giải thích", en="Columns").in_language(lang),

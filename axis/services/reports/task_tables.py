@@ -33,6 +33,7 @@ _COUNT_COLUMNS: Final[_Headings] = {
     "tasks": BilingualText(vi="Tổng số nhiệm vụ", en="Tasks"),
     **{state.value: TASK_LABELS[state] for state in TaskState},
 }
+_PROBLEM_COLUMNS: Final = (TaskState.OVERDUE, TaskState.COMPLETED_LATE, TaskState.RETURNED)
 _TASK_COLUMNS: Final[_Headings] = {
     **_OFFICE_COLUMNS,
     "sign": BilingualText(vi="Số, ký hiệu", en="Document number"),
@@ -128,6 +129,7 @@ def render_task_table(table: TaskTable, form: str, *, lang: Lang, now: datetime)
             [[_to_sheet_cell(*item, lang) for item in row.items()] for row in table.rows],
             above=[texts.in_language(lang) for texts in above],
             fixed=len(_OFFICE_COLUMNS),
+            problem_columns=[n for n, key in enumerate(table.headings) if key in _PROBLEM_COLUMNS],
         )
     return file.getvalue()
 

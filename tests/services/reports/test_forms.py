@@ -11,7 +11,9 @@ import openpyxl
 import pypdf
 import pytest
 from lxml import html
+from openpyxl.styles import Color
 
+from axis.bilingual import untranslated
 from axis.delivery.workdays import WorkdayCalendar
 from axis.errors import AxisError, Lang
 from axis.services.reports.columns import COLUMN_GROUPS
@@ -28,6 +30,7 @@ from axis.services.reports.sheets import (
     format_report_duration,
 )
 from axis.services.reports.tally import PeriodTally
+from axis.services.reports.task_tables import TaskTable, render_task_table
 
 WEEK = parse_period(PeriodKind.WEEKLY, "2026-W46")
 CLOSES = WEEK.closes_at(WorkdayCalendar())
@@ -103,6 +106,61 @@ def test_a_page_loads_nothing_and_shows_hostile_names_as_they_are() -> None:
     english = render_report(sheet("x", lang="en"), ReportFormat.HTML).decode()
     assert "Weekly report 2026-W46" in english
     assert "1,000" in english
+
+
+def build_troubled_sheet() -> ReportSheet:
+    """Return a report whose only problem is the count 37. Its other problem columns are zero."""
+    place = OfficeSnapshot(office_id="o1", code="H1", name="UBND xã Hòa Sơn", level="commune")
+    tally = PeriodTally(came=95, in_time=58, not_taken=37)
+    return sheet(lines=[PeriodReportLine(place=place, tally=tally)])
+
+
+def list_highlighted_cells(content: bytes) -> list[list[object]]:
+    """Return the bold and red values of each sheet of a workbook."""
+    return [
+        [c.value for row in page for c in row if c.font.b and is_red(c.font.color)]
+        for page in openpyxl.load_workbook(io.BytesIO(content))
+    ]
+
+
+def is_red(colour: Color | None) -> bool:
+    return colour is not None and colour.rgb == "FFB3261E"
+
+
+def test_a_page_and_a_workbook_highlight_only_problems_that_occurred() -> None:
+    page = html.fromstring(render_report(build_troubled_sheet(), ReportFormat.HTML))
+    assert page.xpath("//td[@class='problem']/text()") == ["37", "37"]
+    book = render_report(build_troubled_sheet(), ReportFormat.XLSX)
+    assert list_highlighted_cells(book)[:3] == [[37], [37, 37], []]
+
+
+def test_a_pdf_highlights_only_problems_that_occurred() -> None:
+    red, fills = [], [(0,)]
+
+    def track_fill(operator: bytes, operands: list[float], *_: object) -> None:
+        if operator == b"q":
+            fills.append(fills[-1])
+        elif operator == b"Q":
+            fills.pop()
+        elif operator in (b"g", b"rg"):
+            fills[-1] = tuple(operands)
+
+    def collect(text: str, _cm: object, _tm: object, font: dict[str, str], _size: float) -> None:
+        if text.strip() and fills[-1][0] > fills[-1][-1]:
+            red.append((text.strip(), "Bold" in font["/BaseFont"]))
+
+    content = render_report(build_troubled_sheet(), ReportFormat.PDF)
+    for page in pypdf.PdfReader(io.BytesIO(content)).pages:
+        page.extract_text(visitor_operand_before=track_fill, visitor_text=collect)
+    assert red == [("37", True)] * 2
+
+
+def test_the_task_workbook_highlights_late_and_returned_tasks() -> None:
+    row = {"office": "H1", "name": "x", "open": 1, "overdue": 2, "completed_late": 0, "returned": 3}
+    table = TaskTable({key: untranslated(key) for key in row}, [row])
+    assert list_highlighted_cells(render_task_table(table, "xlsx", lang="vi", now=CLOSES)) == [
+        [2, 3]
+    ]
 
 
 def test_no_cell_is_a_formula() -> None:

@@ -147,4 +147,5 @@ def _write_workbook(
                 above=above,
                 widths=[width for _, width in columns.values()],
                 printed=len(columns),
+                problem_columns=[list(columns).index("refused")],
             )
