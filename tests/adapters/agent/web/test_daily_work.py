@@ -29,6 +29,12 @@ def get_id(path: str) -> str:
     return path.rpartition("/")[2]
 
 
+def test_an_urgent_document_is_shown_above_the_reminders(agent, clerk):
+    path = receive(agent, priority=1)
+    notices = clerk.page("/incoming").xpath("//@data-urgent | //*[@id='notices']//@data-problem")
+    assert notices == [get_id(path), "agent.backup-unset"]
+
+
 def test_a_pending_recall_is_marked_in_every_list(agent, clerk):
     path = receive(agent, priority=1, due_on=now().date() + timedelta(5), attachments=("a.pdf",))
     request = recall(agent, path)
