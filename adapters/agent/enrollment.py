@@ -23,7 +23,6 @@ from cryptography import x509
 from cryptography.hazmat.primitives import hashes
 from cryptography.hazmat.primitives.asymmetric import ed25519
 from cryptography.hazmat.primitives.serialization import Encoding, PublicFormat
-from cryptography.x509.oid import NameOID
 from tenacity import Retrying
 
 from adapters.agent.errors import ApprovalPendingError
@@ -54,6 +53,7 @@ from axis.trust.access.tokens import derive_token_id, generate_token, parse_toke
 from axis.trust.algorithms import ECDSA_SHA256, ED25519, RSA_SHA256
 from axis.trust.certificates import parse_leaf_certificate
 from axis.trust.keys import PrivateKey, load_key, write_key
+from axis.trust.names import build_x509_name
 from axis.trust.pki import KeyKind, generate_key
 from axis.trust.sign import Signer, create_signer
 
@@ -227,13 +227,7 @@ def load_or_create_token(path: Path) -> str:
 def _build_request_with_csr(
     key: PrivateKey, bundle: AgentEnrollmentBundle, token: str
 ) -> dict[str, str]:
-    name = x509.Name(
-        [
-            x509.NameAttribute(NameOID.COUNTRY_NAME, "VN"),
-            x509.NameAttribute(NameOID.COMMON_NAME, bundle.office[:64]),
-            x509.NameAttribute(NameOID.ORGANIZATION_IDENTIFIER, bundle.office[:64]),
-        ]
-    )
+    name = build_x509_name(bundle.office, bundle.office)
     builder = x509.CertificateSigningRequestBuilder().subject_name(name)
     csr = builder.sign(key, None if isinstance(key, ed25519.Ed25519PrivateKey) else hashes.SHA256())
     return _build_signed_request(bundle.code, _UncertifiedKey(key), token) | {

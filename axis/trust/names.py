@@ -1,4 +1,4 @@
-"""Compare distinguished names, and prepare them for display.
+"""Build and compare distinguished names, and prepare them for display.
 
 By RFC 5280 §7.1, case, white space and string type do not matter in a comparison.
 """
@@ -20,6 +20,7 @@ warnings.filterwarnings("ignore", "Attribute's length must be", UserWarning)
 #: The relative names from the root down, each as a set of (type, normalized value).
 NormalizedName: TypeAlias = tuple[frozenset[tuple[str, str | bytes]], ...]
 
+_MAX_ATTRIBUTE_BYTES: Final = 64
 _MASK: Final = "***"
 #: An organization's tax code has 10 or 13 digits. A citizen's number has 9 or 12, even when it is
 #: used as a tax code.
@@ -38,6 +39,25 @@ _IDENTIFYING_ATTRIBUTE: Final = re.compile(
     r"((?:^|[,+])(?:UID|2\.5\.4\.45|2\.5\.4\.5)=)((?:\\.|[^,+\\])*)"
 )
 _LONG_NUMBER: Final = re.compile(rf"{_TAX_CODE}|(?P<label>)[A-Z]{{0,2}}\d(?:[ .-]?\d){{5,}}")
+
+
+def build_x509_name(name: str, code: str | None = None, *, suffix: str = "") -> x509.Name:
+    """Return the subject for a Vietnamese certificate or request, without empty attributes.
+
+    Long values are shortened. ``suffix`` is always kept at the end of the common name.
+    """
+    values = {
+        x509.NameOID.COUNTRY_NAME: "VN",
+        x509.NameOID.COMMON_NAME: shorten_attribute(name, suffix),
+        x509.NameOID.ORGANIZATION_IDENTIFIER: shorten_attribute(code or ""),
+    }
+    return x509.Name([x509.NameAttribute(oid, value) for oid, value in values.items() if value])
+
+
+def shorten_attribute(text: str, suffix: str = "") -> str:
+    """Return as many whole letters of a text as fit in 64 bytes of UTF-8, followed by a suffix."""
+    encoded = normalize_unicode("NFC", text).encode(errors="replace")
+    return encoded[: _MAX_ATTRIBUTE_BYTES - len(suffix.encode())].decode(errors="ignore") + suffix
 
 
 @lru_cache(maxsize=32_768)

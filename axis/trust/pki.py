@@ -28,13 +28,13 @@ from cryptography.hazmat.primitives.serialization import (
     PublicFormat,
     load_der_public_key,
 )
-from cryptography.x509.oid import NameOID
 
 from axis.durable import create_folder, sync_file, write_durably
 from axis.errors import AxisError
 from axis.trust.algorithms import PublicKey
 from axis.trust.certificates import Certificate, load_certificate, parse_der_certificate
 from axis.trust.keys import PrivateKey, load_key, write_key
+from axis.trust.names import build_x509_name
 
 #: The policy of a development certificate, under the arc that RFC 5612 keeps for examples.
 DEVELOPMENT_POLICY: Final = x509.ObjectIdentifier("1.3.6.1.4.1.32473.1.1")
@@ -79,7 +79,8 @@ def init_authority(folder: Path, *, now: datetime, name: str = "Axis development
         create_folder(folder / subfolder)
     folder.chmod(0o700)
     root_key, issuing_key = generate_key(KeyKind.P384), generate_key(KeyKind.P384)
-    root_name, issuing_name = _build_name(f"{name} root"), _build_name(f"{name} issuing")
+    root_name = build_x509_name(name, suffix=" root")
+    issuing_name = build_x509_name(name, suffix=" issuing")
     root = _create_ca_certificate(root_name, root_name, root_key, root_key, now, years=20, length=1)
     issuing = _create_ca_certificate(
         issuing_name, root_name, issuing_key, root_key, now, years=10, length=0
@@ -120,7 +121,7 @@ def issue_certificate(
 
 def issue_self_signed_certificate(name: str, *, now: datetime) -> tuple[PrivateKey, Certificate]:
     """Generate an RSA key and a signing certificate for one day, which nobody trusts."""
-    key, subject = generate_key(KeyKind.RSA2048), _build_name(name)
+    key, subject = generate_key(KeyKind.RSA2048), build_x509_name(name)
     builder = _create_builder(subject, subject, key.public_key(), now, now + timedelta(days=1))
     signed = _sign_certificate(builder.add_extension(_build_key_usage(sign=True), True), key)
     return key, parse_der_certificate(signed.public_bytes(Encoding.DER))
@@ -153,7 +154,7 @@ def certify_public_key(
     until = now + timedelta(days=days)
     builder = (
         _create_builder(
-            _build_name(name, code), issuing.subject, cast("PublicKey", key), now, until
+            build_x509_name(name, code), issuing.subject, cast("PublicKey", key), now, until
         )
         .add_extension(x509.BasicConstraints(ca=False, path_length=None), critical=True)
         .add_extension(_build_key_usage(sign=True), critical=True)
@@ -336,16 +337,6 @@ def _build_key_usage(*, sign: bool) -> x509.KeyUsage:
 def _build_authority_key_id(authority: x509.Certificate) -> x509.AuthorityKeyIdentifier:
     identifier = authority.extensions.get_extension_for_class(x509.SubjectKeyIdentifier)
     return x509.AuthorityKeyIdentifier.from_issuer_subject_key_identifier(identifier.value)
-
-
-def _build_name(name: str, code: str | None = None) -> x509.Name:
-    parts = [
-        x509.NameAttribute(NameOID.COUNTRY_NAME, "VN"),
-        x509.NameAttribute(NameOID.COMMON_NAME, name[:64]),
-    ]
-    if code:
-        parts.append(x509.NameAttribute(NameOID.ORGANIZATION_IDENTIFIER, code[:64]))
-    return x509.Name(parts)
 
 
 def _read_certificate(path: Path) -> x509.Certificate:

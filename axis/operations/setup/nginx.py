@@ -11,6 +11,7 @@ from axis.durable import write_durably
 from axis.operations.doctor.trust import TLS_CHAIN
 from axis.operations.setup.machine import SITE_TEMPLATE, run_program, start_unit
 from axis.settings import Settings
+from axis.trust.names import shorten_attribute
 
 TLS_KEY: Final = Path("/etc/axis/tls/key.pem")
 _SITE: Final = Path("/etc/nginx/sites-available/axis")
@@ -41,7 +42,8 @@ def install_certificate(files: tuple[bytes, bytes] | None, host: str) -> None:
         name = f"{'IP' if re.fullmatch(r'[0-9.]+', host) else 'DNS'}:{host}"
         both = run_program(
             *("openssl", "req", "-x509", "-newkey", "rsa:3072", "-noenc", "-days", "365"),
-            *("-subj", f"/CN={host[:64]}", "-addext", f"subjectAltName={name}", "-keyout", "-"),
+            *("-subj", f"/CN={shorten_attribute(host)}"),
+            *("-addext", f"subjectAltName={name}", "-keyout", "-"),
         ).encode()
         key, start, rest = both.partition(b"-----BEGIN CERTIFICATE-----")
         files = start + rest, key
