@@ -37,7 +37,8 @@ _SPECIAL_CHARS: Final = re.compile(
 )
 #: The separators within a document number, and the label before it.
 _NUMBER_SEPARATOR: Final = re.compile(r"\s*([-–/])\s*")
-_NUMBER_LABEL: Final = re.compile(r"^số\s*:?\s*(?=\d)", re.IGNORECASE)
+_NUMBER_LABEL: Final = re.compile(r"^(?:số|so|no\.?)\s*:?\s*(?=\d)", re.IGNORECASE)
+_LEADING_NUMBER: Final = re.compile(r"0*([0-9]+)")
 #: The maximum number of letters varied independently. 4 letters of 4 kinds give 256 spellings.
 _MAX_VARIED_LETTERS: Final = 4
 
@@ -95,6 +96,25 @@ def list_number_spellings(text: str) -> tuple[str, ...]:
     if plain.isascii():
         found |= dict.fromkeys(list_spelling_variants(plain.upper(), "D\u0110\u00d0"))
     return tuple(found | dict.fromkeys(name.replace("-", "–") for name in names))
+
+
+def list_padded_numbers(text: str) -> list[str]:
+    """Return a text that starts with a number, with each usual count of leading zeros."""
+    found = _LEADING_NUMBER.match(text)
+    return [found[1].zfill(n) + text[found.end() :] for n in range(1, 5)] if found else []
+
+
+def list_word_spellings(word: str) -> tuple[str, ...]:
+    """Return the indexed words that a normalised search word matches."""
+    if word.isdecimal():
+        return tuple(dict.fromkeys([word, *list_padded_numbers(word)]))
+    return list_spelling_variants(word, "d\u00f0")  # earlier releases have indexed an eth for a d
+
+
+def get_number_key(text: str) -> tuple[str, ...]:
+    """Return the parts of a document number without case, diacritics, separators and padding."""
+    parts = fold_diacritics(_NUMBER_LABEL.sub("", clean_up_text(text))).split()
+    return tuple(part.lstrip("0") or "0" if part.isdecimal() else part for part in parts)
 
 
 def is_same_name(first: str, second: str) -> bool:

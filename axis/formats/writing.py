@@ -7,16 +7,21 @@ machines whose list separator is a semicolon.
 
 from __future__ import annotations
 
+import codecs
 import csv
 import io
 import math
 import re
 import textwrap
-from collections.abc import Collection, Iterable, Iterator, Sequence
+from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
 from contextlib import contextmanager
-from datetime import datetime
+from datetime import datetime, timedelta
 from itertools import chain, islice
 from typing import IO, TYPE_CHECKING, Any, Final, Protocol
+
+import msgspec
+
+from axis.formats.sanitizing import escape_nonprintable
 
 if TYPE_CHECKING:
     from xlsxwriter import Workbook
@@ -58,6 +63,48 @@ def write_csv(
         file.write(line.getvalue().removesuffix("\r\n") + line_end)
         line.seek(0)
         line.truncate()
+
+
+def write_records(
+    file: IO[bytes], rows: Iterable[Mapping[str, object]], names: Sequence[str], *, as_json: bool
+) -> None:
+    """Write rows to a file as JSON Lines, or as CSV for Excel with the given columns."""
+    text = codecs.getwriter("utf-8")(file, "replace")
+    if as_json:
+        for row in rows:
+            text.write(format_json_line(row))
+        return
+    text.write(BYTE_ORDER_MARK)
+    write_csv(text, chain([names], ([format_csv_cell(row[n]) for n in names] for row in rows)))
+
+
+def format_json_line(value: Mapping[str, object]) -> str:
+    """Format a JSON object as one line, with bytes in hexadecimal."""
+    return escape_nonprintable(msgspec.json.encode(_to_json_value(value)).decode()) + "\n"
+
+
+def format_csv_cell(value: object) -> str | float | None:
+    """Format a value as in JSON, except that strings are not quoted and None is an empty cell."""
+    if value is None or type(value) is str or type(value) is int:  # most cells of a long list
+        return value
+    plain = msgspec.to_builtins(_to_json_value(value))
+    if isinstance(plain, str | int | float) and not isinstance(plain, bool):
+        return plain
+    return msgspec.json.encode(plain).decode()
+
+
+def _to_json_value(value: object) -> object:
+    match value:
+        case bytes():
+            return value.hex()
+        case Mapping():
+            return {key: _to_json_value(item) for key, item in value.items()}
+        case list() | tuple():
+            return [_to_json_value(item) for item in value]
+        case timedelta():
+            return str(value).split(".")[0]
+        case _:
+            return value
 
 
 @contextmanager
