@@ -48,6 +48,10 @@ class DeliveryCause:
         """Return the reason why the delivery stopped, in the given language."""
         return self.vi if lang == "vi" else self.en
 
+    def get_next_step(self, lang: Lang) -> str:
+        """Return the next step in the given language."""
+        return self.next_vi if lang == "vi" else self.next_en
+
 
 class LinkCause(StrEnum):
     """What is known about a delivery over a VXP link, which has no proof from the other axis."""
@@ -373,16 +377,18 @@ WAITING_CAUSES: Final[Mapping[str, DeliveryCause]] = {
         owner=ResponsibleParty.RECEIVER,
         en="the recipient's system has not fetched the document",
         vi="hệ thống của nơi nhận chưa tải văn bản về",
-        next_en="ask the recipient whether its system is running, or notify the system again",
-        next_vi="đề nghị nơi nhận kiểm tra hệ thống có đang hoạt động không, hoặc gửi lại "
-        "thông báo",
+        next_en="call the recipient to check that its system is running and connected; sending "
+        "the document again does not help",
+        next_vi="gọi nơi nhận để kiểm tra hoạt động và kết nối của hệ thống; gửi lại văn bản "
+        "không có tác dụng",
     ),
     "waits-fetched": DeliveryCause(
         owner=ResponsibleParty.RECEIVER,
         en="the recipient's system has fetched the document but has not confirmed receipt",
         vi="hệ thống của nơi nhận đã tải về nhưng chưa xác nhận đã nhận",
-        next_en="ask the recipient whether the document arrived, or notify its system again",
-        next_vi="liên hệ với nơi nhận để xác minh đã có văn bản chưa, hoặc gửi lại thông báo",
+        next_en="call the recipient to check whether the document has arrived, and why its "
+        "system does not confirm it",
+        next_vi="gọi nơi nhận để xác minh đã có văn bản chưa và vì sao hệ thống chưa xác nhận",
     ),
     QUEUE_REJECTS_CAUSE: DeliveryCause(
         owner=ResponsibleParty.OPERATOR,
@@ -417,6 +423,84 @@ WAITING_CAUSES: Final[Mapping[str, DeliveryCause]] = {
         next_vi="cho chuyển tiếp văn bản sau khi đã khắc phục nguyên nhân",
     ),
 }
+
+
+class UnroutedCause(StrEnum):
+    """Why a package that has reached the axis has no delivery to a recipient."""
+
+    PENDING = "validating"
+    SET_ASIDE = "set-aside"
+    HELD = "link-held"
+    GIVEN_UP = "link-refused"
+    LEFT = "link-returned"
+
+
+UNROUTED_CAUSES: Final[Mapping[str, DeliveryCause]] = {
+    UnroutedCause.PENDING: DeliveryCause(
+        owner=ResponsibleParty.AXIS,
+        en="the axis has received the package, and has not validated it yet",
+        vi="Trục đã nhận gói tin nhưng chưa kiểm tra xong",
+        next_en="no action is needed; if this takes more than a few minutes, run `axis doctor`",
+        next_vi="không cần xử lý; nếu sau vài phút vẫn chưa xong, chạy `axis doctor`",
+    ),
+    UnroutedCause.SET_ASIDE: DeliveryCause(
+        owner=ResponsibleParty.OPERATOR,
+        en="an internal error prevented the axis from validating the package",
+        vi="Trục gặp lỗi khi kiểm tra gói tin",
+        next_en="fix the problem reported by `axis doctor`, then run `axis requeue` to validate "
+        "the packages again",
+        next_vi="khắc phục lỗi do `axis doctor` báo, sau đó chạy `axis requeue` để kiểm tra lại "
+        "các gói tin",
+    ),
+    UnroutedCause.HELD: DeliveryCause(
+        owner=ResponsibleParty.OPERATOR,
+        en="held by the link to the national axis",
+        vi="đang tạm giữ tại liên kết với Trục quốc gia",
+        next_en="see each reason and its remedy with `axis peer held`",
+        next_vi="xem lý do và cách khắc phục bằng lệnh `axis peer held`",
+    ),
+    UnroutedCause.GIVEN_UP: DeliveryCause(
+        owner=ResponsibleParty.SENDER,
+        en="refused by the operator on the link to the national axis",
+        vi="đơn vị vận hành Trục đã từ chối tại liên kết với Trục quốc gia",
+        next_en="the sender should send it again or by other means; `axis peer retry` can still "
+        "deliver it",
+        next_vi="nơi gửi cần gửi lại hoặc gửi bằng hình thức khác; vẫn có thể chuyển tiếp bằng "
+        "`axis peer retry`",
+    ),
+    UnroutedCause.LEFT: DeliveryCause(
+        owner=ResponsibleParty.NOBODY,
+        en="left to the national axis, which the office uses directly",
+        vi="do Trục quốc gia chuyển, vì cơ quan nhận kết nối trực tiếp với Trục quốc gia",
+        next_en="ask the recipient whether the document has arrived",
+        next_vi="liên hệ với nơi nhận để xác minh đã có văn bản chưa",
+    ),
+}
+
+#: Another installation of the axis has refused the package, which is sent again later.
+PEER_REFUSED_CAUSE: Final = "peer-refused"
+RETURNED_CAUSE: Final = "returned"
+UNANSWERED_CAUSE: Final = "recall-unanswered"
+#: Causes that are derived from a recipient's statuses.
+RECIPIENT_CAUSES: Final[Mapping[str, DeliveryCause]] = {
+    RETURNED_CAUSE: DeliveryCause(
+        owner=ResponsibleParty.SENDER,
+        en="the recipient refused the document with status 02",
+        vi="nơi nhận đã từ chối tiếp nhận văn bản (trạng thái 02)",
+        next_en="the sender should correct what the recipient objects to, then resend the document",
+        next_vi="nơi gửi cần khắc phục lý do bị từ chối, sau đó gửi lại văn bản",
+    ),
+    UNANSWERED_CAUSE: DeliveryCause(
+        owner=ResponsibleParty.RECEIVER,
+        en="the recipient has not answered the recall",
+        vi="nơi nhận chưa trả lời yêu cầu thu hồi",
+        next_en="call the recipient, and ask it to accept or decline the recall",
+        next_vi="gọi nơi nhận và đề nghị trả lời đồng ý hoặc không đồng ý thu hồi",
+    ),
+}
+
+#: The causes by which deliveries and unrouted packages can be selected.
+SELECTABLE_CAUSES: Final = (*DELIVERY_CAUSES, *WAITING_CAUSES, *map(str, UNROUTED_CAUSES))
 
 
 def describe_reason(reason: str, lang: Lang) -> str:

@@ -66,7 +66,7 @@ class OfficeRecord(Struct, frozen=True, gc=False):
 
     def iter_change_times(self) -> Iterator[int]:
         """Yield every timestamp at which the office's directory data changes."""
-        for facts in (self.standings, self.codes, self.names, self.parents):
+        for facts in (self.standings, self.codes, self.names, self.parents, self.actings):
             for fact in cast("tuple[StandingFact, ...]", facts):
                 yield fact.start
                 yield fact.end
