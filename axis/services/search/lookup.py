@@ -1,0 +1,239 @@
+"""Find the documents that a caller means by a number, an id, a digest or a case key."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Iterator, Sequence
+from dataclasses import dataclass, replace
+from datetime import datetime
+from difflib import SequenceMatcher
+from typing import Final
+from uuid import UUID
+
+import sqlalchemy as sa
+
+from axis.bilingual import BilingualText
+from axis.delivery.selection import Selection
+from axis.delivery.values import Package
+from axis.delivery.visibility import DocumentScope
+from axis.directory.selection import MAX_SUGGESTIONS
+from axis.errors import AxisError, Lang
+from axis.formats.periods import describe_time
+from axis.formats.spelling import get_number_key, list_number_spellings
+from axis.services.documents.reading import (
+    MAX_NAMED_PACKAGES,
+    build_ambiguity_error,
+    list_distinct_documents,
+    select_named_papers,
+)
+from axis.services.search.queries import (
+    SearchQuery,
+    find_names_with_cases,
+    is_named,
+    search_documents,
+)
+from axis.services.search.unrouted import UnroutedPackage
+from axis.store.directory import find_office_names
+from axis.store.engine import transaction
+from axis.store.packages import select_packages
+from axis.store.selection import build_package_filter
+from axis.store.tables.delivery import PACKAGE
+
+_SEVERAL: Final = BilingualText(en="{} ({} documents)", vi="{} ({} văn bản)")
+_REFUSED: Final = BilingualText(en="refused", vi="bị từ chối")
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class DocumentMatches:
+    """The documents that a name stands for."""
+
+    name: str
+    documents: Sequence[Package]  #: one package of each, oldest first
+    packages: Sequence[Package] = ()  #: the stored packages with the name, including statuses
+    unrouted: Sequence[UnroutedPackage] = ()
+    #: what the caller may mean instead: refused packages, and other spellings of the number
+    others: Sequence[Package] = ()
+    is_cut: bool = False  #: older documents have the name too
+
+    @property
+    def package_ids(self) -> set[UUID]:
+        """The ids of all packages with the name."""
+        return {p.id for p in (*self.packages, *(each.package for each in self.unrouted))}
+
+    def describe(self, lang: Lang) -> str:
+        """Return the number that was found, and how many documents have it."""
+        name, count = self.documents[0].sign or self.name, len(self.documents)
+        return _SEVERAL.in_language(lang).format(name, count) if count > 1 else name
+
+
+@dataclass(frozen=True, slots=True)
+class DocumentLookup:
+    """Finds documents within a scope. Its methods raise ``DatabaseUnavailableError``."""
+
+    engine: sa.Engine
+    unrouted: Sequence[UnroutedPackage]
+    scope: DocumentScope | None
+    now: datetime
+    lang: Lang
+
+    def require(self, name: str, *, is_single: bool) -> DocumentMatches:
+        """Return all packages with a name.
+
+        Raises:
+            AxisError: ``document.unknown``, or ``document.ambiguous`` with ``is_single``.
+        """
+        matches = self.find(name, limit=None)
+        if not matches.documents:
+            raise AxisError("document.unknown", name=name)
+        if is_single and len(matches.documents) > 1:
+            raise build_ambiguity_error(name, matches.documents)
+        return matches
+
+    def find(
+        self,
+        name: str,
+        selection: Selection | None = None,
+        *,
+        limit: int | None = MAX_NAMED_PACKAGES,
+    ) -> DocumentMatches:
+        """Return the selected documents with a name. Its exact spelling takes precedence."""
+        selection = selection or Selection()
+        with transaction(self.engine) as connection:
+            names = find_names_with_cases(connection, name, self.scope)
+            chosen = build_package_filter(selection, self.scope) if selection.terms else sa.true()
+            exact, similar = (
+                select_packages(connection, each & chosen, scope=self.scope, limit=limit)
+                for each in (
+                    replace(names, similar=frozenset()).build_filter(),
+                    PACKAGE.c.sign.in_(names.similar),
+                )
+            )
+            narrowed = filter(None, (each.narrow(selection) for each in self.unrouted))
+            unrouted = [each for each in narrowed if is_named(each, name, names)]
+            similar = [package for package in similar if not names.is_exact(package)]
+            others = [each.package for each in unrouted if names.is_similar(each.package)]
+            if exact or len(others) < len(unrouted):
+                unrouted = [each for each in unrouted if each.package not in others]
+                others += [package for package in similar if package.status_code is None]
+            else:
+                exact, others = similar, []
+            documents, refused = _list_documents(connection, exact, unrouted)
+        return DocumentMatches(
+            name=name,
+            documents=documents,
+            packages=exact,
+            unrouted=unrouted,
+            others=_keep_latest([*others, *refused]),
+            is_cut=sum(package.status_code is None for package in exact) == limit,
+        )
+
+    def find_by_words(self, text: str, selection: Selection) -> DocumentMatches:
+        """Return the selected documents with a bare number, or with words in their subject."""
+        key = get_number_key(text)
+        text = key[0] if len(key) == 1 and key[0].isdecimal() else text
+        wanted = SearchQuery(text=text, selection=selection, only_of=self.scope)
+        page = search_documents(
+            self.engine, wanted, limit=MAX_NAMED_PACKAGES, unrouted=self.unrouted, is_timed=False
+        )
+        results = [
+            r for r in page.results if get_number_key(r.package.sign or "")[: len(key)] == key
+        ]
+        results = (results or page.results)[::-1]
+        stored = [r.package for r in results if r.unrouted is None or r.unrouted.is_stored]
+        unrouted = [result.unrouted for result in results if result.unrouted]
+        with transaction(self.engine) as connection:
+            documents, refused = _list_documents(connection, stored, unrouted)
+        return DocumentMatches(
+            name=text,
+            documents=documents,
+            packages=stored,
+            unrouted=unrouted,
+            others=refused,
+            is_cut=page.after is not None,
+        )
+
+    def suggest(self, text: str) -> list[tuple[str, str]]:
+        """Return the numbers that resemble a text, each with its sender, date and subject."""
+        key = get_number_key(text[:200])
+        number = next(filter(str.isdecimal, key), "")
+        near = {
+            spelling.replace(number, other, 1)
+            for spelling in list_number_spellings(text[:200])[:20]
+            for other in _list_typing_mistakes(number)
+        }
+        with transaction(self.engine) as connection:
+            found = select_packages(
+                connection, PACKAGE.c.sign.in_(near), scope=self.scope, limit=50
+            )
+        found = [package for package in found if package.status_code is None]
+        for words in dict.fromkeys(filter(None, (number, " ".join(key)))):
+            found += self.find_by_words(words, Selection()).documents
+
+        def rate(package: Package) -> tuple[float, datetime]:
+            other = " ".join(get_number_key(package.sign or ""))
+            return SequenceMatcher(None, " ".join(key), other).ratio(), package.decided_at
+
+        best = sorted(_keep_latest(found), key=rate, reverse=True)[:MAX_SUGGESTIONS]
+        labels = self.describe(best)
+        return [(p.sign or str(p.id), label) for p, label in zip(best, labels, strict=True)]
+
+    def describe(self, packages: Sequence[Package]) -> list[str]:
+        """Return the sender, time and subject of each package, to tell them apart."""
+        codes = {package.sender for package in packages if package.sender}
+        with transaction(self.engine) as connection:
+            names = find_office_names(connection, codes, at=self.now)
+        return [
+            ", ".join(
+                filter(
+                    None,
+                    (
+                        names.get(package.sender or "") or package.sender or package.system_id,
+                        describe_time(package.decided_at, self.now, self.lang),
+                        _REFUSED.in_language(self.lang) if package.refusal else "",
+                        (package.subject or "")[:200],
+                    ),
+                )
+            )
+            for package in packages
+        ]
+
+
+def _list_documents(
+    connection: sa.Connection, named: Sequence[Package], unrouted: Sequence[UnroutedPackage]
+) -> tuple[list[Package], list[Package]]:
+    """Return one package of each document, and the refused packages that do not count as one."""
+    documents = list_distinct_documents(connection, named, with_cases=True)
+    accepted = [package for package in named if package.accepted and not package.status_code]
+    known = set(map(get_origin, accepted))
+    documents += _keep_latest(u.package for u in unrouted if get_origin(u.package) not in known)
+    if not documents:
+        return _keep_latest(select_named_papers(connection, named)), []
+    sent = {(p.sender, p.sign): p.decided_at for p in (*accepted, *(u.package for u in unrouted))}
+
+    def is_outdated(refused: Package) -> bool:
+        if refused.sender is None:
+            return any(package.decided_at > refused.decided_at for package in accepted)
+        sent_at = sent.get((refused.sender, refused.sign))
+        return sent_at is not None and sent_at >= refused.decided_at
+
+    kinds = {None, *(document.kind for document in documents)}
+    refused = [p for p in named if not p.accepted and p.kind in kinds and not is_outdated(p)]
+    return sorted(documents, key=lambda package: package.decided_at), _keep_latest(refused)
+
+
+def get_origin(package: Package) -> tuple[object, ...]:
+    """Return what the attempts to send one document have in common."""
+    sender = (package.sender or package.system_id).upper()
+    return sender, package.document_id or package.id, package.sign
+
+
+def _keep_latest(packages: Iterable[Package]) -> list[Package]:
+    ordered = sorted(packages, key=lambda package: package.decided_at)
+    return list({get_origin(package): package for package in ordered}.values())
+
+
+def _list_typing_mistakes(number: str) -> Iterator[str]:
+    """Yield the numbers with one wrong, one missing or two swapped digits."""
+    for index in range(len(number) if len(number) <= 8 else 0):
+        head, tail = number[:index], number[index + 1 :]
+        yield from (f"{head}{digit}{tail}" for digit in ("", *"0123456789"))
+        yield f"{head}{tail[:1]}{number[index]}{tail[1:]}"

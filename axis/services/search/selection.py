@@ -1,0 +1,400 @@
+"""Turn what a person has typed into a selection, for all commands and pages alike.
+
+A value that names nothing is an error, for which :meth:`SelectionResolver.suggest` has similar
+values. The methods raise ``DatabaseUnavailableError`` if the database cannot be reached.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Collection, Iterable, Mapping, Sequence
+from dataclasses import dataclass
+from datetime import datetime
+from functools import cached_property
+from typing import Any, Final
+from uuid import UUID
+
+import sqlalchemy as sa
+
+from axis.bilingual import BilingualText
+from axis.delivery.causes import SELECTABLE_CAUSES
+from axis.delivery.deadlines import DeliveryDeadlines
+from axis.delivery.selection import (
+    STATE_ALIASES,
+    URGENCY_PRIORITIES,
+    SelectedState,
+    Selection,
+    SelectionTerm,
+)
+from axis.delivery.visibility import DocumentScope
+from axis.directory.resolution import find_code_holder
+from axis.directory.scope import ProvinceScope
+from axis.directory.search import OfficeNameIndex
+from axis.directory.selection import (
+    OfficeSet,
+    build_office_set,
+    expand_with_subordinates,
+    match_names,
+    match_office_names,
+    suggest_keys,
+    suggest_offices,
+)
+from axis.directory.snapshot import Directory
+from axis.directory.values import Office, OfficeLevel, to_micros
+from axis.errors import AxisError, Lang, Refusal
+from axis.formats.periods import format_minute, parse_time_span
+from axis.services.search.lookup import DocumentLookup
+from axis.services.search.unrouted import UnroutedPackage, list_unrouted_packages
+from axis.settings import Settings
+from axis.store.access_log import select_account_names
+from axis.store.directory import load_directory, load_directory_part, select_system_names
+from axis.store.engine import open_read_connection, transaction
+from axis.store.selection import find_addressed_offices, has_system_deliveries
+
+#: Maximum number of values in one part, and of the offices or systems that a sentence names.
+MAX_VALUES: Final = 200
+_MAX_NAMED: Final = 5
+#: For each part: its key in the records of operator actions, and its label.
+_PARTS: Final[Mapping[str, tuple[str, BilingualText]]] = {
+    "documents": ("document", BilingualText(en="document", vi="văn bản")),
+    "senders": ("sender", BilingualText(en="sender", vi="nơi gửi")),
+    "recipients": ("address", BilingualText(en="recipient", vi="nơi nhận")),
+    "offices": ("office", BilingualText(en="office", vi="cơ quan")),
+    "branch": ("branch", BilingualText(en="with subordinates", vi="kèm cơ quan trực thuộc")),
+    "systems": ("system_id", BilingualText(en="system", vi="hệ thống")),
+    "since": ("since", BilingualText(en="from", vi="từ")),
+    "until": ("until", BilingualText(en="before", vi="trước")),
+    "states": ("states", BilingualText(en="state", vi="trạng thái")),
+    "causes": ("cause", BilingualText(en="cause", vi="nguyên nhân")),
+    "urgency": ("urgency", BilingualText(en="urgency", vi="độ khẩn")),
+}
+_ACCOUNT: Final = BilingualText(en="account", vi="tài khoản")
+_MORE: Final = BilingualText(en="{} and {} more", vi="{} và {} mục khác")
+_WITHOUT: Final = BilingualText(
+    en="{}, without the former offices {}", vi="{}, không gồm các cơ quan tiền nhiệm {}"
+)
+#: The errors of unknown values, with the fact that has the value.
+_UNKNOWN_FACTS: Final = {
+    "office.unknown": "code",
+    "recipient.unknown": "code",
+    "report.office-unknown": "office",
+    "system.unknown": "system_id",
+    "document.unknown": "name",
+}
+
+
+@dataclass(kw_only=True)
+class SelectionResolver:
+    """Resolves names, codes and times for one command or page view."""
+
+    engine: sa.Engine
+    settings: Settings
+    now: datetime
+    lang: Lang
+    scope: DocumentScope | None = None  #: the documents that the account may read
+    province: ProvinceScope | None = None  #: if set, other offices cannot be named
+    is_for_action: bool = False  #: a name that fits several things is then an error
+    directory: Directory | None = None  #: loaded, as far as needed, if the caller has none
+    get_names: Callable[[], OfficeNameIndex] | None = None  #: returns its index, if there is one
+
+    def resolve(self, *, since: str = "", until: str = "", **typed: Sequence[str]) -> Selection:
+        """Return the selection for a period and for the other parts in ``_PARTS``.
+
+        Raises:
+            AxisError: a value names nothing, or is ambiguous for an action.
+        """
+        fields: dict[str, Any] = {}
+        terms = []
+        for part, values in typed.items():
+            if len(values) > MAX_VALUES:
+                raise AxisError("selection.too-many", limit=MAX_VALUES)
+            if texts := list(dict.fromkeys(values)):
+                found, keys, labels = self._resolve_part(part, texts)
+                is_literal = {key.upper() for key in keys} <= {t.strip().upper() for t in texts}
+                fields |= found
+                terms.append(self._build_term(part, keys, labels, is_literal=is_literal))
+        period: dict[str, Any] = dict(
+            zip(("since", "until"), parse_period(since, until, self.now), strict=True)
+        )
+        for (part, at), text in zip(period.items(), (since, until), strict=True):
+            if at is not None:
+                terms.append(self._build_term(part, [text], [format_minute(at, self.lang)]))
+        return Selection(**fields, **period, terms=tuple(terms))
+
+    def _resolve_part(
+        self, part: str, texts: Sequence[str]
+    ) -> tuple[dict[str, Any], Sequence[str], Sequence[str]]:
+        """Return the fields of the selection, the values to record, and their descriptions."""
+        match part:
+            case "documents":
+                matches = [
+                    self.lookup.require(text, is_single=self.is_for_action) for text in texts
+                ]
+                ids = frozenset(key for each in matches for key in each.package_ids)
+                labels = [each.describe(self.lang) for each in matches]
+                return {"package_ids": ids}, texts, labels
+            case "systems":
+                systems = {k: v for text in texts for k, v in self.find_systems(text).items()}
+                labels = [f"{name} ({key})" if name else key for key, name in systems.items()]
+                return {"system_ids": frozenset(systems)}, list(systems), labels
+            case "states":
+                words = _choose(part, texts, [*SelectedState, *STATE_ALIASES])
+                states = [STATE_ALIASES.get(word) or SelectedState(word) for word in words]
+                late = DeliveryDeadlines.from_settings(self.settings).compute_thresholds
+                is_timed = SelectedState.OVERDUE in states
+                fields = {"states": frozenset(states), "late": late(self.now) if is_timed else None}
+                return fields, words, states
+            case "causes":
+                words = _choose(part, texts, SELECTABLE_CAUSES)
+                return {"causes": frozenset(words)}, words, words
+            case "urgency":
+                words = _choose(part, texts, URGENCY_PRIORITIES)
+                levels = frozenset(n for word in words for n in URGENCY_PRIORITIES[word])
+                return {"priorities": levels}, words, words
+            case _:
+                return self._resolve_offices(part, texts)
+
+    def _resolve_offices(
+        self, part: str, texts: Sequence[str]
+    ) -> tuple[dict[str, Any], Sequence[str], Sequence[str]]:
+        sets: list[OfficeSet] = []
+        labels: dict[str, str] = {}
+        for text in texts:
+            if part == "branch":
+                self.load_directory()
+            try:
+                directory, offices = self._find_offices(text, is_top=part == "branch")
+            except AxisError as error:
+                if error.code != "office.unknown":
+                    raise
+                sets.append(self._find_removed_office(text.strip(), error, part))
+                labels[text.strip()] = text.strip()
+                continue
+            ids: Collection[str] = {office.office_id for office in offices}
+            ids = expand_with_subordinates(directory, ids) if part == "branch" else ids
+            sets.append(build_office_set(directory, ids))
+            is_code = bool(directory.get_code_holders(text.strip()))
+            for office in offices:
+                key = text.strip() if is_code else office.code
+                label = self._describe_office(directory, office, ids)
+                labels[key] = f"{labels[key]}, {label}" if is_code and key in labels else label
+        united = OfficeSet(
+            ids=frozenset().union(*(each.ids for each in sets)),
+            codes=frozenset().union(*(each.codes for each in sets)),
+            successor_ids=frozenset().union(*(each.successor_ids for each in sets)),
+        )
+        return {part: united}, list(labels), list(labels.values())
+
+    def _find_removed_office(self, code: str, unknown: AxisError, part: str) -> OfficeSet:
+        """Select by an address that has deliveries, although its import was revoked."""
+        if part == "recipients" and self.scope is None and " " not in code:
+            with open_read_connection(self.engine) as connection:
+                ids = frozenset(find_addressed_offices(connection, code))
+            if ids:
+                return OfficeSet(
+                    ids=frozenset(), codes=frozenset({code.upper()}), successor_ids=ids
+                )
+        raise AxisError("recipient.unknown", code=code) if part == "recipients" else unknown
+
+    def _describe_office(self, directory: Directory, office: Office, ids: Collection[str]) -> str:
+        label = f"{office.name} ({office.code})"
+        former = [
+            other.code
+            for record in directory.iter_predecessors(office.office_id)
+            if record.office_id not in ids
+            if self.province is None or record.office_id in self.province
+            if (other := directory.get_office(record.office_id, self.now))
+        ]
+        return (
+            _WITHOUT.in_language(self.lang).format(label, self._join(former)) if former else label
+        )
+
+    def find_offices(
+        self, texts: Iterable[str], *, at: datetime | None = None, is_top: bool = False
+    ) -> list[Office]:
+        """Return the offices that some codes or names stand for.
+
+        With ``at``, a code means only the office that had it then. With ``is_top``, a name that
+        fits a province means the province itself, not its departments.
+
+        Raises:
+            AxisError: ``office.unknown``, ``selection.ambiguous`` or ``signin.other-province``.
+        """
+        found = (office for text in texts for office in self._find_offices(text, at, is_top)[1])
+        return list({office.office_id: office for office in found}.values())
+
+    def _find_offices(
+        self, text: str, at: datetime | None = None, is_top: bool = False
+    ) -> tuple[Directory, list[Office]]:
+        code, directory = text.strip(), self.directory
+        if directory is None:
+            with transaction(self.engine) as connection:
+                directory = load_directory_part(connection, (), codes=[code[:100]])
+        holders = directory.get_code_holders(code)
+        if at or self.is_for_action:
+            holder = find_code_holder(holders, to_micros(at or self.now))
+            holders = (holder,) if holder else holders[:1]
+        if ids := [fact.office_id for fact in holders]:
+            if self.province is not None:
+                ids = [key for key in ids if key in self.province] or ids
+                self.province.require_offices(ids)
+            offices = (directory.get_office(key, at or self.now) for key in dict.fromkeys(ids))
+            return directory, list(filter(None, offices))
+        found = match_office_names(self._names, code, at or self.now, within=self._within)
+        if is_top:
+            named = {office.office_id for office in found}
+            tops = [office for office in found if office.parent_id not in named]
+            found = [office for office in tops if office.level == OfficeLevel.PROVINCIAL] or tops
+        if not found:
+            raise AxisError("office.unknown", code=text, at=(at or self.now).isoformat())
+        self._require_single(text, [f"{office.code} ({office.name})" for office in found])
+        return self.load_directory(), found
+
+    def find_systems(self, text: str) -> dict[str, str]:
+        """Return the names of the systems that an id or some words stand for, by id.
+
+        Raises:
+            AxisError: ``system.unknown`` or ``selection.ambiguous``.
+        """
+        found = {key: self._systems[key] for key in match_names(self._systems, text)}
+        if not found and self.scope is not None:  # a former system can still have deliveries
+            with open_read_connection(self.engine) as connection:
+                if has_system_deliveries(connection, text.strip(), self.scope.office_ids):
+                    return {text.strip(): ""}
+        if not found:
+            raise AxisError("system.unknown", system_id=text.strip())
+        self._require_single(text, list(found))
+        return found
+
+    def find_accounts(self, texts: Sequence[str], *, only_readers: bool = False) -> list[str]:
+        """Return the accounts that some names are in any case, including removed ones.
+
+        Raises:
+            AxisError: ``selection.unknown``.
+        """
+        if not texts:
+            return []
+        with open_read_connection(self.engine) as connection:
+            known = sorted(select_account_names(connection, only_readers=only_readers))
+        return [require_known_value(_ACCOUNT, text, known) for text in texts]
+
+    def _require_single(self, text: str, found: Sequence[str]) -> None:
+        if self.is_for_action and len(found) > 1:
+            raise AxisError(
+                "selection.ambiguous", name=text, count=len(found), candidates=self._join(found)
+            )
+
+    def suggest(self, error: Refusal) -> list[tuple[str, str]]:
+        """Return values that resemble the unknown one in an error, each with its description."""
+        text = str(error.facts.get(_UNKNOWN_FACTS.get(error.code, "")) or "")
+        if not text:
+            return []
+        if error.code == "document.unknown":
+            return self.lookup.suggest(text)
+        if error.code == "system.unknown":
+            keys = [*match_names(self._systems, text), *suggest_keys(self._systems, text)]
+            return [(key, self._systems[key]) for key in dict.fromkeys(keys)][:_MAX_NAMED]
+        offices = suggest_offices(
+            self.load_directory(), self._names, text, self.now, within=self._within
+        )
+        return [(office.code, office.name) for office in offices]
+
+    @cached_property
+    def unrouted(self) -> list[UnroutedPackage]:
+        """The packages without deliveries that the account may read."""
+        if self.scope is None:
+            return list_unrouted_packages(self.engine, self.settings)
+        return list_unrouted_packages(
+            self.engine,
+            self.settings,
+            offices=build_office_set(self.load_directory(), self.scope.office_ids),
+            system_ids=self.scope.system_ids,
+        )
+
+    def find_unrouted(self, package_id: UUID) -> UnroutedPackage | None:
+        """Return a package if some of its recipients have no delivery."""
+        return next((each for each in self.unrouted if each.package.id == package_id), None)
+
+    @cached_property
+    def lookup(self) -> DocumentLookup:
+        """Finds the documents that the account may read by their names."""
+        return DocumentLookup(self.engine, self.unrouted, self.scope, self.now, self.lang)
+
+    @cached_property
+    def _systems(self) -> Mapping[str, str]:
+        with open_read_connection(self.engine) as connection:
+            names = select_system_names(connection)
+        if self.scope is None:
+            return names
+        directory = self.load_directory()
+        serving = (directory.get_office_system(key, self.now) for key in self.scope.office_ids)
+        own = {system.system_id for system in serving if system} | self.scope.system_ids
+        return {key: name for key, name in names.items() if key in own}
+
+    @property
+    def _within(self) -> frozenset[str] | None:
+        return self.province.office_ids if self.province else None
+
+    def load_directory(self) -> Directory:
+        """Return the whole directory, which can take seconds the first time."""
+        if self.directory is None:
+            with transaction(self.engine) as connection:
+                self.directory = load_directory(connection)
+        return self.directory
+
+    @cached_property
+    def _names(self) -> OfficeNameIndex:
+        return self.get_names() if self.get_names else OfficeNameIndex(self.load_directory())
+
+    def _build_term(
+        self, part: str, keys: Sequence[str], labels: Sequence[str], *, is_literal: bool = True
+    ) -> SelectionTerm:
+        name, label = _PARTS[part]
+        text = f"{label.in_language(self.lang)} {self._join(labels)}"
+        return SelectionTerm(name, tuple(keys), text, is_literal)
+
+    def _join(self, texts: Sequence[str]) -> str:
+        named, rest = ", ".join(texts[:_MAX_NAMED]), len(texts) - _MAX_NAMED
+        return _MORE.in_language(self.lang).format(named, rest) if rest > 0 else named
+
+
+def parse_period(
+    since: str | None, until: str | None, now: datetime
+) -> tuple[datetime | None, datetime | None]:
+    """Return the start of one time and the exclusive end of another. Each may be empty.
+
+    Raises:
+        AxisError: ``selection.time`` or ``selection.period``.
+    """
+    bounds: list[datetime | None] = []
+    for side, text in enumerate((since, until)):
+        try:
+            bounds.append(parse_time_span(text, now)[side] if text else None)
+        except ValueError as error:
+            raise AxisError("selection.time", text=text) from error
+    start, end = bounds
+    if start and end and start >= end:
+        raise AxisError("selection.period", first=since, last=until)
+    return start, end
+
+
+def _choose(part: str, texts: Sequence[str], known: Collection[str]) -> list[str]:
+    return [require_known_value(_PARTS[part][1], text, known) for text in texts]
+
+
+def require_known_value(label: BilingualText, text: str, known: Collection[str]) -> str:
+    """Return the one of some words that a text is in any case.
+
+    Raises:
+        AxisError: ``selection.unknown``: it is none of them.
+    """
+    words = list(map(str, known))
+    for word in match_names(dict.fromkeys(words, ""), text):
+        return word
+    similar = suggest_keys(words, text) or words[:20]
+    raise AxisError(
+        "selection.unknown",
+        part_en=label.en,
+        part_vi=label.vi,
+        text=text,
+        candidates=", ".join(similar) or "–",
+    )
