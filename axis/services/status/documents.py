@@ -1,0 +1,157 @@
+"""Tell whether a document has reached all of its recipients.
+
+The functions raise ``DatabaseUnavailableError`` if the database cannot be reached.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from dataclasses import dataclass, replace
+from datetime import datetime
+from typing import Final
+
+from axis.bilingual import BilingualText
+from axis.delivery.causes import ResponsibleParty
+from axis.delivery.progress import DocumentProgress
+from axis.delivery.selection import Selection
+from axis.errors import Lang
+from axis.formats.periods import describe_time
+from axis.plurals import MessageTemplate
+from axis.services.search.lookup import DocumentMatches, get_origin
+from axis.services.search.queries import DocumentSearchResult, load_search_results
+from axis.services.search.trace.outcome import summarize_withdrawal
+from axis.services.search.trace.summary import PROGRESS_LABELS
+from axis.services.search.trace.waiting import DeliveryExplanation
+from axis.services.status.recipients import RecipientReport, RecipientReporter
+from axis.services.status.rows import is_chosen, report_recipients
+from axis.store.documents import find_owner_ids
+from axis.store.engine import read_transaction
+from axis.store.search import SearchQuery, select_chosen_deliveries
+
+_RECEIVED: Final = BilingualText(
+    en="{count} of {total} recipients have it.", vi="{count}/{total} nơi nhận đã có văn bản."
+)
+_HAS_IT: Final = BilingualText(en="The recipient has it.", vi="Nơi nhận đã có văn bản.")
+_LACKS_IT: Final = BilingualText(
+    en="The recipient does not have it.", vi="Nơi nhận chưa có văn bản."
+)
+_OVERDUE: Final = BilingualText(en="{late} are overdue.", vi="{late} nơi nhận đã quá hạn.")
+_OVERDUE_SINCE: Final = BilingualText(
+    en="{late} are overdue since {due}.", vi="{late} nơi nhận đã quá hạn từ {due}."
+)
+_DUE: Final = BilingualText(en="It is due by {due}.", vi="Hạn nhận: {due}.")
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class DocumentStatus:
+    """Where one document stands."""
+
+    result: DocumentSearchResult
+    recipients: Sequence[RecipientReport]
+
+    @property
+    def wanted(self) -> list[RecipientReport]:
+        """The recipients that should have the document."""
+        return [report for report in self.recipients if report.is_wanted]
+
+    @property
+    def is_delivered(self) -> bool:
+        """Whether every recipient that should have the version in force has it."""
+        return bool(self.wanted) and not any(report.is_lacking for report in self.wanted)
+
+    @property
+    def is_pending(self) -> bool:
+        """Whether it can still reach further recipients without its sender."""
+        unrouted = self.result.unrouted
+        return bool(unrouted and unrouted.is_open) or any(r.is_pending for r in self.recipients)
+
+    @property
+    def due_at(self) -> datetime | None:
+        """The earliest deadline of the pending deliveries."""
+        return min(filter(None, (report.due_at for report in self.recipients)), default=None)
+
+    @property
+    def has_problem(self) -> bool:
+        """Whether a recipient is overdue, or will not get the document without somebody's help."""
+        unrouted = self.result.unrouted
+        is_stuck = unrouted is not None and unrouted.progress is DocumentProgress.STUCK
+        return is_stuck or any(report.has_problem for report in self.recipients)
+
+    def describe(self, now: datetime, lang: Lang) -> list[str]:
+        """Return the sentences of the verdict."""
+        result, wanted = self.result, self.wanted
+        if not self.recipients:
+            label = PROGRESS_LABELS[result.sum].in_language(lang)
+            return [f"{label[0].upper()}{label[1:]}."]
+        withdrawal = summarize_withdrawal(result.document, lang)
+        sentences = [f"{withdrawal}."] if withdrawal else []
+        count, late = sum(not r.is_lacking for r in wanted), sum(r.is_overdue for r in wanted)
+        due_at = self.due_at
+        due = describe_time(due_at, now, lang) if due_at else ""
+        facts = {"count": count, "total": len(wanted), "late": late, "due": due}
+        texts = [_RECEIVED if wanted[1:] else _HAS_IT if count else _LACKS_IT] if wanted else []
+        if late or due:
+            texts.append((_OVERDUE_SINCE if due else _OVERDUE) if late else _DUE)
+        return sentences + [MessageTemplate(t.in_language(lang)).format(**facts) for t in texts]
+
+    def explain_package(self, lang: Lang) -> DeliveryExplanation | None:
+        """Return what has stopped a package whose recipients are not known."""
+        unrouted, refusal = self.result.unrouted, self.result.package.refusal
+        if self.recipients or not (unrouted or refusal):
+            return None
+        if unrouted is not None or refusal is None:
+            return unrouted.explain(lang) if unrouted else None
+        return DeliveryExplanation(
+            text=refusal.text(lang),
+            owner=ResponsibleParty.SENDER,
+            next=refusal.hint(lang),
+            cause=refusal.code,
+        )
+
+
+def load_document_statuses(
+    reporter: RecipientReporter, matches: DocumentMatches, selection: Selection
+) -> list[DocumentStatus]:
+    """Return the status of the one document that matches, or of each message of a case.
+
+    If the selection names recipients, only these count.
+    """
+    packages = [p for p in matches.packages if p.accepted and p.status_code is None]
+    unrouted = {each.package.id: each for each in matches.unrouted}
+    origins = {get_origin(each.package) for each in matches.unrouted}
+    with read_transaction(reporter.engine) as connection:
+        owners = find_owner_ids(connection, [p.id for p in packages]) if packages[1:] else {}
+        firsts = {owners.get(package.id): package for package in reversed(packages)}
+        ids = [package.id for package in firsts.values()][::-1]
+        ids = ids or [p.id for p in matches.documents if get_origin(p) not in origins]
+        ids = list(dict.fromkeys([*ids, *unrouted]))
+        results = load_search_results(connection, ids, None, unrouted)
+        chosen = None
+        if selection.offices:
+            query = SearchQuery(selection=selection)
+            chosen = select_chosen_deliveries(connection, [p.id for p in matches.packages], query)
+    reports = report_recipients(reporter, results, None, with_settled=True)
+    return [
+        DocumentStatus(
+            result=result,
+            recipients=[
+                report
+                for report in reports.get(result.package.id, ())
+                if chosen is None or is_chosen(report, chosen)
+            ],
+        )
+        for result in results
+    ]
+
+
+def group_by_advice(
+    reports: Sequence[RecipientReport],
+) -> list[tuple[DeliveryExplanation, list[RecipientReport]]]:
+    """Group the recipients that need attention by their cause, the overdue and failed first."""
+    groups: dict[DeliveryExplanation, list[RecipientReport]] = {}
+    ordered = sorted(reports, key=lambda report: report.is_pending and not report.is_overdue)
+    for report in ordered:
+        if why := report.why:
+            shared = replace(why, text=why.summary or why.text, summary="")
+            groups.setdefault(shared, []).append(report)
+    return list(groups.items())

@@ -1,0 +1,307 @@
+"""Turn search results into rows, the same for the command line and the console's downloads."""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from collections.abc import Iterable, Iterator, Mapping, Sequence
+from dataclasses import replace
+from datetime import datetime
+from itertools import chain, islice
+from typing import IO, Final
+from uuid import UUID
+
+from axis import VIETNAM_TIMEZONE
+from axis.bilingual import BilingualText
+from axis.delivery.document import is_recall, is_update
+from axis.delivery.document_state import DocumentState
+from axis.delivery.states import DeliveryState
+from axis.delivery.values import Delivery
+from axis.delivery.visibility import DocumentScope
+from axis.envelope.values import PRIORITY_LABELS
+from axis.errors import Lang
+from axis.formats.writing import create_workbook, write_records, write_sheet
+from axis.services.documents.reading import derive_unchanged_state
+from axis.services.search.queries import DocumentSearchResult, SearchQuery
+from axis.services.search.trace.outcome import summarize_withdrawal
+from axis.services.search.trace.summary import PROGRESS_LABELS
+from axis.services.status.recipients import OfficeCard, RecipientReport, RecipientReporter
+from axis.store.deliveries import list_package_deliveries
+from axis.store.engine import read_transaction
+from axis.store.search import find_returns, select_chosen_deliveries
+
+ResultRow = dict[str, object]
+
+#: The deliveries that are loaded together, apart from those of one larger circular.
+_MAX_LOADED_DELIVERIES: Final = 10_000
+_MAX_NAMED_RECIPIENTS: Final = 5
+_MAX_SHEET_ROWS: Final = 1_000_000
+_SETTLED_STATES: Final = frozenset({DeliveryState.CONFIRMED, DeliveryState.REDIRECTED})
+#: The columns of a workbook. A CSV file has all fields under their names.
+_SHEET_COLUMNS: Final[Mapping[str, BilingualText]] = {
+    "sign": BilingualText(en="Number", vi="Số, ký hiệu"),
+    "subject": BilingualText(en="Subject", vi="Trích yếu"),
+    "decided_at": BilingualText(en="Reached the axis (UTC+7)", vi="Thời điểm đến Trục"),
+    "sender": BilingualText(en="Sender's code", vi="Mã nơi gửi"),
+    "sender_name": BilingualText(en="Sender", vi="Nơi gửi"),
+    "urgency": BilingualText(en="Urgency", vi="Độ khẩn"),
+    "recipient": BilingualText(en="Recipient's code", vi="Mã nơi nhận"),
+    "recipient_name": BilingualText(en="Recipient", vi="Nơi nhận"),
+    "progress": BilingualText(en="State", vi="Trạng thái"),
+    "confirmed_at": BilingualText(en="Received (UTC+7)", vi="Thời điểm nhận"),
+    "recipients": BilingualText(en="Recipients", vi="Số nơi nhận"),
+    "received": BilingualText(en="Have it", vi="Đã nhận"),
+    "overdue": BilingualText(en="Overdue", vi="Quá hạn"),
+    "missing": BilingualText(en="Lack it", vi="Nơi chưa nhận"),
+    "reason": BilingualText(en="Reason", vi="Lý do"),
+    "next": BilingualText(en="Next step", vi="Hướng xử lý"),
+    "phone": BilingualText(en="Telephone", vi="Điện thoại"),
+    "system_id": BilingualText(en="Sending system", vi="Hệ thống gửi"),
+    "weak": BilingualText(en="Weak signature", vi="Chữ ký yếu"),
+    "document_id": BilingualText(en="DocumentId", vi="Mã văn bản"),
+    "package_id": BilingualText(en="Package ID", vi="Mã gói tin"),
+}
+_SHEET_NAME: Final = BilingualText(en="Documents", vi="Văn bản")
+_YES: Final = BilingualText(en="yes", vi="có")
+_SOME_RETURNED: Final = BilingualText(en="returned by a recipient", vi="có nơi nhận trả lại")
+#: The fields of the rows, in their order.
+_SHARED_FIELDS: Final = (
+    "sender_name",
+    "system_id",
+    "urgency",
+    "local_time",
+    "reason",
+    "cause",
+    "next",
+)
+DOCUMENT_FIELDS: Final = (
+    *("package_id", "document_id", "sign", "subject", "sender", "decided_at", "accepted", "sum"),
+    *("outcome", "deliveries", "progress", "weak", *_SHARED_FIELDS),
+    *("recipients", "received", "overdue", "missing"),
+)
+RECIPIENT_FIELDS: Final = (
+    *("package_id", "document_id", "sign", "subject", "sender", "decided_at", "weak"),
+    *("recipient", "recipient_name", "office", "reception", "progress", "status_code"),
+    *("confirmed_at", "overdue", *_SHARED_FIELDS, "phone", "email", "delivery_id"),
+)
+
+
+def iter_result_rows(
+    reporter: RecipientReporter,
+    batches: Iterable[Sequence[DocumentSearchResult]],
+    wanted: SearchQuery,
+    *,
+    by_recipient: bool = False,
+) -> Iterator[ResultRow]:
+    """Yield a row for each document, or for each of its recipients that the search selects.
+
+    Raises:
+        DatabaseUnavailableError: the database cannot be reached.
+    """
+    for results in chain.from_iterable(map(_split_batch, batches)):
+        reports = report_recipients(reporter, results, wanted.only_of, with_settled=by_recipient)
+        chosen: set[UUID] = set()
+        if reports:
+            with read_transaction(reporter.engine) as connection:
+                chosen = select_chosen_deliveries(connection, reports, wanted)
+        named = (r for each in reports.values() for r in each if by_recipient or r.is_lacking)
+        reporter.preload((result.package for result in results), named)
+        for result in results:
+            own = reports.get(result.package.id)
+            selected = [report for report in own or () if is_chosen(report, chosen)]
+            row = build_document_row(reporter, result, own, selected)
+            if not by_recipient:
+                yield row
+                continue
+            shared = {name: row.get(name) for name in RECIPIENT_FIELDS} | {"overdue": False}
+            for report, card in zip(selected, reporter.list_cards(selected), strict=True):
+                yield shared | build_recipient_fields(report, card)
+            if not selected:  # a refused package has no recipients
+                yield shared
+
+
+def report_recipients(
+    reporter: RecipientReporter,
+    results: Sequence[DocumentSearchResult],
+    scope: DocumentScope | None,
+    *,
+    with_settled: bool,
+) -> dict[UUID, list[RecipientReport]]:
+    """Return the reports on the recipients of some results, by package.
+
+    Without ``with_settled``, an unchanged document that all recipients have is left out.
+    """
+    with read_transaction(reporter.engine) as connection:
+        returned = {key for key, _ in find_returns(connection, [r.package.id for r in results])}
+        results = [
+            result
+            for result in results
+            if with_settled
+            or result.document
+            or result.unrouted
+            or result.package.id in returned
+            or not _SETTLED_STATES.issuperset(result.states)
+        ]
+        own = [r.package.id for r in results if r.states and _get_document(r) is None]
+        deliveries: dict[UUID, list[Delivery]] = defaultdict(list)
+        for delivery in list_package_deliveries(connection, own) if own else ():
+            deliveries[delivery.package_id].append(delivery)
+    states = {
+        r.package.id: state
+        for r in results
+        if (state := _get_document(r) or _derive_own_state(r, deliveries[r.package.id], scope))
+    }
+    reports = dict(zip(states, reporter.report(list(states.values())), strict=True))
+    for result in results:
+        if result.unrouted:
+            unrouted = reporter.report_unrouted(result.unrouted)
+            reports[result.package.id] = [*reports.get(result.package.id, ()), *unrouted]
+    return reports
+
+
+def _get_document(result: DocumentSearchResult) -> DocumentState | None:
+    return None if is_update(result.package) or is_recall(result.package) else result.document
+
+
+def _derive_own_state(
+    result: DocumentSearchResult, deliveries: Sequence[Delivery], scope: DocumentScope | None
+) -> DocumentState | None:
+    """Return where a package itself has arrived, even if it is a change or a status."""
+    package = result.package
+    visible = [d for d in deliveries if scope is None or scope.shows_delivery(package, d)]
+    plain = replace(package, business_type=0, status_code=None, about_package_id=None)
+    return derive_unchanged_state(plain, visible) if visible else None
+
+
+def _split_batch(results: Sequence[DocumentSearchResult]) -> Iterator[list[DocumentSearchResult]]:
+    part, size = list[DocumentSearchResult](), 0
+    for result in results:
+        part.append(result)
+        if (size := size + sum(result.states.values())) >= _MAX_LOADED_DELIVERIES:
+            yield part
+            part, size = [], 0
+    if part:
+        yield part
+
+
+def is_chosen(report: RecipientReport, chosen: set[UUID]) -> bool:
+    """Return whether a recipient has one of some deliveries, or none yet."""
+    delivery = report.delivery
+    return delivery is None or not chosen.isdisjoint((*report.delivery_ids, delivery.redirect_of))
+
+
+def build_document_row(
+    reporter: RecipientReporter,
+    result: DocumentSearchResult,
+    reports: Sequence[RecipientReport] | None,
+    selected: Sequence[RecipientReport] = (),
+) -> ResultRow:
+    """Return a document's row. Its reasons are those of the ``selected`` recipients, if any."""
+    lang = reporter.lang
+    package, progress = result.package, result.sum
+    refusal = package.refusal
+    why = result.unrouted.explain(lang) if result.unrouted else None
+    received = result.states.get(DeliveryState.CONFIRMED, 0)
+    wanted = [report for report in reports or () if report.is_wanted]
+    label = PROGRESS_LABELS[progress]
+    if progress == "delivered" and any(report.reception == "returned" for report in wanted):
+        label = _SOME_RETURNED
+    priority = package.priority if package.priority in range(len(PRIORITY_LABELS)) else None
+    row: ResultRow = {
+        "package_id": package.id,
+        "document_id": package.document_id,
+        "sign": package.sign,
+        "subject": package.subject,
+        "sender": package.sender,
+        "decided_at": package.decided_at,
+        "accepted": package.accepted,
+        "sum": progress.value,
+        "outcome": result.outcome.value,
+        "deliveries": sum(result.states.values()),
+        "progress": summarize_withdrawal(result.document, lang) or label.in_language(lang),
+        "weak": package.weak,
+        "sender_name": reporter.look_up([(package.sender_office, package.sender)])[0].name,
+        "system_id": package.system_id,
+        "urgency": None if priority is None else PRIORITY_LABELS[priority].in_language(lang),
+        "local_time": f"{package.decided_at.astimezone(VIETNAM_TIMEZONE):%Y-%m-%d %H:%M:%S}",
+        "reason": why.text if why else refusal and refusal.text(lang),
+        "cause": refusal.code if refusal else why and why.cause,
+        "next": why.next if why else refusal and refusal.hint(lang),
+        "recipients": received if reports is None else len(wanted),
+        "received": received if reports is None else sum(not r.is_lacking for r in wanted),
+        "overdue": sum(report.is_overdue for report in wanted),
+        "missing": None,
+    }
+    lacking = [r for r in selected if r.is_lacking] or [r for r in reports or () if r.is_lacking]
+    if not lacking:
+        return row
+    names = [
+        card.name or card.code for card in reporter.list_cards(lacking[:_MAX_NAMED_RECIPIENTS])
+    ]
+    rest = len(lacking) - len(names)
+    row["missing"] = ", ".join(names) + (f" (+{rest})" if rest else "")
+    explained = [(report, report.why) for report in lacking if report.why]
+    texts = (why.summary or _join_detail(why.text, report) for report, why in explained)
+    return row | {
+        "reason": "; ".join(list(dict.fromkeys(texts))[:_MAX_NAMED_RECIPIENTS]),
+        "cause": row["cause"] or " ".join(dict.fromkeys(why.cause for _, why in explained)),
+        "next": "; ".join(dict.fromkeys(why.next for _, why in explained)),
+    }
+
+
+def _join_detail(text: str, report: RecipientReport) -> str:
+    return f"{text} ({report.detail})" if report.detail else text
+
+
+def build_recipient_fields(report: RecipientReport, card: OfficeCard) -> ResultRow:
+    """Return the fields of a row that describe one recipient."""
+    why, delivery = report.why, report.delivery
+    return {
+        "recipient": report.address,
+        "recipient_name": card.name,
+        "office": card.code,
+        "reception": report.reception.value,
+        "progress": report.text,
+        "status_code": report.status_code,
+        "confirmed_at": delivery and delivery.confirmed_at,
+        "overdue": report.is_overdue,
+        "reason": why and _join_detail(why.summary or why.text, report),
+        "cause": why and why.cause,
+        "next": why and why.next,
+        "phone": card.phone,
+        "email": card.email,
+        "delivery_id": delivery and delivery.id,
+    }
+
+
+def write_result_file(
+    file: IO[bytes],
+    rows: Iterable[ResultRow],
+    wanted: SearchQuery,
+    *,
+    form: str,
+    by_recipient: bool,
+    lang: Lang,
+) -> None:
+    """Write rows as ``csv``, ``json`` or ``xlsx``. A workbook's pages name the selection."""
+    fields = RECIPIENT_FIELDS if by_recipient else DOCUMENT_FIELDS
+    if form != "xlsx":
+        write_records(file, rows, fields, as_json=form == "json")
+        return
+    title = "; ".join(filter(None, (wanted.text, wanted.selection.describe())))
+    names = [name for name in _SHEET_COLUMNS if name in fields]
+    headings = [_SHEET_COLUMNS[name].in_language(lang) for name in names]
+    cells = ([_to_cell(row[name], lang) for name in names] for row in rows)
+    with create_workbook(file, constant_memory=True) as book:
+        number, first = 1, list(islice(cells, 1))
+        while first or number == 1:  # a sheet holds about a million rows
+            name = _SHEET_NAME.in_language(lang) + (f" {number}" if number > 1 else "")
+            part = chain(first, islice(cells, _MAX_SHEET_ROWS - 1))
+            sheet = write_sheet(book, name, headings, part, fixed=1)
+            sheet.set_header("&L" + title.replace("&", "&&")[:200].rstrip("&"))
+            number, first = number + 1, list(islice(cells, 1))
+
+
+def _to_cell(value: object, lang: Lang) -> object:
+    if isinstance(value, datetime):
+        return value.astimezone(VIETNAM_TIMEZONE).replace(tzinfo=None)
+    return (_YES.in_language(lang) if value else None) if isinstance(value, bool) else value
