@@ -1,0 +1,185 @@
+"""Print the answer of ``axis status`` about documents."""
+
+from __future__ import annotations
+
+import shlex
+from collections import Counter
+from collections.abc import Mapping, Sequence
+from typing import Any, Final
+
+import click
+
+from axis.commands.support.documents import print_other_matches
+from axis.commands.support.language import translate
+from axis.commands.support.output import print_json_object, print_line, print_paragraph
+from axis.commands.support.selection import echo_selection
+from axis.commands.support.session import CommandSession
+from axis.commands.support.tables import get_output_width, lay_out_table
+from axis.delivery.causes import RESPONSIBLE_PARTY_NAMES, ResponsibleParty
+from axis.delivery.selection import Selection
+from axis.errors import Lang
+from axis.formats.periods import describe_time
+from axis.formats.sanitizing import to_single_line
+from axis.formats.spelling import get_number_key
+from axis.services.search.lookup import DocumentMatches
+from axis.services.search.trace.waiting import DeliveryExplanation
+from axis.services.status.documents import DocumentStatus, group_by_advice
+from axis.services.status.recipients import OfficeCard, RecipientReport, RecipientReporter
+from axis.services.status.rows import build_document_row, build_recipient_fields
+from axis.trust.weaknesses import mark_sender
+
+#: Maximum number of recipients that are named for one cause without ``--all``.
+_MAX_LISTED: Final = 10
+#: A document with up to this many recipients names all of them.
+_MAX_NAMED: Final = 3
+
+
+def print_document_statuses(
+    session: CommandSession,
+    reporter: RecipientReporter,
+    statuses: Sequence[DocumentStatus],
+    matches: Sequence[DocumentMatches],
+    selection: Selection,
+    options: Mapping[str, Any],
+) -> None:
+    """Print the verdict on each document, its exceptions, and the next command."""
+    echo_selection(selection)
+    numbers = {  # those that have just been found to name one document
+        sign
+        for each in matches
+        if (sign := each.documents[0].sign) and not selection.terms
+        if get_number_key(sign) == get_number_key(each.name)
+    }
+    for number, status in enumerate(statuses):
+        if options["as_json"]:
+            print_json_object(serialize_status(reporter, status))
+            continue
+        if number:
+            click.echo()
+        package = status.result.package
+        print_document_status(reporter, status, every=options["every"])
+        is_unique = (
+            package.sign in numbers
+            or len(session.resolver.lookup.find(package.sign or "", limit=50).documents) == 1
+        )
+        name = package.sign if package.sign and is_unique else str(package.id)
+        if status.result.unrouted is None or status.result.unrouted.is_stored:
+            click.echo()
+            print_line(translate("History: axis trace {name}").format(name=quote_argument(name)))
+    print_other_matches(session, [package for each in matches for package in each.others])
+
+
+def print_document_status(
+    reporter: RecipientReporter, status: DocumentStatus, *, every: bool
+) -> None:
+    """Print a document's heading and verdict, and the recipients that need attention."""
+    package, lang = status.result.package, reporter.lang
+    groups, limit = group_by_advice(status.recipients), None if every else _MAX_LISTED
+    is_listed = every or len(status.recipients) <= _MAX_NAMED
+    named = status.recipients if is_listed else [r for _, same in groups for r in same[:limit]]
+    reporter.preload([package], named)
+    row = build_document_row(reporter, status.result, ())
+    print_paragraph(f"{package.sign or package.id}  {(package.subject or '')[:300]}".rstrip())
+    sender = mark_sender(
+        str(row["sender_name"] or package.sender or package.system_id), package.weak, lang
+    )
+    sent = translate("sent {when}").format(
+        when=describe_time(package.decided_at, reporter.now, lang)
+    )
+    urgency = str(row["urgency"]).lower() if package.priority and row["urgency"] else ""
+    print_paragraph(", ".join(filter(None, (sender, urgency, sent))))
+    click.echo()
+    print_paragraph(format_verdict(status, reporter))
+    if why := status.explain_package(lang):
+        print_advice(why, lang, with_text=True)
+    for why, reports in groups:
+        click.echo()
+        print_paragraph(f"{capitalize(why.text)}:")
+        shown = reports[:limit]
+        cards = reporter.list_cards(shown)
+        print_indented_table(
+            [[_name(c), r.detail, describe_contact(c)] for r, c in zip(shown, cards, strict=True)]
+        )
+        if rest := len(reports) - len(shown):
+            text = translate("… and {count} more; use --all to show every recipient")
+            print_paragraph(f"  {text.format(count=rest)}")
+        print_advice(why, lang)
+    others = [report for report in status.recipients if not report.why]
+    _print_other_recipients(reporter, others, every=is_listed)
+
+
+def format_verdict(status: DocumentStatus, reporter: RecipientReporter) -> str:
+    """Return the verdict with a mark for delivered, under way or failed."""
+    is_fine = status.is_pending and not status.has_problem
+    mark = "✓" if status.is_delivered else "…" if is_fine else "✗"
+    return f"{mark} {' '.join(status.describe(reporter.now, reporter.lang))}"
+
+
+def _print_other_recipients(
+    reporter: RecipientReporter, reports: Sequence[RecipientReport], *, every: bool
+) -> None:
+    """Print the recipients that need no attention, or only count their answers."""
+    if every:
+        cards = reporter.list_cards(reports)
+        rows = [[_name(card), report.text] for report, card in zip(reports, cards, strict=True)]
+    else:
+        counts = Counter(report.text for report in reports)
+        is_telling = any(report.status_code or not report.is_wanted for report in reports)
+        rows = [[str(count), text] for text, count in counts.most_common() if is_telling]
+    if rows:
+        click.echo()
+        print_indented_table(rows)
+
+
+def print_advice(why: DeliveryExplanation, lang: Lang, *, with_text: bool = False) -> None:
+    """Print the next step. Its owner is named if the step is the operator's own."""
+    if with_text:
+        print_paragraph(f"  {capitalize(why.text)}.")
+    owner = RESPONSIBLE_PARTY_NAMES[why.owner].in_language(lang)
+    step = f"{owner}: {why.next}" if why.owner is ResponsibleParty.OPERATOR else why.next
+    print_paragraph(f"→ {capitalize(step)}.")
+
+
+def print_indented_table(rows: Sequence[Sequence[str]]) -> None:
+    """Print rows without headings or empty columns."""
+    columns = [list(map(to_single_line, cells)) for cells in zip(*rows, strict=True) if any(cells)]
+    width, cells = get_output_width(), list(zip(*columns, strict=True))
+    for line in lay_out_table([""] * len(columns), cells, width and width - 2).body:
+        print_line(f"  {line}")
+
+
+def describe_contact(card: OfficeCard) -> str:
+    """Return an office's telephone number or else its email address, and whose it is."""
+    contact = card.phone or card.email
+    return f"{contact} ({card.contact_of})" if contact and card.contact_of else contact
+
+
+def capitalize(text: str) -> str:
+    """Return a phrase as the beginning of a sentence."""
+    return text[:1].upper() + text[1:]
+
+
+def quote_argument(text: str) -> str:
+    """Quote a text for the shell, unless only its Vietnamese letters would require that."""
+    is_plain = all(letter.isalnum() or letter in "/-_.,:" for letter in text)
+    return text if is_plain and not text.startswith("-") else shlex.quote(text)
+
+
+def _name(card: OfficeCard) -> str:
+    return card.name or card.code
+
+
+def serialize_status(reporter: RecipientReporter, status: DocumentStatus) -> dict[str, object]:
+    """Return a document's row, with the verdict and its recipients."""
+    reporter.preload([status.result.package], status.recipients)
+    cards = reporter.list_cards(status.recipients)
+    return build_document_row(reporter, status.result, status.recipients) | {
+        "delivered": status.is_delivered,
+        "pending": status.is_pending,
+        "verdict": " ".join(status.describe(reporter.now, reporter.lang)),
+        "due_at": status.due_at,
+        "by_recipient": [
+            build_recipient_fields(report, card) | {"lacks_it": report.is_lacking}
+            for report, card in zip(status.recipients, cards, strict=True)
+        ],
+    }
