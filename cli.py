@@ -7,7 +7,7 @@ import gc
 import io
 import os
 import sys
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
 from contextlib import suppress
 from typing import Final
 
@@ -38,13 +38,14 @@ COMMANDS: Final[Mapping[str, CommandTableEntry]] = {
     "inbox": "axis.commands.mailbox:inbox",
     "fetch": "axis.commands.mailbox:fetch",
     "confirm": "axis.commands.mailbox:confirm",
+    "status": "axis.commands.status:status",
     "trace": "axis.commands.trace:trace",
     "search": "axis.commands.search:search",
     "relay": "axis.commands.serve:relay",
     "hub": "adapters.amqp.command:hub",
     "gateway": "axis.commands.gateway:gateway",
     "reach": "axis.commands.reach:reach",
-    "stuck": "axis.commands.deliveries:stuck",
+    "stuck": "axis.commands.stuck:stuck",
     "retry": "axis.commands.deliveries:retry",
     "release": "axis.commands.deliveries:release",
     "park": "axis.commands.deliveries:park",
@@ -311,13 +312,18 @@ COMMANDS: Final[Mapping[str, CommandTableEntry]] = {
 
 #: What ``axis --help`` shows: a heading, and one line for each command below it.
 SECTIONS: Final[Mapping[str, Mapping[str, str]]] = {
+    "Start here": {
+        "status": "Show the state of the axis, a document or an office.",
+        "search": "List, export or follow documents by any criterion.",
+        "stuck": "List stuck deliveries, their causes and who must act.",
+        "trace": "Show the history of a document.",
+        "doctor": "Check the installation for problems and suggest fixes.",
+    },
     "Documents": {
         "send": "Send signed packages and print the results.",
         "inbox": "List the pending deliveries of a system.",
         "fetch": "Download the original package of a delivery.",
         "confirm": "Confirm that a system has stored a delivery.",
-        "trace": "Show the history of a document.",
-        "search": "Search for documents by number, subject, office or date.",
         "receipt": "Get a document's receipts and verify them offline.",
         "evidence": "Export all evidence on a document as one file for court.",
         "envelope": "Create, sign, verify and read packages.",
@@ -342,10 +348,8 @@ SECTIONS: Final[Mapping[str, Mapping[str, str]]] = {
         "setup": "Set up the axis on a machine with the Debian package.",
         "init": "Create the tables, keys and queues of an installation.",
         "serve": "Run all axis processes in a single process tree.",
-        "doctor": "Check the installation for problems and suggest fixes.",
         "alert": "Manage alerts about the axis and its dependencies.",
         "reach": "Show which offices are connected or disconnected.",
-        "stuck": "List stuck deliveries, their causes and who must act.",
         "retry": "Notify systems again of their pending deliveries.",
         "release": "Release held or parked deliveries.",
         "park": "Park deliveries until they are released.",
@@ -398,6 +402,31 @@ SUMMARIES_BELOW: Final[Mapping[str, str]] = {
     "system certificate": "Manage client certificates for TLS authentication.",
 }
 
+#: What people type for a command, and the calls that they may mean.
+GUESSES: Final[Mapping[str, Sequence[str]]] = {
+    guess: calls.split(", ")
+    for guesses, calls in (
+        ("list ls documents docs find query lookup history", "search, stuck, office list"),
+        ("show get where info check describe document track", "status DOCUMENT, trace DOCUMENT"),
+        ("health overview dashboard summary ping", "status, doctor"),
+        ("wait", "status DOCUMENT --wait"),
+        ("watch follow tail monitor live top", "search --follow"),
+        ("resend redeliver resubmit notify", "retry, release"),
+        ("cancel abort drop", "give-up"),
+        ("forward reroute", "redirect"),
+        ("log logs journal events", "trace DOCUMENT, admin acts, audit readings, ledger list"),
+        ("audit-log", "audit readings, admin acts"),
+        ("export download excel xlsx csv dump", "search -o FILE.xlsx, audit export"),
+        ("agencies agency offices units", "office list, reach, status --office OFFICE"),
+        ("offline online connections connected", "reach --state offline"),
+        ("queue queues pending backlog waiting overdue late", "stuck, status --office OFFICE"),
+        ("refused rejected errors failed", "search --state refused, search --state failed"),
+        ("stats statistics count", "status, report daily"),
+        ("version", "--version"),
+    )
+    for guess in guesses.split()
+}
+
 EXIT_BY_FAULT: Final = {FaultCategory.INPUT: 1, FaultCategory.OUTAGE: 3, FaultCategory.AXIS: 70}
 
 
@@ -416,6 +445,7 @@ axis = LazyCommandGroup(
     "axis",
     COMMANDS,
     sections=SECTIONS,
+    guesses=GUESSES,
     summaries={**SUMMARIES, **SUMMARIES_BELOW},
     callback=_open_session,
     help="Send, relay and trace official documents, and prove their delivery, on the document "

@@ -6,15 +6,14 @@ from collections import Counter
 from collections.abc import Sequence
 from dataclasses import dataclass
 
-from adapters.console.naming import get_current_directory, is_province_axis, make_system_name_lookup
+from adapters.console.naming import get_current_directory, make_system_name_lookup
 from adapters.console.request import ConsoleRequest
 from adapters.console.visibility import get_recipient_limit
 from axis.delivery.reach import SystemReachability
-from axis.directory.placement import list_own_office_ids
 from axis.directory.provinces import PROVINCE_TILES, ProvinceTile
 from axis.directory.values import ContactFact
-from axis.services.deliveries.contacts import find_office_contact
-from axis.services.reports.locations import get_office_snapshot
+from axis.operations.overview import find_own_offices
+from axis.services.reports.locations import find_office_contact, get_office_snapshot
 from axis.services.systems.reachability import (
     ConnectionSnapshot,
     ProvinceReachability,
@@ -81,13 +80,8 @@ def find_own_office_ids(visit: ConsoleRequest) -> frozenset[str] | None:
 
     The result is also None for an account that is limited to another province.
     """
-    if not is_province_axis(visit):
-        return None
-    province = visit.installation.settings.console.province
-    own = list_own_office_ids(get_current_directory(visit), province, visit.now)
-    if visit.scope is None:
-        return own
-    return own & visit.scope.office_ids if visit.scope.province.office_id in own else None
+    engine, settings = visit.installation.engine, visit.installation.settings
+    return find_own_offices(engine, settings, get_current_directory(visit), visit.now, visit.scope)
 
 
 def load_visible_connections(

@@ -3,10 +3,9 @@
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Sequence
 from dataclasses import dataclass
-from typing import Final
-from uuid import UUID
+from typing import Final, NamedTuple
 
 from adapters.console.labels import get_page_label, get_priority_label
 from adapters.console.naming import (
@@ -17,12 +16,14 @@ from adapters.console.naming import (
 )
 from adapters.console.render import render_page
 from adapters.console.request import ConsoleRequest
+from adapters.console.selection import get_resolver
 from adapters.console.visibility import build_document_scope
 from adapters.web.response import ConsoleResponse, build_download_response
 from axis.bilingual import untranslated
 from axis.delivery.labels import BUSINESS_STATUS_LABELS
 from axis.delivery.states import FINAL_STATES, DeliveryState
 from axis.delivery.values import Delivery
+from axis.errors import AxisError
 from axis.formats.spelling import fold_diacritics
 from axis.services.accounts.access_log import list_document_accesses
 from axis.services.accounts.console_accounts import ConsoleAccountKind
@@ -39,6 +40,13 @@ from axis.services.search.trace.unconfirmed import (
     explain_unconfirmed_deliveries,
 )
 from axis.services.search.trace.waiting import DeliveryExplanation
+from axis.services.status.documents import group_by_advice
+from axis.services.status.recipients import (
+    OfficeCard,
+    RecipientReport,
+    RecipientReporter,
+    create_reporter,
+)
 from axis.trust.attachments import describe_signature, describe_status
 
 #: Maximum number of addressees listed for a circular. The others are counted and shown on request.
@@ -84,6 +92,15 @@ class UnconfirmedGroup:
     others: int
 
 
+class LackingGroup(NamedTuple):
+    """The recipients that lack the document for one reason."""
+
+    why: DeliveryExplanation
+    rows: Sequence[tuple[RecipientReport, OfficeCard]]
+    others: int  #: the number of those that are not shown
+    is_problem: bool
+
+
 @dataclass(frozen=True, slots=True, kw_only=True)
 class PackageSection:
     """The data shown for one package on the document history page."""
@@ -96,8 +113,6 @@ class PackageSection:
     lines: Sequence[TimelineEvent]
     hidden_lines: int
     confirmed: int
-    #: addressees that may still confirm, grouped by reason, the most frequent first
-    behind: Sequence[UnconfirmedGroup]
     manageable: int  #: number of pending deliveries that the user may act on
     lateness: DeliveryLateness | None
 
@@ -106,24 +121,43 @@ def show_document(visit: ConsoleRequest) -> ConsoleResponse:
     """Show the history of a document."""
     package_id = visit.get_path_uuid("package_id")
     user, engine = visit.person, visit.installation.engine
-    history = load_document_history(engine, str(package_id))
-    if scope := build_document_scope(visit):
-        history = filter_history_for_office(scope, history, name=str(package_id))
-    visit.log_access(*history.packages)
+    resolver, show_all = get_resolver(visit), visit.text("all") == "1"
+    reporter, scope = create_reporter(resolver), resolver.scope
     name = make_office_lookup_by_code(get_current_directory(visit), visit.now)
+    unrouted = resolver.find_unrouted(package_id)
+    reports = reporter.report_unrouted(unrouted) if unrouted else []
+    try:
+        history = load_document_history(engine, str(package_id))
+        if scope and all(package.id != package_id for package in history.packages):
+            raise AxisError("document.unknown", name=str(package_id))  # the id of a delivery
+        if scope:
+            history = filter_history_for_office(scope, history, name=str(package_id))
+    except AxisError as error:
+        if unrouted is None or error.code != "document.unknown":
+            raise
+        visit.log_access(unrouted.package)
+        return render_page(
+            visit,
+            "unrouted.html",
+            unrouted=unrouted,
+            sender=unrouted.package.sender and name(unrouted.package.sender),
+            lacking=_group_lacking(reporter, reports, show_all=show_all),
+        )
+    visit.log_access(*history.packages)
     why = explain_unconfirmed_deliveries(engine, history.deliveries, now=visit.now, lang=visit.lang)
     signed, cosigned = get_latest_signature_status(engine)
-    show_all = visit.text("all") == "1"
     wanted = visit.text("to", most=64)
 
     def addressee(delivery: Delivery) -> AddresseeRow:
         return AddresseeRow(
             delivery=delivery,
             name=name(delivery.address),
-            why=why.get(delivery.id),
+            why=None if delivery.id in explained else why.get(delivery.id),
         )
 
     states = history.derive_states()
+    reports = [*(reporter.report(states[:1])[0] if states else ()), *reports]
+    explained = {r.delivery.id for r in reports if r.delivery and r.is_lacking}
     timelines = build_timelines(
         history,
         lang=visit.lang,
@@ -162,7 +196,6 @@ def show_document(visit: ConsoleRequest) -> ConsoleResponse:
                 lines=lines,
                 hidden_lines=len(chapter.lines) - len(lines),
                 confirmed=counts[DeliveryState.CONFIRMED],
-                behind=_group_by_reason(pending, why, name),
                 manageable=sum(
                     visit.scope is None or delivery.office_id in visit.scope for delivery in pending
                 ),
@@ -188,11 +221,13 @@ def show_document(visit: ConsoleRequest) -> ConsoleResponse:
         first=first,
         document=state,
         outcome=describe_outcome(state, visit.lang) if state else (),
+        lacking=_group_lacking(reporter, reports, show_all=show_all),
+        overdue={r.delivery.id for r in reports if r.delivery and r.is_overdue},
         recipients=[
             UnconfirmedGroup(
                 why=text,
-                names=[name(code) for code in codes[:MAX_DETAILED_RECEIVERS]],
-                others=len(codes[MAX_DETAILED_RECEIVERS:]),
+                names=[name(code) for code in codes[:MAX_NAMED_ADDRESSEES]],
+                others=len(codes[MAX_NAMED_ADDRESSEES:]),
             )
             for text, codes in (group_recipients(state, visit.lang) if state else ())
         ],
@@ -217,24 +252,17 @@ def show_document(visit: ConsoleRequest) -> ConsoleResponse:
     )
 
 
-def _group_by_reason(
-    pending: Sequence[Delivery],
-    why: Mapping[UUID, DeliveryExplanation],
-    name: Callable[[str], OfficeLabel],
-) -> list[UnconfirmedGroup]:
-    """Group unconfirmed deliveries by the reason for their delay."""
-    addresses: dict[str, list[str]] = {}
-    for delivery in pending:
-        reason = why.get(delivery.id)
-        addresses.setdefault(reason.text if reason else "", []).append(delivery.address)
-    return [
-        UnconfirmedGroup(
-            why=text,
-            names=[name(code) for code in codes[:MAX_NAMED_ADDRESSEES]],
-            others=len(codes[MAX_NAMED_ADDRESSEES:]),
-        )
-        for text, codes in sorted(addresses.items(), key=lambda item: -len(item[1]))
-    ]
+def _group_lacking(
+    reporter: RecipientReporter, reports: Sequence[RecipientReport], *, show_all: bool
+) -> list[LackingGroup]:
+    """Group the recipients that need attention by their cause, as ``axis status`` does."""
+    groups = []
+    for why, same in group_by_advice(reports):
+        shown = same if show_all else same[:MAX_DETAILED_RECEIVERS]
+        rows = list(zip(shown, reporter.list_cards(shown), strict=True))
+        is_problem = any(report.has_problem for report in same)
+        groups.append(LackingGroup(why, rows, len(same) - len(shown), is_problem))
+    return groups
 
 
 def download_proof(visit: ConsoleRequest) -> ConsoleResponse:

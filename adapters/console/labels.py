@@ -161,6 +161,7 @@ def get_action_description(act: OperatorAction, lang: Lang) -> str:
 
 #: Labels of the pages in access log entries, by the first segment of the path.
 _PAGE_LABELS: Final[Mapping[str, BilingualText]] = {
+    "/": BilingualText(vi="trang tổng quan", en="overview"),
     "/document": BilingualText(vi="trang chi tiết văn bản", en="document page"),
     "/proof": BilingualText(vi="tải tệp bằng chứng", en="proof download"),
     "/search": BilingualText(vi="kết quả tìm kiếm", en="search results"),

@@ -23,7 +23,7 @@ from axis.services.deliveries.stuck import (
 from axis.services.deliveries.totals import DeliveryGrouping
 from axis.services.peers.link_status import LinkStatus, list_link_statuses, list_possible_duplicates
 from axis.services.peers.links import count_link_troubles
-from axis.services.peers.vxp_held import describe_remedy, list_held_items
+from axis.services.peers.vxp_held import describe_remedy, list_held_with_packages
 
 _MAX_ROWS: Final = 20
 
@@ -53,13 +53,14 @@ def _load_details(request: ConsoleRequest, status: LinkStatus) -> dict[str, Any]
         request, chosen, DeliveryGrouping.CAUSE, most=_MAX_ROWS, is_brief=True, fields=fields
     )
     others = [line for line in totals.lines if line.group.code != LinkCause.REFUSED]
-    held = status.held
-    if request.text("all"):
-        held = list_held_items(engine, system_id, with_refused=True)
+    found = list_held_with_packages(
+        engine, settings, system_id, with_refused=bool(request.text("all"))
+    )
     return {
         "refused": build_delivery_rows(request, refused.deliveries, refused.why),
         "totals": replace(totals, lines=others),
-        "held": select_page(request, held, _MAX_ROWS),
+        "held": select_page(request, [item for item, _ in found], _MAX_ROWS),
+        "packages": {item.doc_id: package for item, package in found},
         "remedy": lambda item: describe_remedy(item, request.lang),
         "name": make_office_lookup_by_code(get_current_directory(request), now),
         "counts": count_link_troubles(engine, system_id, now),

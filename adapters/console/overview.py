@@ -5,14 +5,13 @@ from __future__ import annotations
 from collections.abc import Iterable
 from dataclasses import replace
 from datetime import datetime, timedelta
+from itertools import zip_longest
 from typing import TYPE_CHECKING, Any, NamedTuple
 
 from adapters.console.admin.actions import build_command
 from adapters.console.admin.approvals import list_visible_requests
 from adapters.console.admin.system_access import list_visible_certificates, list_visible_enrollments
 from adapters.console.connections import (
-    find_own_office_ids,
-    load_visible_connections,
     summarize_connections,
 )
 from adapters.console.naming import (
@@ -24,23 +23,23 @@ from adapters.console.next_steps import NextStepLink, find_next_step
 from adapters.console.province import load_province_summary
 from adapters.console.render import render_page
 from adapters.console.request import ConsoleRequest
-from adapters.console.totals import build_stuck_totals
+from adapters.console.totals import link_stuck_totals
 from adapters.console.trends import build_traffic_trends
 from adapters.console.visibility import get_recipient_limit
+from adapters.gateway.parameters import validate_field_value
 from adapters.web.response import ConsoleResponse, redirect
-from axis.delivery.causes import DELIVERY_CAUSES, WAITING_CAUSES
 from axis.delivery.lanes import PriorityLane
 from axis.delivery.workdays import WorkdayCalendar
 from axis.directory.values import OfficeLevel
-from axis.errors import FaultCategory, Refusal, load_error_catalogue
+from axis.errors import FaultCategory, Refusal
+from axis.operations.overview import OverviewAlarm, load_overview
+from axis.operations.overview_texts import FLOW_HEADLINES, describe_task
 from axis.services.accounts.admin_actions import begin_admin_action
 from axis.services.accounts.console_accounts import ConsoleAccountKind
 from axis.services.deliveries.backlog import list_largest_backlogs
-from axis.services.deliveries.stuck import DeliveryFilter
 from axis.services.deliveries.summary import summarize_all_deliveries
 from axis.services.deliveries.totals import DeliveryGrouping
-from axis.services.installation.alarms import acknowledge_alarm, list_alarms
-from axis.services.reports.health import load_axis_health
+from axis.services.installation.alarms import acknowledge_alarm
 from axis.services.reports.statistics.traffic import TrafficTotals, load_traffic_overview
 from axis.services.systems.enrollment.steps import get_display_state
 from axis.trust.roles import requires_approval
@@ -85,58 +84,69 @@ def _render_overview(request: ConsoleRequest, template: str) -> ConsoleResponse:
     backlog = summarize_all_deliveries(
         engine, installation.settings, now=request.now, within=within
     )
-    every_cause = len(DELIVERY_CAUSES) + len(WAITING_CAUSES)
-    totals = build_stuck_totals(
-        request, DeliveryFilter(), DeliveryGrouping.CAUSE, most=every_cause, is_brief=True
+    directory = get_current_directory(request)
+    overview = load_overview(
+        engine,
+        installation.settings,
+        directory,
+        now=request.now,
+        lang=request.lang,
+        scope=request.scope,
+    )
+    is_wall = template == "wall.html"
+    if overview.packages and not is_wall:
+        request.log_access(*overview.packages)
+    every_cause = len(overview.totals.groups)
+    totals = link_stuck_totals(
+        request, overview.totals, DeliveryGrouping.CAUSE, {"need": "yes"}, every_cause
     )
     causes = {line.group.code: line.group.count for line in totals.lines}
-    name = make_office_lookup_by_id(get_current_directory(request), request.now)
-    health = load_axis_health(engine, installation.settings, now=request.now)
-    own, national = find_own_office_ids(request), _load_national_values(request, backlog.pending)
-    found, province = load_visible_connections(request, own), None
+    name = make_office_lookup_by_id(directory, request.now)
+    by_code: dict[str, list[AlarmRow]] = {}
+    for alarm in overview.alarms:
+        row = _build_alarm_row(request, alarm, is_anonymous=is_wall)
+        by_code.setdefault(alarm.refusal.code, []).append(row)
     largest = []
-    if own is None:
+    if overview.own is None:
         largest = list_largest_backlogs(engine, within=within, limit=_MAX_LISTED_OFFICES)
-    else:
-        alerts = sum(not row.is_warning for rows in national["alarms_by_code"] for row in rows)
-        work = national.get("work") or _load_own_work(request)
-        province = load_province_summary(request, found, health, totals, alerts=alerts) | work
+    is_national = overview.own is None and request.scope is None
     return render_page(
         request,
         template,
-        health=health,
-        province=province,
-        is_new=not found.systems,
-        system_name=make_system_name_lookup(found.directory),
-        connections=summarize_connections(found),
+        overview=overview,
+        flow=overview.flow.name.lower(),
+        headline_of_flow=request.say(FLOW_HEADLINES[overview.flow]),
+        describe_task=lambda task: describe_task(task, request.lang),
+        health=overview.health,
+        province=None if overview.own is None else load_province_summary(request, overview),
+        work=None if is_national else _load_own_work(request),
+        alarms_by_code=list(by_code.values()),
+        system_name=make_system_name_lookup(directory),
+        connections=summarize_connections(overview.connections),
         backlog=backlog,
         waiting=[(name(key), count) for key, count in largest],
         totals=totals,
         stuck_new=sum(count.new for count in causes.values()),
         refused_by_systems=causes.get("refused-by-system"),
         may_act=request.person.has_kind(ConsoleAccountKind.OPERATOR),
-        **national,
+        **_load_national_values(request, backlog.pending),
     )
 
 
 def _load_national_values(request: ConsoleRequest, backlog: int) -> dict[str, Any]:
-    """Return the template values for traffic, alarms and approvals.
+    """Return the template values for traffic and approvals.
 
     These are not recorded by province, so an account that is limited to a province gets none.
     """
     if request.scope is not None:
-        return {"found": None, "trends": {}, "alarms_by_code": [], "work": _load_own_work(request)}
+        return {"found": None, "trends": {}}
     days = WorkdayCalendar.from_settings(request.installation.settings.workdays)
     found = load_traffic_overview(request.installation.engine, now=request.now, days=days)
-    by_code: dict[str, list[AlarmRow]] = {}
-    for alarm in _build_alarm_rows(request, found.alarms):
-        by_code.setdefault(alarm.refusal.code, []).append(alarm)
     return {
         "found": found,
         "trends": build_traffic_trends(found, backlog),
         "flows": aggregate_traffic(found.traffic),
         "lanes": list(PriorityLane),
-        "alarms_by_code": list(by_code.values()),
         "refusals": _list_top_refusal_reasons(request, found.refusals),
         "refused": sum(count for _, count in found.refusals),
         "other_refusals": sum(count for _, count in found.refusals[_MAX_REFUSALS:]),
@@ -168,50 +178,28 @@ def _load_own_work(request: ConsoleRequest) -> dict[str, Any]:
 
 
 def handle_acknowledgement(request: ConsoleRequest) -> ConsoleResponse:
-    """Acknowledge an alarm, which stops its reminders until its cause is gone."""
-    engine, code, subject = (
-        request.installation.engine,
-        request.text("code"),
-        request.text("subject", most=512),
-    )
-    command = build_command(request, "alert ack", {"code": code, "subject": subject})
-    two_persons = requires_approval(
-        [command.command], request.installation.settings.people.two_persons
-    )
-    begin_admin_action(
-        engine, request.installation.sealer, command, two_persons=two_persons, now=request.now
-    )
-    acknowledge_alarm(engine, code, subject, who=request.person.name, why=None, now=request.now)
+    """Acknowledge one or more alarms, which stops their reminders until their causes are gone."""
+    engine, sealer, now = request.installation.engine, request.installation.sealer, request.now
+    two_persons = requires_approval(["alert ack"], request.installation.settings.people.two_persons)
+    codes, subjects = (request.form.get(name) or [""] for name in ("code", "subject"))
+    for typed_code, typed_subject in zip_longest(codes[:20], subjects[:20], fillvalue=""):
+        code = validate_field_value("code", typed_code, 200).strip()
+        subject = validate_field_value("subject", typed_subject, 512).strip()
+        command = build_command(request, "alert ack", {"code": code, "subject": subject})
+        begin_admin_action(engine, sealer, command, two_persons=two_persons, now=now)
+        acknowledge_alarm(engine, code, subject, who=request.person.name, why=None, now=now)
     return redirect(request.link("/"))
 
 
-def _build_alarm_rows(request: ConsoleRequest, records: Iterable[AlarmRecord]) -> list[AlarmRow]:
-    """Build the alarm table rows, ordered newest first with warnings at the end.
-
-    The time of an alarm's last occurrence is ignored, so that the order is stable while users read.
-    """
-    catalogue, rows = load_error_catalogue(), []
-    known, _ = list_alarms(request.installation.engine, now=request.now)
-    acknowledged = {(a.code, a.subject): state.acked_by for a, state in known if state}
-    for record in records:
-        refusal = Refusal(code=record.code, fault=FaultCategory.OUTAGE, facts=record.facts)
-        step = find_next_step(request, refusal)
-        if cause := DELIVERY_CAUSES.get(str(record.facts.get("cause"))):
-            named = {"cause": f"“{cause.get_text(request.lang)}”"}
-            refusal = replace(refusal, facts={**record.facts, **named})
-        is_warning = record.code in catalogue and catalogue[record.code].verdict == "warning"
-        rows.append(
-            AlarmRow(
-                record,
-                refusal,
-                step,
-                is_warning,
-                acknowledged.get((record.code, record.subject)),
-            )
-        )
-    return sorted(
-        rows, key=lambda row: (row.is_warning, -row.record.first_at.timestamp(), row.record.subject)
-    )
+def _build_alarm_row(
+    request: ConsoleRequest, alarm: OverviewAlarm, *, is_anonymous: bool
+) -> AlarmRow:
+    """Add the link to an alarm's remedy. A wall display does not name its document."""
+    stored = replace(alarm.refusal, facts=alarm.record.facts)
+    cause = {name: value for name, value in alarm.refusal.facts.items() if name == "cause"}
+    shown = replace(stored, facts={**stored.facts, **cause}) if is_anonymous else alarm.refusal
+    step = find_next_step(request, stored)
+    return AlarmRow(alarm.record, shown, step, alarm.is_warning, alarm.acknowledged_by)
 
 
 def _list_top_refusal_reasons(

@@ -89,6 +89,7 @@ PAGE_ROUTES: Final = (
     PageRoute("/link", link.show_link, kinds=_STAFF),
     PageRoute("/start", checklist.show_checklist, kinds=_STAFF),
     PageRoute("/search", search.show_search_page, is_scoped=True),
+    PageRoute("/search/download", search.download_results, is_scoped=True),
     PageRoute("/document/{package_id}", document.show_document, is_scoped=True),
     # The account's kind is the permission. The keeper role would also let an auditor delete data.
     PageRoute(

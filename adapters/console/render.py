@@ -13,6 +13,7 @@ from adapters.console.labels import get_label, get_level_label
 from adapters.console.naming import is_province_axis
 from adapters.console.next_steps import explain_stored_error, find_next_step, get_error_message
 from adapters.console.request import ConsoleRequest
+from adapters.console.selection import list_suggestions
 from adapters.gateway.refusals import get_http_status, redact_refusal
 from adapters.web.files import get_static_url
 from adapters.web.rendering import create_template_environment
@@ -110,12 +111,15 @@ def _get_user_office_name(visit: ConsoleRequest) -> str:
 def render_error_page(visit: ConsoleRequest, refusal: Refusal) -> ConsoleResponse:
     """Render a page that explains an error and suggests what to do next."""
     visible = redact_refusal(refusal)
-    status = get_http_status(refusal)
+    status, suggestions = get_http_status(refusal), []
+    with suppress(AxisError):
+        suggestions = list_suggestions(visit, refusal)
     response = render_page(
         visit,
         "refused.html",
         status=status,
         refusal=visible,
+        suggestions=suggestions,
         text=get_error_message(visit, visible),
         step=find_next_step(visit, visible),
         hint=visible.hint(visit.lang),

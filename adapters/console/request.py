@@ -28,11 +28,12 @@ from axis.services.accounts.access_log import DocumentAccess
 from axis.services.accounts.console_accounts import ConsoleAccountKind
 from axis.services.accounts.errors import SessionExpiredError
 from axis.services.accounts.sessions import ConsoleUser
+from axis.services.search.selection import SelectionResolver
 
 #: Fields that select documents. Only their names are written to the access log.
 _SEARCH_CRITERIA_FIELDS: Final = (
     *("cause", "document", "from", "need", "office", "older", "overdue", "package", "province"),
-    *("q", "receiver", "state", "system", "to"),
+    *("q", "receiver", "recipient", "sender", "state", "system", "to", "urgency", "urgent"),
 )
 
 FormFields = Mapping[str, Sequence[str]]
@@ -65,6 +66,7 @@ class ConsoleRequest:
     scope: ProvinceScope | None = None
     #: tells whether the routing table lets a user open a path
     is_permitted: Callable[[ConsoleUser, str], bool] | None = None
+    resolver: SelectionResolver | None = None  #: see :func:`.selection.get_resolver`
 
     @property
     def person(self) -> ConsoleUser:
@@ -122,7 +124,8 @@ class ConsoleRequest:
                 for name in _SEARCH_CRITERIA_FIELDS
                 if any(self.form.get(name) or self.query.get(name, ()))
             ],
-            text=text or self.text("document", most=255) or self.text("package"),
+            names=(names := [] if text else self.texts("document", most=255)),
+            text=text or " ".join(names) or self.text("package"),
         )
         assert self.record is not None  # noqa: S101  the application sets it
         self.recorded = self.record(entry)
@@ -133,10 +136,23 @@ class ConsoleRequest:
         """Return a text field from the form or the query string, or "" if it is missing.
 
         Raises:
-            AxisError: ``http.parameter``: the value is too long or has control characters.
+            AxisError: ``http.parameter``: the value is too long or has control characters, or the
+                query string has several values, of which one would be ignored.
         """
         values = self.form.get(name) or self.query.get(name) or [""]
+        if name not in self.form and len(set(values)) > 1:
+            raise AxisError("http.parameter", name=name, reason="≤ 1")
         return validate_field_value(name, values[-1], most).strip()
+
+    def texts(self, name: str, *, most: int = 200) -> list[str]:
+        """Return the distinct values of a field that can be repeated, without empty ones.
+
+        Raises:
+            AxisError: ``http.parameter``: a value is too long or has control characters.
+        """
+        values = self.form.get(name) or self.query.get(name) or ()
+        texts = (validate_field_value(name, value, most).strip() for value in values)
+        return list(dict.fromkeys(filter(None, texts)))
 
     def get_password(self, name: str) -> str:
         """Return a password field exactly as typed, including whitespace.
@@ -246,17 +262,18 @@ class ConsoleRequest:
             words.append(f"Max-Age={lives_s}")
         return "set-cookie", "; ".join(words)
 
-    def link(self, path: str, /, **changes: str | int | None) -> str:
+    def link(self, path: str, /, **changes: str | int | Sequence[str] | None) -> str:
         """Build the URL of a console page from a path and query parameters.
 
         Empty parameters are omitted.
         """
-        fields = {name: str(value) for name, value in changes.items() if value not in (None, "")}
-        return f"{self.root}{quote(path)}" + (f"?{urlencode(fields)}" if fields else "")
+        fields = {name: value for name, value in changes.items() if value not in (None, "", [])}
+        query = urlencode(fields, doseq=True)
+        return f"{self.root}{quote(path)}" + (f"?{query}" if query else "")
 
-    def here(self, **changes: str | int | None) -> str:
+    def here(self, **changes: str | int | Sequence[str] | None) -> str:
         """Return the current page's URL with some query parameters changed."""
-        current = {name: values[-1] for name, values in self.query.items() if name != "lang"}
+        current = {n: list(filter(None, values)) for n, values in self.query.items() if n != "lang"}
         return self.link(self.path, **(current | changes))
 
 

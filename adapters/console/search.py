@@ -1,11 +1,15 @@
-"""The search page for documents."""
+"""The search page for documents, and the download of all its results."""
 
 from __future__ import annotations
 
 import base64
 import binascii
 import json
+from collections.abc import Iterator
+from dataclasses import replace
 from datetime import UTC, datetime
+from pathlib import Path
+from typing import Final
 from uuid import UUID
 
 from adapters.console.naming import (
@@ -15,62 +19,132 @@ from adapters.console.naming import (
 )
 from adapters.console.render import render_page
 from adapters.console.request import ConsoleRequest
-from adapters.console.visibility import build_document_scope
-from adapters.web.response import ConsoleResponse, redirect
-from axis.errors import AxisError
+from adapters.console.selection import Suggestion, get_resolver, list_suggestions
+from adapters.gateway.refusals import get_http_status
+from adapters.web.response import ConsoleResponse, DownloadJob, FileDownload, redirect
+from axis import VIETNAM_TIMEZONE
+from axis.errors import AxisError, FaultCategory
 from axis.services.search.queries import (
-    DocumentStatusFilter,
+    MAX_COUNTED_MATCHES,
+    DocumentSearchResult,
     SearchCursor,
     SearchQuery,
-    SearchResultPage,
-    match_office_ids,
+    iter_search_results,
     search_documents,
 )
+from axis.services.status.recipients import create_reporter
+from axis.services.status.rows import iter_result_rows, write_result_file
 
 RESULTS_PER_PAGE = 20
+#: The fields that select documents.
+_FIELDS: Final = (
+    *("q", "office", "sender", "recipient", "province", "system", "from", "to", "state"),
+    *("urgency", "all"),
+)
+_MEDIA_TYPES: Final = {
+    "csv": "text/csv; charset=utf-8",
+    "xlsx": "application/vnd.openxmlformats-officedocument.spreadsheetml.sheet",
+}
 
 
 def show_search_page(visit: ConsoleRequest) -> ConsoleResponse:
     """Show the search form and the documents that match, or else the most recent ones."""
-    text, office = visit.text("q"), visit.text("office")
-    status = visit.get_choice("state", [state.value for state in DocumentStatusFilter])
-    scope = build_document_scope(visit)
-    snapshot = visit.installation.offices.current()
-    office_ids = match_office_ids(snapshot.names, office, visit.now) if office else ()
-    query = SearchQuery(
-        text=text,
-        office_ids=office_ids,
-        since=visit.get_day_boundary("from"),
-        until=visit.get_day_boundary("to", after=True),
-        standing=DocumentStatusFilter(status) if status else None,
-        only_of=scope,
-    )
-    has_criteria = not query.is_empty or bool(office)
-    found: SearchResultPage | None = None
-    # Without this check, an unknown office name would match the documents of all offices.
-    if office_ids or not office:
-        visit.log_access(text=text)
-        found = search_documents(
-            visit.installation.engine,
-            query if has_criteria or scope else SearchQuery(since=datetime.fromtimestamp(0, UTC)),
-            after=_decode_cursor(visit.text("after")),
-            limit=RESULTS_PER_PAGE,
-            also_words=visit.text("all") == "1",
+    resolver, text = get_resolver(visit), visit.text("q")
+    try:
+        query = _parse_query(visit)
+    except AxisError as error:
+        if error.fault is not FaultCategory.INPUT or error.code == "http.parameter":
+            raise
+        return render_page(
+            visit,
+            "search.html",
+            status=get_http_status(error.refusal),
+            problem=error.refusal,
+            found=None,
+            asked=False,
+            suggestions=list_suggestions(visit, error.refusal),
         )
-    only_match = found.only if found else None
-    if only_match is not None and text and not visit.text("all"):
-        return redirect(visit.link(f"/document/{only_match}"))
+    visit.log_access(text=text)
+    found = search_documents(
+        visit.installation.engine,
+        _widen_empty_query(query),
+        after=_decode_cursor(visit.text("after")),
+        limit=RESULTS_PER_PAGE,
+        also_words=visit.text("all") == "1",
+        unrouted=resolver.unrouted,
+    )
+    if found.only is not None and text and not visit.text("all"):
+        return redirect(visit.link(f"/document/{found.only}"))
+    near = resolver.lookup.suggest(text) if "/" in text and not found.total else []
+    rows = iter_result_rows(create_reporter(resolver), [found.results], query)
     return render_page(
         visit,
         "search.html",
-        asked=has_criteria,
+        problem=None,
+        asked=not query.is_empty,
+        understood=query.selection.describe(),
         found=found,
-        office_count=len(office_ids),
-        standings=list(DocumentStatusFilter),
+        rows={row["package_id"]: row for row in rows},
+        most=MAX_COUNTED_MATCHES,
+        fields={name: visit.texts(name) for name in _FIELDS},
+        suggestions=[Suggestion(key, label, visit.here(q=key)) for key, label in near],
+        unread=sum(each.is_unread and each.is_open for each in resolver.unrouted),
         system_name=make_system_name_lookup(get_current_directory(visit)),
         name_of=make_office_lookup_by_code(get_current_directory(visit), visit.now),
-        next_page=visit.here(after=_encode_cursor(found.after)) if found and found.after else None,
+        next_page=visit.here(after=_encode_cursor(found.after)) if found.after else None,
     )
+
+
+def download_results(visit: ConsoleRequest) -> FileDownload:
+    """Return all results of a search as the file that ``axis search --output`` writes."""
+    form = visit.get_choice("format", list(_MEDIA_TYPES)) or "csv"
+    by_recipient = visit.get_choice("by", ("document", "recipient")) == "recipient"
+    resolver, query = get_resolver(visit), _widen_empty_query(_parse_query(visit))
+    also_words = visit.text("all") == "1"
+    visit.log_access(text=query.text)
+    name = f"{visit.say('van-ban', 'documents')}-{visit.now.astimezone(VIETNAM_TIMEZONE):%Y-%m-%d}"
+
+    def prepare(job: DownloadJob) -> Path:
+        def iter_batches() -> Iterator[list[DocumentSearchResult]]:
+            engine, unrouted = resolver.engine, resolver.unrouted
+            for batch in iter_search_results(engine, query, unrouted, also_words=also_words):
+                job.raise_if_cancelled()
+                yield batch
+
+        reporter, path = create_reporter(resolver), job.folder / f"{name}.{form}"
+        rows = iter_result_rows(reporter, iter_batches(), query, by_recipient=by_recipient)
+        with path.open("wb") as file:
+            write_result_file(
+                file, rows, query, form=form, by_recipient=by_recipient, lang=visit.lang
+            )
+        return path
+
+    return FileDownload(prepare=prepare, media=_MEDIA_TYPES[form])
+
+
+def _parse_query(visit: ConsoleRequest) -> SearchQuery:
+    resolver = get_resolver(visit)
+    # A province exchanges documents with other provinces, so it may search by their offices.
+    selection = replace(resolver, province=None).resolve(
+        offices=visit.texts("office"),
+        senders=visit.texts("sender"),
+        recipients=visit.texts("recipient"),
+        branch=visit.texts("province"),
+        systems=visit.texts("system"),
+        states=visit.texts("state"),
+        urgency=visit.texts("urgency"),
+        since=visit.text("from", most=40),
+        until=visit.text("to", most=40),
+    )
+    sets = (selection.offices, selection.senders, selection.recipients, selection.branch)
+    if visit.scope and any(each and not each.ids <= visit.scope.office_ids for each in sets):
+        selection = replace(selection, terms=())  # but it is not told their names
+    return SearchQuery(text=visit.text("q"), selection=selection, only_of=resolver.scope)
+
+
+def _widen_empty_query(query: SearchQuery) -> SearchQuery:
+    is_refused = query.is_empty and query.only_of is None
+    return SearchQuery(since=datetime.fromtimestamp(0, UTC)) if is_refused else query
 
 
 def _encode_cursor(cursor: SearchCursor) -> str:

@@ -26,10 +26,12 @@ from adapters.console.naming import (
 from adapters.console.paging import sort_rows
 from adapters.console.render import render_page
 from adapters.console.request import ConsoleRequest
+from adapters.console.selection import get_action_resolver
 from adapters.console.stuck_filter import (
     AGE_FILTER_HOURS,
     FILTERABLE_STATES,
     find_code_holders,
+    list_incoming_unrouted,
     parse_delivery_filter,
 )
 from adapters.console.totals import build_stuck_totals, get_filter_fields
@@ -38,7 +40,7 @@ from adapters.web.rendering import format_short_datetime
 from adapters.web.response import ConsoleResponse, build_download_response
 from axis import VIETNAM_TIMEZONE
 from axis.bilingual import untranslated
-from axis.delivery.causes import DELIVERY_CAUSES, WAITING_CAUSES
+from axis.delivery.causes import DELIVERY_CAUSES, UNROUTED_CAUSES, WAITING_CAUSES
 from axis.delivery.labels import BUSINESS_STATUS_LABELS
 from axis.delivery.operator_actions import ActionRequest, OperatorAction
 from axis.delivery.states import DeliveryState
@@ -55,7 +57,7 @@ from axis.services.deliveries.stuck import (
     filter_polling_systems,
     find_deliveries,
     list_stuck_deliveries,
-    require_known_address,
+    select_unrouted,
 )
 from axis.services.deliveries.summary import summarize_all_deliveries
 from axis.services.deliveries.totals import DeliveryGrouping
@@ -110,6 +112,7 @@ def show_stuck_deliveries(visit: ConsoleRequest) -> ConsoleResponse:
     found = list_stuck_deliveries(
         engine, chosen, settings, now=visit.now, lang=visit.lang, limit=limit + 1
     )
+    unrouted = list_incoming_unrouted(visit)
     visit.log_access()
     rows = build_delivery_rows(visit, found.deliveries[:limit], found.why)
     if len(found.deliveries) <= limit:  # a sorted part of the list would mislead
@@ -130,7 +133,10 @@ def show_stuck_deliveries(visit: ConsoleRequest) -> ConsoleResponse:
         same_why=_find_common_reason(rows),
         more=len(found.deliveries) > limit,
         most=limit,
-        totals=build_stuck_totals(visit, chosen, by, most=_MAX_GROUPS),
+        totals=build_stuck_totals(visit, chosen, by, most=_MAX_GROUPS, unrouted=unrouted),
+        unrouted=select_unrouted(unrouted, chosen),
+        name_of=make_office_lookup_by_code(get_current_directory(visit), visit.now),
+        understood=chosen.selection.describe(),
         summary=None
         if is_filtered
         else summarize_all_deliveries(engine, settings, now=visit.now, within=chosen.within),
@@ -138,8 +144,11 @@ def show_stuck_deliveries(visit: ConsoleRequest) -> ConsoleResponse:
         is_filtered=is_filtered,
         scope=_list_hidden_filters(visit),
         contacts=visit.link("/stuck/contacts", **get_filter_fields(visit)),
-        causes={**DELIVERY_CAUSES, **WAITING_CAUSES},
-        states=[DeliveryState(state) for state in FILTERABLE_STATES],
+        causes={
+            code: cause.get_text(visit.lang)
+            for code, cause in {**DELIVERY_CAUSES, **WAITING_CAUSES, **UNROUTED_CAUSES}.items()
+        },
+        states={state: get_label(DeliveryState(state), visit.lang) for state in FILTERABLE_STATES},
         ages=list(AGE_FILTER_HOURS),
         acts=list(OperatorAction),
         wanted=visit.get_choice("act", list(OperatorAction)),
@@ -158,11 +167,10 @@ def _list_hidden_filters(request: ConsoleRequest) -> list[tuple[str, str, str]]:
     Each item is the field's name, its value and its display label.
     """
     name = make_office_lookup_by_code(get_current_directory(request), request.now)
-    fields = get_filter_fields(request)
     return [
-        (field, fields[field], str(name(fields[field])) if field != "package" else "")
+        (field, value, str(name(value)) if field != "package" else "")
         for field in ("province", "receiver", "package")
-        if field in fields
+        for value in request.texts(field)
     ]
 
 
@@ -358,8 +366,8 @@ def _parse_action_request(request: ConsoleRequest, *, is_draft: bool = False) ->
             reason="a value is required for a redirect and is not allowed otherwise",
         )
     if to:
-        require_known_address(request.installation.engine, to)
-        find_code_holders(request, to)  # the service also checks where the code leads now
+        # The service also checks where the code leads now.
+        (to,) = get_action_resolver(request).resolve(recipients=[to]).terms[0].values
     return ActionRequest(
         act=OperatorAction(which),
         who=request.person.name,
@@ -409,7 +417,7 @@ def _select_deliveries(request: ConsoleRequest) -> DeliverySelection:
             fields=[("id", str(delivery_id)) for delivery_id in ids],
         )
     fields = get_filter_fields(request)
-    chosen = parse_delivery_filter(request)
+    chosen = parse_delivery_filter(request, is_for_action=True)
     if not chosen.to_facts():
         raise AxisError("http.parameter", name="id", reason="≥ 1")
     found = find_deliveries(engine, chosen, limit=MAX_DELIVERIES_PER_ACTION)
@@ -418,7 +426,7 @@ def _select_deliveries(request: ConsoleRequest) -> DeliverySelection:
         deliveries=found,
         asked=len(found),
         arguments=fields | ({"within": request.scope.province.code} if request.scope else {}),
-        fields=list(fields.items()),
+        fields=[(name, text) for name in fields for text in request.texts(name, most=255)],
     )
 
 

@@ -12,12 +12,13 @@ from axis.delivery.causes import ResponsibleParty
 from axis.delivery.operator_actions import OperatorAction
 from axis.services.deliveries.stuck import DeliveryFilter
 from axis.services.deliveries.totals import (
-    SET_ASIDE_KEY,
     DeliveryCount,
     DeliveryGrouping,
     StuckDeliveryGroup,
+    StuckDeliveryTotals,
     count_stuck_deliveries,
 )
+from axis.services.search.unrouted import UnroutedPackage
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -55,6 +56,7 @@ def build_stuck_totals(
     most: int,
     is_brief: bool = False,
     fields: Mapping[str, str] | None = None,
+    unrouted: Sequence[UnroutedPackage] = (),
 ) -> StuckTotalsTable:
     """Build the summary table for the deliveries that match a filter.
 
@@ -71,10 +73,22 @@ def build_stuck_totals(
         now=visit.now,
         directory=get_current_directory(visit),
         is_brief=is_brief,
+        unrouted=unrouted,
     )
-    filter_fields = dict(fields or get_filter_fields(visit))
-    if not chosen.to_facts():
-        filter_fields["need"] = "yes"
+    need = {} if chosen.to_facts() else {"need": "yes"}
+    return link_stuck_totals(
+        visit, found, by, {**(fields or get_filter_fields(visit)), **need}, most
+    )
+
+
+def link_stuck_totals(
+    visit: ConsoleRequest,
+    found: StuckDeliveryTotals,
+    by: DeliveryGrouping,
+    filter_fields: Mapping[str, str | Sequence[str]],
+    most: int,
+) -> StuckTotalsTable:
+    """Add links to the largest groups. ``filter_fields`` select the deliveries of all groups."""
     return StuckTotalsTable(
         by=by,
         lines=[_build_group_row(visit, group, by, filter_fields) for group in found.groups[:most]],
@@ -83,10 +97,10 @@ def build_stuck_totals(
     )
 
 
-def get_filter_fields(visit: ConsoleRequest) -> dict[str, str]:
-    """Return the delivery filters that are set in a request."""
-    found = {name: visit.text(name, most=255) for name in _FILTER_FIELDS}
-    return {name: value for name, value in found.items() if value}
+def get_filter_fields(visit: ConsoleRequest) -> dict[str, str | list[str]]:
+    """Return the delivery filters that are set in a request. A repeated one is a list."""
+    found = {name: visit.texts(name, most=255) for name in _FILTER_FIELDS}
+    return {name: texts if texts[1:] else texts[0] for name, texts in found.items() if texts}
 
 
 #: The query fields of the stuck page that restrict which deliveries it lists.
@@ -116,9 +130,9 @@ def _build_group_row(
     request: ConsoleRequest,
     group: StuckDeliveryGroup,
     by: DeliveryGrouping,
-    filter_fields: Mapping[str, str],
+    filter_fields: Mapping[str, str | Sequence[str]],
 ) -> StuckGroupRow:
-    if group.code == SET_ASIDE_KEY or (group.code is None and by is not DeliveryGrouping.SYSTEM):
+    if group.code is None and group.count.cause is None:
         return StuckGroupRow(group=group, link=None, act=None, act_link=None)
     if group.code is None:
         chosen = {**filter_fields, "cause": group.count.cause or ""}

@@ -9,9 +9,12 @@ import click
 
 from axis.commands.support.output import (
     add_output_format_options,
+    format_table_cell,
+    is_table_output,
     json_option,
     print_json_object,
     print_message,
+    print_paragraph,
     print_rows,
 )
 from axis.errors import AxisError
@@ -246,16 +249,32 @@ def held(session: CommandSession, as_json: bool, with_refused: bool = False) -> 
       axis peer held
       axis peer held --all --json
     """
-    from axis.services.peers.vxp_held import describe_remedy, list_held_items
+    from axis.services.peers.vxp_held import describe_remedy, list_held_with_packages
 
     columns = ("system_id", "doc_id", "state", "sender", "recipients", "since")
+    found = list_held_with_packages(session.engine, session.settings, with_refused=with_refused)
     rows = [
         {name: getattr(item, name) for name in (*columns, "package_id")}
         | {"code": item.refusal.code, "why": item.refusal.text(session.lang)}
         | {"next": describe_remedy(item, session.lang), "is_kept": item.digest is not None}
-        for item in list_held_items(session.engine, with_refused=with_refused)
+        | {"sign": package and package.sign, "subject": package and package.subject}
+        for item, package in found
     ]
-    print_rows(rows, as_json=as_json, columns=(*columns, "why", "next"))
+    if not rows or not is_table_output():
+        print_rows(rows, as_json=as_json, columns=(*columns, "why", "next"))
+        return
+    for number, row in enumerate(rows):
+        if number:
+            click.echo()
+        print_paragraph(f"{row['sign'] or '–'}  {row['subject'] or ''}".rstrip())
+        since, state = (
+            format_table_cell("since", row["since"]),
+            format_table_cell("state", row["state"]),
+        )
+        print_paragraph(f"  {row['sender']} → {row['recipients']}, {state}, {since}")
+        print_paragraph(f"  {row['why']}")
+        print_paragraph(f"  → {row['next']}")
+        print_paragraph(f"  {row['system_id']} {row['doc_id']}")
 
 
 @click.command

@@ -167,6 +167,7 @@ class VxpReceiver(VxpOfficeListReceiver):
                         now=self.clock(),
                         digest=state.kept.get(key),
                         is_listed=key in state.listed,
+                        settings=self.settings,
                     )
                     await asyncio.to_thread(hold, engine, system_id, item, why, held.get(key))
 

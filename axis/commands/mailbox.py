@@ -12,15 +12,22 @@ import click
 
 from axis.commands.support.language import translate
 from axis.commands.support.output import (
+    add_limit_option,
     add_output_format_options,
     format_sender_cell,
+    iter_limited,
     json_option,
     print_json_object,
     print_message,
     print_rows,
 )
 from axis.commands.support.renamed_options import RenamedOption
-from axis.commands.support.selection import DELIVERY_ID_TYPE, validate_system_option
+from axis.commands.support.selection import (
+    DELIVERY_ID_TYPE,
+    echo_selection,
+    filter_option,
+    validate_system_option,
+)
 from axis.commands.support.session import CommandSession
 from axis.durable import open_durably, write_output_file
 
@@ -30,19 +37,13 @@ if TYPE_CHECKING:
 
 
 @click.command
-@click.argument("system_id", metavar="SYSTEM", callback=validate_system_option)
-@click.option("--office", "code", help="Show only deliveries for the office with this code.")
-@click.option(
-    "--limit",
-    default=100,
-    show_default=True,
-    type=click.IntRange(min=1),
-    help="Maximum number of deliveries to list.",
-)
+@click.argument("system_id", metavar="SYSTEM")
+@filter_option("--office", "code", metavar="OFFICE", help="Show only deliveries for this office.")
+@add_limit_option(100, "Maximum number of deliveries to list, or 0 for all.")
 @add_output_format_options
 @click.pass_obj
 def inbox(
-    session: CommandSession, system_id: str, code: str | None, limit: int, as_json: bool
+    session: CommandSession, system_id: str, code: tuple[str, ...], limit: int | None, as_json: bool
 ) -> None:
     """List the pending deliveries for SYSTEM.
 
@@ -53,13 +54,16 @@ def inbox(
       axis inbox vpubnd-h49
       axis inbox vpubnd-h49 --office H49.12 --json
     """
-    from axis.services.deliveries.mailbox import list_pending_deliveries, list_pending_for_office
+    from dataclasses import replace
 
-    engine, now = session.engine, datetime.now(UTC)
-    if code:
-        deliveries = list_pending_for_office(engine, system_id, code, limit=limit, now=now)
-    else:
-        deliveries = list_pending_deliveries(engine, system_id, limit=limit)
+    from axis.services.deliveries.mailbox import list_pending_deliveries
+
+    (system_id,) = replace(session.resolver, is_for_action=True).find_systems(system_id)
+    selection, now = session.resolver.resolve(offices=code), session.resolver.now
+    echo_selection(selection)
+    deliveries = list_pending_deliveries(
+        session.engine, system_id, limit=limit and limit + 1, selection=selection
+    )
     rows = [
         {
             "delivery_id": row.delivery.id,
@@ -79,7 +83,7 @@ def inbox(
             "waits": now - row.delivery.routed_at,
             "weak": row.weak,
         }
-        for row in deliveries
+        for row in iter_limited(deliveries, limit)
     ]
     print_rows(
         rows,
@@ -89,7 +93,7 @@ def inbox(
             *("delivery", "to", "from", "kind", "sign", "document subject"),
             *("lane", "state", "waits"),
         ),
-        spare=("state", "lane", "what", "from"),
+        spare=("state", "lane", "what", "from", "subject"),
     )
 
 
@@ -138,7 +142,6 @@ def fetch(
       axis fetch 0d4e2c5a-… --system vpubnd-h49 -o cong-van.edxml --parts cong-van/
     """
     import hashlib
-    from datetime import UTC, datetime
 
     from axis.services.deliveries.mailbox import fetch_delivery
     from axis.services.installation.resources import open_body_store, open_sealer
@@ -223,8 +226,6 @@ def confirm(
       axis confirm 0d4e2c5a-… --system vpubnd-h49
       axis confirm 0d4e2c5a-… 77b1f0de-… --system vpubnd-h49 --json
     """
-    from datetime import UTC, datetime
-
     from axis.services.deliveries.mailbox import confirm_delivery
     from axis.services.installation.resources import open_sealer
 
@@ -261,8 +262,6 @@ def _download_attachments(
     Each file is renamed into place when it is complete, so a crash leaves no partial file under its
     final name.
     """
-    from datetime import UTC, datetime
-
     from axis.services.deliveries.detached_attachments import (
         choose_file_name,
         fetch_delivery_attachment,

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from dataclasses import replace
 from datetime import UTC, datetime
 from typing import TYPE_CHECKING
 
@@ -9,7 +10,7 @@ import click
 
 from axis.commands.support.language import translate
 from axis.commands.support.output import add_output_format_options, print_message, print_rows
-from axis.commands.support.selection import validate_system_option
+from axis.commands.support.selection import AliasedChoice, filter_option, resolve_offices
 from axis.commands.support.session import CommandSession
 
 if TYPE_CHECKING:
@@ -20,17 +21,23 @@ _RESPONSE_MARGIN_S = 30.0
 
 
 @click.command
-@click.option("--province", help="List the offices in the province with this code.")
-@click.option(
-    "--system",
-    "system_id",
-    callback=validate_system_option,
-    help="List the offices served by this system.",
+@filter_option("--province", metavar="OFFICE", help="List the offices in this province.")
+@filter_option("--office", metavar="OFFICE", help="List this office.")
+@filter_option(
+    "--system", "system_id", metavar="SYSTEM", help="List the offices served by this system."
 )
-@click.option(
+@filter_option(
     "--state",
-    type=click.Choice(["silent", "unknown", "no-system", "reached", "outside"]),
-    help="List only offices in this connection state. Covers all provinces by default.",
+    type=AliasedChoice(
+        ["silent", "unknown", "no-system", "reached", "outside"],
+        {
+            "offline": "silent",
+            "disconnected": "silent",
+            "online": "reached",
+            "connected": "reached",
+        },
+    ),
+    help="List only offices in this connection state; offline and online also work.",
 )
 @click.option(
     "--now",
@@ -43,13 +50,14 @@ _RESPONSE_MARGIN_S = 30.0
 def reach(
     session: CommandSession,
     *,
-    province: str | None,
-    system_id: str | None,
-    state: str | None,
+    province: tuple[str, ...],
+    office: tuple[str, ...],
+    system_id: tuple[str, ...],
+    state: tuple[str, ...],
     check_now: bool,
     as_json: bool,
 ) -> None:
-    """Show connection status by province or by office.
+    """Show connection status by province, or by office with backlog and phone number.
 
     The state `silent` means that the office's system missed the last connection check, or that it
     has made no request in the last hour although deliveries are waiting for it. The state `unknown`
@@ -60,28 +68,41 @@ def reach(
     \b
     Examples:
       axis reach
-      axis reach --state silent --csv > silent.csv
+      axis reach --state offline --csv > offline.csv
       axis reach --province H41
       axis reach --now --json
     """
+    from axis.services.status.recipients import create_reporter
     from axis.services.systems.reachability import ReachabilityQuery
 
     if check_now:
         _check_all_connections(session)
     query = ReachabilityQuery(clock=session.settings.clock, now=datetime.now(UTC))
-    if province is None and system_id is None and state is None:
+    if not (province or office or system_id or state):
         _print_province_summary(session, query, as_json=as_json)
         return
-    from axis.delivery.reach import SystemReachability
-    from axis.services.systems.reachability import list_office_reachability
+    from axis.directory.placement import find_province_id
+    from axis.services.deliveries.backlog import list_largest_backlogs
+    from axis.services.systems.reachability import load_connections
 
-    found = list_office_reachability(
-        session.engine,
-        query,
-        province=province,
-        system_id=system_id,
-        reach=SystemReachability(state) if state else None,
+    resolver = session.resolver
+    directory = resolver.load_directory()
+    tops = resolve_offices(session, province, at=query.now, is_top=True)
+    provinces = {find_province_id(directory, top.code, query.now) for top in tops}
+    ids = frozenset(each.office_id for each in resolve_offices(session, office))
+    systems = resolver.resolve(systems=system_id).system_ids
+    found = load_connections(
+        session.engine, replace(query, directory=directory, office_ids=ids or None)
     )
+    groups = [
+        group
+        for group in found.groups
+        if not provinces or group.province_id in provinces
+        if not systems or group.system_id in systems
+    ]
+    offices = [seen for seen in found.list_offices(groups) if not state or seen.reach in state]
+    waiting = dict(list_largest_backlogs(session.engine, within=None, limit=None))
+    cards = create_reporter(resolver).look_up((s.office.office_id, "") for s in offices)
     rows = [
         {
             "office": seen.office.code,
@@ -92,11 +113,17 @@ def reach(
             "connection": translate(seen.reach.value.replace("-", " ")),
             "last_heard": seen.heard_at,
             "system": seen.system_id,
+            "waiting": waiting.get(seen.office.office_id, 0),
+            "phone": card.phone or None,
         }
-        for seen in found
+        for seen, card in zip(offices, cards, strict=True)
     ]
-    columns = ("office", "name", "province_name", "connection", "last_heard", "system")
-    print_rows(rows, as_json=as_json, columns=columns)
+    columns = (
+        *("office", "name", "province_name", "connection", "last_heard", "waiting", "phone"),
+        "system",
+    )
+    spare = ["system", "province_name", "connection" if len(set(state)) == 1 else "last_heard"]
+    print_rows(rows, as_json=as_json, columns=columns, spare=spare)
 
 
 def _print_province_summary(

@@ -1,167 +1,366 @@
-"""``axis search``: find documents by words, office and date."""
+"""``axis search``: list documents by words, offices, system, state, urgency and time."""
 
 from __future__ import annotations
 
+import sys
 import time
-from datetime import datetime, timedelta
-from typing import TYPE_CHECKING, Final
+from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
+from dataclasses import replace
+from itertools import chain
+from pathlib import Path
+from typing import TYPE_CHECKING, Any, Final
 
 import click
 
-from axis.commands.support.dates import DATE_PARAM_TYPE
+from axis import VIETNAM_TIMEZONE
+from axis.commands.support.dates import add_period_options
+from axis.commands.support.documents import print_unread_count, replace_file_by_digest
+from axis.commands.support.file_formats import choose_file_format
+from axis.commands.support.language import translate
 from axis.commands.support.output import (
+    add_limit_option,
     add_output_format_options,
     format_sender_cell,
-    format_utc_timestamp,
-    format_vietnam_time,
+    is_table_output,
+    print_line,
     print_message,
+    print_paragraph,
     print_rows,
+    print_table,
 )
-from axis.commands.support.renamed_options import RenamedOption
+from axis.commands.support.selection import (
+    add_urgency_options,
+    echo_selection,
+    filter_option,
+    get_state_choice,
+    get_urgency,
+)
+from axis.commands.support.tables import get_output_width
+from axis.errors import AxisError, FaultCategory
 
 if TYPE_CHECKING:
     from axis.commands.support.session import CommandSession
-    from axis.errors import Lang
-    from axis.services.search.queries import DocumentSearchResult
+    from axis.services.search.queries import DocumentSearchResult, SearchQuery
+    from axis.services.status.rows import ResultRow
 
-#: Maximum time that the scheduler takes to index new documents.
-_MAX_INDEXING_DELAY_S: Final = 2.0
-_POLL_INTERVAL_S: Final = 0.5
+_FILE_FORMATS: Final = ("csv", "json", "xlsx")
+_HEADINGS: Final = {
+    "received_at": "received",
+    "sign": "sign",
+    "from": "from",
+    "to": "to",
+    "state_text": "state",
+    "why": "reason",
+    "phone": "phone",
+    "about": "document subject",
+    "package_id": "package",
+}
+#: From this width, a table has room for both the sender and the subject.
+_WIDE_TERMINAL: Final = 100
+_FOLLOW_INTERVAL_S: Final = 2.0
+#: Larger pages are read as a stream.
+_MAX_PAGE: Final = 1000
 
 
 @click.command
 @click.argument("words", nargs=-1)
-@click.option(
+@filter_option(
     "--office",
-    help="Find only documents sent by or addressed to this office. Give its code or words from its "
-    "name.",
+    metavar="OFFICE",
+    help="Find documents sent by or addressed to this office. Give a present or former code, or "
+    "words of its name.",
 )
-@click.option(
-    "--from", "since", type=DATE_PARAM_TYPE, help="Start of the date range, such as 2026-11-01."
+@filter_option("--sender", metavar="OFFICE", help="Select only what this office sent.")
+@filter_option("--recipient", metavar="OFFICE", help="Find documents addressed to this office.")
+@filter_option(
+    "--branch",
+    "--province",
+    metavar="OFFICE",
+    help="Like --office, for an office or province with its subordinates.",
 )
-@click.option(
-    "--until",
-    cls=RenamedOption,
-    formerly=["--to"],
-    type=DATE_PARAM_TYPE,
-    help="End of the date range (inclusive).",
+@filter_option(
+    "--system", metavar="SYSTEM", help="Find documents that this system sent or receives."
 )
-@click.option(
+@add_period_options
+@filter_option(
     "--state",
     "standing",
-    type=click.Choice(["under-way", "stuck", "delivered", "refused"]),
-    help="Find only documents in this delivery state.",
+    type=get_state_choice(is_for_deliveries=False),
+    metavar="STATE",
+    help="Find documents in this state: pending (a recipient still lacks it), under-way, stuck "
+    "(held or parked), overdue, failed, refused (by the axis, the national axis, a system or a "
+    "recipient), recalled, delivered, held, parked, routed, offered or fetched.",
+)
+@add_urgency_options
+@click.option(
+    "--by",
+    type=click.Choice(["document", "recipient"]),
+    default="document",
+    help="Show a row for each document, which is the default, or for each of its recipients.",
+)
+@add_limit_option(20, "Maximum number of documents, or 0 for all. CSV and files have all of them.")
+@click.option(
+    "--output",
+    "-o",
+    type=click.Path(dir_okay=False, path_type=Path),
+    help="Write the rows to this file. Its extension selects the format: .csv, .jsonl or .xlsx.",
 )
 @click.option(
-    "--limit",
-    default=20,
-    show_default=True,
-    help="Maximum number of documents to show, newest first.",
+    "--format",
+    "form",
+    type=click.Choice(_FILE_FORMATS),
+    help="Format of the file. Default: the format that matches the file's extension.",
+)
+@click.option(
+    "--follow",
+    "-f",
+    is_flag=True,
+    help="Keep running, and print each new or changed document until Ctrl+C.",
 )
 @add_output_format_options
 @click.pass_context
 def search(
     context: click.Context,
+    /,
     words: tuple[str, ...],
-    office: str | None,
-    since: datetime | None,
-    until: datetime | None,
-    standing: str | None,
-    limit: int,
-    as_json: bool,
+    limit: int | None,
+    output: Path | None,
+    follow: bool,
+    **options: Any,
 ) -> None:
-    """Search for documents by number, subject, office or date.
+    """List documents by number, subject, sender, recipient, state or time.
 
-    Words from the subject can be typed with or without diacritics. Exits with 1 if no document is
-    found. Use `axis trace` to see the history of a document.
+    The newest come first, including those that are refused or held. Words can be typed with or
+    without diacritics. The command exits with 1 if it finds nothing. Use `axis status` for the
+    details of one document.
 
     \b
     Examples:
       axis search lien thong van ban
-      axis search 7816 --office "nghe an" --from 2026-11-01 --json
+      axis search --state refused --from today
+      axis search --sender "so y te" --from 7d -o week.xlsx
+      axis search --state overdue --urgent --by recipient  # whom to call
+      axis search --recipient H49.12 --follow
     """
-    from datetime import UTC
-
-    from axis import VIETNAM_TIMEZONE
-    from axis.directory.errors import OfficeUnknownError
-    from axis.services.search.indexing import has_new_documents
-    from axis.services.search.queries import (
-        DocumentStatusFilter,
-        SearchQuery,
-        search_documents,
-        search_office_ids,
-    )
+    from axis.services.search.queries import SearchQuery
 
     session: CommandSession = context.obj
-    office_ids: tuple[str, ...] = ()
-    if office is not None:
-        now = datetime.now(UTC)
-        office_ids = search_office_ids(session.engine, office, now)
-        if not office_ids:
-            raise OfficeUnknownError(code=office, at=format_utc_timestamp(now))
-    query = SearchQuery(
-        text=" ".join(words),
-        office_ids=office_ids,
-        since=since.replace(tzinfo=VIETNAM_TIMEZONE) if since else None,
-        until=until.replace(tzinfo=VIETNAM_TIMEZONE) + timedelta(days=1) if until else None,
-        standing=DocumentStatusFilter(standing) if standing else None,
+    if output and follow:
+        message = translate("--{one} and --{other} are mutually exclusive")
+        raise click.UsageError(message.format(one="output", other="follow"))
+    if output is None and options["form"]:
+        message = translate("--format {form} requires an output file; add --output FILE")
+        raise click.UsageError(message.format(form=options["form"]))
+    given = options["form"] or ("json" if options["as_json"] else None)
+    form = output and choose_file_format(output, _FILE_FORMATS, given=given, default="csv")
+    selection = session.resolver.resolve(
+        offices=options["office"],
+        senders=options["sender"],
+        recipients=options["recipient"],
+        branch=options["branch"],
+        systems=options["system"],
+        states=options["standing"],
+        urgency=get_urgency(options),
+        since=options["since"],
+        until=options["until"],
     )
-    index_s = session.settings.clock.interval_s + _MAX_INDEXING_DELAY_S
-    newest, deadline = datetime.now(UTC) - timedelta(seconds=index_s), time.monotonic() + index_s
-    while True:
-        is_behind = has_new_documents(session.engine, since=newest)
-        matches = search_documents(session.engine, query, limit=limit)
-        is_found = bool(matches.named or matches.fitting)
-        if is_found or not is_behind or time.monotonic() > deadline:
-            break
-        time.sleep(_POLL_INTERVAL_S)  # a document that was just sent is indexed shortly
-    lang: Lang = "vi" if session.lang == "vi" else "en"
-    rows = [
-        _build_result_row(document, lang, as_json=as_json)
-        for document in (*matches.named, *matches.fitting)
-    ]
-    if rows or as_json:
-        print_rows(
-            rows,
-            as_json=as_json,
-            columns=("decided_at", "sign", "sender", "progress", "subject", "package_id"),
-            headings=("received", "sign", "sender", "progress", "document subject", "package"),
-            spare=("package_id",),
-        )
-    if matches.looked_back_to is not None:
-        print_message(
-            "the search stopped at {instant}; to search older documents, set --until to an "
-            "earlier date",
-            instant=format_vietnam_time(matches.looked_back_to),
-        )
-    if not rows:
+    query = SearchQuery(text=replace_file_by_digest(" ".join(words)), selection=selection)
+    if query.is_empty and not follow:
+        raise AxisError("search.nothing-wanted")
+    echo_selection(selection)
+    if follow:
+        _print_results(session, _follow(session, query, limit), query, options, is_live=True)
+        return
+    batches, count = _find_results(session, query, limit)
+    if output and form:
+        _write_file(session, batches, query, output, form=form, by=options["by"])
+    else:
+        _print_results(session, batches, query, options)
+    shown, total = count()
+    _print_total(shown, total, is_cut=shown == limit and total > shown, is_file=bool(output))
+    if query.text or selection.senders or selection.recipients or selection.offices:
+        print_unread_count(session)
+    if selection.recipients and "refused" in selection.states:
+        print_message("a package that the axis has refused has no recipients; search by its sender")
+    if not shown:
         print_message("no documents found; try fewer words or a different date range")
         context.exit(1)
 
 
-def _describe_progress(document: DocumentSearchResult, lang: Lang) -> str:
-    from axis.services.search.trace.outcome import summarize_withdrawal
-    from axis.services.search.trace.summary import PROGRESS_LABELS
+def _find_results(
+    session: CommandSession, query: SearchQuery, limit: int | None
+) -> tuple[Iterator[Sequence[DocumentSearchResult]], Callable[[], tuple[int, int]]]:
+    """Return batches of results, and a function that then counts them and all matches."""
+    from axis.services.search.queries import iter_search_results, search_documents
 
-    withdrawal = summarize_withdrawal(document.document, lang)
-    return withdrawal or PROGRESS_LABELS[document.sum].in_language(lang)
+    unrouted, shown, total = session.resolver.unrouted, 0, 0
+
+    def iter_batches() -> Iterator[Sequence[DocumentSearchResult]]:
+        nonlocal shown, total
+        if limit is not None:
+            size = min(limit, _MAX_PAGE)
+            page = search_documents(
+                session.engine, query, limit=size, unrouted=unrouted, is_timed=False
+            )
+            total = page.total
+        is_page = limit is not None and limit <= _MAX_PAGE
+        for batch in (
+            [page.results] if is_page else iter_search_results(session.engine, query, unrouted)
+        ):
+            kept = batch if limit is None else batch[: limit - shown]
+            shown, total = shown + len(kept), max(total, shown + len(batch))
+            yield kept
+            if len(kept) < len(batch):
+                return
+
+    return iter_batches(), lambda: (shown, total)
 
 
-def _build_result_row(
-    document: DocumentSearchResult, lang: Lang, *, as_json: bool
-) -> dict[str, object]:
-    package = document.package
-    return {
-        "package_id": package.id,
-        "document_id": package.document_id,
-        "sign": package.sign,
-        "subject": package.subject,
-        "sender": format_sender_cell(package.sender, package.weak, lang, as_json=as_json),
-        "decided_at": package.decided_at,
-        "accepted": package.accepted,
-        "sum": document.sum.value,
-        "outcome": document.outcome.value,
-        "deliveries": sum(document.states.values()),
-        "progress": _describe_progress(document, lang),
-        "weak": package.weak,
+def _print_total(shown: int, total: int, *, is_cut: bool, is_file: bool) -> None:
+    from axis.services.search.queries import MAX_COUNTED_MATCHES
+
+    if is_cut:
+        most = max(shown, MAX_COUNTED_MATCHES)
+        more = translate("more than {count}").format(count=most) if total > most else total
+        print_message(
+            "showing the newest {count} of {total} documents; for all, use --limit 0 or "
+            "-o FILE.xlsx",
+            count=shown,
+            total=more,
+        )
+    elif shown and (is_file or is_table_output()):
+        print_message("total: {count} documents", count=shown)
+
+
+def _follow(
+    session: CommandSession, query: SearchQuery, limit: int | None
+) -> Iterator[Sequence[DocumentSearchResult]]:
+    """Yield the latest results, oldest first, and then the changes without end."""
+    from axis.services.deliveries.stuck import compute_late_thresholds
+    from axis.services.search.following import SearchFollower
+
+    follower, resolver = SearchFollower(session.engine), session.resolver
+    follower.find_changes(query, resolver.unrouted, resolver.now)
+    if not query.is_empty:
+        batches, _ = _find_results(session, query, limit or 20)
+        yield list(chain.from_iterable(batches))[::-1]
+    print_message("waiting for new and changed documents; press Ctrl+C to stop")
+    is_failing = False
+    while True:
+        sys.stdout.flush()
+        time.sleep(_FOLLOW_INTERVAL_S)
+        resolver = session.renew_resolver()
+        late = query.selection.late and compute_late_thresholds(session.settings, resolver.now)
+        query = replace(query, selection=replace(query.selection, late=late))
+        try:
+            changes = follower.find_changes(query, resolver.unrouted, resolver.now)
+        except AxisError as error:
+            if error.fault is not FaultCategory.OUTAGE:
+                raise
+            if not is_failing:
+                print_line(error.refusal.text(session.lang), err=True)
+            is_failing = True
+        else:
+            is_failing = False
+            yield changes
+
+
+def _iter_rows(
+    session: CommandSession,
+    batches: Iterable[Sequence[DocumentSearchResult]],
+    query: SearchQuery,
+    by: str,
+) -> Iterator[ResultRow]:
+    from axis.services.status.recipients import create_reporter
+    from axis.services.status.rows import iter_result_rows
+
+    resolver, reporter = session.resolver, create_reporter(session.resolver)
+    for batch in batches:
+        if session.resolver is not resolver:
+            resolver, reporter = session.resolver, create_reporter(session.resolver)
+        yield from iter_result_rows(reporter, [batch], query, by_recipient=by == "recipient")
+
+
+def _write_file(
+    session: CommandSession,
+    batches: Iterable[Sequence[DocumentSearchResult]],
+    query: SearchQuery,
+    output: Path,
+    *,
+    form: str,
+    by: str,
+) -> None:
+    from axis.durable import open_durably
+    from axis.services.status.rows import write_result_file
+
+    with open_durably(output) as file:
+        rows = _iter_rows(session, batches, query, by)
+        write_result_file(
+            file, rows, query, form=form, by_recipient=by == "recipient", lang=session.lang
+        )
+    print_line(str(output))
+
+
+def _print_results(
+    session: CommandSession,
+    batches: Iterable[Sequence[DocumentSearchResult]],
+    query: SearchQuery,
+    options: Mapping[str, Any],
+    *,
+    is_live: bool = False,
+) -> None:
+    from axis.services.status.rows import DOCUMENT_FIELDS, RECIPIENT_FIELDS
+
+    is_by_recipient = options["by"] == "recipient"
+    rows = _iter_rows(session, batches, query, options["by"])
+    if not is_table_output():
+        fields = RECIPIENT_FIELDS if is_by_recipient else DOCUMENT_FIELDS
+        print_rows(rows, as_json=options["as_json"], columns=fields)
+    elif is_live:
+        for row in (_shorten_row(session, row) for row in rows):
+            clock = f"{session.resolver.now.astimezone(VIETNAM_TIMEZONE):%H:%M:%S}"
+            cells = (row.get(key) for key in ("sign", "from", "to", "result", "about"))
+            print_paragraph("  ".join([clock, *(str(cell) for cell in cells if cell)]))
+    elif cells_of_rows := [_shorten_row(session, row) for row in rows]:
+        _print_table(cells_of_rows, query, is_by_recipient=is_by_recipient)
+
+
+def _shorten_row(session: CommandSession, row: ResultRow) -> ResultRow:
+    """Add the cells of a table to a row."""
+    sender = str(row["sender_name"] or row["sender"] or row["system_id"])
+    weak = str(row["weak"]) if row["weak"] else None
+    state = str(row["progress"] or "")
+    if row["overdue"]:
+        state = translate("overdue")
+    if row["cause"] == "national-refused":
+        state = translate("refused")
+    if isinstance(total := row.get("recipients"), int) and total > 1:
+        state += f" ({row['received']}/{total})"
+    return row | {
+        "sign": row["sign"] or str(row["package_id"])[:8],
+        "received_at": str(row["local_time"])[:-3],
+        "from": format_sender_cell(sender, weak, session.lang, as_json=False),
+        "to": row.get("recipient_name") or row.get("recipient"),
+        "about": row["subject"] and str(row["subject"])[:200],
+        "state_text": state,
+        "result": f"{state}: {row['reason']}" if row["reason"] else state,
+        "why": row["reason"],
     }
+
+
+def _print_table(rows: Sequence[ResultRow], query: SearchQuery, *, is_by_recipient: bool) -> None:
+    """Print the columns that answer the question. Reasons matter most if a state was asked for."""
+    is_about_problems = bool(query.selection.states - {"delivered"})
+    if is_by_recipient:
+        names = ["received_at", "sign", "from", "to", "state_text", "why", "phone"]
+        spare = ["from", "received_at", "why"]
+    else:
+        names = ["received_at", "sign", "from", "state_text", "why", "about", "package_id"]
+        spare = ["package_id", *(["about", "received_at"] if is_about_problems else ["why"])]
+        spare += ["from"] * (not is_about_problems and (get_output_width() or 0) < _WIDE_TERMINAL)
+    names = [name for name in names if name != "why" or any(row["why"] for row in rows)]
+    print_table(
+        [_HEADINGS[name] for name in names],
+        [[str(row[name] or "") for name in names] for row in rows],
+        spare=[names.index(name) for name in spare if name in names],
+    )

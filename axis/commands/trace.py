@@ -4,11 +4,13 @@ from __future__ import annotations
 
 from collections.abc import Callable, Mapping, Sequence
 from datetime import UTC, datetime
-from typing import TYPE_CHECKING, Final, NoReturn, TextIO
+from typing import TYPE_CHECKING, Final, TextIO
 from uuid import UUID
 
 import click
 
+from axis.commands.support.authorization import log_shown_documents
+from axis.commands.support.documents import find_document, print_other_matches
 from axis.commands.support.language import translate
 from axis.commands.support.output import (
     format_utc_timestamp,
@@ -16,8 +18,7 @@ from axis.commands.support.output import (
     json_option,
     pager_option,
     print_json_object,
-    print_line,
-    print_message,
+    print_paragraph,
     use_pager,
 )
 from axis.commands.support.session import CommandSession
@@ -26,8 +27,9 @@ if TYPE_CHECKING:
     from sqlalchemy import Engine
 
     from axis.delivery.document_state import DocumentState
-    from axis.delivery.values import Delivery, Package
+    from axis.delivery.values import Delivery
     from axis.errors import Lang
+    from axis.services.search.lookup import DocumentMatches
     from axis.services.search.trace.timeline import PackageTimeline
     from axis.services.search.trace.waiting import DeliveryExplanation
 
@@ -50,10 +52,10 @@ _MAX_NAMED_ADDRESSEES: Final = 5
 def trace(session: CommandSession, document: str, every: bool, as_json: bool) -> None:
     """Show the history of a document or case.
 
-    DOCUMENT is a DocumentId, a document number, a package ID or a case key.
+    DOCUMENT is a number, an ID, a case key or a file, as in `axis status`.
 
-    The output starts with the outcome of the document and one line for each recipient, followed by
-    the events of each package.
+    The output starts with the verdict and one line for each recipient, followed by the events of
+    each package.
 
     If several documents have the same number or DocumentId, they are listed so that you can choose
     one. For a document with many recipients, the output is a summary that lists the
@@ -68,14 +70,20 @@ def trace(session: CommandSession, document: str, every: bool, as_json: bool) ->
       axis trace VPCP-2026-00127
       axis trace 000.00.00.G22,2015/09/30,7816/VPCP-TTĐT --json
     """
-    from axis.services.search.trace.history import find_candidate_documents, load_document_history
+    from axis.services.search.trace.history import load_document_history
     from axis.services.search.trace.outcome import serialize_document_state
     from axis.services.search.trace.timeline import build_timelines
 
-    engine = session.engine
-    if len(among := find_candidate_documents(engine, document, stories=True)) > 1:
-        _raise_ambiguous_document(engine, document, among)
-    history = load_document_history(engine, document, stories=True)
+    engine, matches = session.engine, find_document(session, document)
+    stored = [p for p in matches.packages if p.accepted] or list(matches.packages)
+    shown = [*matches.others, *(each.package for each in matches.unrouted)]
+    log_shown_documents(session, shown, str(stored[0].id) if stored else "")
+    if not as_json or not stored:
+        _print_verdict(session, matches, as_json=as_json, is_whole=not stored, every=every)
+    print_other_matches(session, matches.others)
+    if not stored:
+        return
+    history = load_document_history(engine, document, stories=True, named=matches.packages)
     codes = {delivery.address for delivery in history.deliveries}
     codes |= {package.sender for package in history.packages if package.sender}
     names: Callable[[str], str] = (
@@ -99,7 +107,26 @@ def trace(session: CommandSession, document: str, every: bool, as_json: bool) ->
         for chapter in timelines:
             _print_timeline(chapter, out, lang=lang, name_of=names, every=every)
             _print_unconfirmed_reasons(session, chapter, why, out, name_of=names, every=every)
-            print_line("", out=out)
+            print_paragraph("", out=out)
+
+
+def _print_verdict(
+    session: CommandSession, matches: DocumentMatches, *, as_json: bool, is_whole: bool, every: bool
+) -> None:
+    """Print the status of a document that some recipients lack, before its history."""
+    from axis.commands.support import status_documents
+    from axis.delivery.selection import Selection
+    from axis.services.status.documents import load_document_statuses
+    from axis.services.status.recipients import create_reporter
+
+    reporter = create_reporter(session.resolver)
+    for status in load_document_statuses(reporter, matches, Selection()):
+        if as_json:
+            row = status_documents.serialize_status(reporter, status)
+            print_json_object(row | {"deliveries": [], "timeline": []})
+        elif is_whole or status.has_problem:
+            status_documents.print_document_status(reporter, status, every=every)
+            click.echo()
 
 
 def _explain_unconfirmed(
@@ -122,12 +149,12 @@ def _print_state(
     from axis.services.search.trace.summary import MAX_DETAILED_RECEIVERS
 
     first = state.packages[0]
-    print_line(f"{first.sign or first.id}  {' '.join(describe_outcome(state, lang))}", out=out)
+    print_paragraph(f"{first.sign or first.id}  {' '.join(describe_outcome(state, lang))}", out=out)
     for text, codes in group_recipients(state, lang):
         is_named = every or len(codes) <= MAX_DETAILED_RECEIVERS
         for label in map(name_of, codes) if is_named else [str(len(codes))]:
-            print_line(f"  {label}: {text}", out=out)
-    print_line("", out=out)
+            print_paragraph(f"  {label}: {text}", out=out)
+    print_paragraph("", out=out)
 
 
 def _print_timeline(
@@ -140,28 +167,30 @@ def _print_timeline(
     package = chapter.package
     sender = name_of(package.sender) if package.sender else package.system_id
     sender = mark_sender(sender, package.weak, lang)
-    print_line(f"{package.sign or package.id}  {chapter.title}  ({sender})", out=out)
+    print_paragraph(f"{package.sign or package.id}  {chapter.title}  ({sender})", out=out)
     if package.subject:
-        print_line(f"  {package.subject}", out=out)
+        print_paragraph(f"  {package.subject}", out=out)
     if not package.status_code and (explanation := explain_weakness(package.weak, lang)):
-        print_line(f"  {explanation}", out=out)
+        print_paragraph(f"  {explanation}", out=out)
     for kind, key in chapter.stories:
-        print_line(f"  {translate('case: {type} {key}').format(type=kind, key=key)}", out=out)
+        print_paragraph(f"  {translate('case: {type} {key}').format(type=kind, key=key)}", out=out)
     for part in chapter.parts:
         name = part.name or f"cid:{part.content_id}"
         digest = part.digest.hex()[:12]
-        print_line(f"  + {name}  {part.size_bytes} B  sha256 {digest}", out=out)
+        print_paragraph(f"  + {name}  {part.size_bytes} B  sha256 {digest}", out=out)
     for attachment in chapter.attachments:
         for text in describe_report(attachment, lang):
-            print_line(f"  {text}", out=out)
+            print_paragraph(f"  {text}", out=out)
     short = has_many_receivers(chapter) and not every
     if short:  # the unconfirmed addressees are printed later, with the reasons
-        print_line(f"  {next(summarize_deliveries(chapter, lang=lang, name_of=name_of))}", out=out)
+        print_paragraph(
+            f"  {next(summarize_deliveries(chapter, lang=lang, name_of=name_of))}", out=out
+        )
     for line in chapter.lines:
         if short and line.delivery_id is not None:
             continue
         place = f"#{line.index}" if line.index is not None else "#…"
-        print_line(f"  {format_vietnam_time(line.at)}  {line.text}  {place}", out=out)
+        print_paragraph(f"  {format_vietnam_time(line.at)}  {line.text}  {place}", out=out)
 
 
 def _print_unconfirmed_reasons(
@@ -189,33 +218,35 @@ def _print_unconfirmed_reasons(
     if not unconfirmed:
         return
     template = translate("{count} of {all} recipients have not confirmed receipt:")
-    print_line(f"  {template.format(count=len(unconfirmed), all=chapter.recipient_count)}", out=out)
+    print_paragraph(
+        f"  {template.format(count=len(unconfirmed), all=chapter.recipient_count)}", out=out
+    )
     due = compute_lateness(chapter.deliveries, session.settings, now=datetime.now(UTC))
     if due is not None:
         template = translate("{count} overdue; confirmation was due at {at}")
         if not due.late:
             template = translate("not yet overdue; confirmation is due at {at}")
-        print_line(
+        print_paragraph(
             f"    {template.format(count=due.late, at=format_vietnam_time(due.due_at))}", out=out
         )
     if every or not has_many_receivers(chapter):
         for delivery in unconfirmed:
             reason = why[delivery.id]
-            print_line(f"    {name_of(delivery.address)}: {reason.text}", out=out)
-            print_line(f"      → {reason.next}", out=out)
+            print_paragraph(f"    {name_of(delivery.address)}: {reason.text}", out=out)
+            print_paragraph(f"      → {reason.next}", out=out)
         return
     by_reason: dict[tuple[str, str], list[str]] = {}
     for delivery in unconfirmed:
         reason = why[delivery.id]
         by_reason.setdefault((reason.text, reason.next), []).append(delivery.address)
     for (text, next_step), codes in sorted(by_reason.items(), key=lambda item: -len(item[1])):
-        print_line(f"    {len(codes)}: {text}", out=out)
-        print_line(f"      → {next_step}", out=out)
+        print_paragraph(f"    {len(codes)}: {text}", out=out)
+        print_paragraph(f"      → {next_step}", out=out)
         for code in codes[:_MAX_NAMED_ADDRESSEES]:
-            print_line(f"      {name_of(code)}", out=out)
+            print_paragraph(f"      {name_of(code)}", out=out)
         if len(codes) > _MAX_NAMED_ADDRESSEES:
             template = translate("… and {count} more; use --all to show every recipient")
-            print_line(
+            print_paragraph(
                 f"      {template.format(count=len(codes) - _MAX_NAMED_ADDRESSEES)}", out=out
             )
 
@@ -296,27 +327,6 @@ def _serialize_message_fields(chapter: PackageTimeline) -> dict[str, object]:
         "facts": dict(message.facts),
         "fields": {field.key: field.value for field in chapter.fields},
     }
-
-
-def _raise_ambiguous_document(engine: Engine, name: str, candidates: list[Package]) -> NoReturn:
-    """Raise an error because several documents have the same name.
-
-    The matching documents are printed first, with the newest last.
-    """
-    from axis.services.documents.reading import (
-        MAX_LISTED_CANDIDATES,
-        build_ambiguity_error,
-        list_unique_names,
-    )
-
-    newest = candidates[-MAX_LISTED_CANDIDATES:]
-    names = _make_office_name_lookup(
-        engine, {package.sender for package in newest if package.sender}
-    )
-    for package, label in zip(newest, list_unique_names(candidates)[-len(newest) :], strict=True):
-        sender = names(package.sender) if package.sender else package.system_id
-        print_message(f"{label}  {sender}  {package.subject or ''}")
-    raise build_ambiguity_error(name, candidates)
 
 
 def _make_office_name_lookup(engine: Engine, codes: set[str]) -> Callable[[str], str]:

@@ -8,7 +8,6 @@ from __future__ import annotations
 from collections.abc import Iterable, Mapping
 from uuid import UUID
 
-from axis.delivery.changes import link_change
 from axis.delivery.document import (
     Document,
     RecipientAddress,
@@ -46,6 +45,8 @@ def adopt_change(
         own: the document that it would start.
         unknown: by package, the name of a target that the axis had not carried.
     """
+    from axis.delivery.changes import link_change  # slow to import, and few readers need it
+
     requests = [
         request
         for request in documents.iter_requests()

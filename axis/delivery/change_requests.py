@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterable, Mapping
 from dataclasses import replace
 from datetime import datetime
-from typing import NamedTuple
+from typing import TYPE_CHECKING, NamedTuple
 from uuid import UUID
 
 from axis.delivery.admission.routes import DeliveryRoute
@@ -18,11 +18,13 @@ from axis.delivery.status_rules import (
     ChangeRequestRecord,
     get_initial_outcome,
 )
-from axis.delivery.submission import PackageSubmission
 from axis.delivery.transitions import apply_event
 from axis.delivery.values import Delivery
 from axis.ledger.entry import LedgerEntry
 from axis.ledger.events import LedgerEvent
+
+if TYPE_CHECKING:
+    from axis.delivery.submission import PackageSubmission
 
 
 class RequestedChange(NamedTuple):

@@ -75,4 +75,5 @@ def is_quarantine_selected(selection: Mapping[str, object]) -> bool:
     A release of everything for an office or a system must not release malware along with it.
     """
     is_specific = not selection.keys().isdisjoint({"ids", "package_id", "document"})
-    return is_specific or selection.get("cause") == QUARANTINED_CAUSE
+    cause = selection.get("cause")
+    return is_specific or QUARANTINED_CAUSE in (cause if isinstance(cause, list) else [cause])

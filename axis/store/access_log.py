@@ -9,7 +9,7 @@ from uuid import UUID
 
 import sqlalchemy as sa
 
-from axis.store.tables.administrators import READING
+from axis.store.tables.administrators import ADMIN_ACT, ADMINISTRATOR, CONSOLE_ACCOUNT, READING
 from axis.store.tables.delivery import DELIVERY, PACKAGE
 
 
@@ -42,7 +42,8 @@ def list_access_log_entries(
     connection: sa.Connection,
     *,
     package: sa.ColumnElement[bool] | None = None,
-    who: str | None = None,
+    also: Collection[UUID] = (),
+    who: str | Collection[str] | None = None,
     since: datetime | None = None,
     until: datetime | None = None,
     only_searches: bool = False,
@@ -53,7 +54,8 @@ def list_access_log_entries(
     Args:
         connection: the transaction.
         package: a condition on the package that was viewed.
-        who: return only the entries of this account.
+        also: further packages, which need not have a verdict.
+        who: return only the entries of these accounts.
         since: the start of the period.
         until: the end of the period.
         only_searches: return only the entries for searches by words.
@@ -62,9 +64,10 @@ def list_access_log_entries(
     c = READING.c
     query = sa.select(READING).order_by(c.at.desc(), c.id).limit(limit)
     if package is not None:
-        query = query.where(c.package_id.in_(sa.select(PACKAGE.c.id).where(package)))
-    if who is not None:
-        query = query.where(c.who == who)
+        is_viewed = c.package_id.in_(sa.select(PACKAGE.c.id).where(package))
+        query = query.where(is_viewed | c.package_id.in_(also) if also else is_viewed)
+    if who:
+        query = query.where(c.who.in_([who] if isinstance(who, str) else who))
     if since is not None:
         query = query.where(c.at >= since)
     if until is not None:
@@ -73,6 +76,13 @@ def list_access_log_entries(
         query = query.where(c.words != "")
     for row in connection.execute(query):
         yield AccessLogEntry(**row._asdict())
+
+
+def select_account_names(connection: sa.Connection, *, only_readers: bool) -> set[str]:
+    """Return the accounts in the access log, and else all that exist or have acted."""
+    columns = [ADMIN_ACT.c.who, ADMINISTRATOR.c.account, CONSOLE_ACCOUNT.c.name]
+    queries = [sa.select(each) for each in (READING.c.who, *([] if only_readers else columns))]
+    return set(connection.scalars(sa.union(*queries) if queries[1:] else queries[0].distinct()))
 
 
 def list_access_log_for_digest(

@@ -91,24 +91,34 @@ def insert_admin_action(connection: sa.Connection, act: AdminAction) -> None:
 def select_admin_actions(
     connection: sa.Connection,
     *,
-    who: str | None = None,
-    command: str | None = None,
+    who: str | Collection[str] | None = None,
+    command: str | Collection[str] | None = None,
     since: datetime | None = None,
+    until: datetime | None = None,
     limit: int | None = 100,
 ) -> Sequence[AdminAction]:
     """Return the commands that administrators have run, newest first."""
     c = ADMIN_ACT.c
     query = sa.select(ADMIN_ACT).order_by(c.at.desc(), c.id).limit(limit)
-    if who is not None:
-        query = query.where(c.who == who)
-    if command is not None:
-        query = query.where(sa.or_(c.command == command, c.command.startswith(f"{command} ")))
+    if who:
+        query = query.where(c.who.in_([who] if isinstance(who, str) else who))
+    if command:
+        names = [command] if isinstance(command, str) else command
+        groups = (c.command.startswith(f"{name} ", autoescape=True) for name in names)
+        query = query.where(sa.or_(c.command.in_(names), *groups))
+    if until is not None:
+        query = query.where(c.at < until)
     if since is not None:
         query = query.where(c.at >= since)
     return [
         AdminAction(**row._asdict() | {"role": AdminRole(row.role)})
         for row in connection.execute(query)
     ]
+
+
+def select_recorded_commands(connection: sa.Connection) -> set[str]:
+    """Return the commands that administrators have run."""
+    return set(connection.scalars(sa.select(ADMIN_ACT.c.command).distinct()))
 
 
 def insert_approval_request(connection: sa.Connection, request: ApprovalRequest) -> None:

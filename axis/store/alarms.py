@@ -265,7 +265,9 @@ def mark_alert_failed(
     )
 
 
-def select_alert_messages(connection: sa.Connection, *, limit: int = 100) -> list[AlertMessage]:
+def select_alert_messages(
+    connection: sa.Connection, *, limit: int | None = 100
+) -> list[AlertMessage]:
     """Return the alert messages, newest first."""
     query = sa.select(ALERT_MESSAGE).order_by(ALERT_MESSAGE.c.made_at.desc(), ALERT_MESSAGE.c.id)
     return [AlertMessage(**row._asdict()) for row in connection.execute(query.limit(limit))]

@@ -45,7 +45,7 @@ def count_backlog_by_system(
 
 
 def select_largest_backlogs(
-    connection: sa.Connection, within: frozenset[str] | None, *, limit: int
+    connection: sa.Connection, within: frozenset[str] | None, *, limit: int | None
 ) -> list[tuple[str, int]]:
     """Return the offices with the most unfinished deliveries, and their counts."""
     office_id, count = DELIVERY.c.office_id, sa.func.count()

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import json
 from collections.abc import Collection, Mapping
-from dataclasses import asdict, dataclass, replace
+from dataclasses import asdict, dataclass, field, replace
 from datetime import UTC, datetime, timedelta
 from typing import Any
 from uuid import UUID
@@ -15,6 +15,7 @@ from axis.delivery.causes import QUEUE_REJECTS_CAUSE, UNREPORTED_FAILURE_CAUSE, 
 from axis.delivery.deadlines import LateThresholds
 from axis.delivery.document_set import DocumentSet
 from axis.delivery.lanes import PriorityLane
+from axis.delivery.selection import Selection
 from axis.delivery.states import DeliveryState
 from axis.delivery.status_rules import STOPPING_CHANGE_KINDS, ChangeKind, ChangeOutcome
 from axis.delivery.values import Delivery
@@ -24,20 +25,26 @@ from axis.store.deliveries import UNFINISHED_STATE_VALUES, build_registered_filt
 from axis.store.directory import build_valid_at_filter
 from axis.store.documents import LoadScope, load_document_set
 from axis.store.packages import build_reference_filter
+from axis.store.selection import (
+    FAILED_STATE_VALUES,
+    build_overdue_filter,
+    build_selected_state_filter,
+    build_state_filter,
+    build_transport_filter,
+    list_delivery_conditions,
+)
 from axis.store.systems import build_unconnected_filter
 from axis.store.tables.delivery import DELIVERY, PACKAGE
 from axis.store.tables.delivery_tracking import CHANGE_REQUEST, OPERATOR_ACT, SYSTEM_HEALTH
 from axis.store.tables.directory import OFFICE_CODE, SYSTEM_OFFICE
 from axis.store.tables.documents import DOCUMENT_LINK
 from axis.store.tables.peers import PEER, PEER_HELD_ITEM, PEER_REFUSAL
-from axis.store.visibility import build_membership_filter
+from axis.store.visibility import build_id_filter, build_membership_filter
 from axis.store.vxp_links import HeldState
 
 #: Distinguishes a cause from a system id, which cannot contain a colon.
 _CAUSE_KEY_PREFIX = "cause:"
 _HELD_OR_PARKED = (DeliveryState.HELD.value, DeliveryState.PARKED.value)
-#: In the same order as in the predicate of ``ix_delivery_failed``, which SQLite compares literally.
-_FAILED_STATE_VALUES = (DeliveryState.REFUSED.value, DeliveryState.EXPIRED.value)
 _CARRIED = PACKAGE.alias("carried")
 
 
@@ -61,6 +68,7 @@ class DeliveryFilter:
     A field that is not set matches everything.
     """
 
+    selection: Selection = field(default_factory=Selection)  #: what a person has selected
     ids: tuple[UUID, ...] = ()
     system_id: str | None = None  #: includes deliveries held until this system is connected
     address: str | None = None  #: OrganId as written, or another code of the receiving office
@@ -78,11 +86,22 @@ class DeliveryFilter:
     #: the receiving offices to which the account is limited; this is not a user's criterion
     within: frozenset[str] | None = None
 
+    @property
+    def is_default(self) -> bool:
+        """Whether the filter has no criteria."""
+        return replace(self, within=None) == DeliveryFilter()
+
+    @property
+    def causes(self) -> frozenset[str]:
+        """The selected causes."""
+        return frozenset({self.cause}) if self.cause else self.selection.causes
+
     def to_facts(self) -> dict[str, Any]:
         """Return the non-empty criteria as JSON values for the operator action log."""
-        return {
+        own = asdict(replace(self, within=None, selection=Selection())) | {"selection": None}
+        return self.selection.to_facts() | {
             name: [str(item) for item in value] if isinstance(value, tuple) else str(value)
-            for name, value in asdict(replace(self, within=None)).items()
+            for name, value in own.items()
             if value
         }
 
@@ -102,7 +121,7 @@ class DeliveryMatch:
 
 
 def select_deliveries(
-    connection: sa.Connection, chosen: DeliveryFilter, *, limit: int
+    connection: sa.Connection, chosen: DeliveryFilter, *, limit: int | None
 ) -> list[DeliveryMatch]:
     """Return up to ``limit`` deliveries that match a filter, oldest first.
 
@@ -153,16 +172,23 @@ class UnansweredRequest:
 
 
 def select_unanswered_requests(
-    connection: sa.Connection, chosen: DeliveryFilter, *, limit: int
+    connection: sa.Connection, chosen: DeliveryFilter, *, limit: int | None
 ) -> list[UnansweredRequest]:
     """Return the oldest unanswered requests about the deliveries that match a filter.
 
     ``before`` refers to the time of the request. An office is listed once for each change.
     """
     request, c = CHANGE_REQUEST.c, DELIVERY.c
-    conditions = _build_shared_conditions(replace(chosen, before=None, document=None))
+    plain = replace(chosen.selection, package_ids=None)
+    conditions = _build_shared_conditions(
+        replace(chosen, before=None, document=None, selection=plain)
+    )
     if chosen.before is not None:
         conditions.append(request.asked_at < chosen.before)
+    if (ids := chosen.selection.package_ids) is not None:
+        conditions.append(
+            build_id_filter(request.package_id, ids) | build_id_filter(c.package_id, ids)
+        )
     if chosen.document is not None:
         named = (
             sa.select(PACKAGE.c.id).where(build_reference_filter(chosen.document)).correlate(None)
@@ -228,40 +254,17 @@ def find_unknown_delivery_ids(connection: sa.Connection, ids: Collection[UUID]) 
     return [key for key in ids if key not in found]
 
 
-def is_known_address(connection: sa.Connection, code: str) -> bool:
-    """Return whether a code has ever belonged to an office or been used as a delivery address."""
-    known = (
-        sa.exists().where(OFFICE_CODE.c.code == code),
-        sa.exists().where(DELIVERY.c.address == code),
-    )
-    return bool(connection.scalar(sa.select(sa.or_(*known))))
-
-
-def _build_state_filter(states: Collection[str]) -> sa.ColumnElement[bool]:
-    """Build a state condition with literals, because a partial index cannot match parameters."""
-    return DELIVERY.c.state.in_([sa.literal_column(f"'{state}'") for state in states])
-
-
 def build_delivery_conditions(chosen: DeliveryFilter) -> list[sa.ColumnElement[bool]]:
     """Build the SQL conditions for a filter, apart from the failures that it adds."""
     conditions = _build_shared_conditions(chosen)
     if chosen.ids:
         conditions.append(DELIVERY.c.id.in_(chosen.ids))
-    elif not chosen.states:
-        conditions.append(_build_state_filter(UNFINISHED_STATE_VALUES))
+    elif not (chosen.states or chosen.selection.states):
+        conditions.append(build_state_filter(UNFINISHED_STATE_VALUES))
     if chosen.states:
-        values = {
-            "routed" if state is DeliveryState.OFFERED else state.value for state in chosen.states
-        }
-        conditions.append(DELIVERY.c.state.in_(sorted(values)))
-        if DeliveryState.OFFERED in chosen.states and DeliveryState.ROUTED not in chosen.states:
-            conditions.append(DELIVERY.c.offered_at.is_not(None))
-        if DeliveryState.ROUTED in chosen.states and DeliveryState.OFFERED not in chosen.states:
-            conditions.append(
-                sa.or_(
-                    DELIVERY.c.offered_at.is_(None), DELIVERY.c.state != DeliveryState.ROUTED.value
-                )
-            )
+        conditions.append(build_transport_filter(chosen.states))
+    if (states := build_selected_state_filter(chosen.selection)) is not None:
+        conditions.append(states)
     if chosen.in_need is not None:
         conditions.append(
             sa.or_(
@@ -289,14 +292,16 @@ def _build_link_failure_filter() -> sa.ColumnElement[bool]:
 
 def select_unreported_failures(connection: sa.Connection, ids: Collection[UUID]) -> set[UUID]:
     """Return those failed deliveries that have not been reported to their national senders."""
-    query = sa.select(DELIVERY.c.id).where(DELIVERY.c.id.in_(ids), _build_unreported_filter())
+    query = sa.select(DELIVERY.c.id).where(
+        build_id_filter(DELIVERY.c.id, ids), _build_unreported_filter()
+    )
     return set(connection.scalars(query)) if ids else set()
 
 
 def _build_unreported_filter() -> sa.ColumnElement[bool]:
     held = PEER_HELD_ITEM.c
     unreported = sa.select(held.package_id).where(held.state == HeldState.UNDELIVERED.value)
-    failed = (*_FAILED_STATE_VALUES, DeliveryState.UNDELIVERABLE.value)
+    failed = (*FAILED_STATE_VALUES, DeliveryState.UNDELIVERABLE.value)
     return DELIVERY.c.state.in_(failed) & DELIVERY.c.package_id.in_(unreported)
 
 
@@ -306,7 +311,7 @@ def count_unfetched_deliveries(connection: sa.Connection, late: LateThresholds) 
     chosen = DeliveryFilter(states=states, overdue=late)
     query = sa.select(DELIVERY.c.system_id, sa.func.count()).group_by(DELIVERY.c.system_id)
     conditions = build_delivery_conditions(chosen)
-    conditions += [_build_state_filter(UNFINISHED_STATE_VALUES), ~build_registered_filter()]
+    conditions += [build_state_filter(UNFINISHED_STATE_VALUES), ~build_registered_filter()]
     return {key: count for key, count in connection.execute(query.where(*conditions)) if key}
 
 
@@ -315,15 +320,6 @@ def build_urgent_filter(columns: Any = DELIVERY.c) -> sa.ColumnElement[bool]:
     # As a scalar subquery, this stays one index lookup for each express delivery.
     status = sa.select(_CARRIED.c.status_code).where(_CARRIED.c.id == columns.package_id)
     return sa.and_(columns.lane == PriorityLane.EXPRESS.value, status.scalar_subquery().is_(None))
-
-
-def build_overdue_filter(late: LateThresholds) -> sa.ColumnElement[bool]:
-    """Build an SQL condition for deliveries whose deadline has passed, in any state."""
-    is_urgent = DELIVERY.c.lane == PriorityLane.EXPRESS.value
-    return sa.or_(
-        sa.and_(is_urgent, DELIVERY.c.routed_at <= late.express),
-        sa.and_(~is_urgent, DELIVERY.c.routed_at < late.normal),
-    )
 
 
 def build_open_failure_conditions(
@@ -378,7 +374,7 @@ def build_failure_conditions(chosen: DeliveryFilter) -> list[list[sa.ColumnEleme
     shared = [*_build_shared_conditions(chosen), ~is_withdrawn]
     if scope.ended_after is not None:
         shared.append(c.ended_at > scope.ended_after)
-    failed = [_build_state_filter(_FAILED_STATE_VALUES), *shared]
+    failed = [build_state_filter(FAILED_STATE_VALUES), *shared]
     if not scope.with_cancelled:
         return [failed]
     cancelled = [c.state == DeliveryState.UNDELIVERABLE.value, *shared]
@@ -389,17 +385,17 @@ def build_failure_conditions(chosen: DeliveryFilter) -> list[list[sa.ColumnEleme
 
 def _build_shared_conditions(chosen: DeliveryFilter) -> list[sa.ColumnElement[bool]]:
     """Build the SQL conditions that apply to both unfinished and failed deliveries."""
-    conditions: list[sa.ColumnElement[bool]] = []
-    if chosen.system_id is not None:
-        conditions.append(_build_system_filter(chosen.system_id))
+    conditions = list_delivery_conditions(chosen.selection)
+    if system_ids := chosen.selection.system_ids | {chosen.system_id or ""} - {""}:
+        conditions.append(_build_system_filter(system_ids))
     if chosen.address is not None:
         conditions.append(_build_address_filter(chosen.address))
     if chosen.office_ids:
         conditions.append(build_membership_filter(DELIVERY.c.office_id, chosen.office_ids))
     if chosen.within is not None:
         conditions.append(build_membership_filter(DELIVERY.c.office_id, chosen.within))
-    if chosen.cause is not None:
-        conditions.append(_build_cause_expression() == chosen.cause)
+    if chosen.causes:
+        conditions.append(_build_cause_expression().in_(sorted(chosen.causes)))
     if chosen.is_urgent:
         conditions.append(build_urgent_filter())
     if chosen.before is not None:
@@ -569,14 +565,14 @@ def _build_recent_filter(chosen: DeliveryFilter) -> sa.ColumnElement[bool]:
     )
 
 
-def _build_system_filter(system_id: str) -> sa.ColumnElement[bool]:
-    """Build an SQL condition that matches a system's deliveries, even if it is not connected."""
+def _build_system_filter(system_ids: Collection[str]) -> sa.ColumnElement[bool]:
+    """Build an SQL condition that matches the deliveries of systems, even unconnected ones."""
     offices = sa.select(SYSTEM_OFFICE.c.office_id).where(
-        SYSTEM_OFFICE.c.system_id == system_id,
+        build_membership_filter(SYSTEM_OFFICE.c.system_id, system_ids),
         build_valid_at_filter(SYSTEM_OFFICE, datetime.now(UTC)),
     )
     return sa.or_(
-        DELIVERY.c.system_id == system_id,
+        build_membership_filter(DELIVERY.c.system_id, system_ids),
         sa.and_(build_unconnected_filter(), DELIVERY.c.office_id.in_(offices)),
     )
 

@@ -14,8 +14,8 @@ from axis.store.delivery_search import (
     FailureScope,
     build_delivery_conditions,
     build_open_failure_conditions,
-    build_overdue_filter,
 )
+from axis.store.selection import build_overdue_filter
 from axis.store.tables.delivery import DELIVERY
 
 

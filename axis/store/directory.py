@@ -7,7 +7,7 @@ times as whole microseconds, and rows are turned into facts directly.
 from __future__ import annotations
 
 import gc
-from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
+from collections.abc import Callable, Collection, Iterable, Iterator, Mapping, Sequence
 from contextlib import contextmanager
 from datetime import datetime
 from functools import cache, partial
@@ -18,6 +18,7 @@ import msgspec
 import sqlalchemy as sa
 
 from axis.directory.change import DirectoryChange, DirectoryFacts
+from axis.directory.codes import list_code_corrections
 from axis.directory.records import StoredFact
 from axis.directory.snapshot import Directory
 from axis.directory.values import (
@@ -55,6 +56,7 @@ from axis.store.tables.directory import (
     SYSTEM_OFFICE,
 )
 from axis.store.tables.trust import CERTIFICATE, CERTIFICATE_BINDING
+from axis.store.visibility import build_membership_filter
 
 if TYPE_CHECKING:
     from axis.directory.dry_run import OfficeCertificateRef, UndeliveredDocument
@@ -147,22 +149,66 @@ def load_directory(connection: sa.Connection, *, version: int | None = None) -> 
         _select_versioned_facts, connection, choice="believed", shared=shared, new=version
     )
     with _disable_garbage_collection():
-        return Directory.build(
-            version,
-            DirectoryFacts(
-                offices=select_current(OfficeFact),
-                standings=select_current(StandingFact),
-                names=select_current(NameFact),
-                codes=select_current(CodeFact),
-                parents=select_current(ParentFact),
-                contacts=select_current(ContactFact),
-                systems=select_current(SystemFact),
-                actings=select_current(ActingFact),
-                successions=select_current(SuccessionFact),
-                rules=select_current(RuleFact),
-                instants=shared.list_timestamps(),
-            ),
+        return Directory.build(version, _collect_facts(select_current, shared.list_timestamps()))
+
+
+def load_directory_part(
+    connection: sa.Connection,
+    office_ids: Collection[str],
+    *,
+    codes: Collection[str] = (),
+    is_brief: bool = False,
+) -> Directory:
+    """Return a directory of all systems, some offices, and the offices that have had some codes.
+
+    It also has their predecessors, parents and successors. This is much faster than loading the
+    whole country. With ``is_brief``, it has no systems and no routing rules.
+    """
+
+    def select_ids(wanted: Any, known: Any, values: Collection[str]) -> sa.Select[Any]:
+        is_current = known.table.c.until_version.is_(None)
+        return sa.select(wanted).where(is_current, build_membership_filter(known, values))
+
+    ids, onward = set(office_ids), SUCCESSION.c
+    if codes:
+        codes = {form for code in codes for form in (code, *list_code_corrections(code))}
+        ids.update(
+            connection.scalars(select_ids(OFFICE_CODE.c.office_id, OFFICE_CODE.c.code, codes))
         )
+        ids.update(connection.scalars(select_ids(onward.office_id, onward.successor_id, ids)))
+    new = set(ids)
+    while new:
+        above = select_ids(OFFICE_PARENT.c.parent_id, OFFICE_PARENT.c.office_id, new)
+        related = sa.union(above, select_ids(onward.successor_id, onward.office_id, new))
+        new = set(filter(None, connection.scalars(related))) - ids
+        ids |= new
+
+    def select(kind: type[Any]) -> Iterator[Any]:
+        if is_brief and kind in (SystemFact, ActingFact, RuleFact):
+            return iter(())
+        c = FACT_TABLES[kind][0].c
+        is_chosen = sa.true() if kind is SystemFact else build_membership_filter(c.office_id, ids)
+        return select_facts(connection, kind, c.until_version.is_(None) & is_chosen)
+
+    return Directory.build(0, _collect_facts(select))
+
+
+def _collect_facts(
+    select: Callable[[type[Any]], Iterator[Any]], instants: Iterable[Any] | None = None
+) -> DirectoryFacts:
+    return DirectoryFacts(
+        offices=select(OfficeFact),
+        standings=select(StandingFact),
+        names=select(NameFact),
+        codes=select(CodeFact),
+        parents=select(ParentFact),
+        contacts=select(ContactFact),
+        systems=select(SystemFact),
+        actings=select(ActingFact),
+        successions=select(SuccessionFact),
+        rules=select(RuleFact),
+        instants=instants,
+    )
 
 
 def load_latest_directory(connection: sa.Connection) -> Directory:
@@ -374,6 +420,12 @@ def find_office_names(
         )
         found.update({row.code: row.name for row in connection.execute(query)})  # the last one wins
     return found
+
+
+def select_system_names(connection: sa.Connection) -> dict[str, str]:
+    """Return the names of all systems by id."""
+    query = sa.select(SYSTEM.c.system_id, SYSTEM.c.name).where(SYSTEM.c.until_version.is_(None))
+    return {row.system_id: row.name for row in connection.execute(query.order_by("system_id"))}
 
 
 def find_office_codes(

@@ -12,7 +12,7 @@ import re
 import threading
 import time
 from collections.abc import Iterator, Mapping
-from contextlib import contextmanager, suppress
+from contextlib import AbstractContextManager, contextmanager, suppress
 from dataclasses import dataclass
 from functools import cache
 from importlib.resources import files
@@ -217,6 +217,11 @@ def open_read_connection(engine: sa.Engine) -> Iterator[sa.Connection]:
     except DBAPIError as error:
         _translate_database_error(engine, error)
         raise
+
+
+def read_transaction(engine: sa.Engine) -> AbstractContextManager[sa.Connection]:
+    """Open a transaction for long reads. On SQLite it takes no lock, so that writers go on."""
+    return open_read_connection(engine) if engine.name == "sqlite" else transaction(engine)
 
 
 def require_durability(engine: sa.Engine) -> None:

@@ -10,9 +10,11 @@ from uuid import UUID
 import sqlalchemy as sa
 
 from axis.delivery.lanes import PriorityLane
+from axis.delivery.selection import Selection
 from axis.delivery.states import DeliveryState
 from axis.delivery.values import Delivery, ListedDelivery
 from axis.store.deliveries import OPEN_STATE_VALUES, row_to_delivery
+from axis.store.selection import list_delivery_conditions
 from axis.store.tables.delivery import DELIVERY, PACKAGE
 from axis.store.tables.directory import SYSTEM_OFFICE
 from axis.store.types import select_type_roles
@@ -64,10 +66,16 @@ def has_delivery(
 
 
 def select_mailbox(
-    connection: sa.Connection, system_id: str, *, office_id: str | None = None, limit: int = 100
+    connection: sa.Connection,
+    system_id: str,
+    *,
+    office_id: str | None = None,
+    limit: int | None = 100,
+    selection: Selection | None = None,
 ) -> list[ListedDelivery]:
     """Return a system's pending deliveries, ordered by priority and then by age."""
     query = _build_mailbox_query(system_id, office_id, limit)
+    query = query.where(*list_delivery_conditions(selection)) if selection else query
     return [row_to_listed_delivery(row) for row in connection.execute(query)]
 
 
@@ -118,7 +126,9 @@ def select_confirmed_page(
     return [row_to_listed_delivery(row) for row in connection.execute(query.limit(limit))]
 
 
-def _build_mailbox_query(system_id: str, office_id: str | None, limit: int) -> sa.Select[Any]:
+def _build_mailbox_query(
+    system_id: str, office_id: str | None, limit: int | None
+) -> sa.Select[Any]:
     query = (
         sa.select(*MAILBOX_COLUMNS)
         .join(PACKAGE, PACKAGE.c.id == DELIVERY.c.package_id)

@@ -31,7 +31,7 @@ from axis.store.deliveries import UNFINISHED_STATE_VALUES
 from axis.store.tables.delivery import DELIVERY, PACKAGE
 from axis.store.tables.delivery_tracking import BODY_PURGE
 from axis.store.tables.reports import DOCUMENT_ANSWER
-from axis.store.visibility import build_visible_package_filter
+from axis.store.visibility import build_id_filter, build_visible_package_filter
 
 #: The columns of a new row; the others have their defaults.
 _INSERT_COLUMNS: Final = tuple(name for name in Package.__slots__ if name != "refusal")
@@ -220,7 +220,7 @@ def find_package(connection: sa.Connection, package_id: UUID) -> Package | None:
 
 def find_packages(connection: sa.Connection, package_ids: Collection[UUID]) -> dict[UUID, Package]:
     """Return the validated packages with the given IDs."""
-    rows = connection.execute(sa.select(PACKAGE).where(PACKAGE.c.id.in_(package_ids)))
+    rows = connection.execute(sa.select(PACKAGE).where(build_id_filter(PACKAGE.c.id, package_ids)))
     return {row.id: row_to_package(row) for row in rows}
 
 
@@ -286,16 +286,32 @@ def find_packages_by_reference(
 ) -> list[Package]:
     """Return the packages that match a DocumentId or document number, oldest first.
 
-    The name may have any spelling from :func:`list_number_spellings`. With ``party``, return only
-    packages that this office sent or received under any of its codes. With ``scope``, return only
-    packages that are visible in it.
+    The name may have any spelling from :func:`list_number_spellings`.
+    """
+    return select_packages(
+        connection, build_reference_filter(name), party=party, scope=scope, limit=limit
+    )
+
+
+def select_packages(
+    connection: sa.Connection,
+    condition: sa.ColumnElement[bool],
+    *,
+    party: str | None = None,
+    scope: DocumentScope | None = None,
+    limit: int | None,
+) -> list[Package]:
+    """Return the newest packages that meet a condition, oldest first.
+
+    With ``party``, return only packages that this office sent or received under any of its codes.
+    With ``scope``, return only packages that are visible in it.
     """
     query = (
         sa.select(PACKAGE)
-        .where(build_reference_filter(name))
+        .where(condition)
         .where(*([] if scope is None else [build_visible_package_filter(scope)]))
         .where(*([] if party is None else [_build_party_filter(party)]))
-        .order_by(_IS_STATUS, PACKAGE.c.decided_at, PACKAGE.c.received_at, PACKAGE.c.id)
+        .order_by(_IS_STATUS, PACKAGE.c.decided_at.desc(), PACKAGE.c.id)
         .limit(limit)
     )
     found = map(row_to_package, connection.execute(query))
@@ -489,3 +505,8 @@ def find_entry_contexts(
             state=str(row.state),
         )
     return contexts
+
+
+def select_package_kinds(connection: sa.Connection) -> set[str]:
+    """Return the message types of the stored packages. This reads the whole table."""
+    return set(filter(None, connection.scalars(sa.select(PACKAGE.c.kind).distinct())))

@@ -24,6 +24,7 @@ from axis.store.tables.delivery import DELIVERY, PACKAGE
 from axis.store.tables.delivery_tracking import CHANGE_REQUEST
 from axis.store.tables.directory import DIRECTORY_CHANGE, OFFICE, SYSTEM_OFFICE
 from axis.store.tables.peers import PEER, PEER_REFUSAL, PEER_RELAY
+from axis.store.visibility import build_id_filter
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -295,7 +296,7 @@ def find_peer_refusals(
                 PEER_REFUSAL.c.system_id == DELIVERY.c.system_id,
             ),
         )
-        .where(DELIVERY.c.id.in_(ids))
+        .where(build_id_filter(DELIVERY.c.id, ids))
         .where(~sa.exists().where(PEER_RELAY.c.delivery_id == DELIVERY.c.id))
     )
     names = PeerRefusalRecord.__slots__

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Collection
+from datetime import datetime
 from typing import Any
 from uuid import UUID
 
@@ -14,6 +15,7 @@ from axis.delivery.status_rules import (
     ChangeRequestRecord,
 )
 from axis.store.bulk import build_upsert
+from axis.store.tables.delivery import PACKAGE
 from axis.store.tables.delivery_tracking import CHANGE_REQUEST
 
 
@@ -65,3 +67,10 @@ def row_to_request(row: sa.Row[Any]) -> ChangeRequestRecord:
     values = row._asdict()
     values["kind"], values["outcome"] = ChangeKind(values["kind"]), ChangeOutcome(values["outcome"])
     return ChangeRequestRecord(**values)
+
+
+def list_requested_packages(connection: sa.Connection, since: datetime) -> set[UUID]:
+    """Return the packages that a recent recall, update or replacement concerns."""
+    recent = sa.select(PACKAGE.c.id).where(PACKAGE.c.decided_at >= since)
+    query = sa.select(CHANGE_REQUEST.c.target_package_id)
+    return set(connection.scalars(query.where(CHANGE_REQUEST.c.package_id.in_(recent))))

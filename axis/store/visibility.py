@@ -25,8 +25,21 @@ class _JsonMembership(FunctionElement[bool]):
     inherit_cache = True
 
 
+class _IdMembership(FunctionElement[bool]):
+    """The same test for a column of UUIDs, which the planner may look up one by one."""
+
+    inherit_cache = True
+
+
+@compiles(_IdMembership, "postgresql")
+def _compile_id_test(element: _IdMembership, compiler: SQLCompiler, **options: Any) -> str:
+    value, array = (compiler.process(clause, **options) for clause in element.clauses)
+    return f"({value} = ANY(CAST(translate({array}, '[]', '{{}}') AS uuid[])))"
+
+
+@compiles(_IdMembership, "sqlite")
 @compiles(_JsonMembership, "sqlite")
-def _compile_for_sqlite(element: _JsonMembership, compiler: SQLCompiler, **options: Any) -> str:
+def _compile_for_sqlite(element: Any, compiler: SQLCompiler, **options: Any) -> str:
     value, array = (compiler.process(clause, **options) for clause in element.clauses)
     return f"({value} IN (SELECT value FROM json_each({array})))"  # noqa: S608  compiled SQL
 
@@ -45,6 +58,13 @@ def build_membership_filter(
     if len(values) <= _MAX_LISTED_VALUES:
         return column.in_(sorted(values))
     return _JsonMembership(column, sa.literal(json.dumps(list(values)), sa.Text))
+
+
+def build_id_filter(column: sa.ColumnElement[Any], ids: Collection[UUID]) -> sa.ColumnElement[bool]:
+    """Build an SQL condition that an indexed column has one of any number of ids."""
+    if len(ids) <= _MAX_LISTED_VALUES:
+        return column.in_(sorted(ids))
+    return _IdMembership(column, sa.literal(json.dumps([key.hex for key in ids]), sa.Text))
 
 
 def build_refused_filter(scope: DocumentScope) -> sa.ColumnElement[bool]:

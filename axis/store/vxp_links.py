@@ -2,11 +2,11 @@
 
 from __future__ import annotations
 
-from collections.abc import Collection, Sequence
+from collections.abc import Collection, Mapping, Sequence
 from dataclasses import asdict, dataclass
 from datetime import datetime
 from enum import StrEnum
-from typing import Final
+from typing import Any, Final
 from uuid import UUID
 
 import msgspec
@@ -69,6 +69,7 @@ class HeldItem:
     state: HeldState = HeldState.HELD
     digest: bytes | None = None  #: of its bytes in the body store, if they could be downloaded
     package_id: UUID | None = None
+    header: Mapping[str, Any] | None = None  #: the fields of a ``Package`` that its bytes give
 
 
 def save_send_record(connection: sa.Connection, record: SendRecord) -> None:

@@ -107,6 +107,7 @@ REQUIRED_ROLES: Final[Mapping[str, AdminRole]] = {
 REQUIRED_READ_ROLES: Final[Mapping[str, AdminRole]] = {
     "inbox": AdminRole.READER,
     "fetch": AdminRole.READER,
+    "status": AdminRole.READER,
     "trace": AdminRole.READER,
     "search": AdminRole.READER,
     "stuck": AdminRole.READER,

@@ -15,7 +15,7 @@ from axis.commands.support.selection import DurationParamType
 def test_a_day_is_taken_in_every_usual_form() -> None:
     for text in ("2026-11-01", "1/11/2026", "01-11-2026", "20261101", "1.11.26"):
         assert DATE_PARAM_TYPE.convert(text, None, None).date().isoformat() == "2026-11-01"
-    for text in ("31/11/2026", "hôm qua"):
+    for text in ("31/11/2026", "hôm nào", "09:30", "2h"):
         with pytest.raises(click.BadParameter):
             DATE_PARAM_TYPE.convert(text, None, None)
 
@@ -24,7 +24,7 @@ def test_a_length_of_time_is_taken_in_words_too() -> None:
     for text in ("2h", "2 H", "2 giờ", "120m", "120 phút"):
         assert DurationParamType().convert(text, None, None) == timedelta(hours=2)
     with pytest.raises(click.BadParameter):
-        DurationParamType().convert("2 tuần", None, None)
+        DurationParamType().convert("2 năm", None, None)
 
 
 def test_an_hour_without_an_offset_is_vietnams() -> None:

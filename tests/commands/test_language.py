@@ -59,7 +59,7 @@ def test_examples_are_the_same_calls_in_both_languages():
     [
         (["send"], "Lỗi: Thiếu đối số 'FILES...'."),
         (["send", "--stem", "x"], "Lỗi: Không có tùy chọn '--stem'."),
-        (["inbox", "a", "--limit", "0"], "Lỗi: Giá trị không hợp lệ cho '--limit'"),
+        (["inbox", "a", "--limit", "-1"], "Lỗi: Giá trị không hợp lệ cho '--limit'"),
         (["offcie"], "Lỗi: Không có lệnh 'offcie'. Các lệnh tương tự: axis office."),
         (["trace", "a", "b"], "Lỗi: Thừa đối số (b)"),
     ],

@@ -72,7 +72,7 @@ def test_a_long_subject_does_not_hide_the_other_rows(capsys: pytest.CaptureFixtu
     assert json.loads(capsys.readouterr().out) == rows[0]
 
 
-def test_a_narrow_terminal_breaks_no_id_and_leaves_out_what_can_be_spared(
+def test_a_narrow_terminal_drops_minor_columns_and_splits_no_id(
     capsys: pytest.CaptureFixture[str], monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setattr("sys.stdout.isatty", lambda: True)
@@ -89,7 +89,7 @@ def test_a_narrow_terminal_breaks_no_id_and_leaves_out_what_can_be_spared(
     table = shown("lane", "state")
     assert row["id"] in table
     assert "normal" not in table
-    assert max(map(len, table.splitlines()[1:])) <= 65  # the heading is bold
+    assert max(map(len, click.unstyle(table).splitlines())) <= 65
 
 
 def test_reasons_of_the_ledger_are_words_in_tables_and_codes_for_programs(

@@ -75,9 +75,9 @@ def test_everyday_commands_import_no_library_that_they_do_not_use(sqlite_engine,
     loaded = _loaded_by(f"""
 import contextlib, datetime, os, cli
 os.environ.update({settings!r})
-for words in (["trace", "1/VPCP"], ["stuck", "--json"], ["office", "show", "G22"]):
+for words in ("trace 1/VPCP", "status 1/VPCP", "stuck --json", "office show G22"):
     with contextlib.suppress(cli.AxisError):
-        cli.axis.main(words, standalone_mode=False)
+        cli.axis.main(words.split(), standalone_mode=False)
 # A trace of an unconfirmed document also needs these modules and the holidays.
 from axis.services.search.trace import summary, timeline, unconfirmed
 from axis.delivery.workdays import WorkdayCalendar

@@ -157,11 +157,10 @@ select package_id, office_id, json_build_array(json_build_object('code', address
 from delivery where package_id > {first} and package_id <= {last}
 """
 _INSERT_SEARCH_SQL: Final = """
-insert into document_search (package_id, at, words, offices)
+insert into document_search (package_id, at, words)
 select package.id, decided_at,
   array_to_tsvector(array_remove(string_to_array(
-    lower(replace(subject, '/', ' ') || ' ' || translate(sign, '/-', '  ')), ' '), '')),
-  array(select sender_office union select office_id from delivery where package_id = package.id)
+    lower(replace(subject, '/', ' ') || ' ' || translate(sign, '/-', '  ')), ' '), ''))
 from package where id > {first} and id <= {last}
 """
 

@@ -8,18 +8,18 @@ from uuid import UUID
 
 import click
 
-from axis import VIETNAM_TIMEZONE
-from axis.commands.support.dates import DateParamType
+from axis.commands.support.dates import add_period_options
 from axis.commands.support.language import translate
 from axis.commands.support.output import (
+    add_limit_option,
     add_output_format_options,
+    iter_limited,
     json_option,
     print_json_object,
     print_message,
     print_rows,
 )
-from axis.commands.support.renamed_options import RenamedOption
-from axis.commands.support.selection import APPROVAL_REQUEST_ID_TYPE
+from axis.commands.support.selection import APPROVAL_REQUEST_ID_TYPE, echo_selection, filter_option
 from axis.trust.roles import CONSOLE_PREFIX, AdminRole
 
 if TYPE_CHECKING:
@@ -147,32 +147,21 @@ def list_(session: CommandSession, as_json: bool) -> None:
 
 
 @click.command
-@click.option("--by", "who", help="Show only actions by this account.")
-@click.option(
+@filter_option("--by", "who", metavar="ACCOUNT", help="Show only actions by this account.")
+@filter_option(
     "--command", help="Show only actions made with this command or command group, such as cert."
 )
-@click.option(
-    "--from",
-    "since",
-    cls=RenamedOption,
-    formerly=["--since"],
-    type=DateParamType(),
-    help="Show only records on or after this date, such as 2026-11-01.",
-)
-@click.option(
-    "--limit",
-    default=100,
-    help="Maximum number of rows, starting with the newest.",
-    show_default=True,
-)
+@add_period_options
+@add_limit_option(100, "Maximum number of rows, starting with the newest, or 0 for all.")
 @add_output_format_options
 @click.pass_obj
 def acts(
     session: CommandSession,
-    who: str | None,
-    command: str | None,
-    since: datetime | None,
-    limit: int,
+    who: tuple[str, ...],
+    command: tuple[str, ...],
+    since: str,
+    until: str,
+    limit: int | None,
     as_json: bool,
 ) -> None:
     """List administrative actions, newest first.
@@ -184,11 +173,23 @@ def acts(
       axis admin acts --from 2026-11-01
       axis admin acts --by nam --command cert --json
     """
-    from axis.services.accounts.admin_actions import list_admin_actions
+    from axis.bilingual import BilingualText
+    from axis.services.accounts.admin_actions import list_admin_actions, list_recorded_commands
+    from axis.services.search.selection import require_known_value
+    from axis.trust.roles import REQUIRED_ROLES
 
-    start = since.replace(tzinfo=VIETNAM_TIMEZONE) if since else None
+    period = session.resolver.resolve(since=since, until=until)
+    echo_selection(period)
+    paths = [each.split() for each in {*REQUIRED_ROLES, *list_recorded_commands(session.engine)}]
+    known = sorted({" ".join(path[: n + 1]) for path in paths for n in range(len(path))})
+    label = BilingualText(en="recorded command", vi="lệnh được ghi nhật ký")
     recorded = list_admin_actions(
-        session.engine, who=who, command=command, since=start, limit=limit
+        session.engine,
+        who=session.resolver.find_accounts(who),
+        command=[require_known_value(label, text, known) for text in command],
+        since=period.since,
+        until=period.until,
+        limit=limit and limit + 1,
     )
     rows = [
         {
@@ -200,7 +201,7 @@ def acts(
             "approved_by": act.approved_by,
             "id": act.id,
         }
-        for act in recorded
+        for act in iter_limited(recorded, limit)
     ]
     columns = ("at", "who", "command", "arguments", "why", "approved_by")
     print_rows(rows, as_json=as_json, columns=columns)

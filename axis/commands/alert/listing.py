@@ -9,13 +9,16 @@ import click
 
 from axis.commands.support.language import translate
 from axis.commands.support.output import (
+    add_limit_option,
     add_output_format_options,
     format_table_cell,
     is_table_on_terminal,
+    iter_limited,
     json_option,
     print_json_object,
     print_line,
     print_message,
+    print_paragraph,
     print_rows,
     use_pager,
 )
@@ -37,6 +40,7 @@ if TYPE_CHECKING:
     is_flag=True,
     help="List notifications and their delivery results instead of alerts.",
 )
+@add_limit_option(100, "Maximum number of notifications, starting with the newest, or 0 for all.")
 @add_output_format_options
 @click.pass_context
 def list_(
@@ -44,6 +48,7 @@ def list_(
     over: bool,
     shows_silences: bool,
     shows_messages: bool,
+    limit: int | None,
     as_json: bool,
 ) -> None:
     """List active alerts, newest first.
@@ -63,7 +68,7 @@ def list_(
 
     session: CommandSession = context.obj
     if shows_silences or shows_messages:
-        _print_silences_or_messages(session, messages=shows_messages, as_json=as_json)
+        _print_silences_or_messages(session, messages=shows_messages, limit=limit, as_json=as_json)
         return
     alarms, silences = list_alarms(session.engine, now=datetime.now(UTC), over=over)
     lang: Lang = "vi" if session.lang == "vi" else "en"
@@ -108,8 +113,8 @@ def _print_alarms(rows: Sequence[Mapping[str, object]]) -> None:
     """
     with use_pager() as out:
         for row in rows:
-            print_line(str(row["text"]), out=out)
-            print_line(f"  → {row['next']}", out=out)
+            print_paragraph(str(row["text"]), out=out)
+            print_paragraph(f"  → {row['next']}", out=out)
             facts = {name: row[name] for name in ("since", "times", "over")}
             facts |= {"acknowledged_by": row["seen_to_by"], "silenced": row["silenced"] or None}
             shown = [
@@ -121,7 +126,9 @@ def _print_alarms(rows: Sequence[Mapping[str, object]]) -> None:
             print_line(f"  {row['code']} {row['subject']}", out=out)
 
 
-def _print_silences_or_messages(session: CommandSession, *, messages: bool, as_json: bool) -> None:
+def _print_silences_or_messages(
+    session: CommandSession, *, messages: bool, limit: int | None, as_json: bool
+) -> None:
     from axis.services.installation.alarms import list_alarms, list_alert_messages
 
     rows: list[dict[str, object]]
@@ -139,7 +146,9 @@ def _print_silences_or_messages(session: CommandSession, *, messages: bool, as_j
                 "answer": message.answer,
                 "message_id": message.id,
             }
-            for message in list_alert_messages(session.engine)
+            for message in iter_limited(
+                list_alert_messages(session.engine, limit and limit + 1), limit
+            )
         ]
         columns = ("made_at", "kind", "channel", "target", "alarms", "sent_at", "answer")
     else:

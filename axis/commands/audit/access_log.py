@@ -2,46 +2,44 @@
 
 from __future__ import annotations
 
-from datetime import datetime, timedelta
+from datetime import UTC, datetime
 
 import click
 
-from axis.commands.support.dates import DATE_PARAM_TYPE
+from axis.commands.support.dates import add_period_options
+from axis.commands.support.documents import replace_file_by_digest
 from axis.commands.support.ledger_files import required_reason_option
-from axis.commands.support.output import add_output_format_options, print_rows
+from axis.commands.support.output import (
+    add_limit_option,
+    add_output_format_options,
+    iter_limited,
+    print_rows,
+)
+from axis.commands.support.selection import echo_selection, filter_option
 from axis.commands.support.session import CommandSession
 
 
 @click.command
 @click.argument("document", required=False)
-@click.option("--by", "who", help="Show only views and searches by this account.")
+@filter_option(
+    "--by", "who", metavar="ACCOUNT", help="Show only views and searches by this account."
+)
 @click.option(
     "--searched", default="", help="Show only searches that contained all of these words."
 )
-@click.option(
-    "--from",
-    "since",
-    type=DATE_PARAM_TYPE,
-    help="Show only records on or after this date, such as 2026-11-01.",
-)
-@click.option("--until", type=DATE_PARAM_TYPE, help="Show only records on or before this date.")
-@click.option(
-    "--limit",
-    default=1000,
-    show_default=True,
-    help="Maximum number of rows, starting with the newest.",
-)
+@add_period_options
+@add_limit_option(1000, "Maximum number of rows, starting with the newest, or 0 for all.")
 @required_reason_option
 @add_output_format_options
 @click.pass_obj
 def readings(
     session: CommandSession,
     document: str | None,
-    who: str | None,
+    who: tuple[str, ...],
     searched: str,
-    since: datetime | None,
-    until: datetime | None,
-    limit: int,
+    since: str,
+    until: str,
+    limit: int | None,
     why: str,
     as_json: bool,
 ) -> None:
@@ -59,25 +57,29 @@ def readings(
       axis audit readings 7816/VPCP-TTĐT --why "đơn 12/2026"
       axis audit readings --searched "nguyen van an" --from 2026-11-01 --why "đơn 12/2026" --json
     """
-    from datetime import UTC
-
-    from axis import VIETNAM_TIMEZONE
     from axis.services.audit.access_log import AccessLogQuery, query_access_log
+    from axis.services.search.selection import SelectionResolver
 
+    resolver = SelectionResolver(
+        engine=session.auditing, settings=session.settings, now=datetime.now(UTC), lang=session.lang
+    )
+    period = resolver.resolve(since=since, until=until)
+    echo_selection(period)
     found = query_access_log(
         session.auditing,
         session.settings.audit,
         AccessLogQuery(
-            document=document,
+            document=document and replace_file_by_digest(document),
             who=who,
             searched=searched,
-            since=since.replace(tzinfo=VIETNAM_TIMEZONE) if since else None,
-            until=until.replace(tzinfo=VIETNAM_TIMEZONE) + timedelta(days=1) if until else None,
+            since=period.since,
+            until=period.until,
         ),
         why=why,
         sealer=lambda: session.sealer,
-        limit=limit,
-        now=datetime.now(UTC),
+        limit=limit and limit + 1,
+        now=resolver.now,
+        resolver=resolver,
     )
     rows = [
         {
@@ -89,7 +91,7 @@ def readings(
             "criteria": record.criteria,
             "why": record.why,
         }
-        for record, sign in found
+        for record, sign in iter_limited(found, limit)
     ]
     columns = ("at", "who", "action", "document", "criteria", "why")
-    print_rows(rows, as_json=as_json, columns=columns)
+    print_rows(rows, as_json=as_json, columns=columns, spare=("criteria",))

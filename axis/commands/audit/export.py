@@ -111,7 +111,9 @@ def export(
     from axis.ledger.logs import parse_log_number
     from axis.services.audit.export import export_audit_rows
     from axis.services.audit.rows import ExportFilter
+    from axis.services.audit.selection import resolve_export_filter
     from axis.services.ledger.gaps import list_period_logs
+    from axis.services.search.selection import SelectionResolver
     from axis.workers.process import restrict_file_permissions
 
     restrict_file_permissions(0o027)
@@ -122,7 +124,7 @@ def export(
     # FOLDER is not a file name, so a suffix such as that of 2026.07 is not an error.
     has_extension = folder.suffix[1:].lower() in _FORMATS
     form = choose_file_format(folder, _FORMATS, given=form) if has_extension else form or "csv"
-    choice = ExportFilter(
+    typed = ExportFilter(
         offices=frozenset(offices),
         begin=begin.date() if begin else None,
         end=end.date() if end else None,
@@ -131,6 +133,10 @@ def export(
         event=event,
         state=state,
     )
+    resolver = SelectionResolver(
+        engine=session.auditing, settings=session.settings, now=datetime.now(UTC), lang=session.lang
+    )
+    choice = resolve_export_filter(resolver, typed, why=why)
     with show_progress_bar(translate("export")) as progress:
         manifest, verifier = export_audit_rows(
             session.auditing,

@@ -72,7 +72,9 @@ def report(
 
     from axis.formats.reports.document import Letterhead
     from axis.services.audit.period_report import create_audit_report
+    from axis.services.ledger.entries import count_entries
 
+    count_entries(session.auditing, log)  # refuses an unknown log
     content = create_audit_report(
         session.auditing,
         session.settings,

@@ -24,6 +24,7 @@ from axis.commands.support.output import (
     print_rows,
 )
 from axis.commands.support.renamed_options import legacy_reason_option
+from axis.commands.support.selection import filter_option, resolve_offices
 from axis.commands.support.session import CommandSession
 from axis.commands.support.signing_key import add_password_options, resolve_password
 
@@ -179,10 +180,10 @@ def _print_registration_result(
 
 
 @click.command("list")
-@click.option("--office", help="Show only certificates assigned to the office with this code.")
+@filter_option("--office", metavar="OFFICE", help="Show only the certificates of this office.")
 @add_output_format_options
 @click.pass_obj
-def list_(session: CommandSession, office: str | None, as_json: bool) -> None:
+def list_(session: CommandSession, office: tuple[str, ...], as_json: bool) -> None:
     """List registered certificates, earliest expiry date first.
 
     \b
@@ -211,7 +212,7 @@ def expiring(session: CommandSession, days: int, as_json: bool) -> None:
       axis cert expiring --days 90 --json
     """
     _print_certificates(
-        session, as_json=as_json, office=None, before=datetime.now(UTC) + timedelta(days=days)
+        session, as_json=as_json, office=(), before=datetime.now(UTC) + timedelta(days=days)
     )
 
 
@@ -384,15 +385,15 @@ def fetch(context: click.Context, session: CommandSession, as_json: bool) -> Non
 
 
 def _print_certificates(
-    session: CommandSession, *, as_json: bool, office: str | None, before: datetime | None
+    session: CommandSession, *, as_json: bool, office: tuple[str, ...], before: datetime | None
 ) -> None:
     from axis.services.certificates.registry import list_certificates
     from axis.trust.certificates import get_common_name
 
     now = datetime.now(UTC)
-    certificates, directory = list_certificates(
-        session.engine, now, office=office, expiring_before=before
-    )
+    certificates, directory = list_certificates(session.engine, now, expiring_before=before)
+    if ids := {each.office_id for each in resolve_offices(session, office)}:
+        certificates = [c for c in certificates if any(b.office_id in ids for b in c.bindings)]
     rows = [_describe_certificate(certificate, directory, now) for certificate in certificates]
     if not as_json:
         rows = [

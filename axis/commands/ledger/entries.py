@@ -10,9 +10,11 @@ import click
 
 from axis.commands.support.language import translate
 from axis.commands.support.output import (
+    add_limit_option,
     add_output_format_options,
     format_table_cell,
     json_option,
+    print_at_end,
     print_json_object,
     print_rows,
     print_table,
@@ -31,17 +33,11 @@ if TYPE_CHECKING:
 @click.option(
     "--from", "start", type=click.IntRange(min=0), help="Index of the first entry to show."
 )
-@click.option(
-    "--limit",
-    type=click.IntRange(min=1),
-    default=50,
-    show_default=True,
-    help="Maximum number of entries.",
-)
+@add_limit_option(50, "Maximum number of entries, or 0 for all.")
 @add_output_format_options
 @click.pass_obj
 def list_entries(
-    session: CommandSession, log: int | None, start: int | None, limit: int, as_json: bool
+    session: CommandSession, log: int | None, start: int | None, limit: int | None, as_json: bool
 ) -> None:
     """List ledger entries in index order.
 
@@ -54,13 +50,16 @@ def list_entries(
     """
     from axis.services.ledger import entries
 
+    size = entries.count_entries(session.engine, log)
+    found = entries.list_entries(session.engine, log=log, start=start, limit=limit or size)
+    if limit is not None and limit < size - (start or 0):
+        text = translate("showing {count} of {total} entries; use --limit 0 to get all of them")
+        print_at_end(text.format(count=limit, total=size - (start or 0)))
     print_rows(
-        map(
-            build_entry_row, entries.list_entries(session.engine, log=log, start=start, limit=limit)
-        ),
+        map(build_entry_row, found),
         as_json=as_json,
         columns=("index", "time", "event", "doc", "from", "to", "reason", "status", "id"),
-        spare=("id", "status"),
+        spare=("id", "status", "reason", "from"),
     )
 
 

@@ -4,13 +4,13 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 from dataclasses import asdict
-from datetime import UTC, datetime, timedelta
+from datetime import UTC, datetime
 from pathlib import Path
 from typing import TYPE_CHECKING, Any, Final
 
 import click
 
-from axis.commands.support.dates import format_invalid_date_error
+from axis.commands.support.dates import parse_span_option
 from axis.commands.support.file_formats import choose_file_format
 from axis.commands.support.import_problems import (
     describe_table,
@@ -29,7 +29,7 @@ from axis.commands.support.output import (
     print_message,
     print_rows,
 )
-from axis.commands.support.selection import OFFICE_LEVEL_TYPE
+from axis.commands.support.selection import OFFICE_LEVEL_TYPE, filter_option, resolve_offices
 from axis.commands.support.session import CommandSession
 from axis.durable import write_output_file
 from axis.services.accounts.os_account import get_os_account
@@ -248,7 +248,7 @@ def export(session: CommandSession, target: Path, form: str | None, at_text: str
 @click.option(
     "--level", type=OFFICE_LEVEL_TYPE, help="Show only offices at this administrative level."
 )
-@click.option("--below", metavar="CODE", help="Show only offices subordinate to this office.")
+@filter_option("--below", metavar="OFFICE", help="Show only the subordinates of this office.")
 @click.option("--unconnected", is_flag=True, help="Show only offices without a connected system.")
 @as_of_time_option
 @add_output_format_options
@@ -256,7 +256,7 @@ def export(session: CommandSession, target: Path, form: str | None, at_text: str
 def list_(
     session: CommandSession,
     level: str | None,
-    below: str | None,
+    below: tuple[str, ...],
     unconnected: bool,
     at_text: str | None,
     as_json: bool,
@@ -270,11 +270,13 @@ def list_(
     """
     from axis.services.offices.queries import list_offices
 
+    at = parse_time_option(at_text)
+    tops = resolve_offices(session, below, at=at, is_top=True)
     offices = list_offices(
         session.engine,
-        parse_time_option(at_text),
+        at,
         level=level,
-        below=below,
+        below_ids=[office.office_id for office in tops],
         unconnected=unconnected,
     )
     print_rows(
@@ -330,26 +332,15 @@ def load_office_directory(session: CommandSession) -> Directory:
 
 def parse_time_option(text: str | None) -> datetime:
     """Parse a date or time option (in Vietnam's time zone), defaulting to now."""
-    from axis.directory.values import parse_timestamp
-    from axis.formats.days import normalize_datetime
-
-    if text is None:
-        return datetime.now(UTC)
-    try:
-        return parse_timestamp(normalize_datetime(text))
-    except (ValueError, OverflowError) as error:
-        raise click.BadParameter(format_invalid_date_error(text)) from error
+    return parse_span_option("now" if text is None else text)[0].astimezone(UTC)
 
 
 def parse_until_option(text: str | None) -> datetime:
     """Parse an ``--until`` option as an exclusive end time, defaulting to now.
 
-    A date without a time includes the whole day.
+    A day, month or year is included.
     """
-    from axis.formats.days import add_duration_clamped, is_date_only
-
-    at = parse_time_option(text)
-    return add_duration_clamped(at, timedelta(days=1)) if text and is_date_only(text) else at
+    return parse_span_option("now" if text is None else text)[1].astimezone(UTC)
 
 
 def _build_office_row(placed: OfficeListing) -> dict[str, Any]:

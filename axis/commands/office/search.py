@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import sys
 from datetime import UTC, datetime
 from pathlib import Path
 from typing import Any
@@ -15,8 +16,10 @@ from axis.commands.office.directory import (
     parse_time_option,
 )
 from axis.commands.support.output import (
+    add_limit_option,
     add_output_format_options,
     format_vietnam_time,
+    iter_limited,
     json_option,
     print_json_object,
     print_message,
@@ -28,9 +31,7 @@ from axis.durable import write_output_file
 
 @click.command
 @click.argument("text", nargs=-1, required=True)
-@click.option(
-    "--limit", type=click.IntRange(1, 1000), default=20, help="Maximum number of offices to list."
-)
+@add_limit_option(20, "Maximum number of offices to list, or 0 for all.")
 @click.option("--closed", is_flag=True, help="Include closed offices.")
 @as_of_time_option
 @add_output_format_options
@@ -38,7 +39,7 @@ from axis.durable import write_output_file
 def search(
     session: CommandSession,
     text: tuple[str, ...],
-    limit: int,
+    limit: int | None,
     closed: bool,
     at_text: str | None,
     as_json: bool,
@@ -56,6 +57,9 @@ def search(
     from axis.services.reports.locations import get_office_snapshot
 
     at, directory = parse_time_option(at_text), load_office_directory(session)
+    found = OfficeNameIndex(directory).search(
+        " ".join(text), at, limit=limit + 1 if limit else sys.maxsize, closed=closed
+    )
     rows = [
         {
             "code": office.code,
@@ -65,9 +69,7 @@ def search(
             "state": office.state,
             "id": office.office_id,
         }
-        for office in OfficeNameIndex(directory).search(
-            " ".join(text), at, limit=limit, closed=closed
-        )
+        for office in iter_limited(found, limit)
     ]
     print_rows(rows, as_json=as_json, columns=("code", "name", "province", "level", "state"))
 

@@ -19,7 +19,12 @@ from axis.commands.support.output import (
     print_rows,
 )
 from axis.commands.support.renamed_options import RenamedOption
-from axis.commands.support.selection import validate_message_type_option
+from axis.commands.support.selection import (
+    filter_option,
+    resolve_offices,
+    resolve_province_offices,
+    validate_message_type_option,
+)
 from axis.commands.support.session import CommandSession
 
 _FILE_FORMATS = ("csv", "json", "xlsx")
@@ -50,10 +55,10 @@ _FILE_FORMATS = ("csv", "json", "xlsx")
     callback=validate_message_type_option,
     help="Count only messages of this type.",
 )
-@click.option("--office", "code", metavar="CODE", help="Count only the messages of this office.")
-@click.option(
+@filter_option("--office", metavar="OFFICE", help="Count only the messages of this office.")
+@filter_option(
     "--province",
-    metavar="CODE",
+    metavar="OFFICE",
     help="Include only this province and its subordinate offices.",
 )
 @click.option(
@@ -76,8 +81,8 @@ def hours(
     until: str | None,
     by: str,
     kind: str | None,
-    code: str | None,
-    province: str | None,
+    office: tuple[str, ...],
+    province: tuple[str, ...],
     output: Path | None,
     form: str | None,
     as_json: bool,
@@ -96,8 +101,6 @@ def hours(
       axis report hours --from 2026-11-20 --until 2026-11-20 --type dossier --json
       axis report hours --from 2026-11-01 --until 2026-11-30 --output november.xlsx
     """
-    from axis.directory.scope import build_province_scope, require_province
-    from axis.services.offices.queries import load_current_directory
     from axis.services.reports.statistics import feed
     from axis.services.reports.statistics.files import write_statistics_file
 
@@ -110,19 +113,23 @@ def hours(
     begin, end = feed.extend_to_whole_hours(
         parse_time_option(since) if since else end - timedelta(hours=1), end
     )
-    directory, grouping = load_current_directory(session.engine), feed.StatisticsGrouping(by)
-    scope = None
-    if province:
-        top = require_province(directory, province, end)
-        scope = build_province_scope(directory, top.office_id, end)
+    directory, grouping = session.resolver.load_directory(), feed.StatisticsGrouping(by)
+    tops, within = resolve_province_offices(session, province, end)
+    named = resolve_offices(session, office, at=end)
+    ids, scope = frozenset(each.office_id for each in named), within or None
+    if ids:
+        scope = ids & within if within else ids
+    # One existing office can be counted without reading the others.
+    is_single = len(named) == 1 and directory.find(office[0], end) is not None
+    code = office[0] if is_single else None
     if output is None and is_table_output():
-        feed.require_short_period(begin, end, by=grouping, code=code)
+        feed.require_short_period(begin, end, by=grouping, code=office[0] if office else None)
     # A progress bar would be mixed with rows that are printed on the terminal.
     is_quiet = output is None and sys.stdout.isatty()
     with show_progress_bar(translate("export"), is_hidden=is_quiet) as progress:
         rows = feed.stream_hourly_statistics(
             session.engine, directory, since=begin, until=end, by=grouping, kind=kind, code=code,
-            offices=scope, progress=progress,
+            offices=(within or None) if code else scope, progress=progress,
         )  # fmt: skip
         if output is None or form is None:
             columns = feed.FEED_COLUMNS
@@ -131,7 +138,7 @@ def hours(
             return
         write_statistics_file(
             session.engine, output, rows, form=form, by=grouping, period=(begin, end),
-            area=", ".join(filter(None, (scope.province.name if scope else "", code, kind))),
+            area=", ".join(filter(None, (*(top.name for top in tops), *office, kind))),
             operator=session.settings.console.operator,
             lang="vi" if session.lang == "vi" else "en",
         )  # fmt: skip

@@ -14,7 +14,7 @@ from axis.commands.support.language import translate
 from axis.commands.support.letterhead import add_letterhead_options
 from axis.commands.support.output import print_json_object, print_line, print_message, print_table
 from axis.commands.support.renamed_options import RenamedOption
-from axis.commands.support.selection import OFFICE_LEVEL_TYPE
+from axis.commands.support.selection import OFFICE_LEVEL_TYPE, filter_option, resolve_report_offices
 from axis.commands.support.session import CommandSession
 
 if TYPE_CHECKING:
@@ -36,7 +36,7 @@ _TERMINAL_COLUMNS = [
 _OPTIONAL_COLUMNS = [
     *("remark", "level", "province", "ended", "refused", "owners", "sent", "due", "unsigned"),
     *("weak", "normal_p90", "asked", "answered_in_time", "normal_p50", "why", "answered_late"),
-    *("receipt_share", "unanswered", "sent_late", "type"),
+    *("receipt_share", "unanswered", "sent_late", "left", "delivered", "type"),
 ]
 
 
@@ -49,13 +49,10 @@ def _add_report_options(
         command = add_letterhead_options(command)
         for option in reversed(
             (
-                click.option(
-                    "--office", metavar="CODE", default="", help="Include only this office."
-                ),
-                click.option(
+                filter_option("--office", metavar="OFFICE", help="Include only this office."),
+                filter_option(
                     "--province",
-                    metavar="CODE",
-                    default="",
+                    metavar="OFFICE",
                     help="Include only this province and its subordinate offices.",
                 ),
                 click.option(
@@ -258,13 +255,17 @@ def _load_sheet(
     from datetime import timedelta
 
     from axis.services.reports.creation import load_report_sheet
-    from axis.services.reports.scope import ReportGrouping, load_report_scope
+    from axis.services.reports.scope import ReportGrouping, ReportScope, build_report_scope
 
     named = [name for name in ("office", "province", "level") if options[name]]
     if len(named) > 1:
         raise click.UsageError(translate("--office, --province and --level are mutually exclusive"))
     at = min(period.end, now) - timedelta(microseconds=1)
-    scope = load_report_scope(session.engine, at=at, **{name: options[name] for name in named})
+    scope = ReportScope(level=options["level"] or "", name=options["level"] or "")
+    if texts := options["office"] or options["province"]:
+        directory, is_top = session.resolver.load_directory(), bool(options["province"])
+        ids = [o.office_id for o in resolve_report_offices(session, texts, at=at, is_top=is_top)]
+        scope = build_report_scope(directory, ids, at=at, is_provinces=is_top)
     by = ReportGrouping(options["by"]) if options["by"] else None
     return load_report_sheet(
         session.engine, session.settings, period, scope=scope, by=by, lang=session.lang, now=now

@@ -17,12 +17,16 @@ from axis.commands.support.output import (
     print_line,
     print_rows,
 )
+from axis.commands.support.selection import (
+    filter_option,
+    resolve_province_offices,
+    resolve_report_offices,
+)
 from axis.commands.support.session import CommandSession
 
 if TYPE_CHECKING:
-    from collections.abc import Collection
+    from collections.abc import Collection, Sequence
 
-    from axis.directory.snapshot import Directory
     from axis.services.reports.task_tables import TaskTable
 
 _FILE_FORMATS: Final = ("csv", "json", "xlsx")
@@ -41,9 +45,9 @@ _TASK_COLUMNS: Final = ("due_on", "office", "sign", "sender", "state", "progress
     "tasks, and finished tasks until 30 days after their due date.",
 )
 @click.option("--until", type=DATE_PARAM_TYPE, help="Latest due date; default: no limit.")
-@click.option("--office", metavar="CODE", help="List the individual tasks of this office.")
-@click.option(
-    "--province", metavar="CODE", help="Include only this province and its subordinate offices."
+@filter_option("--office", metavar="OFFICE", help="List the individual tasks of this office.")
+@filter_option(
+    "--province", metavar="OFFICE", help="Include only this province and its subordinate offices."
 )
 @click.option("--overdue", is_flag=True, help="List the individual tasks that are overdue.")
 @click.option(
@@ -85,7 +89,6 @@ def tasks(
     from datetime import UTC
 
     from axis.delivery.tasks import TaskState
-    from axis.services.offices.queries import load_current_directory
     from axis.services.reports import task_tables
     from axis.services.reports.files import write_report_file
     from axis.services.reports.tasks import list_tasks
@@ -95,14 +98,14 @@ def tasks(
         raise click.UsageError(message.format(form=form))
     if output is not None:
         form = choose_file_format(output, _FILE_FORMATS, given=form, default="csv")
-    now, directory = datetime.now(UTC), load_current_directory(session.engine)
+    now, directory = datetime.now(UTC), session.resolver.load_directory()
     found = list_tasks(
         session.engine,
         directory,
         now=now,
         first=since.date() if since else None,
         last=until.date() if until else None,
-        office_ids=_select_offices(directory, now, **area),
+        office_ids=_select_offices(session, now, **area),
     )
     is_list = overdue or bool(area["office"])
     build = task_tables.build_task_table if is_list else task_tables.build_count_table
@@ -116,18 +119,14 @@ def tasks(
 
 
 def _select_offices(
-    directory: Directory, now: datetime, *, office: str | None, province: str | None
+    session: CommandSession, now: datetime, *, office: Sequence[str], province: Sequence[str]
 ) -> Collection[str] | None:
-    from axis.directory.scope import build_province_scope, require_province
-    from axis.services.reports.scope import resolve_report_scope
-
     if office and province:
         message = translate("--{one} and --{other} are mutually exclusive")
         raise click.UsageError(message.format(one="office", other="province"))
     if province:
-        top = require_province(directory, province, now)
-        return build_province_scope(directory, top.office_id, now).office_ids
-    return {resolve_report_scope(directory, at=now, office=office).office_id} if office else None
+        return resolve_province_offices(session, province, now)[1]
+    return {each.office_id for each in resolve_report_offices(session, office, at=now)} or None
 
 
 def _print_table(

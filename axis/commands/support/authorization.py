@@ -9,7 +9,7 @@ from contextlib import AbstractContextManager, nullcontext
 from copy import copy
 from dataclasses import replace
 from functools import partial, wraps
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING, Any, cast
 
 import click
 
@@ -19,9 +19,11 @@ from axis.formats.bounded import read_file
 from axis.formats.sanitizing import redact_url_to_host
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Mapping
+    from collections.abc import Callable, Collection, Mapping
 
     from axis.commands.support.session import CommandSession
+    from axis.delivery.values import Package
+    from axis.services.accounts.access_log import DocumentAccess
     from axis.services.accounts.admin_actions import AdminCommand
     from axis.trust.roles import AdminRole
 
@@ -35,6 +37,8 @@ class _SecretUrlParamType(click.types.StringParamType):
 
 SECRET_URL_TYPE = _SecretUrlParamType()
 
+#: The commands that call :func:`log_shown_documents` once they know what they will show.
+_SELF_LOGGING_COMMANDS = frozenset({"status", "trace"})
 _WHY_OPTION_HELP = "Reason for the action, which is recorded in the ledger."
 
 
@@ -75,7 +79,13 @@ def with_access_logging(command: click.Command, words: str, role: AdminRole) -> 
         restrict_file_permissions(0o027)
         given = context.params
         if not _prints_only_counts(words, given) and not given.get("yes"):
-            _write_access_log_entry(context, words, role, why)
+            context.obj.access = _build_access(context, words, why)
+            if words not in _SELF_LOGGING_COMMANDS:
+                _write_access_log_entry(context.obj, role)
+            else:
+                _authorize_action(
+                    context.obj, _build_admin_action(context, words, role, why), only_shows=True
+                )
         return nullcontext()
 
     return _wrap_with_why_option(command, record)
@@ -85,7 +95,7 @@ def _prints_only_counts(words: str, given: Mapping[str, Any]) -> bool:
     """Return whether a command that can show documents is called so that it identifies none."""
     if words == "report tasks":
         return not (given["office"] or given["overdue"])
-    return words == "stuck" and given["by"] is not None and given["document"] is None
+    return words == "stuck" and given["by"] is not None and not given["document"]
 
 
 def _wrap_with_why_option(
@@ -111,49 +121,67 @@ def _wrap_with_why_option(
     return wrapped
 
 
-def _write_access_log_entry(
-    context: click.Context, command_path: str, role: AdminRole, why: str | None
+def log_shown_documents(
+    session: CommandSession, packages: Collection[Package], name: str = ""
 ) -> None:
-    from datetime import UTC, datetime
+    """Record in the access log that a command shows some packages, and the history of ``name``."""
+    from axis.trust.roles import AdminRole
 
-    from axis.commands.ledger.entries import parse_entry_reference
-    from axis.commands.support.output import iter_filter_parameters, print_message
-    from axis.services.accounts.access_log import DocumentAccess, authorize_and_log_access
+    if session.access is not None:
+        session.access = replace(session.access, packages=packages, document=name)
+        _write_access_log_entry(session, AdminRole.READER)
+
+
+def _build_access(context: click.Context, command_path: str, why: str | None) -> DocumentAccess:
+    from axis.commands.support.output import iter_filter_parameters
+    from axis.services.accounts.access_log import DocumentAccess
     from axis.services.accounts.os_account import get_os_account
-    from axis.services.installation.resources import open_sealer_if_readable
 
-    session: CommandSession = context.obj
     given = context.params
     document, delivery_id = given.get("document") or given.get("story"), given.get("delivery_id")
     # An argument requests everything about a document. The --document option only filters a list.
-    is_whole = any(
-        isinstance(p, click.Argument)
-        for p in context.command.params
-        if p.name in ("document", "story")
-    )
-    entry = DocumentAccess(
+    names, document = (document, None) if isinstance(document, tuple) else ((), document)
+    entry = None
+    if "entry" in given:
+        from axis.commands.ledger.entries import parse_entry_reference
+
+        entry = parse_entry_reference(given["entry"])
+    return DocumentAccess(
         who=get_os_account(),
         action=command_path,
-        document=document if is_whole else None,
+        document=document,
+        names=names,
         delivery_ids=given.get("delivery_ids") or ([delivery_id] if delivery_id else ()),
-        entry=parse_entry_reference(given["entry"]) if "entry" in given else None,
+        entry=entry,
         log=given.get("log"),
         criteria=sorted(str(parameter.name) for parameter in iter_filter_parameters(context)),
-        text=" ".join(given.get("words") or ()) or document or "",
+        text=" ".join(given.get("words") or names) or document or "",
         why=why,
     )
+
+
+def _write_access_log_entry(session: CommandSession, role: AdminRole) -> None:
+    from datetime import UTC, datetime
+
+    from axis.commands.support.output import print_message
+    from axis.services.accounts.access_log import authorize_and_log_access
+    from axis.services.installation.resources import open_sealer_if_readable
+
+    # Until the entry is written, not even a suggestion may name a document.
+    entry, session.access = cast("DocumentAccess", session.access), None
     sealer = open_sealer_if_readable(session.settings)
     log = partial(authorize_and_log_access, session.engine, sealer, role=role)
     try:
         log(entry, now=datetime.now(UTC))
     except AxisError as error:
         # Scripts written for the first release call this command without a reason.
-        if error.code != "admin.no-reason" or command_path != "evidence make":
+        if error.code != "admin.no-reason" or entry.action != "evidence make":
             raise
         log(replace(entry, why="not stated"), now=datetime.now(UTC))
         print_message(
             'warning: no reason was given with --why; the access log records it as "not stated"'
         )
+    session.access = entry
 
 
 def _is_dry_run(values: Mapping[str, Any]) -> bool:
@@ -164,11 +192,12 @@ def _authorize_action(
     session: CommandSession, action: AdminCommand, *, only_shows: bool
 ) -> AbstractContextManager[None]:
     from axis.services.accounts.admin_actions import authorize_command
-    from axis.services.accounts.guard import guard_command
 
     if only_shows:
         authorize_command(session.engine, action)
         return nullcontext()
+    from axis.services.accounts.guard import guard_command
+
     return guard_command(
         session.engine, session.sealer, action, session.settings.people.two_persons
     )
@@ -234,7 +263,11 @@ def _serialize_argument(parameter: click.Parameter, value: Any) -> Any:
     """
     from pathlib import Path
 
+    from axis.commands.support.selection import FilterOption
+
     if isinstance(value, tuple | list):
+        if isinstance(parameter, FilterOption) and len(value) == 1 and parameter.name != "states":
+            return str(value[0])
         return [_serialize_argument(parameter, item) for item in value]
     if value is None or isinstance(value, bool | int):
         return value

@@ -30,6 +30,12 @@ from axis.trust.roles import REQUIRED_READ_ROLES, REQUIRED_ROLES
 CommandTableEntry = str | Mapping[str, str | Mapping[str, str]]
 
 _MAX_SUGGESTIONS = 5  #: maximum number of suggestions for an unknown command
+#: A command would use only the last of several values of these options, so it refuses them.
+_FILTER_OPTIONS = frozenset(
+    {"--account", "--after", "--at", "--by", "--days", "--email", "--event", "--from", "--level"}
+    | {"--log", "--office", "--older", "--province", "--request", "--searched", "--since"}
+    | {"--state", "--system", "--type", "--until", "--branch", "--document", "--command"}
+)
 #: The commands that work, at least in part, in an installation without the server.
 _AGENT_COMMANDS = frozenset({"agent", "attachment", "completion", "envelope", "receipt"})
 
@@ -44,6 +50,7 @@ class LazyCommandGroup(click.Group):
         *,
         summaries: Mapping[str, str],
         sections: Mapping[str, Collection[str]] | None = None,
+        guesses: Mapping[str, Sequence[str]] | None = None,
         path: str = "",
         **rest: Any,
     ) -> None:
@@ -51,6 +58,7 @@ class LazyCommandGroup(click.Group):
         self._table = table
         self._summaries = summaries
         self._sections = sections or {}
+        self._guesses = guesses or {}
         self._path = path
 
     def main(self, args: Sequence[str] | None = None, *rest: Any, **named: Any) -> Any:
@@ -99,6 +107,7 @@ class LazyCommandGroup(click.Group):
                 cmd_name,
                 target,
                 summaries=self._summaries,
+                guesses=self._guesses,
                 path=f"{words} ",
                 help=self._summaries[words],
                 no_args_is_help=True,
@@ -115,15 +124,26 @@ class LazyCommandGroup(click.Group):
         self, ctx: click.Context, args: list[str]
     ) -> tuple[str | None, click.Command | None, list[str]]:
         """Look up a command by name, and suggest similar commands if it does not exist."""
+        if args[0] == "help":
+            if not args[1:]:
+                click.echo(ctx.get_help())
+                ctx.exit()
+            args = [*args[1:], "--help"]
         try:
-            return super().resolve_command(ctx, args)
+            name, command, rest = super().resolve_command(ctx, args)
         except NoSuchCommand as error:
-            near = ", ".join(
+            calls = [
                 f"{ctx.command_path} {words}" for words in self._find_similar_commands(args[0])
-            )
+            ]
+            guess = f"{self._path}{args[0]}".lower().replace(" ", "-")
+            meant = [f"{ctx.find_root().command_path} {c}" for c in self._guesses.get(guess, ())]
+            near = ", ".join(meant or calls)
             message = translate("No such command {name!r}.").format(name=error.command_name)
             hint = translate("Similar commands: {commands}.").format(commands=near) if near else ""
             raise click.UsageError(f"{message} {hint}".strip(), ctx) from None
+        if command is not None and not isinstance(command, click.Group):
+            _refuse_repeated_filters(command, ctx, rest)
+        return name, command, rest
 
     def format_help(self, ctx: click.Context, formatter: click.HelpFormatter) -> None:
         """Write the help text in the active language."""
@@ -168,6 +188,21 @@ class LazyCommandGroup(click.Group):
         below = _list_command_paths(self._table)
         also = get_close_matches(word, {part for path in below for part in path.split()}, n=1)
         return [path for path in below if set(path.split()) & {word, *also}][:_MAX_SUGGESTIONS]
+
+
+def _refuse_repeated_filters(
+    command: click.Command, context: click.Context, args: list[str]
+) -> None:
+    """Raise a usage error if a filter that takes one value is given twice."""
+    try:
+        given = command.make_parser(click.Context(command, context)).parse_args(list(args))[2]
+    except click.UsageError:
+        return  # the command reports it
+    for option in dict.fromkeys(given):
+        is_single = not option.multiple and not _FILTER_OPTIONS.isdisjoint(option.opts)
+        if is_single and given.count(option) > 1:
+            message = translate("{option} can be given only once; run the command for each value")
+            raise click.UsageError(message.format(option=option.opts[0]))
 
 
 def _require_server() -> None:

@@ -11,32 +11,34 @@ from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from contextlib import contextmanager
 from datetime import UTC, datetime, timedelta
 from io import StringIO
-from itertools import chain
+from itertools import chain, islice
 from typing import Any, Final, TextIO, TypeVar
 from uuid import UUID
 
 import click
-import msgspec
 from click.core import ParameterSource
 
 from axis import VIETNAM_TIMEZONE
 from axis.commands.support.language import get_current_language, translate
+from axis.commands.support.tables import get_output_width, lay_out_table, wrap_text
 from axis.delivery.causes import describe_reason
 from axis.errors import Lang, Refusal
-from axis.formats.sanitizing import escape_nonprintable, strip_control_chars, to_single_line
-from axis.formats.writing import BYTE_ORDER_MARK, write_csv
+from axis.formats.sanitizing import strip_control_chars, to_single_line
+from axis.formats.writing import BYTE_ORDER_MARK, format_csv_cell, format_json_line, write_csv
 
+_T = TypeVar("_T")
 _F = TypeVar("_F", bound=Callable[..., Any])
 
-#: The minimum readable width of a text column, and the width of an id column.
-_MIN_TEXT_WIDTH: Final = 16
-_ID_WIDTH: Final = 36
 #: Keys of click's ``meta``: the output format, and whether a pager may be used.
 _FORMAT_META_KEY: Final = "axis.form"
 _PAGER_META_KEY: Final = "axis.pager"
+#: The English headings of the columns whose names users would not understand.
+_HEADINGS: Final = {"sign": "number"}
 
 #: Parameters that do not restrict which rows are listed.
-_NON_FILTER_PARAMETERS: Final = frozenset({"as_json", "yes", "why", "who", "limit", "by", "folder"})
+_NON_FILTER_PARAMETERS: Final = frozenset(
+    {"as_json", "yes", "why", "who", "limit", "by", "folder", "output", "form", "follow", "timeout"}
+)
 
 
 def _store_output_format(context: click.Context, parameter: click.Parameter, value: bool) -> bool:
@@ -94,11 +96,47 @@ def add_output_format_options(function: _F) -> _F:
     return json_option(pager_option(function))
 
 
+def add_limit_option(default: int, help_text: str) -> Callable[[_F], _F]:
+    """Add ``--limit``. The command gets None for 0, and by default for CSV and for a file."""
+
+    def convert(context: click.Context, _parameter: click.Parameter, value: int) -> int | None:
+        # click handles the options that were given before those that were not.
+        is_export = context.meta.get(_FORMAT_META_KEY) == "csv" or context.params.get("output")
+        is_default = context.get_parameter_source("limit") is ParameterSource.DEFAULT
+        return None if is_export and is_default else value or None
+
+    return click.option(
+        "--limit",
+        type=click.IntRange(0, 10**9),
+        metavar="N",
+        default=default,
+        show_default=True,
+        callback=convert,
+        help=help_text,
+    )
+
+
+def iter_limited(rows: Iterable[_T], limit: int | None) -> Iterator[_T]:
+    """Yield up to ``limit`` rows. If there are more, the command says so when it ends."""
+    remaining = iter(rows)
+    yield from islice(remaining, limit)
+    if list(islice(remaining, 1)):
+        message = translate("the list was cut after {limit} rows; use --limit 0 to get all of them")
+        print_at_end(message.format(limit=limit))
+
+
+def print_at_end(text: str) -> None:
+    """Print a line on stderr after the command's output, once."""
+    context = click.get_current_context(silent=True)
+    if context is None:
+        print_line(text, err=True)
+    elif context.meta.setdefault(f"axis.note {text}", note := object()) is note:
+        context.call_on_close(lambda: print_paragraph(text, err=True))
+
+
 def print_json_object(value: Mapping[str, object]) -> None:
     """Print a JSON object on one line, with bytes in hexadecimal."""
-    sys.stdout.write(
-        escape_nonprintable(msgspec.json.encode(_to_json_value(value)).decode()) + "\n"
-    )
+    sys.stdout.write(format_json_line(value))
 
 
 def print_rows(
@@ -113,8 +151,8 @@ def print_rows(
 
     The default is a table. A table has only the given columns, whereas JSON Lines and CSV contain
     all fields of the rows. ``headings`` are for columns whose names mean something else in other
-    tables. On a narrow terminal, the columns in ``spare`` are dropped in order, to avoid wrapping
-    ids that users copy.
+    tables. On a narrow terminal, the columns in ``spare`` are dropped in order before any text is
+    wrapped.
     """
     context = click.get_current_context(silent=True)
     form = context.meta.get(_FORMAT_META_KEY) if context else None
@@ -156,94 +194,20 @@ def print_table(
 ) -> None:
     """Print rows as a plain-text table.
 
-    Colour is used only on a terminal, and only if ``NO_COLOR`` is not set.
-
     On a narrow terminal, the columns at the indexes in ``spare`` are dropped, as in
-    :func:`print_rows`.
+    :func:`print_rows`. The headings are bold on a terminal, unless ``NO_COLOR`` is set.
     """
-    from rich import box
-    from rich.console import Console
-    from rich.table import Table
-    from rich.text import Text
-
-    style = box.SIMPLE_HEAD if any(columns) else None
-    table = Table(box=style, pad_edge=False, show_edge=False, show_header=any(columns))
-    rows = list(rows)
-    widths: Sequence[int | None] = [None] * len(columns)
-    if sys.stdout.isatty():
-        visible_columns = _select_visible_columns(
-            _compute_min_widths(columns, rows, text=_MIN_TEXT_WIDTH), spare
-        )
-        columns = [columns[index] for index in visible_columns]
-        rows = [[row[index] for index in visible_columns] for row in rows]
-        widths = _compute_column_widths(columns, rows)
-    for name, width in zip(columns, widths, strict=True):
-        table.add_column(translate(name.replace("_", " ")), overflow="fold", width=width)
-    for row in rows:
-        table.add_row(*(Text(to_single_line(cell)) for cell in row))
-    console = Console()
-    if not console.is_terminal:
-        console.width = max(console.width, 200)
-        console.print(table)
-        return
-    with console.capture() as captured:
-        console.print(table)
+    headings = [translate(name.replace("_", " ")) for name in columns]
+    headings = [_HEADINGS.get(heading, heading) for heading in headings]
+    cells = [list(map(to_single_line, row)) for row in rows]
+    table = lay_out_table(headings, cells, get_output_width(), spare)
+    is_bold = sys.stdout.isatty() and not os.environ.get("NO_COLOR")
+    head = [click.style(line, bold=True) if is_bold else line for line in table.head]
     with use_pager() as out:
-        out.write(captured.get())
-
-
-def _compute_min_widths(
-    columns: Sequence[str], rows: Iterable[Sequence[str]], *, text: int = 0
-) -> list[int]:
-    """Return the minimum width that each table column needs to keep words and ids intact.
-
-    Columns of text get at least the width ``text`` if they can use it.
-    """
-    widths = [0] * len(columns)
-    for row in ([translate(name.replace("_", " ")) for name in columns], *rows):
-        for index, cell in enumerate(row):
-            word = min(max(map(len, cell.split()), default=0), _ID_WIDTH)
-            widths[index] = max(widths[index], word, min(len(cell), text))
-    return widths
-
-
-def _get_remaining_width(widths: Sequence[int]) -> int:
-    """Return the terminal width that remains after the columns and their separators."""
-    return shutil.get_terminal_size().columns - sum(widths) - 3 * (len(widths) - 1)
-
-
-def _select_visible_columns(widths: Sequence[int], spare: Sequence[int]) -> list[int]:
-    """Return the indexes of the table columns to show.
-
-    Optional columns are dropped until the table fits the terminal.
-    """
-    visible_columns = list(range(len(widths)))
-    for index in spare:
-        if _get_remaining_width([widths[i] for i in visible_columns]) >= 0:
-            break
-        visible_columns.remove(index)
-    return visible_columns
-
-
-def _compute_column_widths(
-    columns: Sequence[str], rows: Sequence[Sequence[str]]
-) -> Sequence[int | None]:
-    """Return column widths that fit the terminal without breaking words.
-
-    Every width is None if that is impossible.
-    """
-    widths = _compute_min_widths(columns, rows)
-    wanted = _compute_min_widths(columns, rows, text=sys.maxsize)
-    room = _get_remaining_width(widths)
-    if room < 0:
-        return [None] * len(widths)
-    shortfall = [full - minimum for full, minimum in zip(wanted, widths, strict=True)]
-    left = len(widths)
-    for index in sorted(range(left), key=shortfall.__getitem__):  # smallest shortfall first
-        more = min(shortfall[index], room // left)
-        widths[index] += more
-        room, left = room - more, left - 1
-    return widths
+        out.write("".join(f"{line}\n" for line in (*head, *table.body)))
+    if names := [headings[i] for i in sorted(table.dropped) if any(row[i] for row in cells)]:
+        message = translate("columns left out at this width: {names}")
+        print_at_end(message.format(names=", ".join(names)))
 
 
 def _report_no_rows(context: click.Context | None) -> None:
@@ -304,7 +268,7 @@ def _print_csv(rows: Iterable[Mapping[str, object]], columns: Sequence[str]) -> 
     first = next(remaining, None)
     names = list(first) if first is not None else list(columns)
     all_rows = chain([first] if first is not None else [], remaining)
-    cells = ([_format_csv_cell(row.get(name)) for name in names] for row in all_rows)
+    cells = ([format_csv_cell(row.get(name)) for name in names] for row in all_rows)
     if sys.stdout.isatty():  # programs and files get the exact text
         cells = ([to_single_line(c) if isinstance(c, str) else c for c in row] for row in cells)
     if _is_new_file(sys.stdout):
@@ -321,33 +285,30 @@ def _is_new_file(out: TextIO) -> bool:
     return stat.S_ISREG(state.st_mode) and state.st_size == 0
 
 
-def _format_csv_cell(value: object) -> str | float | None:
-    """Format a value as a CSV cell.
-
-    Values are written as in JSON, except that strings are not quoted and None is an empty cell.
-    """
-    if type(value) is str or type(value) is int:  # most cells of a long list
-        return value
-    plain = msgspec.to_builtins(_to_json_value(value))
-    if plain is None or (isinstance(plain, str | int | float) and not isinstance(plain, bool)):
-        return plain
-    return msgspec.json.encode(plain).decode()
-
-
 def print_refusal(refusal: Refusal, lang: str) -> None:
     """Print an error on stderr with its code, message, location and next step."""
     language: Lang = "vi" if lang == "vi" else "en"
-    text = strip_control_chars(refusal.text(language)).replace("\n", "\n  ")
-    click.echo(f"{refusal.code}: {text}", err=True)
+    first, *rest = f"{refusal.code}: {strip_control_chars(refusal.text(language))}".split("\n")
+    for part in (first, *(f"  {part}" for part in rest)):
+        click.echo("\n".join(wrap_text(part, get_output_width(err=True), indent="  ")), err=True)
     if refusal.place and refusal.place.xpath:
         line = f" ({refusal.place.line})" if refusal.place.line else ""
         print_line(f"  {refusal.place.xpath}{line}", err=True)
-    print_line(f"  → {refusal.hint(language)}", err=True)
+    print_paragraph(f"  → {refusal.hint(language)}", err=True)
 
 
 def print_line(text: str, *, out: TextIO | None = None, err: bool = False) -> None:
     """Print text as a single line, without line breaks or terminal control characters."""
     click.echo(to_single_line(text), file=out, err=err)
+
+
+def print_paragraph(text: str, *, out: TextIO | None = None, err: bool = False) -> None:
+    """Print text like :func:`print_line`, but break it between words on a terminal."""
+    text = to_single_line(text)
+    margin = text[: len(text) - len(text.lstrip(" →✓✗…-"))]
+    indent = " " * (len(margin) + 2 * margin.isspace())
+    for line in wrap_text(text, get_output_width(err=err), indent=indent):
+        click.echo(line, file=out, err=err)
 
 
 def print_message(text: str, /, **facts: object) -> None:
@@ -398,20 +359,6 @@ def format_timedelta(value: timedelta) -> str:
 def format_utc_timestamp(at: datetime) -> str:
     """Format a timestamp as ISO 8601 in UTC, with the suffix ``Z``."""
     return at.astimezone(UTC).isoformat(timespec="milliseconds").replace("+00:00", "Z")
-
-
-def _to_json_value(value: object) -> object:
-    match value:
-        case bytes():
-            return value.hex()
-        case Mapping():
-            return {key: _to_json_value(item) for key, item in value.items()}
-        case list() | tuple():
-            return [_to_json_value(item) for item in value]
-        case timedelta():
-            return str(value).split(".")[0]
-        case _:
-            return value
 
 
 #: Columns whose values are the axis's own terms, such as states, and are translated.

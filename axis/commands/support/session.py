@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from datetime import UTC, datetime
 from functools import cached_property
 from pathlib import Path
 from typing import TYPE_CHECKING, cast
@@ -11,6 +12,8 @@ if TYPE_CHECKING:
 
     from axis.errors import Lang
     from axis.ledger.entry import EntrySealer
+    from axis.services.accounts.access_log import DocumentAccess
+    from axis.services.search.selection import SelectionResolver
     from axis.settings import Settings
     from axis.workers.serve.processes import AdapterProcesses
 
@@ -21,6 +24,7 @@ class CommandSession:
     def __init__(self, *, lang: str, config: str | None, adapters: AdapterProcesses) -> None:
         self.adapters = adapters
         self.lang = cast("Lang", lang)
+        self.access: DocumentAccess | None = None  #: set once the account may read documents
         self._config = Path(config) if config else None
 
     @cached_property
@@ -61,6 +65,21 @@ class CommandSession:
         from axis.services.installation.resources import open_database
 
         return open_database(self.settings.database_url)
+
+    @cached_property
+    def resolver(self) -> SelectionResolver:
+        """Turns the codes, names and times in the command's arguments into a selection."""
+        from axis.services.search.selection import SelectionResolver
+
+        now = datetime.now(UTC)
+        return SelectionResolver(
+            engine=self.engine, settings=self.settings, now=now, lang=self.lang
+        )
+
+    def renew_resolver(self) -> SelectionResolver:
+        """Replace the resolver, so that a command that waits sees the present."""
+        vars(self).pop("resolver", None)
+        return self.resolver
 
     @cached_property
     def sealer(self) -> EntrySealer:

@@ -22,7 +22,6 @@ from axis.formats.spelling import MAX_QUERY_WORDS, extract_search_words
 from axis.ledger.entry import EntrySealer
 from axis.services.accounts.admin_actions import AdminCommand, require_role
 from axis.services.documents.reading import find_packages_by_id_or_name
-from axis.services.ledger.entries import look_up_entry
 from axis.services.search.trace.history import list_history_packages
 from axis.store.access_log import (
     AccessLogEntry,
@@ -48,6 +47,7 @@ class DocumentAccess:
     packages: Collection[Package] = ()
     delivery_ids: Collection[UUID] = ()  #: their packages are recorded
     document: str | None = None  #: a name as typed; its whole history is shown, see :func:`gather`
+    names: Sequence[str] = ()  #: of the documents to which a list is limited
     entry: int | UUID | None = None  #: a ledger entry; its package is recorded
     log: int | None = None  #: the log that contains ``entry``; default: the newest
     criteria: Sequence[str] = ()  #: names of the search criteria
@@ -109,12 +109,14 @@ def _add_access_entries(
     if access.document:
         shown += list_history_packages(connection, access.document)
         text = text if shown else access.document
-    elif text:
-        shown += find_packages_by_id_or_name(connection, text.strip())
-    if access.entry is not None and (
-        entry := look_up_entry(connection, access.entry, log=access.log)
-    ):
-        shown += find_packages_by_id_or_name(connection, str(entry.package_id))
+    else:
+        for name in access.names or filter(None, [text]):
+            shown += find_packages_by_id_or_name(connection, name.strip())
+    if access.entry is not None:
+        from axis.services.ledger.entries import look_up_entry  # slow to import
+
+        if entry := look_up_entry(connection, access.entry, log=access.log):
+            shown += find_packages_by_id_or_name(connection, str(entry.package_id))
     package_ids = _find_document_keys(connection, shown)
     if access.delivery_ids:
         package_ids |= find_delivery_package_ids(connection, access.delivery_ids)
@@ -160,7 +162,9 @@ def list_document_accesses(engine: sa.Engine, name: str, *, limit: int) -> list[
         return list(list_access_log_entries(connection, package=package, limit=limit))
 
 
-def build_document_filter(connection: sa.Connection, name: str) -> sa.ColumnElement[bool]:
+def build_document_filter(
+    connection: sa.Connection, name: str, *, is_known: bool = False
+) -> sa.ColumnElement[bool]:
     """Return an SQL condition that selects the packages of the documents with a name.
 
     These include the documents' changes and statuses.
@@ -168,12 +172,13 @@ def build_document_filter(connection: sa.Connection, name: str) -> sa.ColumnElem
     Args:
         connection: the transaction; an auditor's rights are enough.
         name: a DocumentId, a number/notation or a package id.
+        is_known: a package without a verdict has the name, so that it is no error to find none.
 
     Raises:
         AxisError: ``document.unknown``: no document or package has this name.
     """
     named = find_packages_by_id_or_name(connection, name.strip())
-    if not named:
+    if not named and not is_known:
         raise AxisError("document.unknown", name=name)
     ids = {package.about_package_id or package.id for package in named}
     parts = select_document_packages(set(find_owner_ids(connection, ids).values()))

@@ -11,7 +11,7 @@ import hashlib
 from collections.abc import Collection, Iterator, Mapping, Sequence
 from dataclasses import dataclass
 from datetime import datetime, timedelta
-from typing import Any, Final
+from typing import TYPE_CHECKING, Any, Final
 from uuid import UUID, uuid4
 
 import msgspec
@@ -43,13 +43,16 @@ from axis.store.administrators import (
     save_account_roles,
     save_approval_decision,
     select_admin_actions,
+    select_recorded_commands,
 )
 from axis.store.console import find_account
 from axis.store.engine import transaction
 from axis.store.ledger import append_ledger_entries, list_package_entries
 from axis.store.review import get_acting_console_account, review_change
-from axis.trust.effects import RightChange
 from axis.trust.roles import CONSOLE_PREFIX, AdminRole, has_role, list_console_roles
+
+if TYPE_CHECKING:
+    from axis.trust.effects import RightChange
 
 #: An unanswered request or an unused approval expires after this time.
 APPROVAL_LIFETIME: Final = timedelta(days=1)
@@ -250,14 +253,28 @@ def _require_approver_role(
 
 
 def list_admin_actions(
-    engine: sa.Engine, *, who: str | None, command: str | None, since: datetime | None, limit: int
+    engine: sa.Engine,
+    *,
+    who: str | Collection[str] | None,
+    command: str | Collection[str] | None,
+    since: datetime | None,
+    limit: int | None,
+    until: datetime | None = None,
 ) -> Sequence[AdminAction]:
     """Return the recorded admin actions, newest first.
 
     A ``command`` of one word, such as ``cert``, selects all commands of that group.
     """
     with transaction(engine) as connection:
-        return select_admin_actions(connection, who=who, command=command, since=since, limit=limit)
+        return select_admin_actions(
+            connection, who=who, command=command, since=since, until=until, limit=limit
+        )
+
+
+def list_recorded_commands(engine: sa.Engine) -> set[str]:
+    """Return the commands that administrators have run."""
+    with transaction(engine) as connection:
+        return select_recorded_commands(connection)
 
 
 def list_approval_requests(engine: sa.Engine, now: datetime) -> Sequence[ApprovalRequest]:
@@ -350,6 +367,8 @@ def _is_console_only(connection: sa.Connection, name: str, *, has_server_roles: 
 def _describe_role_change(
     name: str, old: set[AdminRole], new: set[AdminRole]
 ) -> Iterator[RightChange]:
+    from axis.trust.effects import RightChange  # slow to import for a role check
+
     for command, roles, vi, en in (
         ("admin add", new - old, "được cấp quyền", "gets the roles"),
         ("admin remove", old - new, "bị thu hồi quyền", "loses the roles"),

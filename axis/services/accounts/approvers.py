@@ -11,7 +11,6 @@ from axis.errors import AxisError
 from axis.services.accounts.os_account import has_os_account
 from axis.store.administrators import ApprovalRequest, list_account_roles
 from axis.store.console import find_account, select_accounts
-from axis.store.directory_changes import lock_directory
 from axis.trust.roles import CONSOLE_PREFIX, AdminRole, has_role
 
 
@@ -77,6 +76,8 @@ def _list_national_administrators(connection: sa.Connection) -> list[str]:
 @contextmanager
 def require_remaining_administrator(connection: sa.Connection, name: str) -> Iterator[None]:
     """Raise ``admin.last`` if a block changes an account so that nobody can grant roles."""
+    from axis.store.directory_changes import lock_directory  # slow to import for a role check
+
     lock_directory(connection)  # two administrators must not remove each other at the same time
     had_any = bool(_list_national_administrators(connection))
     yield

@@ -17,7 +17,7 @@ from axis.settings import RetentionSettings
 from axis.store import personal_data as personal_data_store
 from axis.store.access_log import list_access_log_entries
 from axis.store.engine import transaction
-from axis.store.search import count_documents_with_words
+from axis.store.search_index import count_documents_with_words
 
 #: The action name under which the access log records this command.
 PERSONAL_DATA_ACTION: Final = "admin personal-data"

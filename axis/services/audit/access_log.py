@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Mapping
+from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass
 from datetime import datetime
 from itertools import islice
@@ -20,6 +20,7 @@ from axis.services.accounts.access_log import (
     record_access,
 )
 from axis.services.audit.access import authorize_auditor
+from axis.services.search.selection import SelectionResolver
 from axis.settings import AuditSettings
 from axis.store.access_log import AccessLogEntry, list_access_log_entries
 from axis.store.engine import transaction
@@ -34,7 +35,7 @@ class AccessLogQuery:
     """
 
     document: str | None = None  #: a DocumentId, a number/notation or a package id
-    who: str | None = None
+    who: str | Sequence[str] | None = None
     searched: str = ""  #: words that must all occur in one search
     since: datetime | None = None
     until: datetime | None = None
@@ -47,8 +48,9 @@ def query_access_log(
     *,
     why: str,
     sealer: Callable[[], EntrySealer],
-    limit: int,
+    limit: int | None,
     now: datetime,
+    resolver: SelectionResolver | None = None,
 ) -> list[tuple[AccessLogEntry, str | None]]:
     """Return matching access log entries, newest first, each with its document number.
 
@@ -62,6 +64,7 @@ def query_access_log(
         sealer: returns the sealer whose key identifies search words.
         limit: the maximum number of entries.
         now: the current time.
+        resolver: checks the accounts, and finds the documents that have no deliveries yet.
 
     Raises:
         AxisError: ``audit.not-an-auditor``: the account or the database user is not authorised.
@@ -75,12 +78,21 @@ def query_access_log(
     criteria = [name for name in AccessLogQuery.__slots__ if getattr(asked, name)]
     access = DocumentAccess(who=auditor.who, action="audit readings", criteria=criteria, why=why)
     record_access(engine, None, access, now=now)
+    who, unrouted = asked.who, dict[UUID, Package]()
+    if resolver is not None and who:
+        names = [who] if isinstance(who, str) else who
+        who = resolver.find_accounts(names, only_readers=bool(settings.role))
+    if resolver is not None and asked.document and not settings.role:  # the role cannot read them
+        unrouted = {u.package.id: u.package for u in resolver.lookup.find(asked.document).unrouted}
     with transaction(engine) as connection:
-        document = build_document_filter(connection, asked.document) if asked.document else None
+        document = None
+        if asked.document:
+            document = build_document_filter(connection, asked.document, is_known=bool(unrouted))
         found = list_access_log_entries(
             connection,
             package=document,
-            who=asked.who,
+            also=list(unrouted),
+            who=who,
             since=asked.since,
             until=asked.until,
             only_searches=bool(words),
@@ -91,7 +103,7 @@ def query_access_log(
             found = (record for record in found if has_searched(key, record, words))
         records = list(islice(found, limit))
         ids = {record.package_id for record in records if record.package_id}
-        packages = find_packages(connection, ids)
+        packages = unrouted | find_packages(connection, ids)
     return [(record, _get_document_number(packages, record.package_id)) for record in records]
 
 

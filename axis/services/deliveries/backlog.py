@@ -9,7 +9,7 @@ from axis.store.engine import transaction
 
 
 def list_largest_backlogs(
-    engine: sa.Engine, *, within: frozenset[str] | None, limit: int
+    engine: sa.Engine, *, within: frozenset[str] | None, limit: int | None
 ) -> list[tuple[str, int]]:
     """Return the id and backlog of the offices with the most pending deliveries, largest first.
 

@@ -7,11 +7,10 @@ from datetime import datetime
 
 import sqlalchemy as sa
 
-from axis.directory.records import find_valid_fact
 from axis.directory.snapshot import Directory
-from axis.directory.values import ContactFact, to_micros
+from axis.directory.values import ContactFact
 from axis.services.deliveries.stuck import DeliveryFilter, build_report_filter
-from axis.services.reports.locations import OfficeSnapshot, get_office_snapshot
+from axis.services.reports.locations import OfficeSnapshot, find_office_contact, get_office_snapshot
 from axis.settings import Settings
 from axis.store.delivery_search import DeliveryCount, count_by_office
 from axis.store.engine import transaction
@@ -57,15 +56,3 @@ def _build_office_backlog(
     contact = find_office_contact(directory, place, now)
     name = get_office_snapshot(directory, contact.office_id, at=now).name if contact else ""
     return OfficeBacklog(place=place, count=count, contact=contact, contact_of=name)
-
-
-def find_office_contact(
-    directory: Directory, place: OfficeSnapshot, at: datetime
-) -> ContactFact | None:
-    """Return an office's contact details, falling back to its nearest parent office."""
-    for office_id in (place.office_id, *place.above):
-        record = directory.get_record(office_id)
-        contact = find_valid_fact(record.contacts, to_micros(at)) if record else None
-        if contact is not None and (contact.phone or contact.email):
-            return contact
-    return None

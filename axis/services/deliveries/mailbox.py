@@ -17,6 +17,7 @@ import sqlalchemy as sa
 from axis.delivery.change_set import DeliveryChanges
 from axis.delivery.errors import DeliveryUnknownError
 from axis.delivery.lanes import PriorityLane
+from axis.delivery.selection import Selection
 from axis.delivery.states import DeliveryEvent
 from axis.delivery.transitions import apply_event
 from axis.delivery.values import Delivery, DeliveryWithBody, ListedDelivery
@@ -32,30 +33,20 @@ from axis.store import notifications
 from axis.store.bodies import BodyStore
 from axis.store.deliveries import find_deliveries_with_bodies, lock_delivery_with_digest
 from axis.store.delivery_changes import save_changes
-from axis.store.directory import load_directory
 from axis.store.engine import open_read_connection, transaction
 from axis.store.mailbox import select_confirmed_page, select_mailbox, select_mailbox_page
 
 
 def list_pending_deliveries(
-    engine: sa.Engine, system_id: str, *, limit: int = 100
+    engine: sa.Engine,
+    system_id: str,
+    *,
+    limit: int | None = 100,
+    selection: Selection | None = None,
 ) -> list[ListedDelivery]:
     """Return a system's pending deliveries, ordered by priority and then oldest first."""
     with transaction(engine) as connection:
-        return select_mailbox(connection, system_id, limit=limit)
-
-
-def list_pending_for_office(
-    engine: sa.Engine, system_id: str, code: str, *, limit: int = 100, now: datetime
-) -> list[ListedDelivery]:
-    """Return a system's pending deliveries for one office, express deliveries first.
-
-    Raises:
-        OfficeUnknownError: no office has this code now.
-    """
-    with transaction(engine) as connection:
-        office = load_directory(connection).require_office(code, now)
-        return select_mailbox(connection, system_id, office_id=office.office_id, limit=limit)
+        return select_mailbox(connection, system_id, limit=limit, selection=selection)
 
 
 def list_pending_page(

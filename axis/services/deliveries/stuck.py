@@ -5,7 +5,7 @@ Every function raises ``DatabaseUnavailableError`` if the database cannot be rea
 
 from __future__ import annotations
 
-from collections.abc import Collection, Mapping, Sequence
+from collections.abc import Collection, Iterable, Mapping, Sequence
 from dataclasses import dataclass, replace
 from datetime import datetime, timedelta
 from typing import Final
@@ -16,15 +16,14 @@ import sqlalchemy as sa
 from axis.delivery.backoff import NotificationHealth
 from axis.delivery.causes import FAILURE_CAUSES, UNREPORTED_FAILURE_CAUSE
 from axis.delivery.deadlines import DeliveryDeadlines, LateThresholds
+from axis.delivery.progress import DocumentProgress
 from axis.delivery.values import Package
-from axis.delivery.visibility import DocumentScope
-from axis.directory.errors import RecipientUnknownError
 from axis.directory.values import QUEUED_RECEIVE_METHODS
 from axis.errors import AxisError, Lang
-from axis.services.documents.reading import find_packages_by_id_or_name
 from axis.services.packages.dossier_calls import list_refused_calls
 from axis.services.search.trace.unconfirmed import explain_unconfirmed_deliveries
 from axis.services.search.trace.waiting import DeliveryExplanation
+from axis.services.search.unrouted import UnroutedPackage
 from axis.settings import Settings
 from axis.store.delivery_search import (
     DeliveryFilter,
@@ -33,16 +32,14 @@ from axis.store.delivery_search import (
     UnansweredRequest,
     count_unfinished_deliveries,
     find_unknown_delivery_ids,
-    is_known_address,
     select_deliveries,
     select_unanswered_requests,
 )
 from axis.store.directory import find_office_names
 from axis.store.engine import transaction
 from axis.store.notifications import count_open_deliveries
-from axis.store.pending_packages import PendingPackage, list_pending_packages
+from axis.store.pending_packages import list_pending_packages
 from axis.store.systems import find_systems, list_queue_health, list_queued_systems
-from axis.store.vxp_links import select_held_items
 
 __all__ = [
     "DeliveryFilter",
@@ -55,7 +52,6 @@ __all__ = [
     "find_deliveries",
     "list_stuck_deliveries",
     "require_deliveries",
-    "require_known_address",
 ]
 
 #: How long a failed delivery is reported as stuck after it has ended.
@@ -73,11 +69,9 @@ class StuckDeliveryReport:
     why: Mapping[UUID, DeliveryExplanation]  #: by delivery
     health: Mapping[str, NotificationHealth]  #: of the systems whose queues reject notices
     names: Mapping[str, str]  #: of the addressed offices, by code
-    packages: Sequence[PendingPackage]  #: set aside by an internal error, before any delivery
     under_way: int
     oldest: datetime | None  #: when the oldest delivery in transit was routed
     refused_calls: Sequence[Package] = ()  #: Portal calls that were refused after their answer
-    held_by_links: int = 0  #: incoming packages that VXP links hold
 
 
 def list_stuck_deliveries(
@@ -87,7 +81,7 @@ def list_stuck_deliveries(
     *,
     now: datetime,
     lang: Lang,
-    limit: int,
+    limit: int | None,
 ) -> StuckDeliveryReport:
     """Return up to ``limit`` unconfirmed deliveries that match a filter.
 
@@ -102,11 +96,8 @@ def list_stuck_deliveries(
         )
         health = list_queue_health(connection)
         names = find_office_names(connection, {match.delivery.address for match in found}, at=now)
-        packages = list_pending_packages(connection) if is_default else []
         refused_calls = list_refused_calls(connection, now)[:limit] if is_default else []
-        held = select_held_items(connection) if is_default else []
     return StuckDeliveryReport(
-        held_by_links=len(held),
         refused_calls=refused_calls,
         deliveries=found,
         why=explain_unconfirmed_deliveries(
@@ -114,14 +105,34 @@ def list_stuck_deliveries(
         ),
         health=health,
         names=names,
-        packages=[package for package in packages if package.cause is not None],
         under_way=count,
         oldest=oldest,
     )
 
 
+def select_unrouted(
+    unrouted: Iterable[UnroutedPackage], chosen: DeliveryFilter
+) -> list[UnroutedPackage]:
+    """Return the packages without deliveries that a filter would select, oldest first.
+
+    An empty filter selects those that are held or set aside.
+    """
+    late, is_need = chosen.overdue, chosen.is_default or chosen.in_need
+    is_named = chosen.selection.package_ids or chosen.causes
+    return [
+        narrowed
+        for each in sorted(unrouted, key=lambda each: each.since)
+        if (each.is_open or is_named) and not (chosen.ids or chosen.states)
+        if chosen.package_id in (None, each.package.id)
+        if not is_need or each.progress is DocumentProgress.STUCK
+        if late is None or each.is_overdue(late)
+        if chosen.before is None or each.since < chosen.before
+        if (narrowed := each.narrow(chosen.selection, is_by_recipient=True))
+    ]
+
+
 def list_unanswered_requests(
-    engine: sa.Engine, chosen: DeliveryFilter, *, now: datetime, limit: int
+    engine: sa.Engine, chosen: DeliveryFilter, *, now: datetime, limit: int | None
 ) -> tuple[list[UnansweredRequest], Mapping[str, str]]:
     """Return the oldest unanswered requests, and the names of the addressed offices by code."""
     with transaction(engine) as connection:
@@ -138,21 +149,23 @@ def build_report_filter(
     An empty filter selects the deliveries that are held, parked or overdue, or whose system's queue
     rejects notices. An overdue delivery is omitted if its office has registered the document.
 
-    Deliveries that were refused or expired within ``FAILURE_REPORT_PERIOD`` are added. Cancelled
-    deliveries are added only for the cause ``given-up``. A filter for one document selects all its
-    failures, regardless of their age. Do not use the result to select deliveries for an action.
+    Deliveries that were refused or expired within ``FAILURE_REPORT_PERIOD``, or within a selected
+    period, are added. Cancelled deliveries are added only for the cause ``given-up``. A filter
+    for one document selects all its failures, regardless of their age. Do not use the result to
+    select deliveries for an action.
     """
-    if not chosen.to_facts():
+    if chosen.is_default:
         chosen = replace(chosen, in_need=compute_late_thresholds(settings, now))
-    if chosen.ids or chosen.states or chosen.overdue or chosen.cause not in (None, *FAILURE_CAUSES):
+    has_states = chosen.states or chosen.selection.states or chosen.overdue
+    if chosen.ids or has_states or (chosen.causes and chosen.causes.isdisjoint(FAILURE_CAUSES)):
         return chosen
-    if chosen.document is not None or chosen.package_id is not None:
+    if chosen.document or chosen.package_id or chosen.selection.package_ids:
         return replace(chosen, failures=FailureScope(with_cancelled=True))
-    since, clock = now - FAILURE_REPORT_PERIOD, settings.clock
+    since, clock = chosen.selection.since or now - FAILURE_REPORT_PERIOD, settings.clock
     lifetime = timedelta(days=max(clock.expire_express_days, clock.expire_normal_days))
     failures = FailureScope(
         ended_after=since,
-        with_cancelled=chosen.cause in {"given-up", UNREPORTED_FAILURE_CAUSE},
+        with_cancelled=not chosen.causes.isdisjoint({"given-up", UNREPORTED_FAILURE_CAUSE}),
         # Only a delivery that has not expired can be cancelled. The factor allows for downtime.
         routed_after=since - 2 * lifetime,
     )
@@ -165,7 +178,7 @@ def compute_late_thresholds(settings: Settings, now: datetime) -> LateThresholds
 
 
 def find_deliveries(
-    engine: sa.Engine, chosen: DeliveryFilter, *, limit: int
+    engine: sa.Engine, chosen: DeliveryFilter, *, limit: int | None
 ) -> list[DeliveryMatch]:
     """Return the deliveries that match a filter, oldest first."""
     with transaction(engine) as connection:
@@ -181,28 +194,6 @@ def require_deliveries(engine: sa.Engine, ids: Collection[UUID]) -> None:
     with transaction(engine) as connection:
         for absent in find_unknown_delivery_ids(connection, ids):
             raise AxisError("delivery.no-id", given=str(absent))
-
-
-def require_known_address(engine: sa.Engine, code: str) -> None:
-    """Raise an error unless an office code is a current or former recipient address.
-
-    Raises:
-        RecipientUnknownError: no office has or ever had it.
-    """
-    with transaction(engine) as connection:
-        if not is_known_address(connection, code):
-            raise RecipientUnknownError(code=code)
-
-
-def require_document(engine: sa.Engine, name: str, scope: DocumentScope | None = None) -> None:
-    """Raise an error if no document has the given DocumentId, number or package id.
-
-    Raises:
-        AxisError: ``document.unknown``: no document in the scope has this name.
-    """
-    with transaction(engine) as connection:
-        if not find_packages_by_id_or_name(connection, name.strip(), scope=scope):
-            raise AxisError("document.unknown", name=name)
 
 
 def filter_polling_systems(engine: sa.Engine, system_ids: Collection[str]) -> list[str]:

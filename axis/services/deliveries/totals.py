@@ -5,21 +5,29 @@ Every function raises ``DatabaseUnavailableError`` if the database cannot be rea
 
 from __future__ import annotations
 
-from collections.abc import Collection, Mapping, Sequence
+from collections import Counter
+from collections.abc import Callable, Iterable, Mapping, Sequence
 from dataclasses import dataclass, replace
-from datetime import datetime
+from datetime import datetime, timedelta
 from enum import StrEnum
 from typing import Final
 
 import sqlalchemy as sa
 
-from axis.delivery.causes import DELIVERY_CAUSES, WAITING_CAUSES, DeliveryCause, ResponsibleParty
+from axis.delivery.causes import (
+    DELIVERY_CAUSES,
+    UNROUTED_CAUSES,
+    WAITING_CAUSES,
+    DeliveryCause,
+    UnroutedCause,
+)
 from axis.delivery.operator_actions import OperatorAction
+from axis.directory.selection import expand_with_subordinates
 from axis.directory.snapshot import Directory
 from axis.directory.values import ContactFact
-from axis.services.deliveries.contacts import find_office_contact
-from axis.services.deliveries.stuck import DeliveryFilter, build_report_filter
-from axis.services.reports.locations import get_office_snapshot
+from axis.services.deliveries.stuck import DeliveryFilter, build_report_filter, select_unrouted
+from axis.services.reports.locations import find_office_contact, get_office_snapshot
+from axis.services.search.unrouted import UnroutedPackage
 from axis.settings import Settings
 from axis.store.delivery_search import (
     DeliveryCount,
@@ -31,7 +39,6 @@ from axis.store.delivery_search import (
 )
 from axis.store.directory import load_directory
 from axis.store.engine import transaction
-from axis.store.pending_packages import PendingPackage, list_pending_packages
 
 __all__ = [
     "SET_ASIDE_KEY",
@@ -54,16 +61,7 @@ class DeliveryGrouping(StrEnum):
 
 
 #: The key of packages that were set aside by an internal error, before any delivery.
-SET_ASIDE_KEY: Final = "set-aside"
-_VALIDATION_FAILED_CAUSE: Final = DeliveryCause(
-    owner=ResponsibleParty.OPERATOR,
-    en="an internal error prevented the axis from validating the package",
-    vi="Trục gặp lỗi khi kiểm tra gói tin",
-    next_en="fix the problem reported by `axis doctor`, then run `axis requeue` to validate the "
-    "packages again",
-    next_vi="khắc phục lỗi do `axis doctor` báo, sau đó chạy `axis requeue` để kiểm tra lại các "
-    "gói tin",
-)
+SET_ASIDE_KEY: Final = UnroutedCause.SET_ASIDE.value
 
 #: The recommended operator action for each cause that does not resolve itself.
 _RECOMMENDED_ACTIONS: Final[Mapping[str, OperatorAction]] = {
@@ -73,8 +71,6 @@ _RECOMMENDED_ACTIONS: Final[Mapping[str, OperatorAction]] = {
     "not-taken": OperatorAction.RELEASE,
     "not-confirmed": OperatorAction.RELEASE,
     "by-operator": OperatorAction.RELEASE,
-    "waits-routed": OperatorAction.RETRY,
-    "waits-fetched": OperatorAction.RETRY,
     "waits-held": OperatorAction.RELEASE,
     "waits-parked": OperatorAction.RELEASE,
 }
@@ -110,6 +106,7 @@ def count_stuck_deliveries(
     now: datetime,
     directory: Directory | None = None,
     is_brief: bool = False,
+    unrouted: Sequence[UnroutedPackage] = (),
 ) -> StuckDeliveryTotals:
     """Count the stuck deliveries that match a filter, by group.
 
@@ -117,37 +114,21 @@ def count_stuck_deliveries(
     list. Groups are ordered by their number of deliveries, then of urgent deliveries, then by age.
     The directory is loaded if it is needed and the caller passes none. With ``is_brief``, a
     document in several groups counts several times in the total, which saves a query.
+    Each selected recipient of the ``unrouted`` packages counts as a delivery.
     """
-    is_default = chosen == DeliveryFilter()
+    waiting = select_unrouted(unrouted, chosen)
     chosen = build_report_filter(chosen, settings, now)
     with transaction(engine) as connection:
         total = None if is_brief else count_matching_deliveries(connection, chosen)
         if by is DeliveryGrouping.CAUSE:
-            groups = [_build_cause_group(count) for count in count_by_cause(connection, chosen)]
-            aside = (
-                _build_failed_package_group(list_pending_packages(connection))
-                if is_default
-                else None
-            )
-            if aside is not None:
-                groups.append(aside)
-                total = total and _sum_counts([total, aside.count])
+            own = _count_unrouted(waiting, now, lambda each, _: each.cause.value)
+            groups = list(map(_build_cause_group, (*count_by_cause(connection, chosen), *own)))
         else:
             directory = directory or load_directory(connection)
-            groups = _build_directory_groups(connection, chosen, by, directory, now)
-    total = total or _sum_counts([group.count for group in groups])
+            groups = _build_directory_groups(connection, chosen, by, directory, waiting, now=now)
+    whole = [total, *_count_unrouted(waiting, now, lambda *_: "")] if total else None
+    total = _sum_counts(whole or [group.count for group in groups])
     return StuckDeliveryTotals(groups=sorted(groups, key=_get_group_sort_key), all=total)
-
-
-def expand_with_subordinates(directory: Directory, office_ids: Collection[str]) -> tuple[str, ...]:
-    """Return the given office ids plus those of all current and former subordinates."""
-    found, new = set[str](), set(office_ids)
-    while new:
-        found |= new
-        new = {
-            child for office_id in new for child in directory.iter_all_children(office_id)
-        } - found
-    return tuple(sorted(found))
 
 
 def _get_group_sort_key(group: StuckDeliveryGroup) -> tuple[int, int, float, str]:
@@ -162,21 +143,37 @@ def _build_cause_group(count: DeliveryCount) -> StuckDeliveryGroup:
         count=count,
         code=key,
         name=None,
-        cause=DELIVERY_CAUSES.get(key) or WAITING_CAUSES.get(key),
+        cause=DELIVERY_CAUSES.get(key) or WAITING_CAUSES.get(key) or UNROUTED_CAUSES.get(key),
         act=_RECOMMENDED_ACTIONS.get(key),
     )
 
 
-def _build_failed_package_group(packages: Sequence[PendingPackage]) -> StuckDeliveryGroup | None:
-    times = [package.notice.received_at for package in packages if package.cause is not None]
-    if not times:
-        return None
-    count = DeliveryCount(
-        key=SET_ASIDE_KEY, deliveries=len(times), documents=len(times), urgent=0, oldest=min(times)
+def _count_unrouted(
+    unrouted: Sequence[UnroutedPackage],
+    now: datetime,
+    get_key: Callable[[UnroutedPackage, str], str | None],
+) -> list[DeliveryCount]:
+    """Count recipients by a key. Those without a key are counted by their cause."""
+    return _merge_counts(
+        DeliveryCount(
+            key=key,
+            deliveries=count,
+            documents=1,
+            urgent=count if each.package.priority else 0,
+            oldest=each.since,
+            new=count if now - each.since < timedelta(days=1) else 0,
+            cause=each.cause.value if key is None else None,
+        )
+        for each in unrouted
+        for key, count in Counter(get_key(each, code) for code in each.recipients or [""]).items()
     )
-    return StuckDeliveryGroup(
-        count=count, code=SET_ASIDE_KEY, name=None, cause=_VALIDATION_FAILED_CAUSE
-    )
+
+
+def _merge_counts(counts: Iterable[DeliveryCount]) -> list[DeliveryCount]:
+    groups: dict[tuple[str | None, str | None], list[DeliveryCount]] = {}
+    for count in counts:
+        groups.setdefault((count.key, count.cause), []).append(count)
+    return [replace(_sum_counts(same), key=key, cause=c) for (key, c), same in groups.items()]
 
 
 def _sum_counts(counts: Sequence[DeliveryCount]) -> DeliveryCount:
@@ -185,6 +182,7 @@ def _sum_counts(counts: Sequence[DeliveryCount]) -> DeliveryCount:
         deliveries=sum(count.deliveries for count in counts),
         documents=sum(count.documents for count in counts),
         urgent=sum(count.urgent for count in counts),
+        new=sum(count.new for count in counts),
         oldest=min((count.oldest for count in counts if count.oldest is not None), default=None),
     )
 
@@ -194,21 +192,25 @@ def _build_directory_groups(
     chosen: DeliveryFilter,
     by: DeliveryGrouping,
     directory: Directory,
+    unrouted: Sequence[UnroutedPackage],
+    *,
     now: datetime,
 ) -> list[StuckDeliveryGroup]:
     """Count deliveries by system, office or province, using names from the directory."""
     if by is DeliveryGrouping.SYSTEM:
-        return [
-            _build_system_group(count, directory) for count in count_by_system(connection, chosen)
-        ]
-    offices = count_by_office(connection, chosen)
-    places = {
-        office_id: get_office_snapshot(directory, office_id, at=now)
-        for count in offices
-        if (office_id := count.key) is not None
-    }
+        counts = count_by_system(connection, chosen)
+        counts += _count_unrouted(unrouted, now, lambda *_: None)
+        return [_build_system_group(count, directory) for count in counts]
+
+    def find_office(_: UnroutedPackage, code: str) -> str | None:
+        holders = directory.get_code_holders(code)
+        return holders[-1].office_id if holders else None
+
+    counts = count_by_office(connection, chosen) + _count_unrouted(unrouted, now, find_office)
+    places = {c.key: get_office_snapshot(directory, c.key, at=now) for c in counts if c.key}
+    others = [_build_system_group(count, directory) for count in counts if count.key is None]
     if by is DeliveryGrouping.OFFICE:
-        return [
+        return others + [
             StuckDeliveryGroup(
                 count=count,
                 code=place.code or place.office_id,
@@ -218,15 +220,23 @@ def _build_directory_groups(
                 if contact
                 else "",
             )
-            for count in offices
-            for place in [places[count.key or ""]]
+            for count in _merge_counts(counts)
+            if (place := places.get(count.key or ""))
             for contact in [find_office_contact(directory, place, now)]
         ]
     names = {place.province: place.province_name for place in places.values()}
     provinces = {key: place.province for key, place in places.items() if place.province}
-    return [
+
+    def find_province(each: UnroutedPackage, code: str) -> str | None:
+        office_id = find_office(each, code)
+        return office_id and provinces.get(office_id, "")
+
+    counts = count_by_group(connection, chosen, provinces)
+    own = _count_unrouted(unrouted, now, find_province)
+    counts += [replace(count, key=count.key or None) for count in own if count.key is not None]
+    return others + [
         StuckDeliveryGroup(count=count, code=count.key, name=names.get(count.key or ""))
-        for count in count_by_group(connection, chosen, provinces)
+        for count in _merge_counts(counts)
     ]
 
 

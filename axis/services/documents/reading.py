@@ -7,6 +7,8 @@ together through the document tables.
 from __future__ import annotations
 
 from collections.abc import Collection, Iterable, Sequence
+from dataclasses import replace
+from functools import partial
 from typing import Final
 from uuid import UUID
 
@@ -21,17 +23,14 @@ from axis.delivery.visibility import DocumentScope
 from axis.errors import AxisError
 from axis.store import documents as store
 from axis.store.document_migration import find_related_packages
+from axis.store.document_names import add_similar_numbers, find_document_names
 from axis.store.messages import list_case_packages, list_package_cases
-from axis.store.packages import (
-    find_package,
-    find_packages,
-    find_packages_by_reference,
-    list_document_packages,
-)
-from axis.store.visibility import filter_office_packages
+from axis.store.packages import find_packages, list_document_packages, select_packages
 
 #: Maximum number of packages other than statuses in a history; longer chains are truncated.
 MAX_HISTORY_PACKAGES: Final = 1000
+#: A lookup of one document loads at most this many of the packages that have its name.
+MAX_NAMED_PACKAGES: Final = 200
 #: Maximum number of documents listed in an error about an ambiguous name.
 MAX_LISTED_CANDIDATES: Final = 20
 
@@ -43,17 +42,20 @@ def find_packages_by_id_or_name(
     *,
     scope: DocumentScope | None = None,
 ) -> list[Package]:
-    """Return the packages that match a package id, DocumentId or document number.
+    """Return the packages that have a name; see :func:`find_document_names`.
 
-    With ``scope``, only the packages that are visible in it are returned.
+    Other spellings of a number count only if no package has the typed one. With ``scope``, only the
+    packages that are visible in it are returned.
     """
-    try:
-        package = find_package(connection, UUID(name))
-    except ValueError:
-        package = None
-    if package and (scope is None or filter_office_packages(connection, [package.id], scope)):
-        return [package]
-    return find_packages_by_reference(connection, name, party=party, scope=scope)
+    names = find_document_names(connection, name, scope)
+    select = partial(select_packages, connection, scope=scope, limit=MAX_NAMED_PACKAGES)
+    if names.package_ids and (
+        found := select(replace(names, spellings=frozenset()).build_filter())
+    ):
+        return found
+    return select(names.build_filter(), party=party) or select(
+        add_similar_numbers(connection, names, name).build_filter(), party=party
+    )
 
 
 def select_named_papers(connection: sa.Connection, named: Sequence[Package]) -> list[Package]:

@@ -46,10 +46,10 @@ def list_alarms(
     return [(alarm, _find_alert_state(alarm, alert_states)) for alarm in listed], silences
 
 
-def list_alert_messages(engine: sa.Engine) -> list[AlertMessage]:
+def list_alert_messages(engine: sa.Engine, limit: int | None = 100) -> list[AlertMessage]:
     """Return the most recent alert messages, newest first."""
     with transaction(engine) as connection:
-        return alarms.select_alert_messages(connection)
+        return alarms.select_alert_messages(connection, limit=limit)
 
 
 def find_check_result(engine: sa.Engine, name: str) -> CheckResult | None:

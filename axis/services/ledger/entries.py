@@ -22,6 +22,21 @@ from axis.store.ledger import (
 _BATCH_SIZE: Final = 2_000
 
 
+def count_entries(engine: sa.Engine, log: int | None) -> int:
+    """Return the size of a log, by default of the newest.
+
+    Raises:
+        AxisError: ``ledger.no-checkpoint``: there is no log with this number.
+        DatabaseUnavailableError: the database cannot be reached.
+    """
+    with transaction(engine) as connection:
+        year = find_latest_log(connection) if log is None else log
+        size = 0 if year is None else find_log_size(connection, year)
+    if not size and log is not None:
+        raise AxisError("ledger.no-checkpoint", log=log)
+    return size or 0
+
+
 def list_entries(
     engine: sa.Engine, *, log: int | None = None, start: int | None = None, limit: int = 50
 ) -> Iterator[StoredLedgerEntry]:

@@ -76,30 +76,28 @@ def list_offices(
     level: str | None = None,
     below: str | None = None,
     unconnected: bool = False,
+    below_ids: Sequence[str] = (),
 ) -> list[OfficeListing]:
     """Return the offices that are active or suspended at a given time.
 
     Offices are listed in the order in which they were recorded. ``level`` restricts them to one
-    level, ``below`` to the subordinates of the office with this code, and ``unconnected`` to
-    offices that no connected system serves.
+    level, ``below`` and ``below_ids`` to the subordinates of the offices with this code or these
+    ids, and ``unconnected`` to offices that no connected system serves.
 
     Raises:
         OfficeUnknownError: no office has or had the code ``below``.
         DatabaseUnavailableError: the database cannot be reached.
     """
     directory = load_current_directory(engine)
-    under = None
-    if below:
-        under = set(
-            _iter_subordinate_ids(directory, find_office_record(directory, below, at).office_id, at)
-        )
+    tops = [*below_ids, *([find_office_record(directory, below, at).office_id] if below else [])]
+    under = {key for top in tops for key in _iter_subordinate_ids(directory, top, at)}
     offices = []
     for record in directory.iter_records():
         office = get_office_at(record, to_micros(at))
         if (
             office.state not in (OfficeState.CLOSED, OfficeState.PLANNED)
             and level in (None, office.level)
-            and (under is None or office.office_id in under)
+            and (not tops or office.office_id in under)
         ):
             offices.append(_build_office_listing(directory, office, at))
     if unconnected:

@@ -22,7 +22,13 @@ from axis.delivery.replies import list_answered_names
 from axis.delivery.states import DeliveryState
 from axis.delivery.statuses import build_status_entry
 from axis.delivery.values import Delivery, Package
-from axis.envelope.values import CustomMessage, DocumentEnvelope, Envelope, StatusEnvelope
+from axis.envelope.values import (
+    PRIORITY_LABELS,
+    CustomMessage,
+    DocumentEnvelope,
+    Envelope,
+    StatusEnvelope,
+)
 from axis.errors import Refusal
 from axis.ledger.entry import EntrySealer, LedgerEntry, SealedLedgerEntry
 from axis.ledger.events import RECEIVER_FACT, RECEIVER_HOLDER, LedgerEvent
@@ -155,6 +161,7 @@ def build_refused_records(
     """
     notice = judged.notice
     envelope = judged.inspection.envelope if judged.inspection else None
+    priority = _get_priority(envelope) if envelope else None  # it may be why the package is refused
     written = refusal.facts.get("document_id")
     document_id = envelope.named if envelope else str(written) if written else None
     entry = sealer.seal(
@@ -184,6 +191,7 @@ def build_refused_records(
         sign=envelope.sign if envelope else None,
         subject=envelope.title if envelope else None,
         sender=envelope.sender.organ_id if envelope else None,
+        priority=priority if priority in range(len(PRIORITY_LABELS)) else None,
     )
     entries = () if refusal.code == judged.refused_before else (entry,)
     return PackageRecords(package=package, deliveries=(), entries=entries)

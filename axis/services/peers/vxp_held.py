@@ -16,16 +16,21 @@ from uuid import UUID
 
 import sqlalchemy as sa
 
-from axis.bilingual import BilingualText
 from axis.delivery.backoff import RetryPolicy, compute_backoff
 from axis.delivery.causes import FAILURE_CAUSES, LinkCause
 from axis.delivery.ids import derive_package_id
 from axis.delivery.states import FINAL_STATES
-from axis.delivery.values import Delivery
+from axis.delivery.values import Delivery, Package
 from axis.directory.codes import list_code_spellings
 from axis.directory.moves import has_moved_back, is_outside_code
-from axis.errors import AxisError, Lang, Refusal
+from axis.errors import AxisError, Refusal
 from axis.services.peers.vxp_receiving import NOT_SERVED_CODE, ListedItem
+from axis.services.search.unrouted import (
+    describe_remedy,
+    list_unrouted_packages,
+    read_package_header,
+)
+from axis.settings import Settings
 from axis.store.deliveries import list_package_deliveries
 from axis.store.delivery_search import DeliveryFilter, FailureScope, select_deliveries
 from axis.store.directory import load_latest_directory
@@ -46,28 +51,11 @@ from axis.store.vxp_received import (
     update_received_items,
 )
 
-__all__ = ["HeldItem", "HeldState"]
+__all__ = ["HeldItem", "HeldState", "describe_remedy"]
 
 #: The retry intervals for a package that cannot be accepted at the moment.
 HOLD_RETRY_POLICY: Final = RetryPolicy(first=timedelta(seconds=5), most=timedelta(minutes=15))
 LEFT_CODE: Final = "peer.left-to-other-axis"
-_CONTENT_PREFIXES: Final = frozenset({"attachment", "business", "envelope", "schema", "status"})
-_CONTENT_REMEDY: Final = BilingualText(
-    en="give the sender this reason and ask for a corrected package, then run `axis peer refuse`",
-    vi="báo lý do này cho nơi gửi và đề nghị gửi gói tin đã sửa, sau đó chạy `axis peer refuse`",
-)
-_SENDER_REMEDY: Final = BilingualText(
-    en="if the sender uses the national axis directly, run `axis peer move` with `--back`; if it "
-    "uses this axis, ask whether its recipients have the document, then run `axis peer refuse`",
-    vi="nếu nơi gửi kết nối trực tiếp với Trục quốc gia, chạy `axis peer move` kèm `--back`; nếu "
-    "nơi gửi dùng Trục này, xác minh nơi nhận đã có văn bản rồi chạy `axis peer refuse`",
-)
-_SIGNATURE_REMEDY: Final = BilingualText(
-    en="allow weak signatures with `axis policy signing {} legacy-unsigned "
-    "--until DATE --why REASON`",
-    vi="cho phép chữ ký yếu bằng `axis policy signing {} legacy-unsigned "
-    "--until DATE --why REASON`",
-)
 #: This exceeds the number of deliveries of any package.
 _MAX_DELIVERIES: Final = 100_000
 
@@ -78,17 +66,6 @@ def list_held_items(
     """Return the incoming packages that have not reached their offices, oldest first."""
     with transaction(engine) as connection:
         return select_held_items(connection, system_id, with_refused=with_refused)
-
-
-def describe_remedy(item: HeldItem, lang: Lang) -> str:
-    """Return the operator's next step. The hints of most refusals are written for a sender."""
-    code = item.refusal.code
-    if code == "sender.not-of-system":
-        return _SENDER_REMEDY.in_language(lang)
-    if code.startswith("signature."):
-        return _SIGNATURE_REMEDY.in_language(lang).format(item.system_id)
-    is_content = code.partition(".")[0] in _CONTENT_PREFIXES and code != "envelope.too-large"
-    return _CONTENT_REMEDY.in_language(lang) if is_content else item.refusal.hint(lang)
 
 
 def require_held_item(engine: sa.Engine, system_id: str, doc_id: str) -> HeldItem:
@@ -113,15 +90,23 @@ def hold_item(
     now: datetime,
     digest: bytes | None = None,
     is_listed: bool = True,
+    settings: Settings | None = None,
 ) -> None:
-    """Record why a package is left unconfirmed, its stored bytes, and when to try it again."""
+    """Record why a package is left unconfirmed, its stored bytes, and when to try it again.
+
+    With ``settings``, its number and subject are recorded too, so that searches find it quickly.
+    """
     was_waiting = before is not None and before.refusal.code == NOT_SERVED_CODE
     if refusal.code == NOT_SERVED_CODE and not (is_listed or was_waiting):
         refusal = AxisError(LEFT_CODE, address=refusal.facts["address"]).refusal
     tries = before.tries + 1 if before else 1
     wait = compute_backoff(tries, HOLD_RETRY_POLICY, chance=random.random())  # noqa: S311  spreads retries
     digest = digest or (before.digest if before else None)
+    header = before.header if before and before.digest == digest else None
+    if header is None and digest and settings:
+        header = read_package_header(engine, settings, digest)[0] or None
     held = HeldItem(
+        header=header,
         system_id=system_id,
         doc_id=item.doc_id,
         sender=item.sender,
@@ -311,3 +296,19 @@ def _build_item(record: ReceivedItem, failed: Sequence[Delivery], now: datetime)
         digest=record.digest,
         package_id=record.package_id,
     )
+
+
+def list_held_with_packages(
+    engine: sa.Engine,
+    settings: Settings,
+    system_id: str | None = None,
+    *,
+    with_refused: bool = False,
+) -> list[tuple[HeldItem, Package | None]]:
+    """Return the held items, each with its package's header if that is known."""
+    items = list_held_items(engine, system_id, with_refused=with_refused)
+    unrouted = list_unrouted_packages(engine, settings, is_brief=True) if items else []
+    known = {each.package.id: each.package for each in unrouted}
+    with transaction(engine) as connection:
+        known |= find_packages(connection, {item.package_id for item in items if item.package_id})
+    return [(item, known.get(item.package_id) if item.package_id else None) for item in items]

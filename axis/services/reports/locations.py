@@ -18,6 +18,7 @@ from axis.directory.records import OfficeRecord, find_valid_fact, get_code_at, g
 from axis.directory.snapshot import Directory
 from axis.directory.values import (
     MAX_TIMESTAMP,
+    ContactFact,
     OfficeLevel,
     OfficeState,
     ParentFact,
@@ -150,3 +151,15 @@ def _find_latest_fact(facts: Iterable[FactT], t: int) -> FactT | None:
         past = [fact for fact in live if fact.end <= t]
         fact = past[-1] if past else (live[0] if live else None)
     return fact
+
+
+def find_office_contact(
+    directory: Directory, place: OfficeSnapshot, at: datetime
+) -> ContactFact | None:
+    """Return an office's contact details, falling back to its nearest parent office."""
+    for office_id in (place.office_id, *place.above):
+        record = directory.get_record(office_id)
+        contact = find_valid_fact(record.contacts, to_micros(at)) if record else None
+        if contact is not None and (contact.phone or contact.email):
+            return contact
+    return None

@@ -54,6 +54,8 @@ def describe_scope(scope: ReportScope, lang: Lang) -> list[str]:
         text = name if scope.office_id else both.in_language(lang)
     elif scope.level:
         text = LEVEL_NAMES[scope.level].in_language(lang)
+    elif scope.name:
+        text = scope.name
     elif scope.office_ids is not None:
         text = BilingualText(vi="các cơ quan được chọn", en="selected offices").in_language(lang)
     else:

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Collection, Iterable
+from collections.abc import Callable, Collection, Iterable, Sequence
 from dataclasses import dataclass, replace
 from datetime import datetime
 from enum import StrEnum
@@ -10,8 +10,9 @@ from typing import Protocol, TypeVar
 
 import sqlalchemy as sa
 
+from axis.directory.resolution import find_code_holder
 from axis.directory.snapshot import Directory
-from axis.directory.values import OfficeLevel
+from axis.directory.values import OfficeLevel, to_micros
 from axis.errors import AxisError
 from axis.services.reports.locations import OfficeSnapshot, get_office_snapshot
 from axis.store.directory import load_directory
@@ -48,10 +49,13 @@ class ReportScope:
     name: str = ""  #: name for titles and file names
     place: OfficeSnapshot | None = None  #: set if the scope is a single office or a province
     office_ids: frozenset[str] | None = None  #: if set, all other offices are excluded
+    province_ids: frozenset[str] = frozenset()  #: if set, all other provinces are excluded
 
     def includes(self, place: OfficeSnapshot) -> bool:
         """Return whether an office is included in the report scope."""
         if self.office_ids is not None and place.office_id not in self.office_ids:
+            return False
+        if self.province_ids and place.province_id not in self.province_ids:
             return False
         if self.office_id:
             return place.office_id == self.office_id
@@ -132,21 +136,36 @@ def resolve_report_scope(
     if directory is None or not (office or province):
         return ReportScope(level=level, name=level)
     code = office or province
-    office_found = directory.find(code, at)
-    holders = directory.get_code_holders(code) or directory.get_code_holders(code.strip().upper())
-    office_id = (
-        office_found.office_id if office_found else (holders[-1].office_id if holders else None)
-    )
-    if office_id is None:
+    holders = directory.get_code_holders(code.strip())
+    if not holders:
         raise AxisError("report.office-unknown", office=code)
-    place = get_office_snapshot(directory, office_id, at=at)
-    if office:
-        return ReportScope(office_id=office_id, name=place.code or code, place=place)
-    if place.province_id != place.office_id:
-        raise AxisError(
-            "report.not-a-province", office=code, name=place.name, level=place.level or "–"
-        )
-    return ReportScope(province_id=place.province_id, name=place.code or code, place=place)
+    holder = find_code_holder(holders, to_micros(at)) or holders[-1]
+    return build_report_scope(directory, [holder.office_id], at=at, is_provinces=not office)
+
+
+def build_report_scope(
+    directory: Directory, office_ids: Sequence[str], *, at: datetime, is_provinces: bool
+) -> ReportScope:
+    """Return the report scope for one or more offices, or provinces with all their offices.
+
+    Raises:
+        AxisError: ``report.not-a-province``: one of the provinces is another kind of office.
+    """
+    places = [get_office_snapshot(directory, office_id, at=at) for office_id in office_ids]
+    for place in places if is_provinces else ():
+        if place.province_id != place.office_id:
+            level = place.level or "–"
+            raise AxisError(
+                "report.not-a-province", office=place.code, name=place.name, level=level
+            )
+    scope, first = ReportScope(name=", ".join(place.code for place in places)), places[0]
+    if len(places) > 1:
+        ids = frozenset(office_ids)
+        return replace(scope, province_ids=ids) if is_provinces else replace(scope, office_ids=ids)
+    scope = replace(scope, place=first)
+    if is_provinces:
+        return replace(scope, province_id=first.office_id)
+    return replace(scope, office_id=first.office_id)
 
 
 def get_grouping_key(by: ReportGrouping) -> Callable[[OfficeSnapshot], tuple[str, ...]]:

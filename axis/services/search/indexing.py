@@ -1,42 +1,22 @@
-"""Build the search index in a background job of the scheduler.
-
-A new document can be found by its number immediately, and by its words some seconds later.
-"""
+"""Build the search index in a background job of the scheduler."""
 
 from __future__ import annotations
 
-from datetime import datetime, timedelta
+from datetime import datetime
 from typing import Final
 
 import sqlalchemy as sa
 
-from axis.formats.spelling import extract_search_words
 from axis.store.engine import transaction
-from axis.store.search import (
-    SearchIndexEntry,
-    find_last_indexed_time,
-    find_receiving_offices,
-    list_redirected_packages,
-    list_unindexed_packages,
+from axis.store.search_index import (
+    INDEX_OVERLAP,
+    find_unindexed_time,
+    iter_missing_entries,
     save_search_index_entries,
 )
 
 #: Packages per transaction.
 INDEX_BATCH_SIZE: Final = 1000
-#: A relay's transaction may commit packages that are this old.
-INDEX_OVERLAP: Final = timedelta(minutes=10)
-#: Maximum offices indexed per document. Beyond this limit, a document is found by its words only.
-MAX_INDEXED_OFFICES: Final = 20_000
-
-
-def has_new_documents(engine: sa.Engine, *, since: datetime) -> bool:
-    """Return whether any package validated since a given time still needs to be indexed.
-
-    Raises:
-        DatabaseUnavailableError: the database cannot be reached.
-    """
-    with transaction(engine) as connection:
-        return bool(list_unindexed_packages(connection, since=since, limit=1))
 
 
 class SearchIndexer:
@@ -64,36 +44,11 @@ class SearchIndexer:
 
     def _index_batch(self, now: datetime) -> tuple[int, bool]:
         with transaction(self._engine) as connection:
-            newest = find_last_indexed_time(connection)
-            known = [
-                timestamp for timestamp in (newest, self._last_scan_at) if timestamp is not None
-            ]
-            since = max(known) - INDEX_OVERLAP if known else None
-            rows = list_unindexed_packages(connection, since=since, limit=INDEX_BATCH_SIZE)
-            more = len(rows) == INDEX_BATCH_SIZE
-            if not more:
-                rows += list_redirected_packages(connection, since=now - INDEX_OVERLAP)
-            unique = {row.id: row for row in rows}
-            offices = find_receiving_offices(connection, list(unique)) if unique else {}
-            save_search_index_entries(
-                connection,
-                [
-                    SearchIndexEntry(
-                        package_id=row.id,
-                        at=row.decided_at,
-                        words=extract_search_words(row.subject, row.sign),
-                        offices=_list_indexed_offices(
-                            row.sender_office, offices.get(row.id, set())
-                        ),
-                    )
-                    for row in unique.values()
-                ],
-            )
+            scanned = self._last_scan_at and min(self._last_scan_at, now) - INDEX_OVERLAP
+            since = max(filter(None, (find_unindexed_time(connection, now), scanned)), default=None)
+            entries = list(iter_missing_entries(connection, since=since, limit=INDEX_BATCH_SIZE))
+            save_search_index_entries(connection, entries)
+        more = len(entries) == INDEX_BATCH_SIZE
         if not more:
             self._last_scan_at = now
-        return len(rows), more
-
-
-def _list_indexed_offices(sender: str | None, recipients: set[str]) -> tuple[str, ...]:
-    ordered = sorted(recipients)[:MAX_INDEXED_OFFICES]
-    return tuple(dict.fromkeys([*([sender] if sender else []), *ordered]))
+        return len(entries), more

@@ -1,11 +1,17 @@
-"""Find documents: first by exact id or number, then by words."""
+"""Search documents by name, by words and by a selection, in pages or as a stream.
+
+The functions raise ``DatabaseUnavailableError`` if the database cannot be reached.
+"""
 
 from __future__ import annotations
 
-import sys
-from collections.abc import Collection, Iterable, Mapping, Sequence
-from dataclasses import dataclass
+import heapq
+import struct
+from collections.abc import Collection, Iterator, Mapping, Sequence
+from contextlib import contextmanager
+from dataclasses import dataclass, replace
 from datetime import datetime
+from tempfile import SpooledTemporaryFile
 from typing import Final
 from uuid import UUID
 
@@ -18,42 +24,40 @@ from axis.delivery.progress import DocumentProgress, summarize_progress
 from axis.delivery.states import DeliveryState
 from axis.delivery.values import Package
 from axis.delivery.visibility import DocumentScope
-from axis.directory.search import OfficeNameIndex
 from axis.errors import AxisError
+from axis.formats.spelling import extract_search_words, list_word_spellings
 from axis.services.documents.reading import (
-    find_packages_by_id_or_name,
+    MAX_HISTORY_PACKAGES,
     list_distinct_documents,
     read_changed_states,
 )
-from axis.store.directory import load_directory
-from axis.store.engine import transaction
+from axis.services.search.unrouted import UnroutedPackage
+from axis.store.document_names import (
+    DocumentNames,
+    add_similar_numbers,
+    find_document_names,
+    get_hex_digits,
+)
+from axis.store.engine import read_transaction
 from axis.store.errors import DatabaseUnavailableError
-from axis.store.packages import find_packages, find_packages_by_reference
+from axis.store.messages import find_cases_by_key, list_case_packages
+from axis.store.packages import find_packages, select_packages
 from axis.store.search import (
+    MAX_COUNTED_MATCHES,
     DocumentStatusFilter,
+    PackageSearch,
     SearchCursor,
-    SearchHits,
     SearchQuery,
     count_delivery_states,
-    find_matching_documents,
+    limit_statement_time,
 )
-from axis.store.types import select_type_roles
-from axis.store.visibility import filter_office_packages
 
-__all__ = [
-    "DocumentSearchResult",
-    "DocumentStatusFilter",
-    "SearchCursor",
-    "SearchQuery",
-    "SearchResultPage",
-    "match_office_ids",
-    "search_documents",
-    "search_office_ids",
-]
+__all__ = ["MAX_COUNTED_MATCHES", "DocumentStatusFilter", "SearchCursor", "SearchQuery"]
 
-#: Maximum number of offices that a search filters by.
-MAX_FILTER_OFFICES: Final = 100
+#: The number of results that a stream loads together.
+BATCH_SIZE: Final = 1000
 _QUERY_CANCELED_SQLSTATE: Final = "57014"  # SQLSTATE query_canceled: the statement timed out
+_ID_BYTES: Final = 16
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -63,6 +67,7 @@ class DocumentSearchResult:
     package: Package
     states: Mapping[DeliveryState, int]
     document: DocumentState | None = None  #: set if the document has further packages or requests
+    unrouted: UnroutedPackage | None = None
 
     @property
     def outcome(self) -> DocumentOutcome:
@@ -72,6 +77,9 @@ class DocumentSearchResult:
     @property
     def sum(self) -> DocumentProgress:
         """The overall progress of the document."""
+        unrouted = self.unrouted
+        if unrouted and (not unrouted.is_stored or (unrouted.is_open and self.package.accepted)):
+            return unrouted.progress
         if self.document is not None and not (is_update(self.package) or is_recall(self.package)):
             return self.document.progress
         return summarize_progress(self.states, accepted=self.package.accepted)
@@ -81,18 +89,77 @@ class DocumentSearchResult:
 class SearchResultPage:
     """A page of search results."""
 
-    #: exact matches of the id or number: one document, or several with the same number
+    #: matches of the id or number, oldest first: one document, or several with the same number
     named: tuple[DocumentSearchResult, ...]
     fitting: tuple[DocumentSearchResult, ...]  #: newest first
     after: SearchCursor | None  #: cursor of the next page
-    #: if the search stopped early: the date back to which it has searched
-    looked_back_to: datetime | None
-    is_ambiguous: bool = False  #: whether ``named`` has the packages of several documents
+    total: int = 0  #: of all pages; if it exceeds ``MAX_COUNTED_MATCHES``, there may be more
+    looked_back_to: datetime | None = None  #: always None, because no search stops early
+    is_ambiguous: bool = False  #: whether the name fits the packages of several documents
+
+    @property
+    def results(self) -> list[DocumentSearchResult]:
+        """All results of the page, newest first."""
+        return sorted((*self.named, *self.fitting), key=lambda r: _place(r.package), reverse=True)
 
     @property
     def only(self) -> UUID | None:
         """The package id of the exact match, or None unless exactly one document matches."""
         return self.named[-1].package.id if self.named and not self.is_ambiguous else None
+
+
+class DocumentSearch:
+    """A search within one transaction, over the stored and the unrouted packages."""
+
+    def __init__(
+        self,
+        connection: sa.Connection,
+        wanted: SearchQuery,
+        unrouted: Sequence[UnroutedPackage],
+        *,
+        also_words: bool = False,
+    ) -> None:
+        """Look the text up as a name, and as words if nothing has it or with ``also_words``."""
+        text, scope, selection = wanted.text.strip(), wanted.only_of, wanted.criteria
+        self._text, self._names = text, find_names_with_cases(connection, text, scope)
+        is_name = any(is_named(each, text, self._names) for each in unrouted) or bool(
+            text and select_packages(connection, self._names.build_filter(), scope=scope, limit=1)
+        )
+        is_name = is_name and bool(self._names.package_ids or "/" in text) and not also_words
+        words = () if is_name else wanted.words
+        self.unrouted = {each.package.id: each for each in unrouted}
+        self._chosen = {
+            each.package.id: narrowed
+            for each in unrouted
+            if not text or is_named(each, text, self._names) or _has_words(each.package, words)
+            if (narrowed := each.narrow(selection))
+        }
+        self.unrouted |= self._chosen
+        self._own = [_place(u.package) for u in self._chosen.values() if not u.is_stored]
+        self._stored = PackageSearch(
+            connection,
+            wanted,
+            names=self._names if text else None,
+            words=words,
+            also=[key for key, each in self._chosen.items() if each.is_stored],
+        )
+
+    def find_page(self, after: SearchCursor | None, limit: int) -> tuple[list[SearchCursor], int]:
+        """Return up to ``limit`` matches after a cursor, and the total."""
+        hits = self._stored.find_page(after, limit)
+        own = [place for place in self._own if after is None or place < after]
+        return sorted((*hits.places, *own), reverse=True)[:limit], hits.total + len(self._own)
+
+    def iter_ids(self) -> Iterator[UUID]:
+        """Yield the ids of all matches, newest first."""
+        places = heapq.merge(self._stored.iter_all(), sorted(self._own, reverse=True), reverse=True)
+        return (key for _, key in places)
+
+    def has_name(self, result: DocumentSearchResult) -> bool:
+        """Return whether a result was found by its name, and not only by words."""
+        if result.unrouted and is_named(result.unrouted, self._text, self._names):
+            return True
+        return self._names.is_exact(result.package) or self._names.is_similar(result.package)
 
 
 def search_documents(
@@ -102,6 +169,8 @@ def search_documents(
     after: SearchCursor | None = None,
     limit: int = 20,
     also_words: bool = False,
+    unrouted: Sequence[UnroutedPackage] = (),
+    is_timed: bool = True,
 ) -> SearchResultPage:
     """Search for documents and return one page of results.
 
@@ -109,38 +178,130 @@ def search_documents(
         engine: the database.
         wanted: the query.
         after: the cursor from the previous page.
-        limit: maximum number of results matched by words; exact matches are added to them.
+        limit: maximum number of results.
         also_words: search by words too, even if a number matches exactly.
+        unrouted: the packages without deliveries that the account may read.
+        is_timed: give up after some seconds, as a web page must.
 
     Raises:
         AxisError: ``search.nothing-wanted``: the query has no condition, and is not restricted to
             a scope.
         AxisError: ``search.too-wide``: the search took too long.
-        DatabaseUnavailableError: the database cannot be reached.
     """
     if wanted.is_empty and wanted.only_of is None:
         raise AxisError("search.nothing-wanted")
+    with _translate_timeout(), read_transaction(engine) as connection:
+        if is_timed:
+            limit_statement_time(connection)
+        search = DocumentSearch(connection, wanted, unrouted, also_words=also_words)
+        places, total = search.find_page(after, limit + 1)
+        ids = [key for _, key in places[:limit]]
+        results = load_search_results(connection, ids, wanted.only_of, search.unrouted)
+        named = [result for result in reversed(results) if search.has_name(result)]
+        packages = [result.package for result in named]
+        is_ambiguous = (
+            bool(after or places[limit:])
+            or len(list_distinct_documents(connection, packages)) > 1
+            or (
+                len({(p.system_id, p.document_id or p.id) for p in packages}) > 1
+                and not all(package.accepted for package in packages)
+            )
+        )
+    return SearchResultPage(
+        named=tuple(named),
+        fitting=tuple(result for result in results if not search.has_name(result)),
+        after=places[limit - 1] if places[limit:] else None,
+        total=total,
+        is_ambiguous=is_ambiguous,
+    )
+
+
+def iter_search_results(
+    engine: sa.Engine,
+    wanted: SearchQuery,
+    unrouted: Sequence[UnroutedPackage],
+    *,
+    also_words: bool = False,
+) -> Iterator[list[DocumentSearchResult]]:
+    """Yield all results of a search in batches, newest first, with bounded memory.
+
+    The matches are those of one moment. Their ids wait in a temporary file, so that a slow reader
+    holds no transaction open.
+    """
+    with SpooledTemporaryFile(1024 * 1024) as ids:
+        with read_transaction(engine) as connection:
+            search = DocumentSearch(connection, wanted, unrouted, also_words=also_words)
+            for key in search.iter_ids():
+                ids.write(key.bytes)
+        ids.seek(0)
+        while data := ids.read(_ID_BYTES * BATCH_SIZE):
+            batch = [UUID(bytes=key) for (key,) in struct.iter_unpack(f"{_ID_BYTES}s", data)]
+            with read_transaction(engine) as connection:
+                results = load_search_results(connection, batch, wanted.only_of, search.unrouted)
+            yield results
+
+
+def load_search_results(
+    connection: sa.Connection,
+    ids: Sequence[UUID],
+    scope: DocumentScope | None,
+    unrouted: Mapping[UUID, UnroutedPackage],
+) -> list[DocumentSearchResult]:
+    """Return the results for some packages. A scope sees only its part of what others sent."""
+    packages = find_packages(connection, ids)
+    states = count_delivery_states(connection, ids, only_of=scope)
+    sent = {key for key, package in packages.items() if scope is None or scope.has_sent(package)}
+    documents = read_changed_states(connection, sent)
+    if scope is not None:
+        documents |= read_changed_states(
+            connection, packages.keys() - sent, offices=scope.office_ids
+        )
+    return [
+        DocumentSearchResult(
+            package=packages.get(key) or unrouted[key].package,
+            states=states.get(key, {}),
+            document=next(iter(documents.get(key, ())), None),
+            unrouted=unrouted.get(key),
+        )
+        for key in ids
+    ]
+
+
+def find_names_with_cases(
+    connection: sa.Connection, text: str, scope: DocumentScope | None
+) -> DocumentNames:
+    """Return everything that a text may name, including the messages of a case with that key."""
+    names = add_similar_numbers(connection, find_document_names(connection, text, scope), text)
+    if text.strip() and (cases := find_cases_by_key(connection, text.strip())):
+        ids = list_case_packages(connection, cases, limit=MAX_HISTORY_PACKAGES)
+        return replace(names, package_ids=names.package_ids.union(ids))
+    return names
+
+
+def is_named(unrouted: UnroutedPackage, text: str, names: DocumentNames) -> bool:
+    """Return whether a text is one of the names of an unrouted package."""
+    package, digits = unrouted.package, get_hex_digits(text)
+    return (
+        names.is_exact(package)
+        or names.is_similar(package)
+        or (unrouted.held is not None and unrouted.held.doc_id.lower() == text.strip().lower())
+        or any(digits and key.startswith(digits) for key in (package.id.hex, package.digest.hex()))
+    )
+
+
+def _has_words(package: Package, words: Collection[str]) -> bool:
+    own = set(extract_search_words(package.subject, package.sign))
+    return bool(words) and not any(own.isdisjoint(list_word_spellings(word)) for word in words)
+
+
+def _place(package: Package) -> SearchCursor:
+    return package.decided_at, package.id
+
+
+@contextmanager
+def _translate_timeout() -> Iterator[None]:
     try:
-        with transaction(engine) as connection:
-            named = _find_exact_matches(connection, wanted) if after is None else []
-            listed = (
-                SearchHits(ids=(), after=None)
-                if named and (wanted.package_id is not None or not also_words)
-                else find_matching_documents(connection, wanted, after=after, limit=limit)
-            )
-            seen = {package.id for package in named}
-            visible: Collection[UUID] = listed.ids
-            if wanted.only_of is not None:  # the index may still name a delivery's former office
-                visible = filter_office_packages(connection, listed.ids, wanted.only_of)
-            packages = find_packages(connection, visible)
-            rest = [packages[key] for key in listed.ids if key in packages and key not in seen]
-            ids = [package.id for package in (*named, *rest)]
-            states = count_delivery_states(connection, ids, only_of=wanted.only_of)
-            documents = _read_visible_states(connection, (*named, *rest), wanted.only_of)
-            is_ambiguous = len(list_distinct_documents(connection, named)) > 1 or (
-                len({(p.system_id, p.document_id or p.id) for p in named}) > 1
-                and not all(package.accepted for package in named)
-            )
+        yield
     except DatabaseUnavailableError as error:
         cause = error.__cause__
         if (
@@ -149,72 +310,3 @@ def search_documents(
         ):
             raise AxisError("search.too-wide") from error
         raise
-    return SearchResultPage(
-        named=_to_search_results(named, states, documents),
-        fitting=_to_search_results(rest, states, documents),
-        is_ambiguous=is_ambiguous,
-        after=listed.after,
-        looked_back_to=listed.looked_back_to,
-    )
-
-
-def match_office_ids(
-    names: OfficeNameIndex, text: str, at: datetime, *, within: Collection[str] | None = None
-) -> tuple[str, ...]:
-    """Return the ids of the offices that match a name or a current or former code.
-
-    Names are compared without diacritics. With ``within``, only those offices are considered.
-    """
-    offices = names.search(text, at, limit=sys.maxsize, closed=True)
-    ids = (office.office_id for office in offices)
-    return tuple(key for key in ids if within is None or key in within)[:MAX_FILTER_OFFICES]
-
-
-def search_office_ids(engine: sa.Engine, text: str, at: datetime) -> tuple[str, ...]:
-    """Load the directory and return the ids of the offices that match a name or code.
-
-    Matching works as in :func:`match_office_ids`.
-
-    Raises:
-        DatabaseUnavailableError: the database cannot be reached.
-    """
-    with transaction(engine) as connection:
-        directory = load_directory(connection)
-    return match_office_ids(OfficeNameIndex(directory), text, at)
-
-
-def _find_exact_matches(connection: sa.Connection, wanted: SearchQuery) -> list[Package]:
-    if wanted.package_id is not None:
-        return find_packages_by_id_or_name(connection, str(wanted.package_id), scope=wanted.only_of)
-    if not wanted.name:
-        return []
-    known = select_type_roles(connection)
-    packages = find_packages_by_reference(connection, wanted.name, scope=wanted.only_of)
-    return [package for package in packages if known.is_paper(package.kind)]
-
-
-def _read_visible_states(
-    connection: sa.Connection, packages: Sequence[Package], scope: DocumentScope | None
-) -> dict[UUID, list[DocumentState]]:
-    """Return the states of changed documents. A scope sees only its part of what others sent."""
-    sent = {package.id for package in packages if scope is None or scope.has_sent(package)}
-    states = read_changed_states(connection, sent)
-    if scope is not None:
-        received = {package.id for package in packages} - sent
-        states |= read_changed_states(connection, received, offices=scope.office_ids)
-    return states
-
-
-def _to_search_results(
-    packages: Iterable[Package],
-    states: Mapping[UUID, Mapping[DeliveryState, int]],
-    documents: Mapping[UUID, Sequence[DocumentState]],
-) -> tuple[DocumentSearchResult, ...]:
-    return tuple(
-        DocumentSearchResult(
-            package=package,
-            states=states.get(package.id, {}),
-            document=next(iter(documents.get(package.id, ())), None),
-        )
-        for package in packages
-    )

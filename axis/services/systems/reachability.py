@@ -195,7 +195,7 @@ def load_connections(engine: sa.Engine, query: ReachabilityQuery) -> ConnectionS
     chosen = query.office_ids
     with transaction(engine) as connection:
         directory = query.directory or load_directory(connection)
-        states, backlog = _load_system_connections(connection, query.clock, query.now)
+        states, backlog = load_system_connections(connection, query.clock, query.now)
         link_ids = select_vxp_link_ids(connection)
         # A system's state depends on all its deliveries, but its figures do not.
         if chosen is not None and not query.has_all_local:
@@ -257,13 +257,13 @@ def list_silent_systems(
     connection: sa.Connection, clock: SchedulerSettings, *, now: datetime
 ) -> list[SilentSystem]:
     """List the disconnected systems, the most pressing first, without loading the directory."""
-    states, backlog = _load_system_connections(connection, clock, now)
+    states, backlog = load_system_connections(connection, clock, now)
     links = select_vxp_link_ids(connection)  # they have alerts of their own
     silent = [key for key, state in states.items() if state.silent_since and key not in links]
     return _build_silent_systems(states, count_system_offices(connection, now, silent), backlog)
 
 
-def _load_system_connections(
+def load_system_connections(
     connection: sa.Connection, clock: SchedulerSettings, now: datetime
 ) -> tuple[Mapping[str, SystemConnection], Mapping[str, SystemBacklog]]:
     """Return the state of each system that has made a request or has a backlog, and the backlog."""

@@ -37,8 +37,9 @@ def add_index(
     """
     if where is not None:
         options |= {"postgresql_where": sa.text(where), "sqlite_where": sa.text(where)}
+    only = options.get("info", {}).get("only")
     _DEFERRED_INDEXES.append(
-        lambda: sa.Index(name, *(table.c[column] for column in columns), **options)
+        lambda: sa.Index(name, *(table.c[c] for c in columns), **options).ddl_if(dialect=only)
     )
 
 
@@ -94,3 +95,16 @@ SerialType: Final = sa.BigInteger().with_variant(sa.Integer(), "sqlite")
 JsonType: Final = sa.JSON(none_as_null=True)
 
 DigestType: Final = sa.LargeBinary(32)
+
+
+class PostgresType(sa.types.UserDefinedType[Any]):
+    """A type that only PostgreSQL has. Naming it here avoids importing that slow dialect."""
+
+    cache_ok = True
+
+    def __init__(self, name: str) -> None:
+        self.name = name
+
+    def get_col_spec(self, **_options: Any) -> str:
+        """Return the name of the type in SQL."""
+        return self.name

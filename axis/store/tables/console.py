@@ -3,32 +3,29 @@
 from __future__ import annotations
 
 import sqlalchemy as sa
-from sqlalchemy.dialects import postgresql
 
 from axis.store.tables.administrators import CONSOLE_ACCOUNT, CONSOLE_SESSION  # noqa: F401
-from axis.store.tables.base import METADATA, UtcTimestamp
+from axis.store.tables.base import METADATA, PostgresType, UtcTimestamp, add_index
 
-_WORDS_TYPE = sa.Text().with_variant(postgresql.TSVECTOR(), "postgresql")
-_OFFICES_TYPE = sa.Text().with_variant(postgresql.ARRAY(sa.Text), "postgresql")
+_WORDS_TYPE = sa.Text().with_variant(PostgresType("TSVECTOR"), "postgresql")
 
-#: The search index, written in the background: one row for each document package, with its words
-#: without diacritics, and the offices that sent or receive it.
+#: The search index, written in the background: one row for each listed package, with the words of
+#: its number and subject without diacritics.
 DOCUMENT_SEARCH = sa.Table(
     "document_search",
     METADATA,
     sa.Column("package_id", sa.Uuid, primary_key=True),
     sa.Column("at", UtcTimestamp, nullable=False),  # when the package was validated
     sa.Column("words", _WORDS_TYPE, nullable=False),
-    sa.Column("offices", _OFFICES_TYPE, nullable=False),
     sa.Index("ix_document_search_at", "at", "package_id"),
 )
-sa.Index(
+add_index(
+    DOCUMENT_SEARCH,
     "ix_document_search_words",
-    DOCUMENT_SEARCH.c.words,
-    DOCUMENT_SEARCH.c.offices,
+    "words",
     postgresql_using="gin",
     info={"only": "postgresql"},
-).ddl_if(dialect="postgresql")
+)
 
 #: The hours that are counted in ``traffic``, and when they were counted.
 TRAFFIC_HOUR = sa.Table(
@@ -59,10 +56,5 @@ BACKLOG = sa.Table(
     sa.Column("hour", UtcTimestamp, primary_key=True),
     sa.Column("office_id", sa.String(64), primary_key=True),
     sa.Column("waiting", sa.BigInteger, nullable=False),
-    sa.Index(
-        "ix_backlog_sum",
-        "hour",
-        postgresql_where=sa.text("office_id = '*'"),
-        sqlite_where=sa.text("office_id = '*'"),
-    ),
 )
+add_index(BACKLOG, "ix_backlog_sum", "hour", where="office_id = '*'")

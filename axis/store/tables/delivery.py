@@ -57,6 +57,8 @@ add_index(
     PACKAGE, "ix_package_unpurged", "accepted", "kind", "decided_at", "id", where="not purged"
 )
 add_index(PACKAGE, "ix_package_refused", "decided_at", where="not accepted")
+add_index(PACKAGE, "ix_package_sender", "sender_office", "decided_at", where="status_code is null")
+add_index(PACKAGE, "ix_package_returned", "about_package_id", where="status_code = '02'")
 add_index(PACKAGE, "ix_package_due_on", "due_on", where="due_on is not null")
 add_index(PACKAGE, "ix_package_about", "about_package_id", where="about_package_id is not null")
 
@@ -107,6 +109,7 @@ DELIVERY = sa.Table(
     sa.Column("carried_by", sa.Uuid),  # the delivery that takes the same bytes to the same office
     sa.UniqueConstraint("package_id", "address"),
     sa.Index("ix_delivery_office", "package_id", "office_id"),
+    sa.Index("ix_delivery_recipient", "office_id"),
     sa.Index("ix_delivery_system", "package_id", "system_id"),
 )
 add_index(DELIVERY, "ix_delivery_carried", "ended_at", where="carried_by is not null")

@@ -65,6 +65,7 @@ PEER_SEND = sa.Table(
     sa.Column("meaning", DigestType),  # null in the rows of release 1.0.0
     sa.Column("is_refused", sa.Boolean, nullable=False, server_default=sa.false()),
     sa.Column("is_checked", sa.Boolean, nullable=False, server_default=sa.true()),
+    sa.Index("ix_peer_send_doc_id", "doc_id"),
     sa.Index("ix_peer_send_digest", "digest"),
     sa.Index("ix_peer_send_meaning", "meaning"),
     sa.Index("ix_peer_send_started_at", "system_id", "started_at"),
@@ -86,6 +87,7 @@ PEER_HELD_ITEM = sa.Table(
     sa.Column("digest", DigestType),  # of its bytes in the body store; null if it has none yet
     sa.Column("package_id", sa.Uuid),
     sa.Column("state", sa.String(16), nullable=False, server_default="held"),
+    sa.Column("header", JsonType),  # its number, subject and urgency; null if they were not read
 )
 
 #: One row for each id that a VXP link has downloaded and submitted.
@@ -108,6 +110,7 @@ PEER_RECEIVED_ITEM = sa.Table(
     sa.Column("is_settled", sa.Boolean, nullable=False),
     sa.Column("reported_at", UtcTimestamp),
     sa.Column("is_watched", sa.Boolean, nullable=False),
+    sa.Index("ix_peer_received_doc_id", "doc_id"),
     sa.Index("ix_peer_received_meaning", "meaning"),
 )
 add_index(PEER_RECEIVED_ITEM, "ix_peer_received_watched", "system_id", where="is_watched")

@@ -29,7 +29,10 @@ def test_search_lists_the_documents_that_the_province_sent_or_receives(troubles:
     own = troubles.packages.keys() - {"foreign", "foreign unsigned"}
     assert list_documents(troubles, user.get("/search")) == own
     assert list_documents(troubles, user.get("/search", q="v")) == own
-    assert list_documents(troubles, user.get("/search", state="refused")) == {"unsigned"}
+    assert list_documents(troubles, user.get("/search", state="refused")) == {
+        "unsigned",
+        "refused by the system",
+    }
     # The circular is held for another province, which must not show in its state or in a filter.
     assert "circular" in list_documents(troubles, user.get("/search", state="delivered"))
     assert "circular" not in list_documents(troubles, user.get("/search", state="stuck"))

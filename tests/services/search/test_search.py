@@ -7,7 +7,6 @@ import uuid
 from dataclasses import replace
 from datetime import UTC, datetime, timedelta
 from pathlib import Path
-from threading import Timer
 from typing import Any
 
 import pytest
@@ -23,18 +22,13 @@ from axis.services.search import indexing
 from axis.services.search.indexing import SearchIndexer
 from axis.services.search.queries import search_documents
 from axis.services.search.trace.history import find_candidate_documents
-from axis.services.search.trace.summary import PROGRESS_LABELS
 from axis.store import search
 from axis.store.deliveries import insert_deliveries
 from axis.store.delivery_search import DeliveryFilter, select_deliveries
 from axis.store.engine import transaction
 from axis.store.packages import replace_verdicts
-from axis.store.search import (
-    DocumentStatusFilter,
-    SearchIndexEntry,
-    SearchQuery,
-    save_search_index_entries,
-)
+from axis.store.search import DocumentStatusFilter, SearchQuery
+from axis.store.search_index import SearchIndexEntry, save_search_index_entries
 from axis.store.tables.console import DOCUMENT_SEARCH
 from cli import axis
 from tests.support.search_documents import NOW, Shelf, _delivery
@@ -90,11 +84,7 @@ def test_rows_that_were_written_with_an_eth_are_found(shelf: Shelf) -> None:
     with transaction(shelf.engine) as connection:
         save_search_index_entries(
             connection,
-            [
-                SearchIndexEntry(
-                    package_id=package.id, at=package.decided_at, words=words, offices=()
-                )
-            ],
+            [SearchIndexEntry(package_id=package.id, at=package.decided_at, words=words)],
         )
     assert shelf.find("do mau") == [package.sign]
     assert shelf.find("ttdt 2") == [package.sign]
@@ -165,9 +155,7 @@ def test_an_office_finds_by_its_own_deliveries_what_others_sent_it(shelf: Shelf)
 
 
 @pytest.mark.parametrize("size", [2, 3000])
-def test_a_province_finds_only_its_part_of_each_document(
-    shelf: Shelf, monkeypatch: pytest.MonkeyPatch, size: int
-) -> None:
+def test_a_province_finds_only_its_part_of_each_document(shelf: Shelf, size: int) -> None:
     offices = frozenset(f"p-{number}" for number in range(size))
     scope = DocumentScope(office_ids=offices, system_ids=frozenset({"own"}))
     shared = shelf.put("họp", "1/A", to=["p-1"], state=DeliveryState.CONFIRMED)
@@ -192,13 +180,6 @@ def test_a_province_finds_only_its_part_of_each_document(
     (named,) = search_documents(shelf.engine, SearchQuery(text="1/A", only_of=scope)).named
     assert (named.package.id, named.states) == (shared.id, {DeliveryState.CONFIRMED: 1})
 
-    monkeypatch.setattr("axis.store.search.UNFILTERED_SCAN_DEPTH", 2)
-    pages = [search_documents(shelf.engine, SearchQuery(only_of=scope))]
-    while after := pages[-1].after:
-        assert shelf.find(str(after[1])) == []
-        pages.append(search_documents(shelf.engine, SearchQuery(only_of=scope), after=after))
-    assert [hit.package.sign for page in pages for hit in page.fitting] == ["3/A", "2/A", "1/A"]
-
 
 def test_pages_follow_each_other_without_gaps_also_where_instants_are_equal(shelf: Shelf) -> None:
     signs = [f"{number}/A" for number in range(25)]
@@ -215,60 +196,26 @@ def test_pages_follow_each_other_without_gaps_also_where_instants_are_equal(shel
     assert sorted(seen, key=str) == sorted(signs)
 
 
-def test_what_the_newest_do_not_fill_comes_from_farther_back_or_from_the_index(
-    shelf: Shelf, monkeypatch: pytest.MonkeyPatch
+@pytest.mark.parametrize("depth", [1, 5, 50_000])
+def test_matches_that_are_too_many_to_count_are_all_found(
+    shelf: Shelf, monkeypatch: pytest.MonkeyPatch, depth: int
 ) -> None:
-    monkeypatch.setattr(search, "INITIAL_SCAN_DEPTH", 5)
-    monkeypatch.setattr(search, "UNFILTERED_SCAN_DEPTH", 5)
-    monkeypatch.setattr(search, "MAX_MATCHES_FOR_INDEX", -1)
+    monkeypatch.setattr(search, "MAX_COUNTED_MATCHES", 1)
+    monkeypatch.setattr(search, "SCAN_DEPTH", depth)
     for number in range(20):
-        rare = number in (2, 9, 18)
-        shelf.put("họp bất thường" if rare else "họp", f"{number}/A", to=["o-1"])
+        shelf.put("họp bất thường" if number in (2, 9, 10, 18) else "họp", f"{number}/A")
     shelf.fill()
-    for deepest in (0, 20, 120_000):  # the index; a little deeper for a small page; all there is
-        monkeypatch.setattr(search, "MAX_SCAN_DEPTH", deepest)
-        assert shelf.find("bat thuong") == ["18/A", "9/A", "2/A"]
-        first = search_documents(shelf.engine, SearchQuery(text="bat thuong"), limit=1)
-        rest = search_documents(
-            shelf.engine, SearchQuery(text="bat thuong"), after=first.after, limit=2
-        )
-        signs = [listed.package.sign for page in (first, rest) for listed in page.fitting]
-        assert (signs, rest.after) == (["18/A", "9/A", "2/A"], None)
-    seen, after, pages = [], None, 0
-    while pages < 10:
-        page = search_documents(
-            shelf.engine,
-            SearchQuery(standing=DocumentStatusFilter.UNDER_WAY, since=NOW - timedelta(days=1)),
-            after=after,
-        )
-        seen += [listed.package.sign for listed in page.fitting]
-        pages, after = pages + 1, page.after
-        if after is None:
-            break
-        assert page.looked_back_to is not None
-    assert len(seen) == 20
-    assert pages == 5
+    wanted = SearchQuery(text="bat thuong", standing=DocumentStatusFilter.UNDER_WAY)
+    pages = [search_documents(shelf.engine, wanted, limit=1)]
+    while after := pages[-1].after:
+        pages.append(search_documents(shelf.engine, wanted, after=after, limit=1))
+    assert [[hit.package.sign for hit in page.results] for page in pages] == [
+        ["18/A"], ["10/A"], ["9/A"], ["2/A"],
+    ]  # fmt: skip
+    assert pages[0].total > 1
 
 
-def test_frequent_words_and_a_rare_state_go_back_step_by_step(
-    postgresql_engine: sa.Engine, monkeypatch: pytest.MonkeyPatch
-) -> None:
-    monkeypatch.setattr(search, "INITIAL_SCAN_DEPTH", 5)
-    monkeypatch.setattr(search, "MAX_SCAN_DEPTH", 5)
-    monkeypatch.setattr(search, "MAX_MATCHES_FOR_INDEX", 0)
-    shelf = Shelf(postgresql_engine)
-    for number in range(12):
-        shelf.put("họp", f"{number}/A", accepted=number != 3, state=DeliveryState.CONFIRMED)
-    shelf.fill()
-    wanted = SearchQuery(text="hop", standing=DocumentStatusFilter.REFUSED)
-    pages = [search_documents(postgresql_engine, wanted)]
-    while (after := pages[-1].after) is not None:
-        pages.append(search_documents(postgresql_engine, wanted, after=after))
-    assert [[listed.package.sign for listed in page.fitting] for page in pages] == [[], ["3/A"], []]
-    assert pages[0].looked_back_to is not None
-
-
-def test_the_filler_follows_changes_and_never_writes_twice(
+def test_the_indexer_follows_changes_and_never_writes_twice(
     shelf: Shelf, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setattr(indexing, "INDEX_BATCH_SIZE", 3)
@@ -308,14 +255,9 @@ def test_a_search_that_takes_too_long_says_how_to_narrow_it(
     postgresql_engine: sa.Engine, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setattr(search, "STATEMENT_TIMEOUT_MS", 50)
-    real = search._build_match_conditions
-
-    def slow(*arguments: Any) -> list[sa.ColumnElement[bool]]:
-        return [*real(*arguments), sa.func.pg_sleep(1).cast(sa.Text) == ""]
-
     Shelf(postgresql_engine).put("họp", "1/A")
-    SearchIndexer(postgresql_engine).run_round(NOW)
-    monkeypatch.setattr(search, "_build_match_conditions", slow)
+    slow = sa.func.pg_sleep(1).cast(sa.Text) == ""
+    monkeypatch.setattr(search, "build_listed_filter", lambda _: slow)
     with pytest.raises(AxisError, match=r"^search\.too-wide:"):
         search_documents(postgresql_engine, SearchQuery(text="hop"))
 
@@ -335,7 +277,7 @@ def test_the_command_finds_and_says_when_it_does_not(
     row = json.loads(run("lien", "thong", "--json").stdout)
     assert (row["sign"], row["sum"]) == ("7816/VPCP-TTĐT", "under-way")
     shown = run("lien", "thong").stdout
-    assert PROGRESS_LABELS[DocumentProgress.UNDER_WAY].en in shown
+    assert "overdue" in shown
     assert "under-way" not in shown
     assert run("lien", "--from", "2026-11-20", "--to", "2026-11-20", "--json").exit_code == 0
     nothing = run("khong", "co")
@@ -352,8 +294,5 @@ def test_the_command_finds_what_was_sent_a_moment_ago(
     shelf.put("V/v cầu Đò Mẫu", "12/UBND", at=now)
     url = sqlite_engine.url.render_as_string(hide_password=False)
     env = {"AXIS_HOME": str(tmp_path), "AXIS_DATABASE_URL": url, "LANG": "C"}
-    clock_process = Timer(1, shelf.filler.run_round, [now])
-    clock_process.start()
     found = CliRunner().invoke(axis, ["search", "cau", "do", "mau"], env=env)
-    clock_process.join()
     assert "12/UBND" in found.stdout

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 from dataclasses import replace
 from datetime import UTC, datetime
 from uuid import uuid4
@@ -196,7 +197,7 @@ def test_a_number_of_several_documents_lists_them(sqlite_engine: sa.Engine) -> N
     assert asked.exception.code == "document.ambiguous"
     assert asked.stdout == ""
     for listed in both:
-        assert f"{listed.document_id}  {listed.sender}  {listed.subject}" in asked.stderr
+        assert re.search(f"{listed.document_id}\n.*{listed.sender}.*{listed.subject}", asked.stderr)
     with pytest.raises(AxisError, match=r"^document\.ambiguous:"):
         load_unambiguous_history(sqlite_engine, "7/BC")
     (package,) = load_unambiguous_history(sqlite_engine, "7/BC", party=H41).packages

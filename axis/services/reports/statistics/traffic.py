@@ -108,11 +108,24 @@ class TrafficOverview:
     requests: Sequence[ApprovalRequest]  #: requests that wait for a second person's approval
 
 
+def count_traffic_of_today(engine: sa.Engine, now: datetime) -> tuple[TrafficTotals, int]:
+    """Return today's totals as in the overview, and the number of refused packages."""
+    today, totals = _get_start_of_day(now), TrafficTotals()
+    with transaction(engine) as connection:
+        for row in list_daily_traffic(connection, since=today, until=now):
+            totals.add(row)
+        return totals, sum(count for _, count in count_refusals_by_code(connection, since=today))
+
+
+def _get_start_of_day(now: datetime) -> datetime:
+    return now.astimezone(VIETNAM_TIMEZONE).replace(hour=0, minute=0, second=0, microsecond=0)
+
+
 def load_traffic_overview(
     engine: sa.Engine, *, now: datetime, days: WorkdayCalendar
 ) -> TrafficOverview:
     """Return a summary of the recent traffic, the alarms and the pending approvals."""
-    today = now.astimezone(VIETNAM_TIMEZONE).replace(hour=0, minute=0, second=0, microsecond=0)
+    today = _get_start_of_day(now)
     closing = today.replace(hour=DAILY_CLOSING_TIME.hour)
     if closing > now:
         closing -= _DAY

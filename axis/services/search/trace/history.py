@@ -127,22 +127,22 @@ def load_document_history(
     party: str | None = None,
     stories: bool = False,
     per_document: int = MAX_DOCUMENT_PACKAGES,
+    named: Sequence[Package] = (),
 ) -> DocumentHistory:
     """Look up a document's history by package id, DocumentId or document number.
 
     With ``party``, a number refers first to a document that this office sent or received. With
     ``stories``, all messages of the same case (a dossier, reporting period or task) are included,
     and can be found by the case key. That option is for operators only, because it also shows
-    documents of other offices.
+    documents of other offices. ``named`` has the packages with the name, if they are known.
 
     Raises:
         AxisError: ``document.unknown``: no document has this name.
         DatabaseUnavailableError: the database cannot be reached.
     """
     with transaction(engine) as connection:
-        named = find_packages_by_id_or_name(
-            connection, name.strip(), party
-        ) or find_packages_by_id_or_name(connection, name.strip())
+        named = named or find_packages_by_id_or_name(connection, name.strip(), party)
+        named = named or find_packages_by_id_or_name(connection, name.strip())
         named = _add_case_packages(connection, name.strip(), named, stories=stories)
         if not named:
             raise AxisError("document.unknown", name=name)

@@ -15,7 +15,10 @@ from axis.bilingual import BilingualText
 from axis.delivery.backoff import NotificationHealth
 from axis.delivery.causes import (
     DELIVERY_CAUSES,
+    LINK_CAUSES,
+    PEER_REFUSED_CAUSE,
     QUEUE_REJECTS_CAUSE,
+    RECIPIENT_CAUSES,
     UNREPORTED_FAILURE_CAUSE,
     WAITING_CAUSES,
     LinkCause,
@@ -25,7 +28,7 @@ from axis.delivery.reach import LastSystemActivity
 from axis.delivery.states import DeliveryState
 from axis.delivery.values import Delivery
 from axis.directory.values import QUEUED_RECEIVE_METHODS, System
-from axis.errors import Lang, load_error_catalogue
+from axis.errors import Lang
 from axis.store.peers import PeerRecord, PeerRefusalRecord
 
 
@@ -36,6 +39,15 @@ class DeliveryExplanation:
     text: str
     owner: ResponsibleParty  #: the party that must act
     next: str  #: what happens automatically, or what the owner can do
+    cause: str = ""  #: its code
+    summary: str = ""  #: ``text`` without the details of one system, if it has any
+
+
+def explain_cause(code: str, lang: Lang) -> DeliveryExplanation:
+    """Return the explanation that every command and page gives for a cause."""
+    cause = DELIVERY_CAUSES.get(code) or WAITING_CAUSES.get(code) or RECIPIENT_CAUSES[code]
+    step = cause.get_next_step(lang)
+    return DeliveryExplanation(text=cause.get_text(lang), owner=cause.owner, next=step, cause=code)
 
 
 def explain_delivery(
@@ -65,106 +77,96 @@ def explain_delivery(
     """
     if delivery.state is DeliveryState.CONFIRMED:
         return None
-    cause = DELIVERY_CAUSES.get(delivery.held_reason or "")
-    if cause is not None:
-        duty = WAITING_CAUSES[UNREPORTED_FAILURE_CAUSE] if is_unreported else cause
-        step = duty.next_vi if lang == "vi" else duty.next_en
-        stored = DeliveryExplanation(text=cause.get_text(lang), owner=duty.owner, next=step)
+    if delivery.held_reason is not None and delivery.held_reason in DELIVERY_CAUSES:
+        stored = explain_cause(delivery.held_reason, lang)
+        if is_unreported:
+            duty = explain_cause(UNREPORTED_FAILURE_CAUSE, lang)
+            stored = replace(stored, owner=duty.owner, next=duty.next)
         return _add_link_details(stored, delivery, link, refused, lang) if link else stored
     name = (system.name or system.system_id) if system else (delivery.system_id or "–")
     if refused is not None:
         return _explain_peer_refusal(refused, name, lang)
-    known = _select_template(delivery, system, health)
-    text = known.text.in_language(lang).format(name=name, times=health.failures if health else 0)
+    code, template = _select_template(delivery, system, health)
+    text = template.in_language(lang).format(name=name, times=health.failures if health else 0)
+    if code is None:
+        step = LINK_CAUSES[LinkCause.SENDING].get_next_step(lang)
+        return DeliveryExplanation(
+            text=text,
+            owner=ResponsibleParty.AXIS,
+            next=step,
+            cause="waits-routed",
+            summary=_ROUTED_SUMMARY.in_language(lang),
+        )
+    known = explain_cause(code, lang)
     if known.owner is ResponsibleParty.RECEIVER:
         text += _describe_last_request(called, now, lang)
-    return DeliveryExplanation(text=text, owner=known.owner, next=known.next.in_language(lang))
+    return replace(known, text=text, summary=known.text)
 
 
-@dataclass(frozen=True, slots=True)
-class _ExplanationTemplate:
-    """The explanation for a delivery in progress, in English and Vietnamese."""
-
-    owner: ResponsibleParty
-    text: BilingualText
-    next: BilingualText
-
-
-_FETCHED_TEMPLATE: Final = _ExplanationTemplate(
-    ResponsibleParty.RECEIVER,
-    BilingualText(
-        en="the system {name} has fetched the document but has not confirmed receipt",
-        vi="hệ thống {name} đã tải văn bản về nhưng chưa xác nhận đã nhận",
-    ),
-    BilingualText(
-        en="the recipient should check its system; the axis will send another notification in "
-        "a few hours",
-        vi="nơi nhận cần kiểm tra hệ thống của mình; Trục sẽ tự động gửi lại thông báo sau vài giờ",
-    ),
+_FETCHED_TEXT: Final = BilingualText(
+    en="the system {name} has fetched the document but has not confirmed receipt",
+    vi="hệ thống {name} đã tải văn bản về nhưng chưa xác nhận đã nhận",
 )
-_QUEUE_FAILING_TEMPLATE: Final = _ExplanationTemplate(
-    WAITING_CAUSES[QUEUE_REJECTS_CAUSE].owner,
-    BilingualText(
-        en="the queue of system {name} is not accepting notifications (consecutive failures: "
-        "{times})",
-        vi="không gửi được thông báo đến hàng đợi của hệ thống {name} ({times} lần liên tiếp)",
-    ),
-    BilingualText(
-        en="check RabbitMQ and the account of the recipient's system; the axis retries "
-        "automatically",
-        vi="kiểm tra RabbitMQ và tài khoản của hệ thống nhận; Trục sẽ tự động thử lại",
-    ),
+_QUEUE_FAILING_TEXT: Final = BilingualText(
+    en="the queue of system {name} is not accepting notifications (consecutive failures: {times})",
+    vi="không gửi được thông báo đến hàng đợi của hệ thống {name} ({times} lần liên tiếp)",
 )
-_NOTIFIED_TEMPLATE: Final = _ExplanationTemplate(
-    ResponsibleParty.RECEIVER,
-    BilingualText(
-        en="the system {name} has been notified but has not fetched the document",
-        vi="hệ thống {name} đã được thông báo nhưng chưa tải văn bản về",
-    ),
-    BilingualText(
-        en="the recipient should check its system; retrying the delivery sends another "
-        "notification",
-        vi="nơi nhận cần kiểm tra hệ thống của mình; có thể thử lại để gửi thêm một thông báo",
-    ),
+_NOTIFIED_TEXT: Final = BilingualText(
+    en="the system {name} has been notified but has not fetched the document",
+    vi="hệ thống {name} đã được thông báo nhưng chưa tải văn bản về",
 )
-_IN_MAILBOX_TEMPLATE: Final = _ExplanationTemplate(
-    ResponsibleParty.RECEIVER,
-    BilingualText(
-        en="the document is waiting in the mailbox for the system {name} to fetch it",
-        vi="văn bản đang ở trong hộp thư, chờ hệ thống {name} tải về",
-    ),
-    BilingualText(
-        en="ask the recipient whether its system is running; resending does not speed up the fetch",
-        vi="đề nghị nơi nhận kiểm tra hoạt động và kết nối của hệ thống; gửi lại không giúp nơi "
-        "nhận tải về sớm hơn",
-    ),
+_IN_MAILBOX_TEXT: Final = BilingualText(
+    en="the document is waiting in the mailbox for the system {name} to fetch it",
+    vi="văn bản đang ở trong hộp thư, chờ hệ thống {name} tải về",
 )
-_NOTIFYING_TEMPLATE: Final = _ExplanationTemplate(
-    ResponsibleParty.AXIS,
-    BilingualText(
-        en="the document has been routed, and the axis is notifying the system {name}",
-        vi="văn bản đã được định tuyến, Trục đang gửi thông báo đến hệ thống {name}",
-    ),
-    BilingualText(
-        en="no action is needed; contact the axis operator if this takes more than a few minutes",
-        vi="không cần xử lý; nếu sau vài phút vẫn chưa xong, liên hệ đơn vị vận hành Trục",
-    ),
+_ROUTED_SUMMARY: Final = BilingualText(
+    en="the axis is still notifying the recipient's system",
+    vi="Trục đang gửi thông báo đến hệ thống của nơi nhận",
+)
+_NOTIFYING_TEXT: Final = BilingualText(
+    en="the document has been routed, and the axis is notifying the system {name}",
+    vi="văn bản đã được định tuyến, Trục đang gửi thông báo đến hệ thống {name}",
 )
 
 
 def _select_template(
     delivery: Delivery, system: System | None, health: NotificationHealth | None
-) -> _ExplanationTemplate:
+) -> tuple[str | None, BilingualText]:
+    """Return the cause and the text of a delivery in progress. It has no cause while it moves."""
     if delivery.state is DeliveryState.FETCHED:
-        return _FETCHED_TEMPLATE
+        return "waits-fetched", _FETCHED_TEXT
     if health is not None:
-        return _QUEUE_FAILING_TEMPLATE
+        return QUEUE_REJECTS_CAUSE, _QUEUE_FAILING_TEXT
     if delivery.state is DeliveryState.OFFERED:
-        return _NOTIFIED_TEMPLATE
+        return "waits-routed", _NOTIFIED_TEXT
     polls = system is not None and system.receives_by not in QUEUED_RECEIVE_METHODS
-    return _IN_MAILBOX_TEMPLATE if polls else _NOTIFYING_TEMPLATE
+    return ("waits-routed", _IN_MAILBOX_TEXT) if polls else (None, _NOTIFYING_TEXT)
 
 
+#: What to do about the national axis's errors, by the number that a refusal's title starts with.
+_NATIONAL_REMEDIES: Final = {
+    "18": BilingualText(
+        en="the national axis does not know a recipient; have it registered there, or cancel the "
+        "delivery and ask the sender for a package without it",
+        vi="Trục quốc gia không có một nơi nhận; đề nghị đăng ký cơ quan đó, hoặc hủy lượt chuyển "
+        "phát và đề nghị nơi gửi gửi gói tin không có cơ quan đó",
+    ),
+    "19": BilingualText(
+        en="ask the national axis's operator to register the sender for this link, and the link "
+        "sends it again; if the sender has moved back, cancel the delivery",
+        vi="đề nghị Trục quốc gia đăng ký nơi gửi cho liên kết này, sau đó Trục sẽ tự động gửi "
+        "lại; nếu nơi gửi đã quay lại Trục quốc gia, hủy lượt chuyển phát",
+    ),
+    "23": BilingualText(
+        en="ask the national axis's operator to unlock the recipient, and the link sends it again",
+        vi="đề nghị Trục quốc gia mở khóa nơi nhận, sau đó Trục sẽ tự động gửi lại",
+    ),
+    "HTTP 413": BilingualText(
+        en="ask the national axis's operator for a higher size limit, or have the sender split "
+        "the attachments",
+        vi="đề nghị Trục quốc gia tăng giới hạn dung lượng, hoặc để nơi gửi tách tệp đính kèm",
+    ),
+}
 _LINK_DOWN_TEXT: Final = BilingualText(
     en="{}; the link has been down since {:%H:%M %d/%m/%Y}",
     vi="{}; mất kết nối với Trục quốc gia từ {:%H:%M %d/%m/%Y}",
@@ -189,14 +191,10 @@ def _add_link_details(
         text = _LINK_DOWN_TEXT.in_language(lang).format(stored.text, since)
         return replace(stored, text=text, owner=ResponsibleParty.OPERATOR)
     if refused is not None:
-        hint = load_error_catalogue()["peer.refused"] if refused.code == "peer.refused" else None
+        remedy = _NATIONAL_REMEDIES.get(refused.title.partition(":")[0])
+        step = remedy.in_language(lang) if remedy else stored.next
         text = f"{stored.text} ({refused.title})"
-        step = (
-            f"{hint.hint_vi if lang == 'vi' else hint.hint_en}; {stored.next}"
-            if hint
-            else stored.next
-        )
-        return DeliveryExplanation(text=text, owner=ResponsibleParty.OPERATOR, next=step)
+        return replace(stored, text=text, owner=ResponsibleParty.OPERATOR, next=step)
     is_normal = delivery.held_reason == LinkCause.WAITING
     return replace(stored, owner=ResponsibleParty.AXIS) if is_normal else stored
 
@@ -208,11 +206,13 @@ def _explain_peer_refusal(refused: PeerRefusalRecord, name: str, lang: Lang) -> 
         return DeliveryExplanation(
             text=f"trục liên kết {name} chưa tiếp nhận gói tin: {reason}",
             owner=ResponsibleParty.OPERATOR,
+            cause=PEER_REFUSED_CAUSE,
             next=f"{refused.hint}; Trục sẽ tự động gửi lại gói tin này",
         )
     return DeliveryExplanation(
         text=f"the peer {name} has not accepted the package: {reason}",
         owner=ResponsibleParty.OPERATOR,
+        cause=PEER_REFUSED_CAUSE,
         next=f"{refused.hint}; the axis will resend the same package automatically",
     )
 

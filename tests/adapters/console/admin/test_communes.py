@@ -17,7 +17,7 @@ def test_one_form_adds_the_office_and_makes_its_bundle(console):
     assert "UBND xã Mới" in registrar.get("/admin/enrollments").text
     again = registrar.preview(PATH, **values, url=URL)
     assert again.find("//*[@aria-invalid]/@name") == ["office"]
-    assert registrar.get("/").find("//main//h2/@id")[0] == "work"
+    assert registrar.get("/").find("//main//h2/@id")[:2] == ["flow", "work"]
 
 
 def test_doubtful_rows_of_an_import_are_pointed_out(console):
