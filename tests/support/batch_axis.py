@@ -89,6 +89,14 @@ class World:
         self.worker = self.axis.make_worker()
         self.now = datetime.now(UTC)
 
+    @classmethod
+    def open(cls, axis: Installation) -> World:
+        """Work on an installation itself, whose database may be PostgreSQL."""
+        world = cls.__new__(cls)
+        world.axis, world.engine, world.now = axis, axis.engine, datetime.now(UTC)
+        world.worker = axis.make_worker()
+        return world
+
     # --- sending ---
 
     def sign(self, envelope: DocumentEnvelope, content: bytes = b"%PDF-1.4 content") -> bytes:

@@ -94,7 +94,7 @@ def build_troubles(home: Path) -> Troubles:
     check_all(axis, world.now)
     sequence_pending_entries(world.engine, settings)
     SearchIndexer(world.engine).run_round(world.now)
-    console = _open_console(world)
+    console = open_console(world)
     troubles.users["national"] = console.sign_in("quocgia", "operator")
     troubles.users["foreign"] = console.sign_in(FOREIGN_ACCOUNT, "operator", province=H14)
     for kind in ("operator", "registrar", "auditor"):
@@ -107,17 +107,18 @@ def copy_troubles(template: Troubles, home: Path) -> Troubles:
     """Copy an installation that has not been used since it was built."""
     world = World(template.world.axis, home / "axis")
     world.now = max(world.now, template.world.now)
-    app = _open_console(world).app
+    app = open_console(world).app
     users = {role: Client(app, user.session) for role, user in template.users.items()}
     return Troubles(world, dict(template.packages), dict(template.enrollments), users)
 
 
-def _open_console(world: World) -> AdminConsole:
+def open_console(world: World) -> AdminConsole:
     folder = world.axis.settings.path("windows")
     folder.mkdir(exist_ok=True)
     (folder / "axis-agent.exe").write_bytes(b"MZ")
     console = structs.replace(world.axis.settings.console, installer_folder=str(folder))
-    settings = structs.replace(world.axis.settings, console=console)
+    gateway = structs.replace(world.axis.settings.gateway, rate="1000000/minute")
+    settings = structs.replace(world.axis.settings, console=console, gateway=gateway)
     services = GatewayServices(settings, world.engine)
     limits = GatewayRateLimiter(settings.gateway)
     return AdminConsole(world.axis, services, ConsoleApp(services, limits))

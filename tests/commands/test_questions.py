@@ -1,0 +1,195 @@
+"""One command answers each of an administrator's everyday questions, completely."""
+
+from __future__ import annotations
+
+import re
+import shlex
+from datetime import UTC, datetime
+from pathlib import Path
+
+import openpyxl
+import pytest
+
+from axis.commands import search, status
+from axis.delivery.operator_actions import OperatorAction
+from axis.services.accounts import os_account
+from axis.store.access_log import list_access_log_entries
+from axis.store.engine import transaction
+from tests.adapters.console.sent import HOA_SON
+from tests.commands.questions import CIRCULAR, PHONE, Desk, open_desk
+from tests.support.documents import G22, H14, H41
+from tests.support.paths import CHECKOUT
+
+FIVE, REFUSED, HELD = "05/VPCP-TTĐT", "9/VPCP-TTĐT", "3680/VPCP-TTĐT"
+
+
+@pytest.fixture
+def desk(sqlite_engine, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Desk:
+    monkeypatch.chdir(tmp_path)
+    monkeypatch.setenv("COLUMNS", "80")
+    return open_desk(sqlite_engine, tmp_path)
+
+
+def list_numbers(rows: list[dict]) -> list[str]:
+    return [row["sign"] for row in rows]
+
+
+def test_each_everyday_question_is_answered_by_one_command(desk: Desk):
+    lacking = desk.run("status 7816/vpcp-ttdt")
+    assert lacking.exit_code == 3
+    assert re.search(f"UBND xã Hòa Sơn .* {PHONE}\n", lacking.stdout)
+    assert desk.run("status", FIVE, "--wait").exit_code == 0
+    desk.run("search --sender 'nghe an' --from 7d -o week.xlsx")
+    assert [row[0] for row in openpyxl.load_workbook("week.xlsx").active.values][1:] == [
+        REFUSED,
+        FIVE,
+    ]
+    (refused,) = desk.rows("search --state refused --from yesterday")
+    assert (refused["sign"], refused["cause"]) == (REFUSED, "signature.missing")
+    assert refused["reason"]
+    assert list_numbers(desk.rows("search quan ly dat")) == [HELD]
+    (offline,) = desk.rows("reach --state offline")
+    assert (offline["office"], offline["waiting"], offline["phone"]) == (HOA_SON, 1, PHONE)
+    assert list_numbers(desk.rows("stuck --older 2h")) == [CIRCULAR]
+    (commune,) = desk.rows("status --office 'hoa son'")
+    assert (commune["well"], commune["state"], commune["waiting"]) == (False, "silent", 1)
+    assert list_numbers(desk.rows("stuck --office 'cao bang'")) == [HELD]
+    desk.send(12, H41)
+    assert len(desk.rows("retry --office 'hoa son' --office h41 --why x")) == 2
+    (overview,) = desk.rows("status")
+    assert not overview["well"]
+    assert {"silent", "stuck"} <= {problem["name"] for problem in overview["problems"]}
+
+
+def test_whatever_a_caller_quotes_finds_the_document(desk: Desk):
+    five = desk.world.package(desk.ids[FIVE])
+    delivery = desk.world.deliveries(five.id)[G22].id
+    quoted = {
+        FIVE: ("5/VPCP-TTĐT", "005/vpcp-ttdt", five.document_id, str(delivery), five.digest.hex()),
+        HELD: ("3680/vpcp-ttdt", desk.doc_id, "held.edxml"),
+        REFUSED: ("09/VPCP-TTĐT",),
+    }
+    for number, names in quoted.items():
+        for name in names:
+            for command in ("status", "trace", "search"):
+                assert list_numbers(desk.rows(command, name)) == [number], (command, name)
+    for words in ("số 5", "5", "thu thue", "Số: 05 / VPCP - TTĐT", "công văn 5/VPCP-TTĐT ngày 2/1"):
+        assert list_numbers(desk.rows("status", words)) == [FIVE], words
+    assert desk.run("status", HELD).exit_code == 3
+    assert desk.run("status", REFUSED).exit_code == 1
+    assert list_numbers(desk.rows("status", FIVE, CIRCULAR)) == [FIVE, CIRCULAR]
+    assert list_numbers(desk.rows("peer held")) == [HELD]
+
+
+def test_a_near_miss_is_suggested_and_several_matches_are_listed(desk: Desk):
+    mistyped = desk.run("status 7861/VPCP-TTĐT")
+    assert mistyped.exception.code == "document.unknown"
+    assert CIRCULAR in mistyped.stderr
+    assert HOA_SON in desk.run("search --office 'hoa sonn'").stderr
+    other = desk.send(7816, G22, sender=H14)
+    both = desk.run("status", CIRCULAR)
+    assert (both.exception.code, both.stdout) == ("document.ambiguous", "")
+    assert "Cao Bằng" in both.stderr
+    assert desk.rows("status --sender h14", CIRCULAR)[0]["package_id"] == str(other)
+    assert desk.refusal("status --office 'hoa son'", FIVE) == "selection.excluded"
+    assert desk.refusal("park --why x --document", CIRCULAR) == "document.ambiguous"
+
+
+def test_the_status_at_one_recipient_ignores_the_others(desk: Desk):
+    assert desk.run("status --office h41", CIRCULAR).exit_code == 0
+    assert desk.run("status --office 'hoa son'", CIRCULAR).exit_code == 3
+
+
+def test_an_action_never_guesses_and_records_the_codes(desk: Desk):
+    assert desk.refusal("park --office ubnd --why x --yes") == "selection.ambiguous"
+    assert desk.rows("park --office 'hoa son' --why x --yes")[0]["moved"]
+    assert desk.rows("admin acts --command park")[0]["arguments"]["address"] == HOA_SON
+
+
+def test_an_invalid_selection_is_refused(desk: Desk):
+    assert desk.refusal("search --from today --until yesterday") == "selection.period"
+    assert desk.refusal("stuck --cause no-sistem") == "selection.unknown"
+    assert desk.refusal("search", *["--office", H41] * 201) == "selection.too-many"
+    assert desk.run("search --from 31/02/2026").exit_code == 2
+
+
+@pytest.mark.parametrize(("outcome", "exit_code"), [("confirm", 0), ("cancel", 1)])
+def test_waiting_ends_with_the_outcome(desk: Desk, monkeypatch, outcome, exit_code):
+    world, pauses = desk.world, []
+    delivery = world.deliveries(desk.ids[CIRCULAR])[HOA_SON]
+
+    def pause(_seconds: float) -> None:
+        pauses.append(_seconds)
+        if len(pauses) == 2 and outcome == "confirm":
+            world.take(delivery)
+        elif len(pauses) == 2:
+            world.order(OperatorAction.GIVE_UP, delivery)
+
+    assert desk.run("status --wait --timeout 0s", CIRCULAR).exit_code == 3
+    monkeypatch.setattr(status.time, "sleep", pause)
+    assert desk.run("status --wait", CIRCULAR).exit_code == exit_code
+    assert len(pauses) == 2
+
+
+def test_following_prints_each_new_or_changed_document_once(desk: Desk, monkeypatch):
+    world = desk.world
+    steps = iter(
+        (
+            lambda: None,
+            lambda: desk.send(20, HOA_SON),
+            lambda: desk.send(21, H41),
+            lambda: world.take(world.deliveries(desk.ids[CIRCULAR])[HOA_SON]),
+            lambda: None,
+        )
+    )
+
+    def pause(_seconds: float) -> None:
+        next(steps, lambda: (_ for _ in ()).throw(KeyboardInterrupt))()
+
+    monkeypatch.setattr(search.time, "sleep", pause)
+    rows = desk.rows("search --recipient 'hoa son' --follow")
+    assert [(row["sign"], row["received"]) for row in rows] == [
+        (CIRCULAR, 3),
+        ("20/VPCP-TTĐT", 0),
+        (CIRCULAR, 4),
+    ]
+
+
+def test_status_needs_the_reader_role_and_is_logged(desk: Desk, monkeypatch):
+    def list_read() -> list[str]:
+        with transaction(desk.world.engine) as connection:
+            entries = list_access_log_entries(connection, until=datetime.now(UTC))
+            return [str(entry.package_id) for entry in entries if entry.action == "status"]
+
+    shown = [desk.rows("status", name)[0]["package_id"] for name in ("thu thue", HELD)]
+    assert list_read() == shown[::-1]
+    assert [row["action"] for row in desk.rows("audit readings --why x", HELD)] == ["status"]
+    desk.rows("admin add --all --why x", os_account.get_os_account())
+    monkeypatch.setattr(os_account, "get_os_account", lambda: "stranger")
+    for line in ("status", "status 7861/VPCP-TTĐT", "status --office h41", "trace 7816"):
+        refused = desk.run(line)
+        assert refused.exception.code == "admin.not-permitted"
+        assert "7816" not in refused.output
+
+
+@pytest.mark.parametrize("page", ["docs/operate/find.md", "docs/vi/tra-cuu.md"])
+def test_the_commands_of_the_guide_work(desk: Desk, page: str):
+    text = (CHECKOUT / page).read_text(encoding="utf-8")
+    lines = re.findall(r"^axis (.*)", text, re.MULTILINE)
+    assert len(lines) == 18
+    desk.send(12, H41)
+    for line in lines:
+        result = desk.run("", *shlex.split(line, comments=True))
+        assert isinstance(result.exception, SystemExit | None), line
+        assert result.exit_code != 2, line
+        # What was sent just before midnight is not of today or this week.
+        assert result.stdout or "--from" in line, line
+        is_table = not {"--csv", "--json"} & set(line.split())
+        assert not is_table or max(map(len, result.stdout.splitlines()), default=0) <= 80, line
+
+
+def test_the_readme_shows_the_real_output(desk: Desk):
+    readme = (CHECKOUT / "README.md").read_text(encoding="utf-8")
+    line, shown = re.search(r"(?ms)^\$ axis (status .*?)\n(.*?)^```", readme).groups()
+    times = re.compile(r"(today|yesterday) \d\d:\d\d")
+    assert times.sub("", desk.run(line).stdout) == times.sub("", shown), desk.run(line).stdout
