@@ -46,6 +46,7 @@ nav:
       - start/administrator.md
       - operate/install.md
       - console.md
+      - operate/find.md
       - operate/province.md
       - operate/peer-check.md
       - operate/onboard.md
@@ -160,6 +161,7 @@ nav:
       - vi/ket-noi-tinh.md
       - vi/kiem-tra-ket-noi.md
       - vi/quan-tri.md
+      - vi/tra-cuu.md
       - vi/sao-luu.md
       - vi/nang-cap.md
       - vi/kiem-toan.md
