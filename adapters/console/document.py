@@ -157,6 +157,7 @@ def show_document(visit: ConsoleRequest) -> ConsoleResponse:
 
     states = history.derive_states()
     reports = [*(reporter.report(states[:1])[0] if states else ()), *reports]
+    lacking = {report.address for report in reports if report.is_lacking}
     explained = {r.delivery.id for r in reports if r.delivery and r.is_lacking}
     timelines = build_timelines(
         history,
@@ -230,6 +231,7 @@ def show_document(visit: ConsoleRequest) -> ConsoleResponse:
                 others=len(codes[MAX_NAMED_ADDRESSEES:]),
             )
             for text, codes in (group_recipients(state, visit.lang) if state else ())
+            if ";" in text or not lacking.issuperset(codes)  # else it only repeats the groups
         ],
         is_partial=scope is not None and not scope.has_sent(package),
         wanted=wanted,

@@ -6,7 +6,7 @@ import re
 from collections.abc import Callable, Mapping, Sequence
 from concurrent.futures import Future
 from dataclasses import dataclass, field
-from datetime import UTC, date, datetime, timedelta
+from datetime import date, datetime
 from http.cookies import CookieError, SimpleCookie
 from typing import Final, overload
 from urllib.parse import quote, urlencode
@@ -18,7 +18,6 @@ from adapters.console.labels import get_label
 from adapters.gateway.installation import GatewayServices
 from adapters.gateway.parameters import parse_uuid_parameter, validate_field_value
 from adapters.web.uploads import UploadedFile
-from axis import VIETNAM_TIMEZONE
 from axis.bilingual import BilingualText
 from axis.delivery.values import Package
 from axis.directory.scope import ProvinceScope
@@ -178,18 +177,6 @@ class ConsoleRequest:
         if not 1990 <= found.year <= 2200:
             raise AxisError("http.parameter", name=name, reason="dd/mm/yyyy")
         return found
-
-    def get_day_boundary(self, name: str, *, after: bool = False) -> datetime | None:
-        """Return the timestamp at which the day in a date field starts or ends.
-
-        The end of the day is returned if ``after`` is true. Days are in Vietnam's time zone. The
-        result is None if the field is empty.
-        """
-        day = self.get_date(name)
-        if day is None:
-            return None
-        begins = datetime(day.year, day.month, day.day, tzinfo=VIETNAM_TIMEZONE).astimezone(UTC)
-        return begins + timedelta(days=1) if after else begins
 
     def get_choice(self, name: str, known: Sequence[str]) -> str:
         """Return a field that must be empty or one of the allowed values.

@@ -110,12 +110,8 @@ LINK_CAUSES: Final[Mapping[str, DeliveryCause]] = {
         owner=ResponsibleParty.OPERATOR,
         en="refused by the national axis",
         vi="bị Trục quốc gia từ chối",
-        next_en="have the reason corrected at the national axis, and the link sends it again; if "
-        "its sender has moved back or it names a local group, cancel the delivery and ask the "
-        "sender for a new package",
-        next_vi="đề nghị Trục quốc gia khắc phục nguyên nhân, sau đó Trục sẽ tự động gửi lại; nếu "
-        "nơi gửi đã quay lại Trục quốc gia hoặc gói tin gửi theo nhóm của tỉnh, hủy lượt chuyển "
-        "phát và đề nghị nơi gửi gửi gói tin mới",
+        next_en="correct the reason that the national axis gave, and the link sends it again",
+        next_vi="khắc phục nguyên nhân do Trục quốc gia nêu, sau đó Trục sẽ tự động gửi lại",
     ),
     LinkCause.UNKNOWN.value: DeliveryCause(
         owner=ResponsibleParty.OPERATOR,
@@ -377,8 +373,8 @@ WAITING_CAUSES: Final[Mapping[str, DeliveryCause]] = {
         owner=ResponsibleParty.RECEIVER,
         en="the recipient's system has not fetched the document",
         vi="hệ thống của nơi nhận chưa tải văn bản về",
-        next_en="call the recipient to check that its system is running and connected; sending "
-        "the document again does not help",
+        next_en="call the office to check that its system is running and connected; sending the "
+        "document again does not help",
         next_vi="gọi nơi nhận để kiểm tra hoạt động và kết nối của hệ thống; gửi lại văn bản "
         "không có tác dụng",
     ),
@@ -386,7 +382,7 @@ WAITING_CAUSES: Final[Mapping[str, DeliveryCause]] = {
         owner=ResponsibleParty.RECEIVER,
         en="the recipient's system has fetched the document but has not confirmed receipt",
         vi="hệ thống của nơi nhận đã tải về nhưng chưa xác nhận đã nhận",
-        next_en="call the recipient to check whether the document has arrived, and why its "
+        next_en="call the office to check whether the document has arrived, and why its "
         "system does not confirm it",
         next_vi="gọi nơi nhận để xác minh đã có văn bản chưa và vì sao hệ thống chưa xác nhận",
     ),

@@ -97,13 +97,3 @@ def build_visible_delivery_filter(scope: DocumentScope) -> sa.ColumnElement[bool
         build_membership_filter(DELIVERY.c.office_id, scope.office_ids),
         build_membership_filter(sender, scope.office_ids),
     )
-
-
-def filter_office_packages(
-    connection: sa.Connection, package_ids: Collection[UUID], scope: DocumentScope
-) -> set[UUID]:
-    """Filter package IDs to those that are visible in a scope."""
-    query = sa.select(PACKAGE.c.id).where(
-        PACKAGE.c.id.in_(package_ids), build_visible_package_filter(scope)
-    )
-    return set(connection.scalars(query))
