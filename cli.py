@@ -421,6 +421,10 @@ GUESSES: Final[Mapping[str, Sequence[str]]] = {
         ("offline online connections connected", "reach --state offline"),
         ("queue queues pending backlog waiting overdue late", "stuck, status --office OFFICE"),
         ("refused rejected errors failed", "search --state refused, search --state failed"),
+        ("recall recalled recalls", "search --state recalled, stuck --requests"),
+        ("return returned", "search --state returned"),
+        ("phone contact contacts call", "status --office OFFICE, stuck --by office"),
+        ("deadline deadlines due tasks", "report tasks --overdue, report deadlines"),
         ("stats statistics count", "status, report daily"),
         ("version", "--version"),
     )

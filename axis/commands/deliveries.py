@@ -112,9 +112,7 @@ def _run_operator_action(
         print_at_end(text.format(limit=limit))
         del matches[limit:]
     if held := select_unrouted(session.resolver.unrouted, chosen):
-        text = translate(
-            "{count} packages match too, but have no deliveries yet; see why with `axis stuck`"
-        )
+        text = translate("not included: {count} packages without deliveries; see `axis stuck`")
         print_at_end(text.format(count=len(held)))
     if not yes:
         _print_action_preview(session, matches, act, as_json=as_json)

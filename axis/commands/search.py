@@ -14,7 +14,11 @@ import click
 
 from axis import VIETNAM_TIMEZONE
 from axis.commands.support.dates import add_period_options
-from axis.commands.support.documents import print_unread_count, replace_file_by_digest
+from axis.commands.support.documents import (
+    print_unread_count,
+    replace_file_by_digest,
+    split_document_names,
+)
 from axis.commands.support.file_formats import choose_file_format
 from axis.commands.support.language import translate
 from axis.commands.support.output import (
@@ -70,6 +74,7 @@ _MAX_PAGE: Final = 1000
     help="Find documents sent by or addressed to this office. Give a present or former code, or "
     "words of its name.",
 )
+@filter_option("--document", metavar="DOCUMENT", help="Find the document with this number or ID.")
 @filter_option("--sender", metavar="OFFICE", help="Select only what this office sent.")
 @filter_option("--recipient", metavar="OFFICE", help="Find documents addressed to this office.")
 @filter_option(
@@ -89,7 +94,8 @@ _MAX_PAGE: Final = 1000
     metavar="STATE",
     help="Find documents in this state: pending (a recipient still lacks it), under-way, stuck "
     "(held or parked), overdue, failed, refused (by the axis, the national axis, a system or a "
-    "recipient), recalled, delivered, held, parked, routed, offered or fetched.",
+    "recipient), returned (by a recipient), unregistered (received, but no clerk has accepted it), "
+    "recalled, delivered, held, parked, routed, offered or fetched.",
 )
 @add_urgency_options
 @click.option(
@@ -132,7 +138,7 @@ def search(
 
     The newest come first, including those that are refused or held. Words can be typed with or
     without diacritics. The command exits with 1 if it finds nothing. Use `axis status` for the
-    details of one document.
+    details of one document. Signers and attachments are not searched.
 
     \b
     Examples:
@@ -153,7 +159,12 @@ def search(
         raise click.UsageError(message.format(form=options["form"]))
     given = options["form"] or ("json" if options["as_json"] else None)
     form = output and choose_file_format(output, _FILE_FORMATS, given=given, default="csv")
+    names = split_document_names(words)  # several whole numbers are alternatives
+    documents, words = (
+        ([*options["document"], *names], ()) if names[1:] else (options["document"], words)
+    )
     selection = session.resolver.resolve(
+        documents=list(map(replace_file_by_digest, documents)),
         offices=options["office"],
         senders=options["sender"],
         recipients=options["recipient"],
@@ -341,7 +352,7 @@ def _shorten_row(session: CommandSession, row: ResultRow) -> ResultRow:
         "received_at": str(row["local_time"])[:-3],
         "from": format_sender_cell(sender, weak, session.lang, as_json=False),
         "to": row.get("recipient_name") or row.get("recipient"),
-        "about": row["subject"] and str(row["subject"])[:200],
+        "about": ": ".join(str(row[key])[:200] for key in ("change", "subject") if row[key]),
         "state_text": state,
         "result": f"{state}: {row['reason']}" if row["reason"] else state,
         "why": row["reason"],
@@ -350,10 +361,10 @@ def _shorten_row(session: CommandSession, row: ResultRow) -> ResultRow:
 
 def _print_table(rows: Sequence[ResultRow], query: SearchQuery, *, is_by_recipient: bool) -> None:
     """Print the columns that answer the question. Reasons matter most if a state was asked for."""
-    is_about_problems = bool(query.selection.states - {"delivered"})
+    is_about_problems = bool(query.selection.states - {"delivered", "unregistered", "recalled"})
     if is_by_recipient:
         names = ["received_at", "sign", "from", "to", "state_text", "why", "phone"]
-        spare = ["from", "received_at", "why"]
+        spare = ["from", "received_at"]
     else:
         names = ["received_at", "sign", "from", "state_text", "why", "about", "package_id"]
         spare = ["package_id", *(["about", "received_at"] if is_about_problems else ["why"])]

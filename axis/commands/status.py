@@ -143,9 +143,11 @@ def _look_at_documents(
     )
     reporter = create_reporter(session.resolver)
     matches = [find_document(session, name, selection) for name in names]
-    statuses = [s for each in matches for s in load_document_statuses(reporter, each, selection)]
+    offices = [session.resolver.resolve(offices=[text]).offices for text in options["office"]]
+    asked = list(filter(None, offices))
+    statuses = [s for each in matches for s in load_document_statuses(reporter, each, asked)]
     is_delivered = all(each.is_delivered for each in statuses)
-    is_pending = any(each.is_pending for each in statuses)
+    is_pending = all(each.is_delivered or each.is_pending for each in statuses)
     others = [package for each in matches for package in each.others]
     return _Answer(
         _YES if is_delivered else _NOT_YET if is_pending else _NO,

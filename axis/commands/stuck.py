@@ -15,12 +15,13 @@ from axis.commands.support.output import (
     is_table_on_terminal,
     is_table_output,
     iter_limited,
+    print_at_end,
     print_message,
     print_rows,
 )
 from axis.commands.support.selection import add_delivery_filter_options, build_delivery_filter
 from axis.commands.support.session import CommandSession
-from axis.delivery.causes import RESPONSIBLE_PARTY_NAMES
+from axis.delivery.causes import RESPONSIBLE_PARTY_NAMES, UnroutedCause
 
 if TYPE_CHECKING:
     from axis.services.deliveries.stuck import DeliveryFilter, StuckDeliveryReport
@@ -113,6 +114,8 @@ def stuck(
     if by:  # nothing was counted, and this form of the command may not identify documents
         rows = [row for row in rows if row["state"] == "refused" and not row["delivery_id"]]
     rows = list(iter_limited(rows, limit))
+    if any(row["state"] == UnroutedCause.HELD for row in rows):
+        print_at_end(translate("`axis peer held` lists the IDs of the packages that a link holds"))
     if not rows and chosen.is_default:
         _print_in_transit_summary(found, now)
     elif rows and is_table_output():
@@ -167,10 +170,15 @@ def _print_requests(
 def _print_summary(session: CommandSession, *, now: datetime, as_json: bool) -> None:
     from dataclasses import asdict
 
+    from axis.services.deliveries.stuck import DeliveryFilter, select_unrouted
     from axis.services.deliveries.summary import summarize_all_deliveries
 
     row = asdict(summarize_all_deliveries(session.engine, session.settings, now=now))
     print_rows([row], as_json=as_json, columns=list(row))
+    if count := len(select_unrouted(session.resolver.unrouted, DeliveryFilter())):
+        print_message(
+            "not counted: {count} packages without deliveries; see `axis stuck`", count=count
+        )
 
 
 def _print_totals(

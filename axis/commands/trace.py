@@ -21,6 +21,7 @@ from axis.commands.support.output import (
     print_paragraph,
     use_pager,
 )
+from axis.commands.support.selection import filter_option
 from axis.commands.support.session import CommandSession
 
 if TYPE_CHECKING:
@@ -32,6 +33,8 @@ if TYPE_CHECKING:
     from axis.services.search.lookup import DocumentMatches
     from axis.services.search.trace.timeline import PackageTimeline
     from axis.services.search.trace.waiting import DeliveryExplanation
+    from axis.services.status.documents import DocumentStatus
+    from axis.services.status.recipients import RecipientReporter
 
 
 #: Maximum number of a circular's addressees that are named for each reason.
@@ -40,6 +43,7 @@ _MAX_NAMED_ADDRESSEES: Final = 5
 
 @click.command
 @click.argument("document")
+@filter_option("--sender", metavar="OFFICE", help="Choose the document that this office sent.")
 @click.option(
     "--all",
     "every",
@@ -49,7 +53,9 @@ _MAX_NAMED_ADDRESSEES: Final = 5
 @json_option
 @pager_option
 @click.pass_obj
-def trace(session: CommandSession, document: str, every: bool, as_json: bool) -> None:
+def trace(
+    session: CommandSession, document: str, sender: tuple[str, ...], every: bool, as_json: bool
+) -> None:
     """Show the history of a document or case.
 
     DOCUMENT is a number, an ID, a case key or a file, as in `axis status`.
@@ -74,16 +80,15 @@ def trace(session: CommandSession, document: str, every: bool, as_json: bool) ->
     from axis.services.search.trace.outcome import serialize_document_state
     from axis.services.search.trace.timeline import build_timelines
 
-    engine, matches = session.engine, find_document(session, document)
+    selection = session.resolver.resolve(senders=sender)
+    engine, matches = session.engine, find_document(session, document, selection)
     stored = [p for p in matches.packages if p.accepted] or list(matches.packages)
     shown = [*matches.others, *(each.package for each in matches.unrouted)]
     log_shown_documents(session, shown, str(stored[0].id) if stored else "")
-    if not as_json or not stored:
-        _print_verdict(session, matches, as_json=as_json, is_whole=not stored, every=every)
-    print_other_matches(session, matches.others)
     if not stored:
+        _print_unrouted(session, matches, as_json=as_json, every=every)
         return
-    history = load_document_history(engine, document, stories=True, named=matches.packages)
+    history = load_document_history(engine, matches.name, stories=True, named=matches.packages)
     codes = {delivery.address for delivery in history.deliveries}
     codes |= {package.sender for package in history.packages if package.sender}
     names: Callable[[str], str] = (
@@ -99,34 +104,57 @@ def trace(session: CommandSession, document: str, every: bool, as_json: bool) ->
             state = by_first_package.get(chapter.package.id)
             summary = {"document": serialize_document_state(state)} if state else {}
             print_json_object(_serialize_timeline(chapter, why) | summary)
+        print_other_matches(session, matches)
         return
+    verdict = _list_problems(session, matches, every=every) if why or matches.unrouted else []
     with use_pager() as out:
         for state in states:
             if state is states[0] or state.version.business_type is not None:
-                _print_state(state, out, lang=lang, name_of=names, every=every)
+                lines = verdict if state is states[0] else []
+                _print_state(state, lines, out, lang=lang, name_of=names, every=every)
+        for line in () if states else verdict:
+            print_paragraph(line, out=out)
         for chapter in timelines:
             _print_timeline(chapter, out, lang=lang, name_of=names, every=every)
             _print_unconfirmed_reasons(session, chapter, why, out, name_of=names, every=every)
             print_paragraph("", out=out)
+    print_other_matches(session, matches)
 
 
-def _print_verdict(
-    session: CommandSession, matches: DocumentMatches, *, as_json: bool, is_whole: bool, every: bool
-) -> None:
-    """Print the status of a document that some recipients lack, before its history."""
-    from axis.commands.support import status_documents
-    from axis.delivery.selection import Selection
+def _load_statuses(
+    session: CommandSession, matches: DocumentMatches
+) -> tuple[RecipientReporter, list[DocumentStatus]]:
     from axis.services.status.documents import load_document_statuses
     from axis.services.status.recipients import create_reporter
 
     reporter = create_reporter(session.resolver)
-    for status in load_document_statuses(reporter, matches, Selection()):
+    return reporter, load_document_statuses(reporter, matches)
+
+
+def _print_unrouted(
+    session: CommandSession, matches: DocumentMatches, *, as_json: bool, every: bool
+) -> None:
+    """Print the status of a package that has no history yet."""
+    from axis.commands.support.status_documents import print_document_status, serialize_status
+
+    reporter, statuses = _load_statuses(session, matches)
+    for status in statuses:
         if as_json:
-            row = status_documents.serialize_status(reporter, status)
-            print_json_object(row | {"deliveries": [], "timeline": []})
-        elif is_whole or status.has_problem:
-            status_documents.print_document_status(reporter, status, every=every)
-            click.echo()
+            print_json_object(
+                serialize_status(reporter, status) | {"deliveries": [], "timeline": []}
+            )
+        else:
+            print_document_status(reporter, status, every=every)
+    print_other_matches(session, matches)
+
+
+def _list_problems(session: CommandSession, matches: DocumentMatches, *, every: bool) -> list[str]:
+    """Return the lines in which ``axis status`` says who is overdue or needs help."""
+    from axis.commands.support.status_documents import iter_verdict_lines
+
+    reporter, statuses = _load_statuses(session, matches)
+    troubled = (status for status in statuses if status.has_problem)
+    return [line for s in troubled for line in iter_verdict_lines(reporter, s, every=every) if line]
 
 
 def _explain_unconfirmed(
@@ -142,7 +170,13 @@ def _explain_unconfirmed(
 
 
 def _print_state(
-    state: DocumentState, out: TextIO, *, lang: Lang, name_of: Callable[[str], str], every: bool
+    state: DocumentState,
+    verdict: Sequence[str],
+    out: TextIO,
+    *,
+    lang: Lang,
+    name_of: Callable[[str], str],
+    every: bool,
 ) -> None:
     """Print a document's outcome and recipients. Many recipients in one state are only counted."""
     from axis.services.search.trace.outcome import describe_outcome, group_recipients
@@ -150,6 +184,8 @@ def _print_state(
 
     first = state.packages[0]
     print_paragraph(f"{first.sign or first.id}  {' '.join(describe_outcome(state, lang))}", out=out)
+    for line in verdict:
+        print_paragraph(line, out=out)
     for text, codes in group_recipients(state, lang):
         is_named = every or len(codes) <= MAX_DETAILED_RECEIVERS
         for label in map(name_of, codes) if is_named else [str(len(codes))]:

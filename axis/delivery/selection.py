@@ -23,6 +23,8 @@ class SelectedState(StrEnum):
     OVERDUE = "overdue"
     FAILED = "failed"  #: expired, cancelled, or refused by a system
     REFUSED = "refused"  #: by the axis, another axis, the recipient's system or the recipient
+    RETURNED = "returned"  #: by the recipient, with status 02
+    UNREGISTERED = "unregistered"  #: confirmed, but no clerk has registered or returned it
     RECALLED = "recalled"  #: the sender has asked for it back
     DELIVERED = "delivered"  #: confirmed, and no delivery of the document is pending
     HELD = "held"
@@ -32,6 +34,24 @@ class SelectedState(StrEnum):
     FETCHED = "fetched"
 
 
+#: The states in Vietnamese. Their English names are their values.
+STATE_NAMES_VI: Final[Mapping[SelectedState, str]] = {
+    SelectedState.PENDING: "còn nơi chưa nhận",
+    SelectedState.UNDER_WAY: "đang chuyển",
+    SelectedState.OVERDUE: "quá hạn",
+    SelectedState.STUCK: "tạm giữ hoặc tạm dừng",
+    SelectedState.FAILED: "không chuyển phát được",
+    SelectedState.REFUSED: "bị từ chối hoặc trả lại",
+    SelectedState.RETURNED: "bị trả lại",
+    SelectedState.UNREGISTERED: "đã nhận, chưa vào sổ",
+    SelectedState.RECALLED: "bị thu hồi",
+    SelectedState.DELIVERED: "đã chuyển phát",
+    SelectedState.HELD: "tạm giữ",
+    SelectedState.PARKED: "tạm dừng",
+    SelectedState.ROUTED: "đã định tuyến",
+    SelectedState.OFFERED: "đã thông báo",
+    SelectedState.FETCHED: "đã tải về",
+}
 #: Other words for the states, which output and other commands use.
 STATE_ALIASES: Final[Mapping[str, SelectedState]] = {
     "confirmed": SelectedState.DELIVERED,

@@ -28,6 +28,7 @@ class OfficeSet:
     ids: frozenset[str]
     codes: frozenset[str] = frozenset()  #: present and former, in upper case and in every form
     successor_ids: frozenset[str] = frozenset()  #: they receive what is sent to these codes
+    typed_codes: frozenset[str] = frozenset()  #: those of ``codes`` that a person has entered
 
     def has_code(self, code: str | None) -> bool:
         """Return whether a code, as a package has written it, is that of one of the offices."""

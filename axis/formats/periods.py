@@ -45,6 +45,7 @@ _NAMED_PERIODS: Final = {
 _TIME_OF_DAY: Final = re.compile(
     r"(?:(?P<before>[^\d]+) )?(\d{1,2})[:hg](\d\d)(?::(\d\d))?(?: (?P<after>[^\d]+))?"
 )
+_DAY_AND_MONTH: Final = re.compile(r"(\d\d?)/(\d\d?)", re.ASCII)
 _YEAR: Final = r"(?P<year>(?:19|20|21)\d\d)"
 _PARTS_OF_YEAR: Final = tuple(
     re.compile(pattern, re.ASCII)
@@ -102,6 +103,10 @@ def _parse_days(text: str, today: date) -> tuple[date, date] | None:
         length = timedelta(days=7 if unit == "week" else 1)
         first = today - timedelta(days=today.weekday() if unit == "week" else 0) - back * length
         return first, first + length
+    if found := _DAY_AND_MONTH.fullmatch(text):  # the latest such day
+        month, day = int(found[2]), int(found[1])
+        first = date(today.year - ((month, day) > (today.month, today.day)), month, day)
+        return first, first + timedelta(days=1)
     found = next(filter(None, (pattern.fullmatch(text) for pattern in _PARTS_OF_YEAR)), None)
     if found is None:
         return None

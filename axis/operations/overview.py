@@ -93,6 +93,7 @@ class OverviewAlarm(NamedTuple):
 
 #: The findings that say the same as an alarm, by the alarm's code.
 _COVERING_TASKS: Final = {
+    "doctor.parked-deliveries": ("stuck",),
     "doctor.peer-down": ("link-down", "link-stopped"),
     "doctor.peer-further-failure": ("refused", "held", "failed", "stuck"),
     "doctor.peer-held": ("held",),

@@ -37,6 +37,8 @@ FAILED_STATE_VALUES: Final = (DeliveryState.REFUSED.value, DeliveryState.EXPIRED
 _STUCK_STATE_VALUES: Final = (DeliveryState.HELD.value, DeliveryState.PARKED.value)
 _P, _D, _STATUS = PACKAGE.c, DELIVERY.c, PACKAGE.alias("status").c
 
+#: Most packages can have these states, so no index narrows them.
+_COMMON_STATES: Final = frozenset({SelectedState.DELIVERED, SelectedState.UNREGISTERED})
 _IS_REFUSED: Final = ~_P.accepted
 _IS_NOT_STATUS: Final = _P.status_code.is_(None)
 
@@ -77,7 +79,7 @@ def list_package_criteria(
     if selection.package_ids is not None:
         parts.append([Alternative(build_id_filter(_P.id, selection.package_ids))])
     states = [a for s in sorted(selection.states) for a in _list_for_state(s, selection, chosen)]
-    is_common = SelectedState.DELIVERED in selection.states
+    is_common = not _COMMON_STATES.isdisjoint(selection.states)
     parts.append(None if is_common else states)
     parts.append(_list_for_senders(selection.senders) if selection.senders else None)
     parts.append([Alternative(delivery=chosen)] if selection.recipients else None)
@@ -97,8 +99,9 @@ def list_package_criteria(
         parts.append([Alternative(_has_priority(selection))])
     if selection.since or selection.until:
         period = _is_within(_P.decided_at, selection)
-        if SelectedState.REFUSED in selection.states:  # a refusal can come days later
-            period = sa.or_(period, *(_has(chosen & c) for c in _list_refusals(selection)))
+        if {SelectedState.REFUSED, SelectedState.RETURNED} & selection.states:  # even days later
+            refusals = _list_refusals(selection)[0 if "refused" in selection.states else -1 :]
+            period = sa.or_(period, *(_has(chosen & each) for each in refusals))
         parts.append([Alternative(period)])
     return [part for part in parts if part]
 
@@ -134,7 +137,14 @@ def build_recipient_filter(selection: Selection, scope: DocumentScope | None) ->
 def list_delivery_conditions(selection: Selection) -> list[Condition]:
     """Build the conditions of a list of deliveries, except for systems, states and causes."""
     sets = (selection.recipients, selection.offices, selection.branch)
-    conditions = [_receives(offices) for offices in sets if offices]
+    # An address selects its deliveries even if it no longer leads to their office.
+    conditions = [
+        _receives(each) | sa.func.upper(_D.address).in_(each.typed_codes)
+        if each.typed_codes
+        else _receives(each)
+        for each in sets
+        if each
+    ]
     if selection.package_ids is not None:
         conditions.append(build_id_filter(_D.package_id, selection.package_ids))
     if selection.since or selection.until:
@@ -206,7 +216,7 @@ def _list_for_state(
     }.get(state)
     package = None if others is None else ~_has(chosen & build_state_filter(others))
     found = [Alternative(package, chosen & each) for each in _list_states(state, selection)]
-    if state is SelectedState.DELIVERED:  # most packages match, so no index narrows them
+    if state in _COMMON_STATES:
         return [Alternative(each.as_check()) for each in found]
     if state is SelectedState.REFUSED and selection.recipients is None:
         found.append(Alternative(_IS_REFUSED))
@@ -217,6 +227,11 @@ def _list_states(state: SelectedState, selection: Selection) -> list[Condition]:
     match state:
         case SelectedState.REFUSED:
             return _list_refusals(Selection())
+        case SelectedState.RETURNED:
+            return _list_refusals(Selection())[-1:]
+        case SelectedState.UNREGISTERED:
+            is_unanswered = sa.func.coalesce(_D.status_code, "") < REFUSED_STATUS
+            return [(_D.state == DeliveryState.CONFIRMED.value) & is_unanswered]
         case SelectedState.OVERDUE:
             assert selection.late is not None  # noqa: S101  the resolver sets it with the state
             is_pending = build_state_filter(UNFINISHED_STATE_VALUES)
@@ -235,7 +250,10 @@ def _list_states(state: SelectedState, selection: Selection) -> list[Condition]:
 
 
 def _list_refusals(period: Selection) -> list[Condition]:
-    """Return a condition for each way in which a delivery can be refused within a period."""
+    """Return a condition for each way in which a delivery can be refused within a period.
+
+    The last is the recipient's status 02.
+    """
     by_peer = sa.select(PEER_REFUSAL.c.package_id, PEER_REFUSAL.c.system_id).where(
         _is_within(PEER_REFUSAL.c.refused_at, period)
     )

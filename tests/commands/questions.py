@@ -9,11 +9,14 @@ from datetime import UTC, datetime, timedelta
 from pathlib import Path
 from uuid import UUID
 
+import sqlalchemy as sa
 from click.testing import Result
 from msgspec import structs
 
+from axis.store.engine import transaction
+from axis.store.tables.delivery import PACKAGE
 from axis.trust.pki import write_crls
-from tests.adapters.console.sent import HOA_SON, hold, move_in_time
+from tests.adapters.console.sent import HOA_SON, VIETNAM, hold, move_in_time
 from tests.support.batch_axis import BUILDING, World
 from tests.support.commands import call
 from tests.support.documents import G22, H14, H41, document, package
@@ -66,7 +69,9 @@ def open_desk(engine, home: Path) -> Desk:
     circular = desk.send(7816, H41, H14, BUILDING, HOA_SON, priority=1, subject=subject)
     for code in (H41, H14, BUILDING):
         world.take(world.deliveries(circular)[code])
-    move_in_time(world, circular, datetime.now(UTC) - timedelta(hours=3))
+    move_in_time(world, circular, sent_at := datetime.now(UTC) - timedelta(hours=3))
+    with transaction(engine) as connection:
+        connection.execute(sa.update(PACKAGE).values(issued_on=sent_at.astimezone(VIETNAM).date()))
     world.take(world.deliveries(desk.send("05", G22, sender=H41, subject="V/v thu thuế"))[G22])
     unsigned = structs.replace(document(9, sender=H41, to=(G22,)), subject="V/v tuyển dụng")
     world.relay(package(unsigned), system="nghean")

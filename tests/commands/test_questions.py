@@ -17,7 +17,7 @@ from axis.store.access_log import list_access_log_entries
 from axis.store.engine import transaction
 from tests.adapters.console.sent import HOA_SON
 from tests.commands.questions import CIRCULAR, PHONE, Desk, open_desk
-from tests.support.documents import G22, H14, H41
+from tests.support.documents import G22, H14, H41, document
 from tests.support.paths import CHECKOUT
 
 FIVE, REFUSED, HELD = "05/VPCP-TTĐT", "9/VPCP-TTĐT", "3680/VPCP-TTĐT"
@@ -27,6 +27,7 @@ FIVE, REFUSED, HELD = "05/VPCP-TTĐT", "9/VPCP-TTĐT", "3680/VPCP-TTĐT"
 def desk(sqlite_engine, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Desk:
     monkeypatch.chdir(tmp_path)
     monkeypatch.setenv("COLUMNS", "80")
+    monkeypatch.delenv("LINES", raising=False)
     return open_desk(sqlite_engine, tmp_path)
 
 
@@ -73,7 +74,7 @@ def test_whatever_a_caller_quotes_finds_the_document(desk: Desk):
         for name in names:
             for command in ("status", "trace", "search"):
                 assert list_numbers(desk.rows(command, name)) == [number], (command, name)
-    for words in ("số 5", "5", "thu thue", "Số: 05 / VPCP - TTĐT", "công văn 5/VPCP-TTĐT ngày 2/1"):
+    for words in ("số 5", "5", "thu thue", "Số: 05 / VPCP - TTĐT", "công văn 5/VPCP-TTĐT"):
         assert list_numbers(desk.rows("status", words)) == [FIVE], words
     assert desk.run("status", HELD).exit_code == 3
     assert desk.run("status", REFUSED).exit_code == 1
@@ -91,13 +92,58 @@ def test_a_near_miss_is_suggested_and_several_matches_are_listed(desk: Desk):
     assert (both.exception.code, both.stdout) == ("document.ambiguous", "")
     assert "Cao Bằng" in both.stderr
     assert desk.rows("status --sender h14", CIRCULAR)[0]["package_id"] == str(other)
-    assert desk.refusal("status --office 'hoa son'", FIVE) == "selection.excluded"
+    assert desk.refusal("status --sender h14", FIVE) == "selection.excluded"
+    assert len(desk.rows("park --why x --sender g22 --document", CIRCULAR)) == 1
     assert desk.refusal("park --why x --document", CIRCULAR) == "document.ambiguous"
 
 
 def test_the_status_at_one_recipient_ignores_the_others(desk: Desk):
     assert desk.run("status --office h41", CIRCULAR).exit_code == 0
     assert desk.run("status --office 'hoa son'", CIRCULAR).exit_code == 3
+
+
+def test_an_office_that_does_not_get_the_document_is_named(desk: Desk):
+    (both,) = desk.rows("status --office g22 --office 'hoa son'", FIVE)
+    assert (both["delivered"], both["not_recipients"]) == (False, [HOA_SON])
+    key = desk.send(30, HOA_SON)
+    desk.world.order(OperatorAction.REDIRECT, desk.world.deliveries(key)[HOA_SON], to=H41)
+    desk.world.take(next(d for d in desk.world.deliveries(key).values() if d.redirect_of))
+    first = desk.run("status 30 --office 'hoa son'")
+    assert (first.exit_code, "Nghệ An" in first.stdout) == (1, True)
+    assert desk.run("status 30 --office h41").exit_code == desk.run("status 30").exit_code == 0
+
+
+def test_a_citation_is_taken_with_its_date_and_sender(desk: Desk):
+    desk.send(50, H41, subject="V/v thực hiện Quyết định số 777/QĐ-BYT")
+    cited = desk.run("status 777")
+    assert (cited.exception.code, "50/VPCP-TTĐT" in cited.stderr) == ("document.unknown", True)
+    other = desk.send(7816, G22, sender=H14)
+    day = f"{desk.world.package(other).issued_on:%d/%m/%Y}"
+    (found,) = desk.rows("status", f"Công văn số {CIRCULAR} ngày {day} của UBND tỉnh Cao Bằng")
+    assert found["package_id"] == str(other)
+    assert desk.refusal("status", f"số {FIVE} ngày 02/01/2001") == "selection.excluded"
+    assert list_numbers(desk.rows("status", "công văn 3680")) == [HELD]
+
+
+def test_a_returned_document_has_one_cause_and_names_the_senders_phone(desk: Desk):
+    desk.rows("office contact", G22, "--phone", "080 43 100")
+    key = desk.send(40, H41)
+    desk.world.take(desk.world.deliveries(key)[H41], keep=False)
+    desk.world.report("02", document(40, to=(H41,)), by=H41)
+    (found,), (waiting,) = desk.rows("search --state returned"), desk.rows("stuck --office h41")
+    assert found["next"] == waiting["next"]
+    returned = desk.run("status 40")
+    assert (returned.exit_code, "080 43 100" in returned.stdout) == (1, True)
+    assert desk.run("status --wait", "40/VPCP-TTĐT", CIRCULAR).exit_code == 1
+
+
+def test_a_province_is_found_by_name_although_a_closed_office_has_it_too(desk: Desk):
+    Path("board.csv").write_text(
+        f"code,name,level,parent_code\nH41.30,Ban dự án Nghệ An,provincial,{H41}\n", "utf-8"
+    )
+    desk.rows("office import board.csv")
+    desk.rows("office close H41.30 --on 2026-01-01 --basis x")
+    assert desk.rows("reach --province 'nghe an'") == desk.rows("reach --province", H41) != []
 
 
 def test_an_action_never_guesses_and_records_the_codes(desk: Desk):

@@ -163,15 +163,15 @@ def test_stuck_deliveries_are_counted_by_cause_system_office_and_province(
 def test_a_person_sees_the_causes_first_and_a_program_every_delivery(
     axis: Installation, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    from axis.commands import deliveries
+    from axis.commands import stuck
 
     old = datetime.now(UTC) - timedelta(days=14)
     put(axis, 3, at=old, system="khac", address=H14)
     put(axis, 1, at=old, system="nghean", address=H41, first=3)
     assert len(call(axis, "stuck", "--json").stdout.splitlines()) == 4
-    monkeypatch.setattr(deliveries, "is_table_on_terminal", lambda: True)
+    monkeypatch.setattr(stuck, "is_table_on_terminal", lambda: True)
     assert "0/VPCP-TTĐT" in call(axis, "stuck").stdout
-    monkeypatch.setattr(deliveries, "_MAX_LISTED_DELIVERIES", 3)
+    monkeypatch.setattr(stuck, "_MAX_LISTED_DELIVERIES", 3)
     counted = call(axis, "stuck")
     assert "waits-routed" in counted.stdout
     assert "0/VPCP-TTĐT" not in counted.stdout
@@ -179,11 +179,10 @@ def test_a_person_sees_the_causes_first_and_a_program_every_delivery(
     assert "1 overdue; confirmation was due at" in call(axis, "trace", "0/VPCP-TTĐT").stdout
 
 
-def test_an_unknown_cause_gives_a_warning_and_no_deliveries(axis: Installation) -> None:
-    put(axis, 1, at=datetime.now(UTC) - timedelta(days=14), system="khac", address=H14)
+def test_an_unknown_cause_is_refused_with_a_suggestion(axis: Installation) -> None:
     result = call(axis, "stuck", "--cause", "no-sytem", "--json")
-    assert (result.exit_code, result.stdout) == (0, "")
-    assert "no-system" in result.stderr
+    assert (result.exception.code, result.stdout) == ("selection.unknown", "")
+    assert "no-system" in result.exception.facts["candidates"]
 
 
 def test_a_circular_that_many_offices_lack_for_one_reason_says_it_once(
@@ -217,5 +216,5 @@ def test_a_name_in_the_place_of_a_code_leads_to_the_code(axis: Installation) -> 
         (("inbox", "VPC"), "vpcp"),
     ):
         told = call(axis, *words)
-        assert isinstance(told.exception, AxisError)
+        assert isinstance(told.exception, AxisError) == (words[0] == "inbox")
         assert code in told.stderr, words

@@ -4,11 +4,13 @@ from __future__ import annotations
 
 import sys
 from collections.abc import Callable
+from contextlib import suppress
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
 import click
 
+from axis.commands.support.dates import parse_span_option
 from axis.commands.support.file_formats import choose_file_format
 from axis.commands.support.language import translate
 from axis.commands.support.letterhead import add_letterhead_options
@@ -124,11 +126,11 @@ def daily(session: CommandSession, /, day: str | None, **chosen: Any) -> None:
     from datetime import UTC, datetime
 
     from axis import VIETNAM_TIMEZONE
-    from axis.services.reports.periods import PeriodKind, get_period_containing, parse_period
+    from axis.services.reports.periods import PeriodKind, get_period_containing
 
     now = datetime.now(UTC)
     today = get_period_containing(PeriodKind.DAILY, now.astimezone(VIETNAM_TIMEZONE).date())
-    period = parse_period(PeriodKind.DAILY, day) if day else today
+    period = _parse_period(PeriodKind.DAILY, day) if day else today
     sheet = _load_sheet(session, period, chosen, now)
     _output_report(session, sheet, [column.key for column in sheet.columns], chosen)
 
@@ -235,17 +237,29 @@ def correct(session: CommandSession, period: str, why: str, yes: bool) -> None:
     print_line(f"{report.period} {report.revision}")
 
 
+def _parse_period(kind: PeriodKind, text: str) -> ReportingPeriod:
+    """Parse a period's key, or words such as ``yesterday`` or ``last month``."""
+    from axis import VIETNAM_TIMEZONE
+    from axis.services.reports.periods import get_period_containing, parse_period
+
+    if not any(map(str.isdigit, text)):
+        with suppress(click.BadParameter):
+            start, _ = parse_span_option(text)
+            return get_period_containing(kind, start.astimezone(VIETNAM_TIMEZONE).date())
+    return parse_period(kind, text)
+
+
 def _print_period_report(
     session: CommandSession, kind: PeriodKind, at: str | None, options: dict[str, Any]
 ) -> None:
     from datetime import UTC, datetime
 
     from axis.delivery.workdays import WorkdayCalendar
-    from axis.services.reports.periods import get_last_closable_period, parse_period
+    from axis.services.reports.periods import get_last_closable_period
 
     now = datetime.now(UTC)
     days = WorkdayCalendar.from_settings(session.settings.workdays)
-    period = parse_period(kind, at) if at else get_last_closable_period(kind, now, days)
+    period = _parse_period(kind, at) if at else get_last_closable_period(kind, now, days)
     _output_report(session, _load_sheet(session, period, options, now), _TERMINAL_COLUMNS, options)
 
 

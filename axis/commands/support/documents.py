@@ -6,11 +6,12 @@ import hashlib
 import os
 import re
 from collections.abc import Sequence
+from dataclasses import replace
 from typing import TYPE_CHECKING, Final
 
 from axis.commands.support.authorization import log_shown_documents
 from axis.commands.support.language import translate
-from axis.commands.support.output import print_line, print_message, print_paragraph
+from axis.commands.support.output import is_table_output, print_line, print_message, print_paragraph
 from axis.errors import AxisError
 
 if TYPE_CHECKING:
@@ -46,25 +47,28 @@ def find_document(
         AxisError: ``document.unknown``, or ``document.ambiguous`` after listing the documents.
     """
     from axis.delivery.selection import Selection
-    from axis.services.documents.reading import build_ambiguity_error
+    from axis.services.documents.reading import MAX_LISTED_CANDIDATES, build_ambiguity_error
 
-    lookup, text = session.resolver.lookup, replace_file_by_digest(name)
-    selection = selection or Selection()
-    matches = lookup.find(text, selection)
-    if not matches.documents and "/" not in text and text == name:
-        matches = lookup.find_by_words(text, selection)
-    elif not matches.documents and (quoted := _WHOLE_NAME.search(text)) and quoted[0] != text:
-        matches = lookup.find(quoted[0], selection)  # such as "công văn 12/BC ngày 15/12"
+    resolver, text, selection = (
+        session.resolver,
+        replace_file_by_digest(name),
+        selection or Selection(),
+    )
+    matches = resolver.find_quoted(text, selection)
+    if not matches.documents and selection.offices:  # the answer says that they are no recipients
+        matches = resolver.find_quoted(text, replace(selection, offices=None))
     if len(matches.documents) == 1:
         return matches
     if matches.documents:
         _print_candidates(session, matches.documents)
-        if matches.is_cut:
+        if matches.is_cut or len(matches.documents) > MAX_LISTED_CANDIDATES:
             print_message("there are older ones too; list them with `axis search`")
         raise build_ambiguity_error(name, matches.documents)
-    if selection.terms and (others := lookup.find(text).documents):
+    if others := resolver.find_quoted(matches.name, Selection()).documents:
         _print_candidates(session, others)
-        raise AxisError("selection.excluded", name=name, selection=selection.describe())
+        raise AxisError(
+            "selection.excluded", name=matches.name, selection=selection.describe() or name
+        )
     log_shown_documents(session, ())
     print_unread_count(session)
     raise AxisError("document.unknown", name=name)
@@ -82,12 +86,25 @@ def _print_candidates(session: CommandSession, packages: Sequence[Package]) -> N
         print_paragraph(f"  {package.sign or '–'}, {label}", err=True)
 
 
-def print_other_matches(session: CommandSession, packages: Sequence[Package]) -> None:
-    """Name on stderr the packages that a caller may mean instead of the one that is shown."""
-    labels = session.resolver.lookup.describe(packages) if packages else []
-    for package, label in zip(packages, labels, strict=True):
-        text = translate("also matches: {number}, {label} (`axis status {id}`)")
-        print_paragraph(text.format(number=package.sign, label=label, id=package.id), err=True)
+def print_other_matches(session: CommandSession, matches: DocumentMatches) -> None:
+    """Say how a document was found if not by its name, and what else the caller may mean."""
+    is_aside, others = not is_table_output(), matches.others
+    if matches.is_by_subject:
+        text = translate(
+            "No document has this number or ID. This one has the words in its subject."
+        )
+        print_paragraph(f"! {text}", err=is_aside)
+    labels = session.resolver.lookup.describe(others) if others else []
+    for package, label in zip(others, labels, strict=True):
+        text = translate("Also matches: {number}, {label}.").format(
+            number=package.sign, label=label
+        )
+        if package.refusal:
+            text = translate(
+                "The axis has refused another package with this number, which may be a recall, an "
+                "update or a second sending ({label}): {reason}."
+            ).format(label=label, reason=package.refusal.text(session.lang))
+        print_paragraph(f"! {text} `axis status {package.id}`", err=is_aside)
 
 
 def print_unread_count(session: CommandSession) -> None:

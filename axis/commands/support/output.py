@@ -305,7 +305,7 @@ def print_line(text: str, *, out: TextIO | None = None, err: bool = False) -> No
 def print_paragraph(text: str, *, out: TextIO | None = None, err: bool = False) -> None:
     """Print text like :func:`print_line`, but break it between words on a terminal."""
     text = to_single_line(text)
-    margin = text[: len(text) - len(text.lstrip(" →✓✗…-"))]
+    margin = text[: len(text) - len(text.lstrip(" →✓✗…!-"))]
     indent = " " * (len(margin) + 2 * margin.isspace())
     for line in wrap_text(text, get_output_width(err=err), indent=indent):
         click.echo(line, file=out, err=err)
@@ -335,7 +335,9 @@ def _print_translated(text: str, facts: Mapping[str, object], *, aside: bool) ->
         name: format_vietnam_time(fact) if isinstance(fact, datetime) else fact
         for name, fact in facts.items()
     }
-    print_line(translated.format(**shown) if facts else translated, err=aside)
+    line = translated.format(**shown) if facts else translated
+    is_prose = aside and "axis " not in line  # a command to copy stays on one line
+    (print_paragraph if is_prose else print_line)(line, err=aside)
 
 
 def format_vietnam_time(at: datetime) -> str:

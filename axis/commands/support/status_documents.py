@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import shlex
 from collections import Counter
-from collections.abc import Mapping, Sequence
+from collections.abc import Iterator, Mapping, Sequence
 from typing import Any, Final
 
 import click
@@ -21,7 +21,7 @@ from axis.errors import Lang
 from axis.formats.periods import describe_time
 from axis.formats.sanitizing import to_single_line
 from axis.formats.spelling import get_number_key
-from axis.services.search.lookup import DocumentMatches
+from axis.services.search.lookup import DocumentMatches, describe_issue
 from axis.services.search.trace.waiting import DeliveryExplanation
 from axis.services.status.documents import DocumentStatus, group_by_advice
 from axis.services.status.recipients import OfficeCard, RecipientReport, RecipientReporter
@@ -66,7 +66,8 @@ def print_document_statuses(
         if status.result.unrouted is None or status.result.unrouted.is_stored:
             click.echo()
             print_line(translate("History: axis trace {name}").format(name=quote_argument(name)))
-    print_other_matches(session, [package for each in matches for package in each.others])
+    for each in matches:
+        print_other_matches(session, each)
 
 
 def print_document_status(
@@ -74,10 +75,9 @@ def print_document_status(
 ) -> None:
     """Print a document's heading and verdict, and the recipients that need attention."""
     package, lang = status.result.package, reporter.lang
-    groups, limit = group_by_advice(status.recipients), None if every else _MAX_LISTED
     is_listed = every or len(status.recipients) <= _MAX_NAMED
-    named = status.recipients if is_listed else [r for _, same in groups for r in same[:limit]]
-    reporter.preload([package], named)
+    first = [r for _, same in group_by_advice(status.recipients) for r in same[:_MAX_LISTED]]
+    reporter.preload([package], status.recipients if is_listed else first)
     row = build_document_row(reporter, status.result, ())
     print_paragraph(f"{package.sign or package.id}  {(package.subject or '')[:300]}".rstrip())
     sender = mark_sender(
@@ -87,32 +87,37 @@ def print_document_status(
         when=describe_time(package.decided_at, reporter.now, lang)
     )
     urgency = str(row["urgency"]).lower() if package.priority and row["urgency"] else ""
-    print_paragraph(", ".join(filter(None, (sender, urgency, sent))))
+    print_paragraph(", ".join(filter(None, (sender, urgency, describe_issue(package, lang), sent))))
     click.echo()
-    print_paragraph(format_verdict(status, reporter))
-    if why := status.explain_package(lang):
-        print_advice(why, lang, with_text=True)
-    for why, reports in groups:
-        click.echo()
-        print_paragraph(f"{capitalize(why.text)}:")
-        shown = reports[:limit]
-        cards = reporter.list_cards(shown)
-        print_indented_table(
-            [[_name(c), r.detail, describe_contact(c)] for r, c in zip(shown, cards, strict=True)]
-        )
-        if rest := len(reports) - len(shown):
-            text = translate("… and {count} more; use --all to show every recipient")
-            print_paragraph(f"  {text.format(count=rest)}")
-        print_advice(why, lang)
+    for line in iter_verdict_lines(reporter, status, every=every):
+        print_paragraph(line)
     others = [report for report in status.recipients if not report.why]
     _print_other_recipients(reporter, others, every=is_listed)
 
 
-def format_verdict(status: DocumentStatus, reporter: RecipientReporter) -> str:
-    """Return the verdict with a mark for delivered, under way or failed."""
+def iter_verdict_lines(
+    reporter: RecipientReporter, status: DocumentStatus, *, every: bool
+) -> Iterator[str]:
+    """Yield the verdict, and each cause with its recipients and next step."""
+    package, lang = status.result.package, reporter.lang
     is_fine = status.is_pending and not status.has_problem
     mark = "✓" if status.is_delivered else "…" if is_fine else "✗"
-    return f"{mark} {' '.join(status.describe(reporter.now, reporter.lang))}"
+    yield f"{mark} {' '.join(status.describe(reporter.now, lang))}"
+    groups, limit = group_by_advice(status.recipients), None if every else _MAX_LISTED
+    reporter.preload([package], (report for _, same in groups for report in same[:limit]))
+    (sender,) = reporter.look_up([(package.sender_office, package.sender)])
+    if why := status.explain_package(lang):
+        yield f"  {capitalize(why.text)}."
+        yield from _iter_advice(why, sender, lang)
+    for why, reports in groups:
+        yield from ("", f"{capitalize(why.text)}:")
+        shown = reports[:limit]
+        pairs = zip(shown, reporter.list_cards(shown), strict=True)
+        yield from _format_rows([[_name(c), r.detail, describe_contact(c)] for r, c in pairs])
+        if rest := len(reports) - len(shown):
+            text = translate("… and {count} more; use --all to show every recipient")
+            yield f"  {text.format(count=rest)}"
+        yield from _iter_advice(why, sender, lang)
 
 
 def _print_other_recipients(
@@ -124,28 +129,35 @@ def _print_other_recipients(
         rows = [[_name(card), report.text] for report, card in zip(reports, cards, strict=True)]
     else:
         counts = Counter(report.text for report in reports)
-        is_telling = any(report.status_code or not report.is_wanted for report in reports)
+        is_telling = any(";" in report.text or not report.is_wanted for report in reports)
         rows = [[str(count), text] for text, count in counts.most_common() if is_telling]
     if rows:
         click.echo()
         print_indented_table(rows)
 
 
-def print_advice(why: DeliveryExplanation, lang: Lang, *, with_text: bool = False) -> None:
-    """Print the next step. Its owner is named if the step is the operator's own."""
-    if with_text:
-        print_paragraph(f"  {capitalize(why.text)}.")
+def _iter_advice(why: DeliveryExplanation, sender: OfficeCard, lang: Lang) -> Iterator[str]:
+    """Yield the next step. It names the operator, or the sender's contact, if they must act."""
     owner = RESPONSIBLE_PARTY_NAMES[why.owner].in_language(lang)
     step = f"{owner}: {why.next}" if why.owner is ResponsibleParty.OPERATOR else why.next
-    print_paragraph(f"→ {capitalize(step)}.")
+    yield f"→ {capitalize(step)}."
+    if why.owner is ResponsibleParty.SENDER and (contact := describe_contact(sender)):
+        yield "  " + translate("Sender: {name}, {contact}").format(
+            name=_name(sender), contact=contact
+        )
 
 
 def print_indented_table(rows: Sequence[Sequence[str]]) -> None:
     """Print rows without headings or empty columns."""
+    for line in _format_rows(rows):
+        print_line(line)
+
+
+def _format_rows(rows: Sequence[Sequence[str]]) -> list[str]:
     columns = [list(map(to_single_line, cells)) for cells in zip(*rows, strict=True) if any(cells)]
     width, cells = get_output_width(), list(zip(*columns, strict=True))
-    for line in lay_out_table([""] * len(columns), cells, width and width - 2).body:
-        print_line(f"  {line}")
+    table = lay_out_table([""] * len(columns), cells, width and width - 2)
+    return [f"  {line}" for line in table.body]
 
 
 def describe_contact(card: OfficeCard) -> str:
@@ -178,6 +190,8 @@ def serialize_status(reporter: RecipientReporter, status: DocumentStatus) -> dic
         "pending": status.is_pending,
         "verdict": " ".join(status.describe(reporter.now, reporter.lang)),
         "due_at": status.due_at,
+        "issued_on": status.result.package.issued_on,
+        "not_recipients": [card.code for card, _ in status.absent],
         "by_recipient": [
             build_recipient_fields(report, card) | {"lacks_it": report.is_lacking}
             for report, card in zip(status.recipients, cards, strict=True)

@@ -22,7 +22,7 @@ _ZONE: Final = " UTC+7"
 #: Telephone numbers, times, durations, sizes and short commands stay on one line.
 _UNBREAKABLE: Final = re.compile(
     r"(?<!\S)(?:[+(]?\d[\d().-]{0,14}(?: [\d(][\d().-]{0,9}){1,5}|\d+ d \d+ h|\d+ [kKM]?B)"
-    r"(?![^\s,;])|`[^`]{1,40}`"
+    r"(?![^\s,;])|`[^`]{1,50}`"
 )
 _GLUE: Final = "\0"
 
@@ -58,9 +58,10 @@ class _Column:
 def get_output_width(*, err: bool = False) -> int | None:
     """Return the width of the terminal, or None for a file or a pipe.
 
-    If ``COLUMNS`` is exported, it also applies to standard output in a file or a pipe.
+    ``COLUMNS`` also applies to standard output in a file or a pipe, unless ``LINES`` is set too.
+    Libraries such as readline export both to describe the terminal, and scripts inherit them.
     """
-    is_set = not err and os.environ.get("COLUMNS", "").isdecimal()
+    is_set = not err and "COLUMNS" in os.environ and "LINES" not in os.environ
     is_limited = is_set or (sys.stderr if err else sys.stdout).isatty()
     return max(shutil.get_terminal_size().columns, 20) if is_limited else None
 

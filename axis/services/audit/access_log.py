@@ -78,12 +78,14 @@ def query_access_log(
     criteria = [name for name in AccessLogQuery.__slots__ if getattr(asked, name)]
     access = DocumentAccess(who=auditor.who, action="audit readings", criteria=criteria, why=why)
     record_access(engine, None, access, now=now)
-    who, unrouted = asked.who, dict[UUID, Package]()
+    who, unrouted = asked.who, list[UUID]()
     if resolver is not None and who:
         names = [who] if isinstance(who, str) else who
         who = resolver.find_accounts(names, only_readers=bool(settings.role))
-    if resolver is not None and asked.document and not settings.role:  # the role cannot read them
-        unrouted = {u.package.id: u.package for u in resolver.lookup.find(asked.document).unrouted}
+    known = {}
+    if resolver is not None and not settings.role:  # the role cannot read these packages
+        known = {each.package.id: each.package for each in resolver.unrouted}
+        unrouted = [u.package.id for u in resolver.lookup.find(asked.document or "").unrouted]
     with transaction(engine) as connection:
         document = None
         if asked.document:
@@ -91,7 +93,7 @@ def query_access_log(
         found = list_access_log_entries(
             connection,
             package=document,
-            also=list(unrouted),
+            also=unrouted,
             who=who,
             since=asked.since,
             until=asked.until,
@@ -103,7 +105,7 @@ def query_access_log(
             found = (record for record in found if has_searched(key, record, words))
         records = list(islice(found, limit))
         ids = {record.package_id for record in records if record.package_id}
-        packages = unrouted | find_packages(connection, ids)
+        packages = known | find_packages(connection, ids)
     return [(record, _get_document_number(packages, record.package_id)) for record in records]
 
 

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections.abc import Sequence
 from dataclasses import dataclass
 from datetime import datetime
 
@@ -9,11 +10,12 @@ import sqlalchemy as sa
 
 from axis.directory.snapshot import Directory
 from axis.directory.values import ContactFact
-from axis.services.deliveries.stuck import DeliveryFilter, build_report_filter
-from axis.services.reports.locations import OfficeSnapshot, find_office_contact, get_office_snapshot
+from axis.services.deliveries.stuck import DeliveryFilter
+from axis.services.deliveries.totals import DeliveryGrouping, count_stuck_deliveries
+from axis.services.reports.locations import OfficeSnapshot, get_office_snapshot
+from axis.services.search.unrouted import UnroutedPackage
 from axis.settings import Settings
-from axis.store.delivery_search import DeliveryCount, count_by_office
-from axis.store.engine import transaction
+from axis.store.delivery_search import DeliveryCount
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -33,6 +35,7 @@ def list_office_backlogs(
     *,
     directory: Directory,
     now: datetime,
+    unrouted: Sequence[UnroutedPackage] = (),
 ) -> list[OfficeBacklog]:
     """Return the offices that have matching deliveries, ordered by province and code.
 
@@ -42,17 +45,18 @@ def list_office_backlogs(
     Raises:
         DatabaseUnavailableError: the database cannot be reached.
     """
-    chosen = build_report_filter(chosen, settings, now)
-    with transaction(engine) as connection:
-        counts = count_by_office(connection, chosen)
-    offices = [_build_office_backlog(directory, count, now) for count in counts]
+    by = DeliveryGrouping.OFFICE
+    totals = count_stuck_deliveries(
+        engine, chosen, settings, by, now=now, directory=directory, is_brief=True, unrouted=unrouted
+    )
+    offices = [
+        OfficeBacklog(
+            place=get_office_snapshot(directory, group.count.key, at=now),
+            count=group.count,
+            contact=group.contact,
+            contact_of=group.contact_of,
+        )
+        for group in totals.groups
+        if group.count.key is not None
+    ]
     return sorted(offices, key=lambda office: (office.place.province, office.place.code))
-
-
-def _build_office_backlog(
-    directory: Directory, count: DeliveryCount, now: datetime
-) -> OfficeBacklog:
-    place = get_office_snapshot(directory, count.key or "", at=now)
-    contact = find_office_contact(directory, place, now)
-    name = get_office_snapshot(directory, contact.office_id, at=now).name if contact else ""
-    return OfficeBacklog(place=place, count=count, contact=contact, contact_of=name)

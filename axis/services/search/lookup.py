@@ -2,23 +2,25 @@
 
 from __future__ import annotations
 
+import re
 from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import dataclass, replace
-from datetime import datetime
+from datetime import date, datetime
 from difflib import SequenceMatcher
-from typing import Final
+from typing import Final, NamedTuple
 from uuid import UUID
 
 import sqlalchemy as sa
 
+from axis import VIETNAM_TIMEZONE
 from axis.bilingual import BilingualText
 from axis.delivery.selection import Selection
 from axis.delivery.values import Package
 from axis.delivery.visibility import DocumentScope
-from axis.directory.selection import MAX_SUGGESTIONS
+from axis.directory.selection import MAX_SUGGESTIONS, OfficeSet
 from axis.errors import AxisError, Lang
 from axis.formats.periods import describe_time
-from axis.formats.spelling import get_number_key, list_number_spellings
+from axis.formats.spelling import clean_up_text, get_number_key, list_number_spellings
 from axis.services.documents.reading import (
     MAX_NAMED_PACKAGES,
     build_ambiguity_error,
@@ -38,7 +40,16 @@ from axis.store.packages import select_packages
 from axis.store.selection import build_package_filter
 from axis.store.tables.delivery import PACKAGE
 
+_CITED_DAY: Final = re.compile(
+    r"(?i)\b(?:ng[àa]y|dated) (\d\d?)(?:[/.-]| th[áa]ng )(\d\d?)(?:[/.-]| n[ăa]m )(\d{4})\b"
+)
+_CITED_NUMBER: Final = re.compile(r"(?<![^\s:])(\d[^\s/]{0,20}/[^\s,;]{0,40}[^\W\d][^\s,;]{0,40})")
+_CITED_BARE_NUMBER: Final = re.compile(
+    r"(?i)(?:[^\W\d]+ ){0,3}(?:s[ốo]|c[ôo]ng v[ăa]n|v[ăa]n b[ảa]n|cv|no\.|number):? (\d+)(?: |$)"
+)
+_CITED_SENDER: Final = re.compile(r"(?i)\b(?:c[ủu]a|from) ([^,;]+?)(?: v/v| về |[,;]|$)")
 _SEVERAL: Final = BilingualText(en="{} ({} documents)", vi="{} ({} văn bản)")
+_DATED: Final = BilingualText(en="dated {:%Y-%m-%d}", vi="ban hành ngày {:%d/%m/%Y}")
 _REFUSED: Final = BilingualText(en="refused", vi="bị từ chối")
 
 
@@ -53,6 +64,7 @@ class DocumentMatches:
     #: what the caller may mean instead: refused packages, and other spellings of the number
     others: Sequence[Package] = ()
     is_cut: bool = False  #: older documents have the name too
+    is_by_subject: bool = False  #: the name is not their number, but words of their subjects
 
     @property
     def package_ids(self) -> set[UUID]:
@@ -75,13 +87,14 @@ class DocumentLookup:
     now: datetime
     lang: Lang
 
-    def require(self, name: str, *, is_single: bool) -> DocumentMatches:
-        """Return all packages with a name.
+    def require(self, name: str, senders: OfficeSet | None, *, is_single: bool) -> DocumentMatches:
+        """Return all packages with a name, preferring those of some senders.
 
         Raises:
             AxisError: ``document.unknown``, or ``document.ambiguous`` with ``is_single``.
         """
-        matches = self.find(name, limit=None)
+        matches = self.find(name, Selection(senders=senders), limit=None)
+        matches = matches if matches.documents or not senders else self.find(name, limit=None)
         if not matches.documents:
             raise AxisError("document.unknown", name=name)
         if is_single and len(matches.documents) > 1:
@@ -99,7 +112,11 @@ class DocumentLookup:
         selection = selection or Selection()
         with transaction(self.engine) as connection:
             names = find_names_with_cases(connection, name, self.scope)
-            chosen = build_package_filter(selection, self.scope) if selection.terms else sa.true()
+            chosen = (
+                build_package_filter(selection, self.scope)
+                if selection != Selection()
+                else sa.true()
+            )
             exact, similar = (
                 select_packages(connection, each & chosen, scope=self.scope, limit=limit)
                 for each in (
@@ -126,10 +143,16 @@ class DocumentLookup:
             is_cut=sum(package.status_code is None for package in exact) == limit,
         )
 
-    def find_by_words(self, text: str, selection: Selection) -> DocumentMatches:
-        """Return the selected documents with a bare number, or with words in their subject."""
+    def find_by_words(
+        self, text: str, selection: Selection, *, is_loose: bool = False
+    ) -> DocumentMatches:
+        """Return the selected documents whose numbers begin with a text, or that have its words.
+
+        A bare number does not match a subject that cites it, unless ``is_loose`` is set.
+        """
         key = get_number_key(text)
-        text = key[0] if len(key) == 1 and key[0].isdecimal() else text
+        is_number = len(key) == 1 and key[0].isdecimal()
+        text = key[0] if is_number else text
         wanted = SearchQuery(text=text, selection=selection, only_of=self.scope)
         page = search_documents(
             self.engine, wanted, limit=MAX_NAMED_PACKAGES, unrouted=self.unrouted, is_timed=False
@@ -137,7 +160,8 @@ class DocumentLookup:
         results = [
             r for r in page.results if get_number_key(r.package.sign or "")[: len(key)] == key
         ]
-        results = (results or page.results)[::-1]
+        is_by_subject = not results and (is_loose or not is_number)
+        results = (page.results if is_by_subject else results)[::-1]
         stored = [r.package for r in results if r.unrouted is None or r.unrouted.is_stored]
         unrouted = [result.unrouted for result in results if result.unrouted]
         with transaction(self.engine) as connection:
@@ -149,6 +173,7 @@ class DocumentLookup:
             unrouted=unrouted,
             others=refused,
             is_cut=page.after is not None,
+            is_by_subject=is_by_subject,
         )
 
     def suggest(self, text: str) -> list[tuple[str, str]]:
@@ -166,7 +191,7 @@ class DocumentLookup:
             )
         found = [package for package in found if package.status_code is None]
         for words in dict.fromkeys(filter(None, (number, " ".join(key)))):
-            found += self.find_by_words(words, Selection()).documents
+            found += self.find_by_words(words, Selection(), is_loose=True).documents
 
         def rate(package: Package) -> tuple[float, datetime]:
             other = " ".join(get_number_key(package.sign or ""))
@@ -188,6 +213,7 @@ class DocumentLookup:
                     (
                         names.get(package.sender or "") or package.sender or package.system_id,
                         describe_time(package.decided_at, self.now, self.lang),
+                        describe_issue(package, self.lang),
                         _REFUSED.in_language(self.lang) if package.refusal else "",
                         (package.subject or "")[:200],
                     ),
@@ -218,6 +244,41 @@ def _list_documents(
     kinds = {None, *(document.kind for document in documents)}
     refused = [p for p in named if not p.accepted and p.kind in kinds and not is_outdated(p)]
     return sorted(documents, key=lambda package: package.decided_at), _keep_latest(refused)
+
+
+class Citation(NamedTuple):
+    """The parts of a text such as "Công văn số 12/BC-UBND ngày 15/12/2026 của Sở Nội vụ"."""
+
+    number: str
+    day: date | None
+    sender: str
+
+
+def parse_citation(text: str) -> Citation | None:
+    """Return the number that a text cites, with its date and sender, or None."""
+    text = clean_up_text(text[:500])
+    dated = _CITED_DAY.search(text)
+    rest = _CITED_DAY.sub(" ", text)
+    cited = _CITED_NUMBER.search(rest) or _CITED_BARE_NUMBER.match(rest)
+    if cited is None or cited[1] == text:
+        return None
+    try:
+        day = date(int(dated[3]), int(dated[2]), int(dated[1])) if dated else None
+    except ValueError:
+        return None
+    sender = _CITED_SENDER.search(rest[cited.end() :])
+    return Citation(cited[1], day, sender[1].strip() if sender else "")
+
+
+def describe_issue(package: Package, lang: Lang) -> str:
+    """Return a document's date, unless it reached the axis on that day."""
+    issued, sent = list_days(package)
+    return _DATED.in_language(lang).format(issued) if issued not in (None, sent) else ""
+
+
+def list_days(package: Package) -> tuple[date | None, date]:
+    """Return the day on which a document was issued, and that on which it reached the axis."""
+    return package.issued_on, package.decided_at.astimezone(VIETNAM_TIMEZONE).date()
 
 
 def get_origin(package: Package) -> tuple[object, ...]:

@@ -7,7 +7,8 @@ values. The methods raise ``DatabaseUnavailableError`` if the database cannot be
 from __future__ import annotations
 
 from collections.abc import Callable, Collection, Iterable, Mapping, Sequence
-from dataclasses import dataclass
+from contextlib import suppress
+from dataclasses import dataclass, replace
 from datetime import datetime
 from functools import cached_property
 from typing import Any, Final
@@ -20,6 +21,7 @@ from axis.delivery.causes import SELECTABLE_CAUSES
 from axis.delivery.deadlines import DeliveryDeadlines
 from axis.delivery.selection import (
     STATE_ALIASES,
+    STATE_NAMES_VI,
     URGENCY_PRIORITIES,
     SelectedState,
     Selection,
@@ -39,10 +41,10 @@ from axis.directory.selection import (
     suggest_offices,
 )
 from axis.directory.snapshot import Directory
-from axis.directory.values import Office, OfficeLevel, to_micros
+from axis.directory.values import Office, OfficeLevel, OfficeState, to_micros
 from axis.errors import AxisError, Lang, Refusal
 from axis.formats.periods import format_minute, parse_time_span
-from axis.services.search.lookup import DocumentLookup
+from axis.services.search.lookup import DocumentLookup, DocumentMatches, list_days, parse_citation
 from axis.services.search.unrouted import UnroutedPackage, list_unrouted_packages
 from axis.settings import Settings
 from axis.store.access_log import select_account_names
@@ -104,11 +106,11 @@ class SelectionResolver:
         """
         fields: dict[str, Any] = {}
         terms = []
-        for part, values in typed.items():
+        for part, values in sorted(typed.items(), key=lambda item: item[0] == "documents"):
             if len(values) > MAX_VALUES:
                 raise AxisError("selection.too-many", limit=MAX_VALUES)
             if texts := list(dict.fromkeys(values)):
-                found, keys, labels = self._resolve_part(part, texts)
+                found, keys, labels = self._resolve_part(part, texts, fields.get("senders"))
                 is_literal = {key.upper() for key in keys} <= {t.strip().upper() for t in texts}
                 fields |= found
                 terms.append(self._build_term(part, keys, labels, is_literal=is_literal))
@@ -121,13 +123,14 @@ class SelectionResolver:
         return Selection(**fields, **period, terms=tuple(terms))
 
     def _resolve_part(
-        self, part: str, texts: Sequence[str]
+        self, part: str, texts: Sequence[str], senders: OfficeSet | None
     ) -> tuple[dict[str, Any], Sequence[str], Sequence[str]]:
         """Return the fields of the selection, the values to record, and their descriptions."""
         match part:
             case "documents":
                 matches = [
-                    self.lookup.require(text, is_single=self.is_for_action) for text in texts
+                    self.lookup.require(text, senders, is_single=self.is_for_action)
+                    for text in texts
                 ]
                 ids = frozenset(key for each in matches for key in each.package_ids)
                 labels = [each.describe(self.lang) for each in matches]
@@ -142,7 +145,11 @@ class SelectionResolver:
                 late = DeliveryDeadlines.from_settings(self.settings).compute_thresholds
                 is_timed = SelectedState.OVERDUE in states
                 fields = {"states": frozenset(states), "late": late(self.now) if is_timed else None}
-                return fields, words, states
+                return (
+                    fields,
+                    words,
+                    [STATE_NAMES_VI[s] if self.lang == "vi" else s for s in states],
+                )
             case "causes":
                 words = _choose(part, texts, SELECTABLE_CAUSES)
                 return {"causes": frozenset(words)}, words, words
@@ -181,6 +188,7 @@ class SelectionResolver:
             ids=frozenset().union(*(each.ids for each in sets)),
             codes=frozenset().union(*(each.codes for each in sets)),
             successor_ids=frozenset().union(*(each.successor_ids for each in sets)),
+            typed_codes=frozenset(t.strip().upper() for t in texts if t.strip() in labels),
         )
         return {part: united}, list(labels), list(labels.values())
 
@@ -243,6 +251,7 @@ class SelectionResolver:
         if is_top:
             named = {office.office_id for office in found}
             tops = [office for office in found if office.parent_id not in named]
+            tops = [office for office in tops if office.state != OfficeState.CLOSED] or tops
             found = [office for office in tops if office.level == OfficeLevel.PROVINCIAL] or tops
         if not found:
             raise AxisError("office.unknown", code=text, at=(at or self.now).isoformat())
@@ -264,6 +273,25 @@ class SelectionResolver:
             raise AxisError("system.unknown", system_id=text.strip())
         self._require_single(text, list(found))
         return found
+
+    def find_quoted(self, text: str, selection: Selection) -> DocumentMatches:
+        """Return the selected documents that a caller means by a name, a citation or some words."""
+        matches = self.lookup.find(text, selection)
+        if matches.documents:
+            return matches
+        citation = parse_citation(text)
+        if citation is None:
+            return matches if "/" in text else self.lookup.find_by_words(text, selection)
+        if citation.sender and selection.senders is None:
+            with suppress(AxisError):  # the answer names the sender that was found
+                named = self.resolve(senders=[citation.sender])
+                selection = replace(selection, senders=named.senders)
+        find = self.lookup.find if "/" in citation.number else self.lookup.find_by_words
+        matches = find(citation.number, selection)
+        dated = [p for p in matches.documents if citation.day in (None, *list_days(p))]
+        if len(dated) == 1 < len(matches.documents):
+            matches = self.lookup.find(str(dated[0].id), selection)
+        return replace(matches, name=citation.number, documents=dated)
 
     def find_accounts(self, texts: Sequence[str], *, only_readers: bool = False) -> list[str]:
         """Return the accounts that some names are in any case, including removed ones.

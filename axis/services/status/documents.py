@@ -9,11 +9,13 @@ from collections.abc import Sequence
 from dataclasses import dataclass, replace
 from datetime import datetime
 from typing import Final
+from uuid import UUID
 
 from axis.bilingual import BilingualText
 from axis.delivery.causes import ResponsibleParty
 from axis.delivery.progress import DocumentProgress
 from axis.delivery.selection import Selection
+from axis.directory.selection import OfficeSet
 from axis.errors import Lang
 from axis.formats.periods import describe_time
 from axis.plurals import MessageTemplate
@@ -22,7 +24,7 @@ from axis.services.search.queries import DocumentSearchResult, load_search_resul
 from axis.services.search.trace.outcome import summarize_withdrawal
 from axis.services.search.trace.summary import PROGRESS_LABELS
 from axis.services.search.trace.waiting import DeliveryExplanation
-from axis.services.status.recipients import RecipientReport, RecipientReporter
+from axis.services.status.recipients import OfficeCard, RecipientReport, RecipientReporter
 from axis.services.status.rows import is_chosen, report_recipients
 from axis.store.documents import find_owner_ids
 from axis.store.engine import read_transaction
@@ -34,6 +36,13 @@ _RECEIVED: Final = BilingualText(
 _HAS_IT: Final = BilingualText(en="The recipient has it.", vi="Nơi nhận đã có văn bản.")
 _LACKS_IT: Final = BilingualText(
     en="The recipient does not have it.", vi="Nơi nhận chưa có văn bản."
+)
+_NOT_ADDRESSED: Final = BilingualText(
+    en="It was not addressed to {0.name}.", vi="Văn bản không gửi đến {0.name}."
+)
+_REDIRECTED: Final = BilingualText(
+    en="The delivery to {0.name} was redirected to {1.name}.",
+    vi="Lượt chuyển phát đến {0.name} đã được chuyển hướng đến {1.name}.",
 )
 _OVERDUE: Final = BilingualText(en="{late} are overdue.", vi="{late} nơi nhận đã quá hạn.")
 _OVERDUE_SINCE: Final = BilingualText(
@@ -48,6 +57,8 @@ class DocumentStatus:
 
     result: DocumentSearchResult
     recipients: Sequence[RecipientReport]
+    #: the offices that were asked about and do not get it, each with the one that gets it instead
+    absent: Sequence[tuple[OfficeCard, OfficeCard | None]] = ()
 
     @property
     def wanted(self) -> list[RecipientReport]:
@@ -57,13 +68,14 @@ class DocumentStatus:
     @property
     def is_delivered(self) -> bool:
         """Whether every recipient that should have the version in force has it."""
-        return bool(self.wanted) and not any(report.is_lacking for report in self.wanted)
+        return bool(self.wanted) and not (self.absent or any(r.is_lacking for r in self.wanted))
 
     @property
     def is_pending(self) -> bool:
         """Whether it can still reach further recipients without its sender."""
         unrouted = self.result.unrouted
-        return bool(unrouted and unrouted.is_open) or any(r.is_pending for r in self.recipients)
+        is_unread = unrouted is not None and unrouted.is_open and not unrouted.recipients
+        return is_unread or any(report.is_pending for report in self.recipients)
 
     @property
     def due_at(self) -> datetime | None:
@@ -75,21 +87,30 @@ class DocumentStatus:
         """Whether a recipient is overdue, or will not get the document without somebody's help."""
         unrouted = self.result.unrouted
         is_stuck = unrouted is not None and unrouted.progress is DocumentProgress.STUCK
-        return is_stuck or any(report.has_problem for report in self.recipients)
+        return (
+            is_stuck or bool(self.absent) or any(report.has_problem for report in self.recipients)
+        )
 
     def describe(self, now: datetime, lang: Lang) -> list[str]:
         """Return the sentences of the verdict."""
         result, wanted = self.result, self.wanted
+        sentences = [
+            (_REDIRECTED if other else _NOT_ADDRESSED).in_language(lang).format(card, other)
+            for card, other in self.absent
+        ]
         if not self.recipients:
             label = PROGRESS_LABELS[result.sum].in_language(lang)
-            return [f"{label[0].upper()}{label[1:]}."]
-        withdrawal = summarize_withdrawal(result.document, lang)
-        sentences = [f"{withdrawal}."] if withdrawal else []
+            return sentences or [f"{label[0].upper()}{label[1:]}."]
+        if withdrawal := summarize_withdrawal(result.document, lang):
+            changes = result.document.withdrawals if result.document else ()
+            numbers = ", ".join(p.sign for p in changes if p.sign and p.sign != result.package.sign)
+            sentences.append(f"{withdrawal} ({numbers})." if numbers else f"{withdrawal}.")
         count, late = sum(not r.is_lacking for r in wanted), sum(r.is_overdue for r in wanted)
         due_at = self.due_at
         due = describe_time(due_at, now, lang) if due_at else ""
-        facts = {"count": count, "total": len(wanted), "late": late, "due": due}
-        texts = [_RECEIVED if wanted[1:] else _HAS_IT if count else _LACKS_IT] if wanted else []
+        facts = {"count": count, "total": len(wanted) + len(self.absent), "late": late, "due": due}
+        is_several = len(wanted) + len(self.absent) > 1
+        texts = [_RECEIVED if is_several else _HAS_IT if count else _LACKS_IT] if wanted else []
         if late or due:
             texts.append((_OVERDUE_SINCE if due else _OVERDUE) if late else _DUE)
         return sentences + [MessageTemplate(t.in_language(lang)).format(**facts) for t in texts]
@@ -97,7 +118,7 @@ class DocumentStatus:
     def explain_package(self, lang: Lang) -> DeliveryExplanation | None:
         """Return what has stopped a package whose recipients are not known."""
         unrouted, refusal = self.result.unrouted, self.result.package.refusal
-        if self.recipients or not (unrouted or refusal):
+        if self.recipients or self.absent or not (unrouted or refusal):
             return None
         if unrouted is not None or refusal is None:
             return unrouted.explain(lang) if unrouted else None
@@ -110,11 +131,11 @@ class DocumentStatus:
 
 
 def load_document_statuses(
-    reporter: RecipientReporter, matches: DocumentMatches, selection: Selection
+    reporter: RecipientReporter, matches: DocumentMatches, offices: Sequence[OfficeSet] = ()
 ) -> list[DocumentStatus]:
     """Return the status of the one document that matches, or of each message of a case.
 
-    If the selection names recipients, only these count.
+    ``offices`` has a set for each code or name that was asked about. Only these recipients count.
     """
     packages = [p for p in matches.packages if p.accepted and p.status_code is None]
     unrouted = {each.package.id: each for each in matches.unrouted}
@@ -126,22 +147,50 @@ def load_document_statuses(
         ids = ids or [p.id for p in matches.documents if get_origin(p) not in origins]
         ids = list(dict.fromkeys([*ids, *unrouted]))
         results = load_search_results(connection, ids, None, unrouted)
-        chosen = None
-        if selection.offices:
-            query = SearchQuery(selection=selection)
-            chosen = select_chosen_deliveries(connection, [p.id for p in matches.packages], query)
+        chosen = [
+            select_chosen_deliveries(
+                connection, ids, SearchQuery(selection=Selection(recipients=o))
+            )
+            for o in offices
+        ]
     reports = report_recipients(reporter, results, None, with_settled=True)
-    return [
-        DocumentStatus(
-            result=result,
-            recipients=[
-                report
-                for report in reports.get(result.package.id, ())
-                if chosen is None or is_chosen(report, chosen)
-            ],
-        )
-        for result in results
-    ]
+    statuses = [DocumentStatus(result=r, recipients=reports.get(r.package.id, ())) for r in results]
+    asked = list(zip(offices, chosen, strict=True))
+    return [_limit_to_offices(reporter, status, asked) for status in statuses]
+
+
+def _limit_to_offices(
+    reporter: RecipientReporter,
+    status: DocumentStatus,
+    asked: Sequence[tuple[OfficeSet, set[UUID]]],
+) -> DocumentStatus:
+    """Keep the recipients that were asked about. The name of the sender stands for all."""
+    package, kept, absent = status.result.package, set[int](), []
+    for offices, deliveries in asked:
+        own = {
+            index
+            for index, report in enumerate(status.recipients)
+            if _receives_for(report, offices, deliveries)
+        }
+        if not own and (offices.has_code(package.sender) or not status.recipients):
+            return status
+        if not own:
+            moved = [r for r in status.recipients if r.delivery and is_chosen(r, deliveries)]
+            (card,) = reporter.look_up([(min(offices.ids), "")])
+            absent.append((card, next(iter(reporter.list_cards(moved)), None)))
+        kept |= own
+    recipients = [status.recipients[index] for index in sorted(kept)]
+    return replace(status, recipients=recipients, absent=absent) if asked else status
+
+
+def _receives_for(report: RecipientReport, offices: OfficeSet, deliveries: set[UUID]) -> bool:
+    """Return whether a recipient is one of some offices, or succeeds it for this document."""
+    if report.delivery is None:
+        return offices.has_code(report.address)
+    is_successor = report.delivery.office_id in offices.successor_ids
+    return report.delivery.office_id in offices.ids or (
+        is_successor and is_chosen(report, deliveries)
+    )
 
 
 def group_by_advice(

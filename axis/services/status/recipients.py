@@ -43,6 +43,7 @@ if TYPE_CHECKING:
 
 _OFFLINE: Final = BilingualText(en="offline since {}", vi="mất kết nối từ {}")
 _SEEN: Final = BilingualText(en="last seen {}", vi="kết nối lần cuối {}")
+_BY_REDIRECTION: Final = BilingualText(en="by redirection", vi="do chuyển hướng")
 _NEVER: Final = BilingualText(en="has never received anything", vi="chưa từng nhận văn bản")
 #: A stream of many documents forgets the offices that it has looked up beyond this number.
 _MAX_CACHED_OFFICES: Final = 50_000
@@ -140,10 +141,13 @@ class RecipientReporter:
             request.kind in STOPPING_CHANGE_KINDS and request.outcome is ChangeOutcome.PENDING
             for request in recipient.requests
         )
+        text = describe_recipient(recipient, state, self.lang)
+        if recipient.delivery.redirect_of is not None:
+            text += f"; {_BY_REDIRECTION.in_language(self.lang)}"
         return RecipientReport(
             address=recipient.addresses[0],
             reception=recipient.reception,
-            text=describe_recipient(recipient, state, self.lang),
+            text=text,
             delivery=delivery or recipient.delivery,
             delivery_ids=[each.id for each in recipient.deliveries],
             status_code=recipient.status_code,

@@ -39,6 +39,7 @@ _SETTLED_STATES: Final = frozenset({DeliveryState.CONFIRMED, DeliveryState.REDIR
 #: The columns of a workbook. A CSV file has all fields under their names.
 _SHEET_COLUMNS: Final[Mapping[str, BilingualText]] = {
     "sign": BilingualText(en="Number", vi="Số, ký hiệu"),
+    "change": BilingualText(en="Change", vi="Loại thay đổi"),
     "subject": BilingualText(en="Subject", vi="Trích yếu"),
     "decided_at": BilingualText(en="Reached the axis (UTC+7)", vi="Thời điểm đến Trục"),
     "sender": BilingualText(en="Sender's code", vi="Mã nơi gửi"),
@@ -60,6 +61,11 @@ _SHEET_COLUMNS: Final[Mapping[str, BilingualText]] = {
     "document_id": BilingualText(en="DocumentId", vi="Mã văn bản"),
     "package_id": BilingualText(en="Package ID", vi="Mã gói tin"),
 }
+_CHANGE_LABELS: Final = {
+    1: BilingualText(en="recall", vi="đề nghị thu hồi"),
+    2: BilingualText(en="update", vi="bản cập nhật"),
+    3: BilingualText(en="replacement", vi="bản thay thế"),
+}
 _SHEET_NAME: Final = BilingualText(en="Documents", vi="Văn bản")
 _YES: Final = BilingualText(en="yes", vi="có")
 _SOME_RETURNED: Final = BilingualText(en="returned by a recipient", vi="có nơi nhận trả lại")
@@ -76,12 +82,12 @@ _SHARED_FIELDS: Final = (
 DOCUMENT_FIELDS: Final = (
     *("package_id", "document_id", "sign", "subject", "sender", "decided_at", "accepted", "sum"),
     *("outcome", "deliveries", "progress", "weak", *_SHARED_FIELDS),
-    *("recipients", "received", "overdue", "missing"),
+    *("recipients", "received", "overdue", "missing", "change"),
 )
 RECIPIENT_FIELDS: Final = (
     *("package_id", "document_id", "sign", "subject", "sender", "decided_at", "weak"),
     *("recipient", "recipient_name", "office", "reception", "progress", "status_code"),
-    *("confirmed_at", "overdue", *_SHARED_FIELDS, "phone", "email", "delivery_id"),
+    *("confirmed_at", "overdue", *_SHARED_FIELDS, "phone", "email", "delivery_id", "change"),
 )
 
 
@@ -203,9 +209,11 @@ def build_document_row(
     received = result.states.get(DeliveryState.CONFIRMED, 0)
     wanted = [report for report in reports or () if report.is_wanted]
     label = PROGRESS_LABELS[progress]
-    if progress == "delivered" and any(report.reception == "returned" for report in wanted):
+    is_returned = any(report.reception == "returned" for report in wanted)
+    if is_returned and not any(report.is_pending for report in wanted):
         label = _SOME_RETURNED
     priority = package.priority if package.priority in range(len(PRIORITY_LABELS)) else None
+    change = _CHANGE_LABELS.get(package.business_type or 0)
     row: ResultRow = {
         "package_id": package.id,
         "document_id": package.document_id,
@@ -230,6 +238,7 @@ def build_document_row(
         "received": received if reports is None else sum(not r.is_lacking for r in wanted),
         "overdue": sum(report.is_overdue for report in wanted),
         "missing": None,
+        "change": change and change.in_language(lang),
     }
     lacking = [r for r in selected if r.is_lacking] or [r for r in reports or () if r.is_lacking]
     if not lacking:

@@ -139,7 +139,9 @@ def test_an_auditor_takes_an_export_without_the_keys_of_the_notary(
         assert secret.encode() not in entry.leaf
     # Questions about one document need no other rights.
     of_one = ("--document", "7816/VPCP-TTĐT", "--why", WHY)
-    assert call("audit", "export", str(tmp_path / "one"), *of_one).exit_code == 0
+    assert code_of(call("audit", "export", str(tmp_path / "one"), *of_one)) == "document.unknown"
+    of_office = call("audit", "export", str(tmp_path / "one"), "--office", "H99", "--why", WHY)
+    assert code_of(of_office) == "office.unknown"
     assert code_of(call("audit", "readings", *of_one[1:])) == "document.unknown"
 
 

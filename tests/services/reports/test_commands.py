@@ -103,7 +103,7 @@ def test_a_week_is_told_of_an_office_a_level_a_province_and_all(
     (alone,) = rows(call(config, "weekly", "--level", "central", "--json"))
     assert alone["code"] == G22
     table = call(config, "weekly")
-    assert H41 in table.stdout
+    assert "Nghệ An" in table.stdout
     assert week.key in table.stderr
     assert call(config, "weekly", "--format", "csv").stdout_bytes.startswith(b"\xef\xbb\xbf")
     file = tmp_path / "out" / "week.xlsx"

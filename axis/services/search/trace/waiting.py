@@ -19,13 +19,15 @@ from axis.delivery.causes import (
     PEER_REFUSED_CAUSE,
     QUEUE_REJECTS_CAUSE,
     RECIPIENT_CAUSES,
+    RETURNED_CAUSE,
     UNREPORTED_FAILURE_CAUSE,
     WAITING_CAUSES,
     LinkCause,
     ResponsibleParty,
 )
 from axis.delivery.reach import LastSystemActivity
-from axis.delivery.states import DeliveryState
+from axis.delivery.states import OPEN_STATES, DeliveryState
+from axis.delivery.status_rules import REFUSED_STATUS
 from axis.delivery.values import Delivery
 from axis.directory.values import QUEUED_RECEIVE_METHODS, System
 from axis.errors import Lang
@@ -77,6 +79,8 @@ def explain_delivery(
     """
     if delivery.state is DeliveryState.CONFIRMED:
         return None
+    if delivery.status_code == REFUSED_STATUS and delivery.state in OPEN_STATES:
+        return explain_cause(RETURNED_CAUSE, lang)  # whether or not its system confirms it
     if delivery.held_reason is not None and delivery.held_reason in DELIVERY_CAUSES:
         stored = explain_cause(delivery.held_reason, lang)
         if is_unreported:
