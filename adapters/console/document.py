@@ -140,7 +140,7 @@ def show_document(visit: ConsoleRequest) -> ConsoleResponse:
             visit,
             "unrouted.html",
             unrouted=unrouted,
-            sender=unrouted.package.sender and name(unrouted.package.sender),
+            sender=reporter.look_up([(None, unrouted.package.sender)])[0],
             lacking=_group_lacking(reporter, reports, show_all=show_all),
         )
     visit.log_access(*history.packages)
@@ -223,6 +223,7 @@ def show_document(visit: ConsoleRequest) -> ConsoleResponse:
         document=state,
         outcome=describe_outcome(state, visit.lang) if state else (),
         lacking=_group_lacking(reporter, reports, show_all=show_all),
+        sender_card=reporter.look_up([(package.sender_office, package.sender)])[0],
         overdue={r.delivery.id for r in reports if r.delivery and r.is_overdue},
         recipients=[
             UnconfirmedGroup(

@@ -33,6 +33,7 @@ from axis.services.search.selection import SelectionResolver
 _SEARCH_CRITERIA_FIELDS: Final = (
     *("cause", "document", "from", "need", "office", "older", "overdue", "package", "province"),
     *("q", "receiver", "recipient", "sender", "state", "system", "to", "urgency", "urgent"),
+    *("branch", "format", "until"),
 )
 
 FormFields = Mapping[str, Sequence[str]]
@@ -107,7 +108,7 @@ class ConsoleRequest:
 
     def log_access(
         self, *packages: Package, delivery_ids: Sequence[UUID] = (), text: str = ""
-    ) -> None:
+    ) -> Future[None]:
         """Write an access log entry for the documents that the response shows.
 
         The entry names the given documents, or else the list that the request's fields select. It
@@ -128,6 +129,7 @@ class ConsoleRequest:
         )
         assert self.record is not None  # noqa: S101  the application sets it
         self.recorded = self.record(entry)
+        return self.recorded
 
     # --- fields ---
 

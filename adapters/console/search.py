@@ -9,7 +9,7 @@ from collections.abc import Iterator
 from dataclasses import replace
 from datetime import UTC, datetime
 from pathlib import Path
-from typing import Final
+from typing import Any, Final
 from uuid import UUID
 
 from adapters.console.naming import (
@@ -19,10 +19,17 @@ from adapters.console.naming import (
 )
 from adapters.console.render import render_page
 from adapters.console.request import ConsoleRequest
-from adapters.console.selection import Suggestion, get_resolver, list_suggestions
+from adapters.console.selection import (
+    FILTER_FIELDS,
+    Suggestion,
+    get_resolver,
+    list_suggestions,
+    resolve_fields,
+)
 from adapters.gateway.refusals import get_http_status
 from adapters.web.response import ConsoleResponse, DownloadJob, FileDownload, redirect
 from axis import VIETNAM_TIMEZONE
+from axis.delivery.selection import STATE_ALIASES, STATE_NAMES_VI, SelectedState
 from axis.errors import AxisError, FaultCategory
 from axis.services.search.queries import (
     MAX_COUNTED_MATCHES,
@@ -37,10 +44,7 @@ from axis.services.status.rows import iter_result_rows, write_result_file
 
 RESULTS_PER_PAGE = 20
 #: The fields that select documents.
-_FIELDS: Final = (
-    *("q", "office", "sender", "recipient", "province", "system", "from", "to", "state"),
-    *("urgency", "all"),
-)
+_FIELDS: Final = (*FILTER_FIELDS, "q", "to", "all")
 _MEDIA_TYPES: Final = {
     "csv": "text/csv; charset=utf-8",
     "xlsx": "application/vnd.openxmlformats-officedocument.spreadsheetml.sheet",
@@ -55,9 +59,8 @@ def show_search_page(visit: ConsoleRequest) -> ConsoleResponse:
     except AxisError as error:
         if error.fault is not FaultCategory.INPUT or error.code == "http.parameter":
             raise
-        return render_page(
+        return _render_form(
             visit,
-            "search.html",
             status=get_http_status(error.refusal),
             problem=error.refusal,
             found=None,
@@ -75,16 +78,21 @@ def show_search_page(visit: ConsoleRequest) -> ConsoleResponse:
     )
     if found.only is not None and text and not visit.text("all"):
         return redirect(visit.link(f"/document/{found.only}"))
-    near = resolver.lookup.suggest(text) if "/" in text and not found.total else []
+    near = []
+    if text and not found.total:
+        cited = resolver.find_quoted(text, query.selection).documents
+        if len(cited) == 1:
+            return redirect(visit.link(f"/document/{cited[0].id}"))
+        near = resolver.lookup.suggest(text) if any(map(str.isdigit, text)) else []
     rows = iter_result_rows(create_reporter(resolver), [found.results], query)
-    return render_page(
+    return _render_form(
         visit,
-        "search.html",
         problem=None,
         asked=not query.is_empty,
         understood=query.selection.describe(),
         found=found,
         rows={row["package_id"]: row for row in rows},
+        is_limited=resolver.scope is not None,
         most=MAX_COUNTED_MATCHES,
         fields={name: visit.texts(name) for name in _FIELDS},
         suggestions=[Suggestion(key, label, visit.here(q=key)) for key, label in near],
@@ -93,6 +101,15 @@ def show_search_page(visit: ConsoleRequest) -> ConsoleResponse:
         name_of=make_office_lookup_by_code(get_current_directory(visit), visit.now),
         next_page=visit.here(after=_encode_cursor(found.after)) if found.after else None,
     )
+
+
+def _render_form(visit: ConsoleRequest, **values: Any) -> ConsoleResponse:
+    states = {
+        state.value: visit.say(name, state.replace("-", " "))
+        for state, name in STATE_NAMES_VI.items()
+        if state not in (SelectedState.ROUTED, SelectedState.OFFERED, SelectedState.FETCHED)
+    }
+    return render_page(visit, "search.html", states=states, **values)
 
 
 def download_results(visit: ConsoleRequest) -> FileDownload:
@@ -123,22 +140,26 @@ def download_results(visit: ConsoleRequest) -> FileDownload:
 
 
 def _parse_query(visit: ConsoleRequest) -> SearchQuery:
-    resolver = get_resolver(visit)
+    resolver, known = get_resolver(visit), [*SelectedState, *STATE_ALIASES]
+    if not set(visit.texts("state")).issubset(known):
+        raise AxisError("http.parameter", name="state", reason=", ".join(known))
     # A province exchanges documents with other provinces, so it may search by their offices.
-    selection = replace(resolver, province=None).resolve(
-        offices=visit.texts("office"),
-        senders=visit.texts("sender"),
-        recipients=visit.texts("recipient"),
-        branch=visit.texts("province"),
-        systems=visit.texts("system"),
-        states=visit.texts("state"),
-        urgency=visit.texts("urgency"),
-        since=visit.text("from", most=40),
-        until=visit.text("to", most=40),
+    selection = resolve_fields(
+        visit, replace(resolver, province=None), until=visit.text("to", most=40)
     )
-    sets = (selection.offices, selection.senders, selection.recipients, selection.branch)
-    if visit.scope and any(each and not each.ids <= visit.scope.office_ids for each in sets):
-        selection = replace(selection, terms=())  # but it is not told their names
+    if selection.causes:
+        raise AxisError("http.parameter", name="cause", reason="/stuck")
+    sets = {
+        "office": selection.offices,
+        "sender": selection.senders,
+        "address": selection.recipients,
+        "branch": selection.branch,
+    }
+    if visit.scope:  # but it is not told their names
+        own = visit.scope.office_ids
+        foreign = {name for name, each in sets.items() if each and not each.ids <= own}
+        terms = tuple(term for term in selection.terms if term.name not in foreign)
+        selection = replace(selection, terms=terms)
     return SearchQuery(text=visit.text("q"), selection=selection, only_of=resolver.scope)
 
 

@@ -3,12 +3,28 @@
 from __future__ import annotations
 
 from dataclasses import replace
-from typing import NamedTuple
+from itertools import chain
+from typing import Final, NamedTuple
 
 from adapters.console.request import ConsoleRequest
 from adapters.console.visibility import build_document_scope
-from axis.errors import Refusal
+from axis.delivery.selection import Selection
+from axis.errors import AxisError, Refusal
 from axis.services.search.selection import SelectionResolver
+
+#: The query fields of each part of a selection.
+SELECTION_FIELDS: Final = {
+    "documents": ("document",),
+    "offices": ("office",),
+    "senders": ("sender",),
+    "recipients": ("recipient", "receiver"),
+    "branch": ("province", "branch"),
+    "systems": ("system",),
+    "states": ("state",),
+    "causes": ("cause",),
+    "urgency": ("urgency",),
+}
+FILTER_FIELDS: Final = (*chain(*SELECTION_FIELDS.values()), "urgent", "from", "until")
 
 
 class Suggestion(NamedTuple):
@@ -39,6 +55,28 @@ def get_resolver(request: ConsoleRequest) -> SelectionResolver:
 def get_action_resolver(request: ConsoleRequest) -> SelectionResolver:
     """Return a resolver for which a name that fits several things is an error."""
     return replace(get_resolver(request), is_for_action=True)
+
+
+def resolve_fields(
+    request: ConsoleRequest, resolver: SelectionResolver, *, until: str = ""
+) -> Selection:
+    """Return the selection of a request. Its fields have the names of the command line's options.
+
+    Raises:
+        AxisError: a value names nothing that the user may see, or is ambiguous for an action.
+    """
+    typed = {
+        part: [text for name in names for text in request.texts(name, most=255)]
+        for part, names in SELECTION_FIELDS.items()
+    }
+    typed["urgency"] += ["urgent"] * bool(request.get_choice("urgent", ("yes",)))
+    since, until = request.text("from", most=40), request.text("until", most=40) or until
+    try:
+        return resolver.resolve(since=since, until=until, **typed)
+    except AxisError as error:
+        if error.code.startswith("document."):  # the error page names similar documents
+            request.log_access().result()
+        raise
 
 
 def list_suggestions(request: ConsoleRequest, error: Refusal) -> list[Suggestion]:

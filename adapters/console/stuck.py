@@ -192,6 +192,7 @@ def download_contacts(visit: ConsoleRequest) -> ConsoleResponse:
         installation.settings,
         directory=get_current_directory(visit),
         now=visit.now,
+        unrouted=list_incoming_unrouted(visit),
     )
     visit.log_access()
     vi = visit.lang == "vi"

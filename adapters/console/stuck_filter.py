@@ -3,18 +3,18 @@
 from __future__ import annotations
 
 from dataclasses import replace
-from datetime import timedelta
 from typing import Final
 
 from adapters.console.naming import get_current_directory
 from adapters.console.request import ConsoleRequest
-from adapters.console.selection import get_action_resolver, get_resolver
+from adapters.console.selection import get_action_resolver, get_resolver, resolve_fields
 from adapters.console.visibility import get_recipient_limit
 from adapters.gateway.parameters import parse_uuid_parameter
 from axis.delivery.causes import SELECTABLE_CAUSES
 from axis.delivery.selection import UNCONFIRMED_STATES, Selection
 from axis.directory.selection import build_office_set
 from axis.errors import AxisError
+from axis.formats.periods import parse_duration
 from axis.services.deliveries.stuck import DeliveryFilter, compute_late_thresholds
 from axis.services.search.unrouted import UnroutedPackage
 
@@ -35,22 +35,18 @@ def parse_delivery_filter(
         if not set(request.texts(name, most=64)).issubset(known):
             raise AxisError("http.parameter", name=name, reason=", ".join(known))
     package = request.text("package", most=36)
-    age = request.get_choice("older", tuple(AGE_FILTER_HOURS))
+    try:
+        age = parse_duration(older) if (older := request.text("older", most=20)) else None
+    except ValueError as error:
+        raise AxisError(
+            "http.parameter", name="older", reason=", ".join(AGE_FILTER_HOURS)
+        ) from error
     late = compute_late_thresholds(request.installation.settings, request.now)
     resolver = get_action_resolver(request) if is_for_action else get_resolver(request)
     chosen = DeliveryFilter(
-        selection=resolver.resolve(
-            documents=request.texts("document", most=255),
-            offices=request.texts("office", most=64),
-            recipients=request.texts("receiver", most=64),
-            branch=request.texts("province", most=64),
-            systems=request.texts("system", most=64),
-            states=request.texts("state"),
-            causes=request.texts("cause"),
-            urgency=["urgent"] if request.get_choice("urgent", ("yes",)) else [],
-        ),
+        selection=resolve_fields(request, resolver),
         package_id=parse_uuid_parameter("package", package) if package else None,
-        before=request.now - timedelta(hours=AGE_FILTER_HOURS[age]) if age else None,
+        before=None if age is None else request.now - age,
         overdue=late if request.get_choice("overdue", ("yes",)) else None,
         within=get_recipient_limit(request),
     )

@@ -7,6 +7,7 @@ from dataclasses import dataclass, replace
 
 from adapters.console.naming import get_current_directory
 from adapters.console.request import ConsoleRequest
+from adapters.console.selection import FILTER_FIELDS
 from adapters.console.visibility import get_recipient_limit
 from axis.delivery.causes import ResponsibleParty
 from axis.delivery.operator_actions import OperatorAction
@@ -104,10 +105,7 @@ def get_filter_fields(visit: ConsoleRequest) -> dict[str, str | list[str]]:
 
 
 #: The query fields of the stuck page that restrict which deliveries it lists.
-_FILTER_FIELDS = (
-    *("document", "office", "receiver", "province", "system"),
-    *("state", "cause", "older", "overdue", "package", "need", "urgent"),
-)
+_FILTER_FIELDS = (*FILTER_FIELDS, "older", "overdue", "package", "need")
 
 #: For each grouping, the query field that restricts the page to one group.
 _FIELD_BY_GROUPING: Mapping[DeliveryGrouping, str] = {

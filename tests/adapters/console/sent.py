@@ -56,6 +56,8 @@ FATES = {
     "fetched": {"fetched"},
     "failed": {"refused", "cancelled"},
     "refused": {"refused", "returned"},
+    "returned": {"returned"},
+    "unregistered": {"confirmed"},
     "under-way": {"waiting", "fetched", "validating"},
     "delivered": {"confirmed", "returned"},
     "overdue": OPEN,

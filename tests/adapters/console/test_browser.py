@@ -122,16 +122,15 @@ def test_where_a_document_is_and_why_a_commune_has_not_got_it(visitor: Visitor) 
     page.keyboard.press("Enter")
     expect(page.get_by_role("heading", level=1)).to_have_text("7816/VPCP-TTĐT")
     expect(page.get_by_text("Chưa quá hạn. Hạn nhận văn bản là")).to_be_visible()
-    expect(page.locator(".behind li").filter(has_text="chưa kết nối")).to_have_count(1)
+    lacking = page.locator(".lacking").filter(has_text=UNCONNECTED)
     access_log = page.locator("section").filter(has=page.locator("#looks"))
     expect(access_log).to_contain_text("kết quả tìm kiếm")
     commune = page.locator("tbody tr").filter(has_text=UNCONNECTED)
     expect(commune).to_contain_text("đang tạm giữ")
-    expect(commune).to_contain_text("hệ thống của nơi nhận chưa kết nối")
-    expect(commune).to_contain_text("tự động được chuyển khi hệ thống của nơi nhận kết nối")
+    expect(lacking).to_contain_text("Hệ thống của nơi nhận chưa kết nối")
+    expect(lacking).to_contain_text("tự động được chuyển khi hệ thống của nơi nhận kết nối")
     expect(page.locator("tbody tr").filter(has_text=H14)).to_contain_text("đã xác nhận")
-    told = page.locator("tbody tr").filter(has_text=H41).first
-    expect(told).to_contain_text("chưa tải văn bản về")
+    expect(page.locator(".lacking").filter(has_text=H41)).to_contain_text("chưa tải văn bản về")
     with page.expect_download() as download:
         page.get_by_role("link", name="bằng chứng #0").click()
     assert "c2sp.org/tlog-proof" in download.value.path().read_text(encoding="utf-8")
@@ -149,7 +148,7 @@ def test_a_number_that_one_document_has_leads_straight_to_it(visitor: Visitor) -
     expect(page.get_by_role("heading", name="Lịch sử xử lý và bằng chứng")).to_be_visible()
 
 
-def test_two_clicks_help_all_deliveries_with_one_cause(visitor: Visitor) -> None:
+def test_one_cause_leads_to_its_contacts_and_an_action(visitor: Visitor) -> None:
     page = visitor.go("/")
     visitor.sign_in("hoa")
     page.set_viewport_size(SMALL)
@@ -157,7 +156,8 @@ def test_two_clicks_help_all_deliveries_with_one_cause(visitor: Visitor) -> None
         page.get_by_role("button", name="Tải danh sách liên hệ").first.click()
     assert UNCONNECTED in download.value.path().read_text(encoding="utf-8")
     page = visitor.go("/stuck?state=routed&cause=waits-routed&by=cause")
-    page.get_by_role("link", name="thử lại").click()
+    expect(page.get_by_role("link", name="thử lại")).to_have_count(0)  # it would not help
+    page = visitor.go("/stuck/preview?state=routed&cause=waits-routed&act=retry")
     page.get_by_label("Lý do").fill("đã gọi điện")
     page.get_by_role("button", name="Xác nhận").click()
     expect(page.get_by_role("status")).to_contain_text("lượt chuyển phát")

@@ -310,7 +310,7 @@ def test_fields_that_nobody_types_are_refused_and_change_nothing(operator: Calle
     assert (answer.status_code, _code(answer)) == (413, "http.body-too-large")
     for path in (
         "/search?q=a&after=AAAA",
-        "/search?from=yesterday",
+        "/search?from=1&from=2",
         "/search?state=gone",
         "/search?q=" + "x" * 300,
         "/search?q=%00",
@@ -336,7 +336,7 @@ def test_an_act_that_cannot_be_is_told_and_the_others_are_done(operator: Caller)
     assert answer.status_code == 200
     assert "1 lượt không xử lý được" in answer.text
     assert "hiện không có hệ thống nào đang kết nối" in answer.text
-    away = {"act": "redirect", "to": "nghe an", "why": "theo NQ", "id": str(held.id)}
+    away = {"act": "redirect", "to": "khong co", "why": "theo NQ", "id": str(held.id)}
     assert _code(operator.post("/stuck/act", away)) == "recipient.unknown"
     both = [str(held.id), str(operator.world.deliveries("known")[UNCONNECTED].id)]
     answer = operator.post("/stuck/act", {"act": "release", "why": "hỏi lại", "id": both})

@@ -151,3 +151,15 @@ def test_actions_stay_within_the_province(own_troubles: Troubles) -> None:
     parked = troubles.delivery("parked", H41)
     post(user, "/stuck/act", act="redirect", id=str(parked.id), to=UNCONNECTED)
     assert troubles.world.deliveries(parked.package_id) == {H41: parked}
+
+
+def test_suggested_documents_are_logged_and_limited_to_the_account(own_troubles: Troubles) -> None:
+    axis, user = own_troubles.world.axis, own_troubles.users["auditor"]
+    foreign = own_troubles.world.package(own_troubles.packages["foreign"]).sign
+    before = axis.count("reading")
+    page = user.get("/stuck", document=foreign.replace("/", "/X"))
+    suggested = page.find("//ul[@class='suggestions']/li/a/bdi/text()")
+    assert (page.codes, axis.count("reading")) == (["document.unknown"], before + 1)
+    assert foreign not in suggested
+    national = own_troubles.users["national"].get("/stuck", document=foreign.replace("/", "/X"))
+    assert foreign in national.find("//ul[@class='suggestions']/li/a/bdi/text()")

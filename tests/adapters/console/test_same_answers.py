@@ -45,6 +45,8 @@ def test_a_document_has_the_same_state_everywhere(troubles: Troubles, state: str
             console.get(f"/document/{package_id}").find("(//dl)[1]//dd/span/@class")[-1:] == badge
         )
         assert console.get("/search", q=package_id, all="1").find("//td[4]/span/@class") == badge
+    if state == "refused":
+        ids.add(str(troubles.packages["refused by the system"]))
     if state != "failed":
         assert {row["package_id"] for row in troubles.run("search", "--state", state)} == ids
         links = console.get("/search", state=state).find("//tbody//th/a/@href")

@@ -146,15 +146,14 @@ def test_lists_of_deliveries_and_actions_select_exactly_the_same_rows(trial):
         ids = {str(r.delivery_id) for _, r in expected if r.delivery_id}
         preview = trial.rows("park", "--why", "x", fields=fields)
         assert {row["delivery_id"] for row in preview} == ids, question
-        if not question.sender:
-            names = {"recipient": "office", "urgency": "urgent"}
-            query = [(names.get(n, n), "yes" if n == "urgency" else text) for n, text in fields]
-            page = trial.get("/stuck", query)
-            assert set(page.find("//input[@name='id']/@value")) == ids, question
-            waiting = page.find("//section[h2/@id='unrouted']//li/a[1]/@href")
-            assert {link.rpartition("/")[2] for link in waiting} == {
-                str(sent.id) for sent, r in expected if not r.delivery_id
-            }
+        page = trial.get("/stuck", fields)
+        assert set(page.find("//input[@name='id']/@value")) == ids, question
+        waiting = page.find("//section[h2/@id='unrouted']//li/a[1]/@href")
+        assert {link.rpartition("/")[2] for link in waiting} == {
+            str(sent.id) for sent, r in expected if not r.delivery_id
+        }
+        contacts = read_csv(trial.get("/stuck/contacts", fields).text)
+        assert sum(int(row["Deliveries"]) for row in contacts) == len(expected), question
     assert found > QUESTIONS // 2
 
 
