@@ -80,7 +80,7 @@ def show_search_page(visit: ConsoleRequest) -> ConsoleResponse:
         return redirect(visit.link(f"/document/{found.only}"))
     near = []
     if text and not found.total:
-        cited = resolver.find_quoted(text, query.selection).documents
+        cited = resolver.lookup.find_quoted(text, query.selection).documents
         if len(cited) == 1:
             return redirect(visit.link(f"/document/{cited[0].id}"))
         near = resolver.lookup.suggest(text) if any(map(str.isdigit, text)) else []

@@ -192,7 +192,7 @@ def list_(session: CommandSession, show_request: str | None, as_json: bool) -> N
         for enrollment in enrollments
     ]
     columns = ("id", "office", "system_id", "state", "fingerprint", "requested_at")
-    print_rows(rows, as_json=as_json, columns=columns)
+    print_rows(rows, as_json=as_json, columns=columns, spare=("requested_at",))
 
 
 @click.command

@@ -153,7 +153,7 @@ def _list_problems(session: CommandSession, matches: DocumentMatches, *, every: 
     from axis.commands.support.status_documents import iter_verdict_lines
 
     reporter, statuses = _load_statuses(session, matches)
-    troubled = (status for status in statuses if status.has_problem)
+    troubled = (status for status in statuses if status.has_problem or status.result.unrouted)
     return [line for s in troubled for line in iter_verdict_lines(reporter, s, every=every) if line]
 
 
@@ -215,6 +215,8 @@ def _print_timeline(
         digest = part.digest.hex()[:12]
         print_paragraph(f"  + {name}  {part.size_bytes} B  sha256 {digest}", out=out)
     for attachment in chapter.attachments:
+        if attachment.size_bytes is not None and not chapter.parts:
+            print_paragraph(f"  + {attachment.label}  {attachment.size_bytes} B", out=out)
         for text in describe_report(attachment, lang):
             print_paragraph(f"  {text}", out=out)
     short = has_many_receivers(chapter) and not every

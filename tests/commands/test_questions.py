@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import re
 import shlex
-from datetime import UTC, datetime
+from datetime import UTC, datetime, timedelta
 from pathlib import Path
 
 import openpyxl
@@ -15,7 +15,7 @@ from axis.delivery.operator_actions import OperatorAction
 from axis.services.accounts import os_account
 from axis.store.access_log import list_access_log_entries
 from axis.store.engine import transaction
-from tests.adapters.console.sent import HOA_SON
+from tests.adapters.console.sent import HOA_SON, move_in_time
 from tests.commands.questions import CIRCULAR, PHONE, Desk, open_desk
 from tests.support.documents import G22, H14, H41, document
 from tests.support.paths import CHECKOUT
@@ -121,8 +121,20 @@ def test_a_citation_is_taken_with_its_date_and_sender(desk: Desk):
     day = f"{desk.world.package(other).issued_on:%d/%m/%Y}"
     (found,) = desk.rows("status", f"Công văn số {CIRCULAR} ngày {day} của UBND tỉnh Cao Bằng")
     assert found["package_id"] == str(other)
-    assert desk.refusal("status", f"số {FIVE} ngày 02/01/2001") == "selection.excluded"
+    for rest in ("ngày 02/01/2001", "ngày 30/02", "của Sở Không Có", "Bộ Y tế", HELD, "3680"):
+        assert desk.refusal("status", f"số {FIVE} {rest}") == "selection.excluded", rest
+    desk.send(51, H41, subject=f"V/v triển khai Công văn số {FIVE} về bồi dưỡng")
+    for subject in (f"V/v triển khai Công văn số {FIVE} về bồi dưỡng", "V/v bồi dưỡng"):
+        assert list_numbers(desk.rows("status", subject)) == ["51/VPCP-TTĐT"]
+    assert list_numbers(desk.rows("status", f"Công văn số {FIVE} V/v thu thuế")) == [FIVE]
     assert list_numbers(desk.rows("status", "công văn 3680")) == [HELD]
+
+
+def test_a_refused_sending_is_reported_even_if_a_later_one_was_accepted(desk: Desk):
+    keys = [desk.send(27, H41), desk.send(27, H14, "H99.9"), desk.send(27, H14)]
+    for seconds, key in enumerate(keys):
+        move_in_time(desk.world, key, datetime.now(UTC) - timedelta(seconds=9 - seconds))
+    assert str(keys[1]) in desk.run("status 27/VPCP-TTĐT").stdout
 
 
 def test_a_returned_document_has_one_cause_and_names_the_senders_phone(desk: Desk):

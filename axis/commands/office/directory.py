@@ -280,7 +280,10 @@ def list_(
         unconnected=unconnected,
     )
     print_rows(
-        [_build_office_row(office) for office in offices], as_json=as_json, columns=OFFICE_COLUMNS
+        [_build_office_row(office) for office in offices],
+        as_json=as_json,
+        columns=OFFICE_COLUMNS,
+        spare=("kind", "state", "parent_code", "level"),
     )
 
 

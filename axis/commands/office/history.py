@@ -58,8 +58,12 @@ def history(session: CommandSession, code: str, as_json: bool) -> None:
                 "corrected_by": line.corrected.version if line.corrected else None,
             }
         )
-    columns = ("change", "what", "says", "valid_from", "valid_to", "legal_basis", "recorded_by")
-    print_rows(rows, as_json=as_json, columns=(*columns, "corrected_by"))
+    columns = (
+        *("change", "what", "says", "valid_from", "valid_to", "legal_basis"),
+        *("recorded_by", "recorded_at", "corrected_by"),
+    )
+    spare = ("legal_basis", "valid_to", "corrected_by", "change", "valid_from")
+    print_rows(rows, as_json=as_json, columns=columns, spare=spare)
 
 
 @click.command

@@ -63,4 +63,6 @@ def deadlines(
     rows: list[dict[str, object]] = [
         {"office": code, "name": name, **asdict(counts)} for code, name, counts in offices
     ]
-    print_rows(rows, as_json=as_json, columns=tuple(rows[0]) if rows else ("office",))
+    spare = ("receipt_due", "receipt_same_day", "in_time", "sent", "receipt_share", "done", "due")
+    columns = tuple(rows[0]) if rows else ("office",)
+    print_rows(rows, as_json=as_json, columns=columns, spare=spare if rows else ())

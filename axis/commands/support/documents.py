@@ -54,9 +54,9 @@ def find_document(
         replace_file_by_digest(name),
         selection or Selection(),
     )
-    matches = resolver.find_quoted(text, selection)
+    matches = resolver.lookup.find_quoted(text, selection)
     if not matches.documents and selection.offices:  # the answer says that they are no recipients
-        matches = resolver.find_quoted(text, replace(selection, offices=None))
+        matches = resolver.lookup.find_quoted(text, replace(selection, offices=None))
     if len(matches.documents) == 1:
         return matches
     if matches.documents:
@@ -64,10 +64,14 @@ def find_document(
         if matches.is_cut or len(matches.documents) > MAX_LISTED_CANDIDATES:
             print_message("there are older ones too; list them with `axis search`")
         raise build_ambiguity_error(name, matches.documents)
-    if others := resolver.find_quoted(matches.name, Selection()).documents:
+    if others := resolver.lookup.find_quoted(matches.name, Selection()).documents:
         _print_candidates(session, others)
         raise AxisError(
-            "selection.excluded", name=matches.name, selection=selection.describe() or name
+            "selection.excluded",
+            name=matches.name,
+            selection="; ".join(
+                filter(None, (selection.describe(), name if name != matches.name else ""))
+            ),
         )
     log_shown_documents(session, ())
     print_unread_count(session)

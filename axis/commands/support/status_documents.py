@@ -17,6 +17,7 @@ from axis.commands.support.session import CommandSession
 from axis.commands.support.tables import get_output_width, lay_out_table
 from axis.delivery.causes import RESPONSIBLE_PARTY_NAMES, ResponsibleParty
 from axis.delivery.selection import Selection
+from axis.directory.codes import list_code_spellings
 from axis.errors import Lang
 from axis.formats.periods import describe_time
 from axis.formats.sanitizing import to_single_line
@@ -113,7 +114,9 @@ def iter_verdict_lines(
         yield from ("", f"{capitalize(why.text)}:")
         shown = reports[:limit]
         pairs = zip(shown, reporter.list_cards(shown), strict=True)
-        yield from _format_rows([[_name(c), r.detail, describe_contact(c)] for r, c in pairs])
+        yield from _format_rows(
+            [[_name_recipient(r, c), r.detail, describe_contact(c)] for r, c in pairs]
+        )
         if rest := len(reports) - len(shown):
             text = translate("… and {count} more; use --all to show every recipient")
             yield f"  {text.format(count=rest)}"
@@ -126,7 +129,10 @@ def _print_other_recipients(
     """Print the recipients that need no attention, or only count their answers."""
     if every:
         cards = reporter.list_cards(reports)
-        rows = [[_name(card), report.text] for report, card in zip(reports, cards, strict=True)]
+        rows = [
+            [_name_recipient(report, card), report.text]
+            for report, card in zip(reports, cards, strict=True)
+        ]
     else:
         counts = Counter(report.text for report in reports)
         is_telling = any(";" in report.text or not report.is_wanted for report in reports)
@@ -175,6 +181,13 @@ def quote_argument(text: str) -> str:
     """Quote a text for the shell, unless only its Vietnamese letters would require that."""
     is_plain = all(letter.isalnum() or letter in "/-_.,:" for letter in text)
     return text if is_plain and not text.startswith("-") else shlex.quote(text)
+
+
+def _name_recipient(report: RecipientReport, card: OfficeCard) -> str:
+    """Name an office, with the address for which it receives if that is another one."""
+    if card.code in list_code_spellings(report.address.upper()):
+        return _name(card)
+    return translate("{name} (for {code})").format(name=_name(card), code=report.address)
 
 
 def _name(card: OfficeCard) -> str:

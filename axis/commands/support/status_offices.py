@@ -69,6 +69,11 @@ def _print_status(
     if len(rows) < status.waiting.deliveries:
         text = translate("All {count} deliveries: axis stuck --office {code}")
         print_line(text.format(count=status.waiting.deliveries, code=code))
+    if status.cancelled:
+        text = translate(
+            "Cancelled in 7 days ({count}): axis stuck --office {code} --cause given-up"
+        )
+        print_line(text.format(count=status.cancelled, code=code))
     if status.outgoing:
         text = translate("Problems with what it has sent ({count}): axis stuck --sender {code}")
         print_line(text.format(count=status.outgoing, code=code))
@@ -117,6 +122,7 @@ def _serialize_status(reporter: RecipientReporter, status: OfficeStatus) -> dict
         "urgent": status.waiting.urgent,
         "oldest": status.waiting.oldest,
         "stuck": status.needing,
+        "cancelled": status.cancelled,
         "sent_and_stuck": status.outgoing,
         "phone": card.phone or None,
         "email": card.email or None,

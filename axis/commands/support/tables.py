@@ -84,8 +84,8 @@ def lay_out_table(
 ) -> TableLayout:
     """Fit a table into a width.
 
-    The ``spare`` columns are dropped in their order before any text is wrapped. If the words of
-    the other columns do not fit side by side, each row becomes a list of fields.
+    Empty columns and then the ``spare`` ones are dropped before any text is wrapped. If the words
+    of the other columns do not fit side by side, each row becomes a list of fields.
     """
     columns = [_Column(name, [row[index] for row in rows]) for index, name in enumerate(headings)]
     whole = [max(map(_measure, (column.heading, *column.cells))) for column in columns]
@@ -94,7 +94,8 @@ def lay_out_table(
     columns = [column.shorten() for column in columns]
     sizes = [column.measure() for column in columns]
     wanted = [max(word, min(cell, _WIDE_TEXT)) for word, cell in sizes]
-    kept = _choose_columns(wanted, width, spare)
+    empty = [i for i, column in enumerate(columns) if rows and i and not any(column.cells)]
+    kept = _choose_columns(wanted, width, [*empty, *(i for i in spare if i not in empty)])
     widths = [max(sizes[i][0], min(sizes[i][1], _NARROW_TEXT)) for i in kept]
     if _add_widths(widths) > width:
         if any(headings):

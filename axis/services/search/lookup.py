@@ -2,12 +2,11 @@
 
 from __future__ import annotations
 
-import re
-from collections.abc import Iterable, Iterator, Sequence
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, replace
 from datetime import date, datetime
 from difflib import SequenceMatcher
-from typing import Final, NamedTuple
+from typing import Final
 from uuid import UUID
 
 import sqlalchemy as sa
@@ -19,8 +18,9 @@ from axis.delivery.values import Package
 from axis.delivery.visibility import DocumentScope
 from axis.directory.selection import MAX_SUGGESTIONS, OfficeSet
 from axis.errors import AxisError, Lang
+from axis.formats.citations import parse_citation
 from axis.formats.periods import describe_time
-from axis.formats.spelling import clean_up_text, get_number_key, list_number_spellings
+from axis.formats.spelling import get_number_key, list_number_spellings
 from axis.services.documents.reading import (
     MAX_NAMED_PACKAGES,
     build_ambiguity_error,
@@ -40,14 +40,6 @@ from axis.store.packages import select_packages
 from axis.store.selection import build_package_filter
 from axis.store.tables.delivery import PACKAGE
 
-_CITED_DAY: Final = re.compile(
-    r"(?i)\b(?:ng[àa]y|dated) (\d\d?)(?:[/.-]| th[áa]ng )(\d\d?)(?:[/.-]| n[ăa]m )(\d{4})\b"
-)
-_CITED_NUMBER: Final = re.compile(r"(?<![^\s:])(\d[^\s/]{0,20}/[^\s,;]{0,40}[^\W\d][^\s,;]{0,40})")
-_CITED_BARE_NUMBER: Final = re.compile(
-    r"(?i)(?:[^\W\d]+ ){0,3}(?:s[ốo]|c[ôo]ng v[ăa]n|v[ăa]n b[ảa]n|cv|no\.|number):? (\d+)(?: |$)"
-)
-_CITED_SENDER: Final = re.compile(r"(?i)\b(?:c[ủu]a|from) ([^,;]+?)(?: v/v| về |[,;]|$)")
 _SEVERAL: Final = BilingualText(en="{} ({} documents)", vi="{} ({} văn bản)")
 _DATED: Final = BilingualText(en="dated {:%Y-%m-%d}", vi="ban hành ngày {:%d/%m/%Y}")
 _REFUSED: Final = BilingualText(en="refused", vi="bị từ chối")
@@ -143,6 +135,33 @@ class DocumentLookup:
             is_cut=sum(package.status_code is None for package in exact) == limit,
         )
 
+    def find_quoted(self, text: str, selection: Selection) -> DocumentMatches:
+        """Return the selected documents that a caller means by a name, a citation or some words.
+
+        A citation counts only if the document accounts for its date and each of its other words.
+        """
+        matches = self.find(text, selection)
+        if matches.documents:
+            return matches
+        if (citation := parse_citation(text)) is None:
+            return self.find_by_words(text, selection)
+        cited = self.find(citation.number, selection)
+        if not cited.documents and citation.number.isdecimal():
+            cited = self.find_by_words(citation.number, selection)
+        names = self._find_sender_names(cited.documents)
+        fitting = [
+            p
+            for p in cited.documents
+            if citation.fits(list_days(p), (p.sign, p.subject, p.sender, names.get(p.sender or "")))
+        ]
+        if len(fitting) == 1 < len(cited.documents):
+            return self.find(str(fitting[0].id), selection)
+        if not fitting and citation.words:
+            by_words = self.find_by_words(text, selection)
+            if by_words.documents:
+                return by_words
+        return replace(cited, documents=fitting)
+
     def find_by_words(
         self, text: str, selection: Selection, *, is_loose: bool = False
     ) -> DocumentMatches:
@@ -203,9 +222,7 @@ class DocumentLookup:
 
     def describe(self, packages: Sequence[Package]) -> list[str]:
         """Return the sender, time and subject of each package, to tell them apart."""
-        codes = {package.sender for package in packages if package.sender}
-        with transaction(self.engine) as connection:
-            names = find_office_names(connection, codes, at=self.now)
+        names = self._find_sender_names(packages)
         return [
             ", ".join(
                 filter(
@@ -222,6 +239,11 @@ class DocumentLookup:
             for package in packages
         ]
 
+    def _find_sender_names(self, packages: Sequence[Package]) -> Mapping[str, str]:
+        codes = {package.sender for package in packages if package.sender}
+        with transaction(self.engine) as connection:
+            return find_office_names(connection, codes, at=self.now)
+
 
 def _list_documents(
     connection: sa.Connection, named: Sequence[Package], unrouted: Sequence[UnroutedPackage]
@@ -233,9 +255,11 @@ def _list_documents(
     documents += _keep_latest(u.package for u in unrouted if get_origin(u.package) not in known)
     if not documents:
         return _keep_latest(select_named_papers(connection, named)), []
-    sent = {(p.sender, p.sign): p.decided_at for p in (*accepted, *(u.package for u in unrouted))}
+    sendings = sorted((*accepted, *(u.package for u in unrouted)), key=lambda p: p.decided_at)
+    sent = {(p.sender, p.sign): p.decided_at for p in reversed(sendings)}
 
     def is_outdated(refused: Package) -> bool:
+        """Return whether it was an attempt before the first sending that was accepted."""
         if refused.sender is None:
             return any(package.decided_at > refused.decided_at for package in accepted)
         sent_at = sent.get((refused.sender, refused.sign))
@@ -244,30 +268,6 @@ def _list_documents(
     kinds = {None, *(document.kind for document in documents)}
     refused = [p for p in named if not p.accepted and p.kind in kinds and not is_outdated(p)]
     return sorted(documents, key=lambda package: package.decided_at), _keep_latest(refused)
-
-
-class Citation(NamedTuple):
-    """The parts of a text such as "Công văn số 12/BC-UBND ngày 15/12/2026 của Sở Nội vụ"."""
-
-    number: str
-    day: date | None
-    sender: str
-
-
-def parse_citation(text: str) -> Citation | None:
-    """Return the number that a text cites, with its date and sender, or None."""
-    text = clean_up_text(text[:500])
-    dated = _CITED_DAY.search(text)
-    rest = _CITED_DAY.sub(" ", text)
-    cited = _CITED_NUMBER.search(rest) or _CITED_BARE_NUMBER.match(rest)
-    if cited is None or cited[1] == text:
-        return None
-    try:
-        day = date(int(dated[3]), int(dated[2]), int(dated[1])) if dated else None
-    except ValueError:
-        return None
-    sender = _CITED_SENDER.search(rest[cited.end() :])
-    return Citation(cited[1], day, sender[1].strip() if sender else "")
 
 
 def describe_issue(package: Package, lang: Lang) -> str:

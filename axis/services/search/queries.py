@@ -201,6 +201,7 @@ def search_documents(
         packages = [result.package for result in named]
         is_ambiguous = (
             bool(after or places[limit:])
+            or (len(named) > 1 and any(r.unrouted and not r.unrouted.is_stored for r in named))
             or len(list_distinct_documents(connection, packages)) > 1
             or (
                 len({(p.system_id, p.document_id or p.id) for p in packages}) > 1

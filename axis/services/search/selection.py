@@ -7,8 +7,7 @@ values. The methods raise ``DatabaseUnavailableError`` if the database cannot be
 from __future__ import annotations
 
 from collections.abc import Callable, Collection, Iterable, Mapping, Sequence
-from contextlib import suppress
-from dataclasses import dataclass, replace
+from dataclasses import dataclass
 from datetime import datetime
 from functools import cached_property
 from typing import Any, Final
@@ -44,7 +43,7 @@ from axis.directory.snapshot import Directory
 from axis.directory.values import Office, OfficeLevel, OfficeState, to_micros
 from axis.errors import AxisError, Lang, Refusal
 from axis.formats.periods import format_minute, parse_time_span
-from axis.services.search.lookup import DocumentLookup, DocumentMatches, list_days, parse_citation
+from axis.services.search.lookup import DocumentLookup
 from axis.services.search.unrouted import UnroutedPackage, list_unrouted_packages
 from axis.settings import Settings
 from axis.store.access_log import select_account_names
@@ -273,25 +272,6 @@ class SelectionResolver:
             raise AxisError("system.unknown", system_id=text.strip())
         self._require_single(text, list(found))
         return found
-
-    def find_quoted(self, text: str, selection: Selection) -> DocumentMatches:
-        """Return the selected documents that a caller means by a name, a citation or some words."""
-        matches = self.lookup.find(text, selection)
-        if matches.documents:
-            return matches
-        citation = parse_citation(text)
-        if citation is None:
-            return matches if "/" in text else self.lookup.find_by_words(text, selection)
-        if citation.sender and selection.senders is None:
-            with suppress(AxisError):  # the answer names the sender that was found
-                named = self.resolve(senders=[citation.sender])
-                selection = replace(selection, senders=named.senders)
-        find = self.lookup.find if "/" in citation.number else self.lookup.find_by_words
-        matches = find(citation.number, selection)
-        dated = [p for p in matches.documents if citation.day in (None, *list_days(p))]
-        if len(dated) == 1 < len(matches.documents):
-            matches = self.lookup.find(str(dated[0].id), selection)
-        return replace(matches, name=citation.number, documents=dated)
 
     def find_accounts(self, texts: Sequence[str], *, only_readers: bool = False) -> list[str]:
         """Return the accounts that some names are in any case, including removed ones.

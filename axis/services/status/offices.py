@@ -36,6 +36,7 @@ class OfficeStatus:
     incoming: DeliveryFilter  #: selects its unconfirmed and recently failed deliveries
     waiting: DeliveryCount  #: the totals of these
     needing: int  #: how many of them are overdue, held or failed
+    cancelled: int  #: its deliveries that an operator has recently cancelled
     outgoing: int  #: the deliveries of its own documents that are overdue, held or failed
 
     @property
@@ -74,6 +75,9 @@ def load_office_status(
         incoming=incoming,
         waiting=count(incoming),
         needing=count(replace(incoming, in_need=late)).deliveries,
+        cancelled=count(
+            replace(incoming, selection=replace(incoming.selection, causes=frozenset({"given-up"})))
+        ).deliveries,
         outgoing=count(
             DeliveryFilter(selection=Selection(senders=offices), in_need=late)
         ).deliveries,
