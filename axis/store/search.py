@@ -36,7 +36,7 @@ from axis.store.selection import (
 )
 from axis.store.tables.console import DOCUMENT_SEARCH
 from axis.store.tables.delivery import DELIVERY, PACKAGE
-from axis.store.visibility import build_id_filter, build_visible_delivery_filter
+from axis.store.visibility import MAX_LISTED_VALUES, build_id_filter, build_visible_delivery_filter
 
 #: A search counts its matches up to this number.
 MAX_COUNTED_MATCHES: Final = 10_000
@@ -130,6 +130,11 @@ class PackageSearch:
             key = DOCUMENT_SEARCH.c.package_id
             indexed = sa.select(key).where(build_words_filter(connection, list(words)))
             has_words = indexed.where(key == _P.id).scalar_subquery().is_not(None)
+            # No index finds the documents of thousands of offices, so the words must lead.
+            scope, branch = wanted.only_of, wanted.criteria.branch
+            offices = scope.office_ids if scope else branch.ids if branch else ()
+            if len(offices) > MAX_LISTED_VALUES:
+                parts = [[Alternative(check_any(part))] for part in parts]
             self._add(parts, listed & _P.id.in_(indexed), listed & has_words)
         elif not wanted.text.strip():
             self._add(parts, listed, listed)
@@ -167,7 +172,11 @@ class PackageSearch:
         parts = [sa.select(_P.id, _P.decided_at).where(each).limit(limit) for each in self._starts]
         if len(parts) == 1:
             return parts[0].subquery()
-        return sa.union(*(sa.select(part.subquery()) for part in parts)).subquery()
+        first, others = parts[0].cte(), parts[1:]
+        if limit is not None:  # the others need not run if the first part has enough matches
+            count = sa.select(sa.func.count()).select_from(first).scalar_subquery()
+            others = [part.where(count < limit) for part in others]
+        return sa.union(sa.select(first), *(sa.select(p.subquery()) for p in others)).subquery()
 
     def _select_all(self, after: SearchCursor | None) -> sa.Select[Any]:
         # Materialised, so that the planner does not check every package in the order of time.

@@ -16,7 +16,7 @@ from axis.delivery.visibility import DocumentScope
 from axis.store.tables.delivery import DELIVERY, PACKAGE
 
 #: A longer list is sent as one JSON parameter, because a province can have thousands of offices.
-_MAX_LISTED_VALUES: Final = 100
+MAX_LISTED_VALUES: Final = 100
 
 
 class _JsonMembership(FunctionElement[bool]):
@@ -55,14 +55,14 @@ def build_membership_filter(
     column: sa.ColumnElement[Any], values: Collection[str]
 ) -> sa.ColumnElement[bool]:
     """Build an SQL condition that a column has one of any number of values."""
-    if len(values) <= _MAX_LISTED_VALUES:
+    if len(values) <= MAX_LISTED_VALUES:
         return column.in_(sorted(values))
     return _JsonMembership(column, sa.literal(json.dumps(list(values)), sa.Text))
 
 
 def build_id_filter(column: sa.ColumnElement[Any], ids: Collection[UUID]) -> sa.ColumnElement[bool]:
     """Build an SQL condition that an indexed column has one of any number of ids."""
-    if len(ids) <= _MAX_LISTED_VALUES:
+    if len(ids) <= MAX_LISTED_VALUES:
         return column.in_(sorted(ids))
     return _IdMembership(column, sa.literal(json.dumps([key.hex for key in ids]), sa.Text))
 
