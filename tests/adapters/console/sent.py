@@ -236,16 +236,7 @@ def _send_one(world: World, chance: random.Random, number: int, *, is_merged: bo
     if way == "link-held":
         hold(world, data, sender, to, at)
     elif way == "validating":
-        notice = IntakeNotice(
-            package_id=key,
-            system_id=system,
-            digest=digest.hex(),
-            size_bytes=len(data),
-            door="test",
-            received_at=at,
-        )
-        with transaction(world.engine) as connection:
-            insert_pending_packages(connection, [notice])
+        submit_unvalidated(world, data, system, at)
     else:
         world.relay(data, system=system)
         assert (world.answer(key) == "accepted") == (way == "accepted"), world.answer(key)
@@ -278,6 +269,22 @@ def _deliver(world, chance, envelope, sent, code, office, is_settled) -> Recipie
         facts = {"delivery_id": delivery.id, "system_id": delivery.system_id, "now": world.now}
         refuse_delivery(world.engine, world.axis.sealer, why="lỗi", **facts)
     return Recipient(code, office, fate, delivery.id)
+
+
+def submit_unvalidated(world: World, data: bytes, system: str, at: datetime) -> UUID:
+    """Submit a package that no relay validates, and return its id."""
+    digest = world.axis.bodies.put(data).digest
+    notice = IntakeNotice(
+        package_id=derive_package_id(system, digest),
+        system_id=system,
+        digest=digest.hex(),
+        size_bytes=len(data),
+        door="test",
+        received_at=at,
+    )
+    with transaction(world.engine) as connection:
+        insert_pending_packages(connection, [notice])
+    return notice.package_id
 
 
 def hold(world: World, data: bytes, sender: str, to: list[str], at: datetime) -> str:

@@ -15,10 +15,19 @@ import pytest
 
 from axis.services.installation.key_files import create_notary_key, write_key_file
 from axis.trust.pki import write_crls
-from tests.adapters.console.sent import OFFICES, OPEN, Question, ask, send_history
+from tests.adapters.console.sent import (
+    OFFICES,
+    OPEN,
+    Question,
+    ask,
+    move_in_time,
+    send_history,
+    submit_unvalidated,
+)
 from tests.adapters.console.troubles import open_console
 from tests.support.batch_axis import World
 from tests.support.commands import call
+from tests.support.documents import H14, H41, document
 from tests.support.installation import build
 
 QUESTIONS = 30
@@ -180,3 +189,18 @@ def test_the_status_of_every_document_names_the_recipients_that_lack_it(trial):
         }
         rows = trial.rows("inbox", system or "vpcp", "--office", names[-1])
         assert {row["delivery_id"] for row in rows} == own
+
+
+def test_the_console_hides_no_other_sending_of_a_number(trial):
+    world, now = trial.world, datetime.now(UTC)
+    (first,) = world.relay(world.sign(document(27, to=(H41,))), system="vpcp")
+    move_in_time(world, first, now - timedelta(hours=1))
+    assert not trial.get(f"/document/{first}", None).find("//*[@id='refused-later']")
+    (refused,) = world.relay(world.sign(document(27, to=(H14, "H99.9"))), system="vpcp")
+    move_in_time(world, refused, now)
+    assert trial.get(f"/document/{first}", None).find("//*[@id='refused-later']")
+
+    (accepted,) = world.relay(world.sign(document(28, to=(H41,))), system="vpcp")
+    waiting = submit_unvalidated(world, world.sign(document(28, to=(H14,))), "vpcp", now)
+    links = trial.get("/search", {"q": "28/VPCP-TTĐT"}).find("//tbody/tr/th/a/@href")
+    assert {link.rpartition("/")[2] for link in links} == {str(accepted), str(waiting)}
