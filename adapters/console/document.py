@@ -143,7 +143,8 @@ def show_document(visit: ConsoleRequest) -> ConsoleResponse:
             sender=reporter.look_up([(None, unrouted.package.sender)])[0],
             lacking=_group_lacking(reporter, reports, show_all=show_all),
         )
-    visit.log_access(*history.packages)
+    refusals = resolver.lookup.list_refusals(history.packages)
+    visit.log_access(*history.packages, *(each.package for each in refusals))
     why = explain_unconfirmed_deliveries(engine, history.deliveries, now=visit.now, lang=visit.lang)
     signed, cosigned = get_latest_signature_status(engine)
     wanted = visit.text("to", most=64)
@@ -219,6 +220,7 @@ def show_document(visit: ConsoleRequest) -> ConsoleResponse:
             now=visit.now,
         ),
         told=sections,
+        refusals=refusals,
         first=first,
         document=state,
         outcome=describe_outcome(state, visit.lang) if state else (),

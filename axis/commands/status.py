@@ -148,7 +148,7 @@ def _look_at_documents(
     statuses = [s for each in matches for s in load_document_statuses(reporter, each, asked)]
     is_delivered = all(each.is_delivered for each in statuses)
     is_pending = all(each.is_delivered or each.is_pending for each in statuses)
-    others = [package for each in matches for package in each.others]
+    others = [package for each in matches for package in each.mentioned]
     return _Answer(
         _YES if is_delivered else _NOT_YET if is_pending else _NO,
         partial(print_document_statuses, session, reporter, statuses, matches, selection, options),

@@ -83,7 +83,7 @@ def trace(
     selection = session.resolver.resolve(senders=sender)
     engine, matches = session.engine, find_document(session, document, selection)
     stored = [p for p in matches.packages if p.accepted] or list(matches.packages)
-    shown = [*matches.others, *(each.package for each in matches.unrouted)]
+    shown = [*matches.mentioned, *(each.package for each in matches.unrouted)]
     log_shown_documents(session, shown, str(stored[0].id) if stored else "")
     if not stored:
         _print_unrouted(session, matches, as_json=as_json, every=every)

@@ -10,13 +10,14 @@ from typing import Final, NamedTuple
 from axis.formats.spelling import clean_up_text, fold_diacritics
 
 _DAY: Final = re.compile(
-    r"(?i)\b(?:ng[àa]y|dated) (\d\d?)(?:[/.-]| th[áa]ng )(\d\d?)(?:(?:[/.-]| n[ăa]m )(\d{4}))?\b"
+    r"(?i)(?:\b(?:ng[àa]y|dated) | (?=\d\d?/\d\d?/\d{4}(?:[ ,.]|$)))"
+    r"(\d\d?)(?:[/.-]| th[áa]ng )(\d\d?)(?:(?:[/.-]| n[ăa]m )(\d{4}))?\b"
 )
 #: The names of the kinds of documents, and the words that join the parts of a citation.
 _FILLER: Final = re.compile(
     r"\b(?:cong (?:van|dien)|van ban|(?:quyet|nghi|quy) dinh|nghi quyet|thong (?:bao|tu)|ke hoach|"
     r"to trinh|giay moi|chi thi|bao cao|ho so|nhiem vu|ve viec|v v|cv|qd|so|cua|"
-    r"document|letter|number|no|from|of)\b"
+    r"hoa toc|(?:thuong )?khan|document|letter|number|no|from|of)\b"
 )
 _MAX_CHARS: Final = 500
 
@@ -30,7 +31,7 @@ class Citation(NamedTuple):
 
     def fits(self, days: Iterable[date | None], texts: Iterable[str | None]) -> bool:
         """Return whether a document's dates and texts account for every part of the citation."""
-        own = {word for text in texts for word in fold_diacritics(text or "").split()}
+        own = {word for text in texts for word in _fold(text or "").split()}
         dates = ((day.day, day.month, day.year)[: len(self.day)] for day in days if day)
         return self.words <= own and self.day in dates
 
@@ -44,6 +45,10 @@ def parse_citation(text: str) -> Citation | None:
     if number is None:
         return None
     parts.remove(number)
-    words = _FILLER.sub(" ", fold_diacritics(" ".join(parts))).split()
+    words = _FILLER.sub(" ", _fold(" ".join(parts))).split()
     day = tuple(int(part) for part in dated.groups() if part) if dated else ()
     return Citation(number.strip(".,;()"), day, frozenset(words))
+
+
+def _fold(text: str) -> str:
+    return fold_diacritics(text).replace("uy ban nhan dan", "ubnd")

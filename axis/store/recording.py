@@ -26,6 +26,7 @@ from axis.store.packages import (
     insert_packages,
     replace_verdicts,
 )
+from axis.store.refused_claims import Claim, save_claims
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -41,6 +42,7 @@ class PackageRecords:
     answers: frozenset[str] = frozenset()  #: the names of the documents that it replies to
     message: MessageRecord | None = None  #: set for message types other than edXML's own
     stories: frozenset[tuple[str, str]] = frozenset()  #: the message type and key of each case
+    claims: frozenset[Claim] = frozenset()  #: set only if it was refused
 
     @property
     def name(self) -> tuple[str, str] | None:
@@ -93,6 +95,8 @@ def save_package_batch(
         insert_batches(connection, documents)
     insert_archive_members(connection, (item for records in batch for item in records.attachments))
     replace_verdicts(connection, again)
+    claims = {records.package.id: records.claims for records in batch}
+    save_claims(connection, claims, [package.id for package in again])
     insert_package_attachments(
         connection, [attachment for records in batch for attachment in records.parts]
     )

@@ -21,6 +21,7 @@ from axis.delivery.status_rules import REFUSED_STATUS, ChangeKind
 from axis.delivery.visibility import DocumentScope
 from axis.directory.selection import OfficeSet
 from axis.store.deliveries import OPEN_STATE_VALUES, UNFINISHED_STATE_VALUES
+from axis.store.refused_claims import ClaimKind, select_claimants
 from axis.store.tables.delivery import DELIVERY, PACKAGE
 from axis.store.tables.delivery_tracking import CHANGE_REQUEST
 from axis.store.tables.peers import PEER_REFUSAL, PEER_RELAY
@@ -82,10 +83,11 @@ def list_package_criteria(
     is_common = not _COMMON_STATES.isdisjoint(selection.states)
     parts.append(None if is_common else states)
     parts.append(_list_for_senders(selection.senders) if selection.senders else None)
-    parts.append([Alternative(delivery=chosen)] if selection.recipients else None)
+    if selection.recipients:
+        parts.append([Alternative(delivery=chosen), _is_refused_for(selection.recipients)])
     for offices in filter(None, (selection.offices, selection.branch)):
         received = Alternative(delivery=_combine(visible, _receives(offices)))
-        parts.append([*_list_for_senders(offices), received])
+        parts.append([*_list_for_senders(offices), received, _is_refused_for(offices)])
     if ids := selection.system_ids:
         served = Alternative(delivery=_combine(visible, build_membership_filter(_D.system_id, ids)))
         parts.append([Alternative(build_membership_filter(_P.system_id, ids)), served])
@@ -218,7 +220,7 @@ def _list_for_state(
     found = [Alternative(package, chosen & each) for each in _list_states(state, selection)]
     if state in _COMMON_STATES:
         return [Alternative(each.as_check()) for each in found]
-    if state is SelectedState.REFUSED and selection.recipients is None:
+    if state is SelectedState.REFUSED:
         found.append(Alternative(_IS_REFUSED))
     return found
 
@@ -283,6 +285,11 @@ def _list_for_senders(offices: OfficeSet) -> list[Alternative]:
         Alternative(_IS_NOT_STATUS & _names(_P.sender_office, _P.sender, offices)),
         Alternative(_IS_REFUSED & claimed),
     ]
+
+
+def _is_refused_for(offices: OfficeSet) -> Alternative:
+    claimants = select_claimants(ClaimKind.RECIPIENT, offices.codes)
+    return Alternative(_IS_REFUSED & _P.id.in_(claimants))
 
 
 def _is_for_recipient(selection: Selection) -> Condition | None:

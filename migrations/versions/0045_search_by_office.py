@@ -1,4 +1,4 @@
-"""Indexes that find packages by office, refusal and national id, and the header of a held one."""
+"""Find packages by office, refusal and national id, also those that were held or refused."""
 
 from __future__ import annotations
 
@@ -22,7 +22,7 @@ _INDEXES = (
 )
 #: Auditors name documents in the same ways as administrators.
 _PRIVILEGES = (
-    "select on document_search",
+    "select on document_search, refused_claim",
     "select (doc_id, package_id) on peer_send, peer_received_item",
 )
 
@@ -33,6 +33,13 @@ def upgrade() -> None:
         where = predicate and sa.text(predicate)
         op.create_index(name, table, columns, postgresql_where=where, sqlite_where=where)
     op.add_column("peer_held_item", sa.Column("header", JsonType))
+    op.create_table(
+        "refused_claim",
+        sa.Column("package_id", sa.Uuid, primary_key=True),
+        sa.Column("kind", sa.String(16), primary_key=True),
+        sa.Column("name", sa.String(255), primary_key=True),
+    )
+    op.create_index("ix_refused_claim_name", "refused_claim", ["name"])
     op.execute("alter table document_search drop column offices")
     _create_word_index("words")
     for privilege in _PRIVILEGES if _has_auditor_role() else ():
@@ -43,6 +50,7 @@ def downgrade() -> None:
     """Drop them. The scheduler fills the search index again."""
     for privilege in _PRIVILEGES if _has_auditor_role() else ():
         op.execute(f"revoke {privilege} from axis_auditor")
+    op.drop_table("refused_claim")
     op.execute("delete from document_search")
     op.execute("drop index if exists ix_document_search_words")
     offices = sa.Text().with_variant(postgresql.ARRAY(sa.Text), "postgresql")

@@ -5,6 +5,7 @@ from __future__ import annotations
 import re
 import shlex
 from datetime import UTC, datetime, timedelta
+from itertools import permutations, product
 from pathlib import Path
 
 import openpyxl
@@ -12,6 +13,7 @@ import pytest
 
 from axis.commands import search, status
 from axis.delivery.operator_actions import OperatorAction
+from axis.envelope.values import BusinessInfo, BusinessType
 from axis.services.accounts import os_account
 from axis.store.access_log import list_access_log_entries
 from axis.store.engine import transaction
@@ -128,13 +130,42 @@ def test_a_citation_is_taken_with_its_date_and_sender(desk: Desk):
         assert list_numbers(desk.rows("status", subject)) == ["51/VPCP-TTĐT"]
     assert list_numbers(desk.rows("status", f"Công văn số {FIVE} V/v thu thuế")) == [FIVE]
     assert list_numbers(desk.rows("status", "công văn 3680")) == [HELD]
+    assert list_numbers(desk.rows("status", f"{FIVE}, {HELD}")) == [FIVE, HELD]
+    assert desk.rows("status", f"công văn khẩn {CIRCULAR} {day} Cao Bằng") == [found]
+    desk.send(52, H41, subject=f"V/v {FIVE} thu thuế")
+    assert desk.refusal("status", f"V/v {FIVE} thu thuế") == "document.ambiguous"
+    assert "Also matches: 52/" in desk.run("status", f"{FIVE} thuế").stdout
 
 
-def test_a_refused_sending_is_reported_even_if_a_later_one_was_accepted(desk: Desk):
-    keys = [desk.send(27, H41), desk.send(27, H14, "H99.9"), desk.send(27, H14)]
-    for seconds, key in enumerate(keys):
-        move_in_time(desk.world, key, datetime.now(UTC) - timedelta(seconds=9 - seconds))
-    assert str(keys[1]) in desk.run("status 27/VPCP-TTĐT").stdout
+def test_a_refused_sending_is_reported_until_a_later_one_reaches_its_recipients(desk: Desk):
+    histories = product(permutations(("first", "refused", "last")), (H14, HOA_SON))
+    for number, (order, last) in enumerate(histories, 100):
+        to = {"first": (H41,), "refused": (H14, "H99.9"), "last": (last,)}
+        keys = {name: desk.send(number, *to[name]) for name in order}
+        for seconds, key in enumerate(keys.values()):
+            move_in_time(desk.world, key, datetime.now(UTC) - timedelta(seconds=9 - seconds))
+        is_open = last != H14 or order.index("last") < order.index("refused")
+        notice = " ".join(desk.run(f"status {number}/VPCP-TTĐT").stdout.partition("\n!")[2].split())
+        assert (str(keys["refused"]) in notice, "Cao Bằng" in notice) == (is_open, is_open), order
+    assert len(desk.rows("search --state refused --recipient h14")) == 12
+
+
+def test_a_refused_recall_with_its_own_number_is_reported_until_it_is_accepted(desk: Desk):
+    original = desk.world.package(desk.send(31, H41))
+    business = BusinessInfo(doc_type=BusinessType.RECALL, document_id=original.document_id)
+    refused = desk.send(32, H41, "H99.9", business=business)
+    for command in ("status", "trace"):
+        assert str(refused) in desk.run(command, "31/VPCP-TTĐT").stdout
+    desk.send(32, H41, business=business)
+    assert "\n!" not in desk.run("status 31/VPCP-TTĐT").stdout
+
+
+def test_a_citation_finds_a_refused_document_with_another_offices_number(desk: Desk):
+    accepted = desk.send(9, G22, sender=H14)
+    (found,) = desk.rows("status", f"{REFUSED} của Ủy ban nhân dân tỉnh Nghệ An")
+    assert found["cause"] == "signature.missing"
+    assert desk.rows("status", REFUSED)[0]["package_id"] == str(accepted)
+    assert f"Also matches: {REFUSED}" in desk.run("status", REFUSED).stdout
 
 
 def test_a_returned_document_has_one_cause_and_names_the_senders_phone(desk: Desk):

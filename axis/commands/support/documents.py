@@ -13,6 +13,7 @@ from axis.commands.support.authorization import log_shown_documents
 from axis.commands.support.language import translate
 from axis.commands.support.output import is_table_output, print_line, print_message, print_paragraph
 from axis.errors import AxisError
+from axis.formats.periods import describe_time
 
 if TYPE_CHECKING:
     from axis.commands.support.session import CommandSession
@@ -26,8 +27,9 @@ _WHOLE_NAME: Final = re.compile(r"[^\s/]{0,99}\d[^\s/]{0,99}/\S+|[0-9a-fA-F-]{24
 
 def split_document_names(words: Sequence[str]) -> list[str]:
     """Return several names if each argument is one, and else the arguments as one text."""
-    is_each_whole = all(_WHOLE_NAME.fullmatch(word) or os.path.isfile(word) for word in words)  # noqa: PTH113
-    return list(dict.fromkeys(words)) if is_each_whole else [" ".join(words)]
+    names = [name for word in words for name in word.removesuffix(",").split(", ")]
+    is_each_whole = all(_WHOLE_NAME.fullmatch(name) or os.path.isfile(name) for name in names)  # noqa: PTH113
+    return list(dict.fromkeys(names)) if is_each_whole else [" ".join(words)]
 
 
 def replace_file_by_digest(name: str) -> str:
@@ -58,7 +60,8 @@ def find_document(
     if not matches.documents and selection.offices:  # the answer says that they are no recipients
         matches = resolver.lookup.find_quoted(text, replace(selection, offices=None))
     if len(matches.documents) == 1:
-        return matches
+        refusals = resolver.lookup.list_refusals(matches.packages, matches.unrouted)
+        return replace(matches, refusals=refusals)
     if matches.documents:
         _print_candidates(session, matches.documents)
         if matches.is_cut or len(matches.documents) > MAX_LISTED_CANDIDATES:
@@ -103,12 +106,11 @@ def print_other_matches(session: CommandSession, matches: DocumentMatches) -> No
         text = translate("Also matches: {number}, {label}.").format(
             number=package.sign, label=label
         )
-        if package.refusal:
-            text = translate(
-                "The axis has refused another package with this number, which may be a recall, an "
-                "update or a second sending ({label}): {reason}."
-            ).format(label=label, reason=package.refusal.text(session.lang))
         print_paragraph(f"! {text} `axis status {package.id}`", err=is_aside)
+    for each in matches.refusals:
+        when = describe_time(each.package.decided_at, session.resolver.now, session.lang)
+        text = each.describe(when, session.lang)
+        print_paragraph(f"! {text} `axis status {each.package.id}`", err=is_aside)
 
 
 def print_unread_count(session: CommandSession) -> None:

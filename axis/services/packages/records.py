@@ -10,6 +10,7 @@ from uuid import UUID
 from axis.delivery.admission.admit import AdmissionResult, describe_addressees, get_document_type
 from axis.delivery.admission.routes import DeliveryRoute
 from axis.delivery.causes import NATIONAL_SENDER_CAUSE, LinkCause
+from axis.delivery.change_targets import list_referenced_documents
 from axis.delivery.document import (
     MAX_NAME_LENGTH,
     Document,
@@ -24,6 +25,7 @@ from axis.delivery.statuses import build_status_entry
 from axis.delivery.values import Delivery, Package
 from axis.envelope.values import (
     PRIORITY_LABELS,
+    BusinessType,
     CustomMessage,
     DocumentEnvelope,
     Envelope,
@@ -37,6 +39,7 @@ from axis.services.packages.validation import ValidatedPackage
 from axis.store.detached_attachments import PackageAttachmentRecord
 from axis.store.messages import MessageRecord
 from axis.store.recording import PackageRecords
+from axis.store.refused_claims import Claim, ClaimKind
 
 
 def build_accepted_records(
@@ -194,7 +197,17 @@ def build_refused_records(
         priority=priority if priority in range(len(PRIORITY_LABELS)) else None,
     )
     entries = () if refusal.code == judged.refused_before else (entry,)
-    return PackageRecords(package=package, deliveries=(), entries=entries)
+    claims = _list_claims(envelope)
+    return PackageRecords(package=package, deliveries=(), entries=entries, claims=claims)
+
+
+def _list_claims(envelope: Envelope | None) -> frozenset[Claim]:
+    if envelope is None or envelope.is_status:
+        return frozenset()
+    claims = [(ClaimKind.RECIPIENT, code.strip().upper()) for code in envelope.addresses]
+    if isinstance(envelope, DocumentEnvelope) and envelope.business.doc_type != BusinessType.NEW:
+        claims += [(ClaimKind.CHANGE, name) for name in list_referenced_documents(envelope)]
+    return frozenset(claim for claim in claims if 0 < len(claim[1]) <= MAX_NAME_LENGTH)
 
 
 def _seal_consignment_entry(

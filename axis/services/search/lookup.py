@@ -20,7 +20,7 @@ from axis.directory.selection import MAX_SUGGESTIONS, OfficeSet
 from axis.errors import AxisError, Lang
 from axis.formats.citations import parse_citation
 from axis.formats.periods import describe_time
-from axis.formats.spelling import get_number_key, list_number_spellings
+from axis.formats.spelling import fold_diacritics, get_number_key, list_number_spellings
 from axis.services.documents.reading import (
     MAX_NAMED_PACKAGES,
     build_ambiguity_error,
@@ -33,6 +33,7 @@ from axis.services.search.queries import (
     is_named,
     search_documents,
 )
+from axis.services.search.refusals import OpenRefusal, list_open_refusals
 from axis.services.search.unrouted import UnroutedPackage
 from axis.store.directory import find_office_names
 from axis.store.engine import transaction
@@ -53,8 +54,9 @@ class DocumentMatches:
     documents: Sequence[Package]  #: one package of each, oldest first
     packages: Sequence[Package] = ()  #: the stored packages with the name, including statuses
     unrouted: Sequence[UnroutedPackage] = ()
-    #: what the caller may mean instead: refused packages, and other spellings of the number
+    #: what the caller may mean instead, such as another spelling of the number
     others: Sequence[Package] = ()
+    refusals: Sequence[OpenRefusal] = ()  #: see :meth:`DocumentLookup.list_refusals`
     is_cut: bool = False  #: older documents have the name too
     is_by_subject: bool = False  #: the name is not their number, but words of their subjects
 
@@ -62,6 +64,11 @@ class DocumentMatches:
     def package_ids(self) -> set[UUID]:
         """The ids of all packages with the name."""
         return {p.id for p in (*self.packages, *(each.package for each in self.unrouted))}
+
+    @property
+    def mentioned(self) -> list[Package]:
+        """The packages that an answer names besides the document's own."""
+        return [*self.others, *(each.package for each in self.refusals)]
 
     def describe(self, lang: Lang) -> str:
         """Return the number that was found, and how many documents have it."""
@@ -148,19 +155,34 @@ class DocumentLookup:
         cited = self.find(citation.number, selection)
         if not cited.documents and citation.number.isdecimal():
             cited = self.find_by_words(citation.number, selection)
-        names = self._find_sender_names(cited.documents)
-        fitting = [
-            p
-            for p in cited.documents
-            if citation.fits(list_days(p), (p.sign, p.subject, p.sender, names.get(p.sender or "")))
-        ]
-        if len(fitting) == 1 < len(cited.documents):
-            return self.find(str(fitting[0].id), selection)
-        if not fitting and citation.words:
-            by_words = self.find_by_words(text, selection)
-            if by_words.documents:
-                return by_words
-        return replace(cited, documents=fitting)
+        by_words = self.find_by_words(text, selection)
+        subject = fold_diacritics(text)
+        if any(fold_diacritics(p.subject or "") == subject for p in by_words.documents):
+            return by_words
+        names = self._find_sender_names([*cited.documents, *cited.others])
+
+        def fits(p: Package) -> bool:
+            texts = (p.sign, p.subject, p.sender, names.get(p.sender or ""))
+            return citation.fits(list_days(p), texts)
+
+        fitting = list(filter(fits, cited.documents)) or list(filter(fits, cited.others))
+        if len(fitting) == 1 and fitting != cited.documents:
+            cited = self.find(str(fitting[0].id), selection)
+        if not citation.words:
+            return replace(cited, documents=fitting)
+        if not fitting and by_words.documents:
+            return by_words
+        others = [p for p in by_words.documents if p.id not in cited.package_ids]
+        return replace(cited, documents=fitting, others=[*cited.others, *others[-MAX_SUGGESTIONS:]])
+
+    def list_refusals(
+        self, packages: Sequence[Package], unrouted: Sequence[UnroutedPackage] = ()
+    ) -> list[OpenRefusal]:
+        """Return the refused sendings and changes of the document with some packages."""
+        with transaction(self.engine) as connection:
+            return list_open_refusals(
+                connection, packages, unrouted, scope=self.scope, now=self.now
+            )
 
     def find_by_words(
         self, text: str, selection: Selection, *, is_loose: bool = False
@@ -248,25 +270,18 @@ class DocumentLookup:
 def _list_documents(
     connection: sa.Connection, named: Sequence[Package], unrouted: Sequence[UnroutedPackage]
 ) -> tuple[list[Package], list[Package]]:
-    """Return one package of each document, and the refused packages that do not count as one."""
+    """Return one package of each document, and the refused packages of other senders."""
     documents = list_distinct_documents(connection, named, with_cases=True)
     accepted = [package for package in named if package.accepted and not package.status_code]
     known = set(map(get_origin, accepted))
     documents += _keep_latest(u.package for u in unrouted if get_origin(u.package) not in known)
     if not documents:
         return _keep_latest(select_named_papers(connection, named)), []
-    sendings = sorted((*accepted, *(u.package for u in unrouted)), key=lambda p: p.decided_at)
-    sent = {(p.sender, p.sign): p.decided_at for p in reversed(sendings)}
-
-    def is_outdated(refused: Package) -> bool:
-        """Return whether it was an attempt before the first sending that was accepted."""
-        if refused.sender is None:
-            return any(package.decided_at > refused.decided_at for package in accepted)
-        sent_at = sent.get((refused.sender, refused.sign))
-        return sent_at is not None and sent_at >= refused.decided_at
-
-    kinds = {None, *(document.kind for document in documents)}
-    refused = [p for p in named if not p.accepted and p.kind in kinds and not is_outdated(p)]
+    senders = {get_origin(package)[0] for package in documents}
+    kinds = {document.kind for document in documents}
+    refused = [
+        p for p in named if not p.accepted and p.kind in kinds and get_origin(p)[0] not in senders
+    ]
     return sorted(documents, key=lambda package: package.decided_at), _keep_latest(refused)
 
 

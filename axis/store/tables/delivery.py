@@ -62,6 +62,16 @@ add_index(PACKAGE, "ix_package_returned", "about_package_id", where="status_code
 add_index(PACKAGE, "ix_package_due_on", "due_on", where="due_on is not null")
 add_index(PACKAGE, "ix_package_about", "about_package_id", where="about_package_id is not null")
 
+#: The recipients of a refused package and the documents that it changes, as it names them.
+REFUSED_CLAIM = sa.Table(
+    "refused_claim",
+    METADATA,
+    sa.Column("package_id", sa.Uuid, primary_key=True),
+    sa.Column("kind", sa.String(16), primary_key=True),
+    sa.Column("name", sa.String(255), primary_key=True),
+    sa.Index("ix_refused_claim_name", "name"),
+)
+
 #: One row for each package without a verdict whose sender was asked to wait, or that was set aside
 #: because the axis failed to process it; the row is deleted after the verdict.
 UNJUDGED_PACKAGE = sa.Table(

@@ -82,6 +82,7 @@ class Sent:
     priority: int
     at: datetime
     recipients: list[Recipient] = field(default_factory=list)  #: none if the axis refused it
+    refused_for: tuple[str, ...] = ()  #: the addresses, if the axis refused it
 
 
 @dataclass
@@ -109,10 +110,10 @@ class Question:
         asked = [r for r in sent.recipients if _is_named(r, self.recipient)]
         return (
             self.matches_header(sent)
-            and bool(asked or not self.recipient)
+            and bool(asked or not self.recipient or set(self.recipient) & set(sent.refused_for))
             and (
                 not self.office
-                or sent.sender in self.office
+                or not set(self.office).isdisjoint((sent.sender, *sent.refused_for))
                 or any(_is_named(r, self.office) for r in sent.recipients)
             )
             and (
@@ -246,6 +247,7 @@ def _send_one(world: World, chance: random.Random, number: int, *, is_merged: bo
             sent.recipients.append(
                 _deliver(world, chance, envelope, sent, code, office, is_settled)
             )
+        sent.refused_for = tuple(to) if way == "refused" else ()
         move_in_time(world, key, at)
         return sent
     sent.recipients = [Recipient(code, code, way) for code in to]

@@ -195,10 +195,10 @@ def test_the_console_hides_no_other_sending_of_a_number(trial):
     world, now = trial.world, datetime.now(UTC)
     (first,) = world.relay(world.sign(document(27, to=(H41,))), system="vpcp")
     move_in_time(world, first, now - timedelta(hours=1))
-    assert not trial.get(f"/document/{first}", None).find("//*[@id='refused-later']")
+    assert not trial.get(f"/document/{first}", None).find("//*[contains(@class, 'open-refusal')]")
     (refused,) = world.relay(world.sign(document(27, to=(H14, "H99.9"))), system="vpcp")
     move_in_time(world, refused, now)
-    assert trial.get(f"/document/{first}", None).find("//*[@id='refused-later']")
+    assert trial.get(f"/document/{first}", None).find("//*[contains(@class, 'open-refusal')]")
 
     (accepted,) = world.relay(world.sign(document(28, to=(H41,))), system="vpcp")
     waiting = submit_unvalidated(world, world.sign(document(28, to=(H14,))), "vpcp", now)
