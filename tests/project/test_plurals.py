@@ -19,7 +19,8 @@ _NOT_COUNTED = set(
 )
 _PLURAL_AFTER_FIELD = re.compile(
     r"(?:\{\w+\}|%[ds])"
-    r"(?: (?!(?:a|and|are|as|at|by|for|from|has|in|is|may|of|on|or|the|to|with|would) )[a-z]+)"
+    r"(?: (?!(?:a|and|are|as|at|by|for|from|has|in|is|may|of|on|or|the|to|with|without|would) )"
+    r"[a-z]+)"
     r"{0,2}? ([a-z]+(?:(?<!s)s|\(e?s\))|are|have|were)(?![\w=-])"
 )
 

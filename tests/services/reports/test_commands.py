@@ -163,7 +163,7 @@ def test_a_correction_shows_first_then_is_a_revision_with_its_reason(
     [
         (("weekly", "--at", "2026-W60"), "report.period-unreadable"),
         (("monthly", "--at", "2026-W10"), "report.period-unreadable"),
-        (("daily", "--day", "yesterday"), "report.period-unreadable"),
+        (("daily", "--day", "some day"), "report.period-unreadable"),
         (("weekly", "--at", "2999-W01"), "report.period-in-future"),
         (("daily", "--day", "2999-01-01"), "report.period-in-future"),
         (("weekly", "--office", "H99.99"), "report.office-unknown"),
@@ -171,7 +171,7 @@ def test_a_correction_shows_first_then_is_a_revision_with_its_reason(
         (("correct", "2026-W02", "--why", "x"), "report.period-open"),
     ],
 )
-def test_a_question_that_cannot_be_answered_says_why(config, words, code) -> None:
+def test_an_invalid_report_request_is_refused(config, words, code) -> None:
     result = call(config, *words)
     assert isinstance(result.exception, AxisError)
     assert result.exception.code == code
