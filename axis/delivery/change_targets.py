@@ -28,7 +28,7 @@ from axis.delivery.references import (
 )
 from axis.delivery.submission import PackageSubmission
 from axis.delivery.values import Delivery
-from axis.envelope.values import BusinessType, DocumentEnvelope
+from axis.envelope.values import BusinessType, DocumentEnvelope, Envelope
 from axis.errors import AxisError
 
 #: Maximum number of unknown documents for which one change creates stubs.
@@ -50,6 +50,13 @@ def list_referenced_documents(envelope: DocumentEnvelope) -> tuple[str, ...]:
     ids += [answered.name for answered in envelope.response_for]
     ids += [replacement.document_id for replacement in business.replacements]
     return tuple(dict.fromkeys(document_id for document_id in ids if document_id))
+
+
+def list_changed_names(envelope: Envelope) -> tuple[str, ...]:
+    """Return the names of the documents that a package may change."""
+    if isinstance(envelope, DocumentEnvelope) and envelope.business.doc_type != BusinessType.NEW:
+        return list_referenced_documents(envelope)
+    return ()
 
 
 def list_referenced_receivers(envelope: DocumentEnvelope) -> tuple[str, ...]:

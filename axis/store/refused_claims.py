@@ -21,6 +21,7 @@ class ClaimKind(StrEnum):
 
     RECIPIENT = "recipient"  #: an office code in upper case
     CHANGE = "change"  #: the DocumentId or number of a document
+    BUSINESS_TYPE = "business-type"  #: the value of ``BussinessDocType``
 
 
 Claim = tuple[ClaimKind, str]

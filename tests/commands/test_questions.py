@@ -10,6 +10,7 @@ from pathlib import Path
 
 import openpyxl
 import pytest
+from msgspec import structs
 
 from axis.commands import search, status
 from axis.delivery.operator_actions import OperatorAction
@@ -17,7 +18,7 @@ from axis.envelope.values import BusinessInfo, BusinessType
 from axis.services.accounts import os_account
 from axis.store.access_log import list_access_log_entries
 from axis.store.engine import transaction
-from tests.adapters.console.sent import HOA_SON, move_in_time
+from tests.adapters.console.sent import HOA_SON, move_in_time, submit_unvalidated
 from tests.commands.questions import CIRCULAR, PHONE, Desk, open_desk
 from tests.support.documents import G22, H14, H41, document
 from tests.support.paths import CHECKOUT
@@ -144,20 +145,23 @@ def test_a_refused_sending_is_reported_until_a_later_one_reaches_its_recipients(
         keys = {name: desk.send(number, *to[name]) for name in order}
         for seconds, key in enumerate(keys.values()):
             move_in_time(desk.world, key, datetime.now(UTC) - timedelta(seconds=9 - seconds))
-        is_open = last != H14 or order.index("last") < order.index("refused")
+        is_open = last != H14 or order[-1] == "refused"
         notice = " ".join(desk.run(f"status {number}/VPCP-TTĐT").stdout.partition("\n!")[2].split())
-        assert (str(keys["refused"]) in notice, "Cao Bằng" in notice) == (is_open, is_open), order
+        is_missed = last != H14
+        assert (str(keys["refused"]) in notice, "Cao Bằng" in notice) == (is_open, is_missed), order
     assert len(desk.rows("search --state refused --recipient h14")) == 12
 
 
-def test_a_refused_recall_with_its_own_number_is_reported_until_it_is_accepted(desk: Desk):
+def test_a_waiting_or_refused_recall_with_its_own_number_is_reported(desk: Desk):
     original = desk.world.package(desk.send(31, H41))
     business = BusinessInfo(doc_type=BusinessType.RECALL, document_id=original.document_id)
-    refused = desk.send(32, H41, "H99.9", business=business)
-    for command in ("status", "trace"):
-        assert str(refused) in desk.run(command, "31/VPCP-TTĐT").stdout
-    desk.send(32, H41, business=business)
-    assert "\n!" not in desk.run("status 31/VPCP-TTĐT").stdout
+    recall = structs.replace(document(32, to=(H41,)), business=business)
+    waiting = submit_unvalidated(desk.world, desk.world.sign(recall), "vpcp", datetime.now(UTC))
+    refused = desk.send(33, H41, "H99.9", business=business)
+    assert str(refused) in desk.run("trace 31/VPCP-TTĐT").stdout
+    assert desk.rows("status 31")[0]["undelivered_packages"] == [str(refused), str(waiting)]
+    desk.send(34, H41, business=business)
+    assert desk.rows("status 31")[0]["undelivered_packages"] == [str(waiting)]
 
 
 def test_a_citation_finds_a_refused_document_with_another_offices_number(desk: Desk):

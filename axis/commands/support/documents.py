@@ -60,8 +60,8 @@ def find_document(
     if not matches.documents and selection.offices:  # the answer says that they are no recipients
         matches = resolver.lookup.find_quoted(text, replace(selection, offices=None))
     if len(matches.documents) == 1:
-        refusals = resolver.lookup.list_refusals(matches.packages, matches.unrouted)
-        return replace(matches, refusals=refusals)
+        packages = [*matches.packages, *(each.package for each in matches.unrouted)]
+        return replace(matches, refusals=resolver.lookup.list_refusals(packages))
     if matches.documents:
         _print_candidates(session, matches.documents)
         if matches.is_cut or len(matches.documents) > MAX_LISTED_CANDIDATES:

@@ -53,7 +53,9 @@ def print_document_statuses(
     }
     for number, status in enumerate(statuses):
         if options["as_json"]:
-            print_json_object(serialize_status(reporter, status))
+            own = [each for each in matches if status.result.package.id in each.package_ids]
+            ids = [refusal.package.id for each in own for refusal in each.refusals]
+            print_json_object(serialize_status(reporter, status) | {"undelivered_packages": ids})
             continue
         if number:
             click.echo()

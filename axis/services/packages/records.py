@@ -10,7 +10,7 @@ from uuid import UUID
 from axis.delivery.admission.admit import AdmissionResult, describe_addressees, get_document_type
 from axis.delivery.admission.routes import DeliveryRoute
 from axis.delivery.causes import NATIONAL_SENDER_CAUSE, LinkCause
-from axis.delivery.change_targets import list_referenced_documents
+from axis.delivery.change_targets import list_changed_names
 from axis.delivery.document import (
     MAX_NAME_LENGTH,
     Document,
@@ -25,7 +25,6 @@ from axis.delivery.statuses import build_status_entry
 from axis.delivery.values import Delivery, Package
 from axis.envelope.values import (
     PRIORITY_LABELS,
-    BusinessType,
     CustomMessage,
     DocumentEnvelope,
     Envelope,
@@ -165,6 +164,7 @@ def build_refused_records(
     notice = judged.notice
     envelope = judged.inspection.envelope if judged.inspection else None
     priority = _get_priority(envelope) if envelope else None  # it may be why the package is refused
+    document = envelope if isinstance(envelope, DocumentEnvelope) else None
     written = refusal.facts.get("document_id")
     document_id = envelope.named if envelope else str(written) if written else None
     entry = sealer.seal(
@@ -195,6 +195,7 @@ def build_refused_records(
         subject=envelope.title if envelope else None,
         sender=envelope.sender.organ_id if envelope else None,
         priority=priority if priority in range(len(PRIORITY_LABELS)) else None,
+        issued_on=document.promulgation_info.promulgation_date.date if document else None,
     )
     entries = () if refusal.code == judged.refused_before else (entry,)
     claims = _list_claims(envelope)
@@ -205,8 +206,9 @@ def _list_claims(envelope: Envelope | None) -> frozenset[Claim]:
     if envelope is None or envelope.is_status:
         return frozenset()
     claims = [(ClaimKind.RECIPIENT, code.strip().upper()) for code in envelope.addresses]
-    if isinstance(envelope, DocumentEnvelope) and envelope.business.doc_type != BusinessType.NEW:
-        claims += [(ClaimKind.CHANGE, name) for name in list_referenced_documents(envelope)]
+    claims += [(ClaimKind.CHANGE, name) for name in list_changed_names(envelope)]
+    if isinstance(envelope, DocumentEnvelope):
+        claims.append((ClaimKind.BUSINESS_TYPE, str(envelope.business.doc_type.value)))
     return frozenset(claim for claim in claims if 0 < len(claim[1]) <= MAX_NAME_LENGTH)
 
 

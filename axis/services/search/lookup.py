@@ -159,13 +159,14 @@ class DocumentLookup:
         subject = fold_diacritics(text)
         if any(fold_diacritics(p.subject or "") == subject for p in by_words.documents):
             return by_words
-        names = self._find_sender_names([*cited.documents, *cited.others])
+        spare = _keep_latest([*cited.others, *(p for p in cited.packages if not p.accepted)])
+        names = self._find_sender_names([*cited.documents, *spare])
 
         def fits(p: Package) -> bool:
             texts = (p.sign, p.subject, p.sender, names.get(p.sender or ""))
             return citation.fits(list_days(p), texts)
 
-        fitting = list(filter(fits, cited.documents)) or list(filter(fits, cited.others))
+        fitting = list(filter(fits, cited.documents)) or list(filter(fits, spare))
         if len(fitting) == 1 and fitting != cited.documents:
             cited = self.find(str(fitting[0].id), selection)
         if not citation.words:
@@ -175,13 +176,11 @@ class DocumentLookup:
         others = [p for p in by_words.documents if p.id not in cited.package_ids]
         return replace(cited, documents=fitting, others=[*cited.others, *others[-MAX_SUGGESTIONS:]])
 
-    def list_refusals(
-        self, packages: Sequence[Package], unrouted: Sequence[UnroutedPackage] = ()
-    ) -> list[OpenRefusal]:
-        """Return the refused sendings and changes of the document with some packages."""
+    def list_refusals(self, packages: Sequence[Package]) -> list[OpenRefusal]:
+        """Return the refusals and waiting changes of the document with some packages."""
         with transaction(self.engine) as connection:
             return list_open_refusals(
-                connection, packages, unrouted, scope=self.scope, now=self.now
+                connection, packages, self.unrouted, scope=self.scope, now=self.now
             )
 
     def find_by_words(

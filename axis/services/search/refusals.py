@@ -1,8 +1,8 @@
-"""Find the refused packages that make a document's deliveries an incomplete answer."""
+"""Find the refused packages and waiting changes that a document's deliveries do not show."""
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Collection, Sequence
 from dataclasses import dataclass
 from datetime import datetime, timedelta
 from typing import Final
@@ -14,11 +14,12 @@ from axis.delivery.values import Package
 from axis.delivery.visibility import DocumentScope
 from axis.directory.codes import list_code_spellings
 from axis.errors import Lang
-from axis.services.documents.reading import MAX_NAMED_PACKAGES
+from axis.formats.spelling import fold_diacritics
+from axis.services.documents.reading import MAX_NAMED_PACKAGES, load_related_documents
 from axis.services.search.unrouted import UnroutedPackage
 from axis.store.directory import find_office_names
 from axis.store.packages import select_packages
-from axis.store.refused_claims import ClaimKind, find_claims, select_claimants
+from axis.store.refused_claims import Claim, ClaimKind, find_claims, select_claimants
 from axis.store.tables.delivery import DELIVERY, PACKAGE
 from axis.store.visibility import build_id_filter
 
@@ -29,6 +30,10 @@ _CHANGE: Final = BilingualText(
     en="The axis has refused {number}, which recalls, updates or replaces this document",
     vi="Trục đã từ chối văn bản {number} có nội dung thu hồi, cập nhật hoặc thay thế văn bản này",
 )
+_WAITING_CHANGE: Final = BilingualText(
+    en="The axis has not delivered {number} yet, which recalls, updates or replaces this document",
+    vi="Trục chưa chuyển văn bản {number} có nội dung thu hồi, cập nhật hoặc thay thế văn bản này",
+)
 _NAMESAKE: Final = BilingualText(
     en="The axis has refused another package with this number",
     vi="Trục đã từ chối một gói tin khác có cùng số, ký hiệu",
@@ -38,18 +43,18 @@ _MISSED: Final = BilingualText(en="It did not reach {}.", vi="Gói tin đó chư
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class OpenRefusal:
-    """A refused sending or change of a document, which its sender has not made good."""
+    """A refused sending or change that its sender has not made good, or a change that waits."""
 
     package: Package
-    is_change: bool
-    missed: Sequence[str]  #: the names of its recipients that no later sending has reached
+    what: BilingualText
+    missed: Sequence[str] = ()  #: the names of its recipients that no other sending has reached
 
     def describe(self, when: str, lang: Lang) -> str:
         """Return what was refused and why, and who lacks it."""
         package, names = self.package, list(self.missed[:_MAX_NAMED_OFFICES])
-        what = (_CHANGE if self.is_change else _NAMESAKE).in_language(lang)
-        reason = package.refusal.text(lang) if package.refusal else ""
-        text = f"{what.format(number=package.sign)} ({when}): {reason}."
+        what = self.what.in_language(lang).format(number=package.sign)
+        reason = f": {package.refusal.text(lang)}" if package.refusal else ""
+        text = f"{what} ({when}){reason}."
         names += [f"+{more}"] if (more := len(self.missed) - len(names)) else []
         return f"{text} {_MISSED.in_language(lang).format(', '.join(names))}" if names else text
 
@@ -62,10 +67,12 @@ def list_open_refusals(
     scope: DocumentScope | None,
     now: datetime,
 ) -> list[OpenRefusal]:
-    """Return the refusals that concern the document with some packages, oldest first."""
+    """Return the refusals and waiting changes of the document with some packages.
+
+    ``unrouted`` has all such packages that the reader may see.
+    """
     waiting = {each.package.id: each for each in unrouted}
-    sent = [package for package in packages if package.accepted and not package.status_code]
-    sent += [each.package for each in unrouted]
+    sent = [p for p in packages if (p.accepted or p.id in waiting) and not p.status_code]
     names = {name for package in sent for name in (package.document_id, package.sign) if name}
     if not names:
         return []
@@ -76,45 +83,44 @@ def list_open_refusals(
     found = select_packages(
         connection, is_named & ~c.accepted & is_recent, scope=scope, limit=MAX_NAMED_PACKAGES
     )
-    kinds = {None, *(package.kind for package in sent)}
-    refused = [
-        p
-        for p in found
-        if p.kind in kinds and p.id not in waiting and (not p.sender or p.sender.upper() in senders)
-    ]
-    if numbers := {package.sign for package in refused if package.sign} - names:
-        is_retry = c.sign.in_(numbers) & c.accepted & c.status_code.is_(None)
-        is_own = sa.func.upper(c.sender).in_(senders)
-        sent += select_packages(connection, is_retry & is_own, scope=scope, limit=None)
-    claims = find_claims(connection, [package.id for package in refused])
-    latest: dict[tuple[object, ...], OpenRefusal] = {}
+    kinds, known = {None, *(p.kind for p in sent)}, {p.id for p in sent}
+
+    def is_own(p: Package) -> bool:
+        return p.kind in kinds and p.id not in known and _spell(p.sender) <= senders
+
+    refused = [package for package in found if is_own(package) and package.id not in waiting]
+    if changes and refused:
+        related = load_related_documents(connection, [p for p in sent if p.accepted])
+        sent += [p for p in related.packages.values() if p.accepted and p.business_type]
+    claims, latest = find_claims(connection, [package.id for package in refused]), {}
     for package in refused:
         own = claims[package.id]
-        is_change = any(kind is ClaimKind.CHANGE for kind, _ in own)
-        retries = [p for p in sent if _is_retry(p, package, is_change=is_change if own else None)]
-        query = sa.select(DELIVERY.c.address).where(
-            build_id_filter(DELIVERY.c.package_id, [p.id for p in retries])
-        )
-        addresses = [code for p in retries if p.id in waiting for code in waiting[p.id].recipients]
-        reached = {
-            code for each in (*addresses, *connection.scalars(query)) for code in _spell(each)
-        }
-        codes = {name for kind, name in own if kind is ClaimKind.RECIPIENT} - reached
-        spellings = {spelling for code in codes for spelling in _spell(code)}
-        missed = sorted(set(find_office_names(connection, spellings, at=now).values()))
-        if missed or not retries:
-            refusal = OpenRefusal(package=package, is_change=is_change, missed=missed)
-            latest[package.sign, package.subject, is_change, *missed] = refusal
-    return list(latest.values())
+        twins = [other for other in sent if _is_twin(other, package, own)]
+        reached = {code for p in twins if p.id in waiting for code in waiting[p.id].recipients}
+        is_twin = build_id_filter(DELIVERY.c.package_id, [p.id for p in twins])
+        reached.update(connection.scalars(sa.select(DELIVERY.c.address).where(is_twin)))
+        codes = {code for kind, name in own if kind is ClaimKind.RECIPIENT for code in _spell(name)}
+        codes.difference_update(*map(_spell, reached))
+        missed = sorted(set(find_office_names(connection, codes, at=now).values()))
+        if missed or all(twin.decided_at < package.decided_at for twin in twins):
+            what = _CHANGE if package.id in changes else _NAMESAKE
+            key = (package.sign, package.subject, what, *missed)
+            latest[key] = OpenRefusal(package=package, what=what, missed=missed)
+    pending = [u.package for u in unrouted if not names.isdisjoint(u.changes)]
+    return [
+        *latest.values(),
+        *(OpenRefusal(package=p, what=_WAITING_CHANGE) for p in pending if is_own(p)),
+    ]
 
 
-def _is_retry(sent: Package, refused: Package, *, is_change: bool | None) -> bool:
-    """Return whether a package is a later attempt to send what was refused."""
-    is_same = sent.document_id == refused.document_id or (
-        sent.sign == refused.sign and sent.subject == refused.subject
-    )
-    is_same_act = is_change is None or not sent.accepted or is_change == bool(sent.business_type)
-    return sent.decided_at >= refused.decided_at and (is_same or not refused.sign) and is_same_act
+def _is_twin(sent: Package, refused: Package, claims: Collection[Claim]) -> bool:
+    """Return whether a package does what a refused one was meant to do."""
+    business_type = next((int(n) for kind, n in claims if kind is ClaimKind.BUSINESS_TYPE), None)
+    if None not in (business_type, sent.business_type) and business_type != sent.business_type:
+        return False
+    one, other = (set(fold_diacritics(p.subject or "").split()) for p in (sent, refused))
+    is_alike = sent.sign == refused.sign and (one <= other or other <= one)
+    return is_alike or sent.document_id == refused.document_id or bool(business_type)
 
 
 def _spell(code: str | None) -> frozenset[str]:

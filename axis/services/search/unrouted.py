@@ -81,6 +81,7 @@ class UnroutedPackage:
     since: datetime
     recipients: tuple[str, ...]  #: the codes of the offices that lack it
     is_stored: bool  #: it has a verdict, which may be that of an earlier submission
+    changes: Sequence[str] = ()  #: the names of the documents that it may change
     held: HeldItem | None = None
     pending: PendingPackage | None = None
 
@@ -204,14 +205,20 @@ def _build_pending(pending: PendingPackage) -> UnroutedPackage:
 def _build_held(item: HeldItem) -> UnroutedPackage:
     key = item.package_id or uuid5(PACKAGE_ID_NAMESPACE, f"{item.system_id}|{item.doc_id}")
     package = _build_package(key, item.system_id, item.digest or b"", item.since)
-    return UnroutedPackage(
-        package=replace(package, **{"sender": item.sender, **(item.header or {})}),
+    held = UnroutedPackage(
+        package=replace(package, sender=item.sender),
         cause=_HELD_CAUSES[item.state],
         since=item.since,
         recipients=tuple(filter(None, item.recipients.split(", "))),
         is_stored=False,
         held=item,
     )
+    return _apply_header(held, item.header or {})
+
+
+def _apply_header(each: UnroutedPackage, header: Mapping[str, Any]) -> UnroutedPackage:
+    fields = dict(header)
+    return replace(each, changes=fields.pop("changes", ()), package=replace(each.package, **fields))
 
 
 def _build_package(key: UUID, system_id: str, digest: bytes, at: datetime) -> Package:
@@ -262,16 +269,15 @@ def _read_missing_headers(
         if is_known or not each.package.digest or packages <= 0 or size <= 0:
             continue
         header, addresses = read_package_header(engine, settings, each.package.digest)
-        package = replace(each.package, **header)
-        found[index] = replace(each, package=package, recipients=each.recipients or addresses)
-        packages, size = packages - 1, size - package.size_bytes
+        found[index] = _apply_header(replace(each, recipients=each.recipients or addresses), header)
+        packages, size = packages - 1, size - found[index].package.size_bytes
     return found
 
 
 def read_package_header(
     engine: sa.Engine, settings: Settings, digest: bytes
 ) -> tuple[dict[str, Any], tuple[str, ...]]:
-    """Return the fields of a ``Package`` that stored bytes give, and the recipients' codes.
+    """Return the ``Package`` fields and the ``changes`` of stored bytes, and the recipients' codes.
 
     Both are empty if the bytes cannot be read now.
     """
@@ -288,6 +294,7 @@ def _parse_header(
     engine: sa.Engine, settings: Settings, digest: bytes
 ) -> tuple[dict[str, Any], tuple[str, ...]]:
     # Most lookups find nothing to parse, and these modules are slow to import.
+    from axis.delivery.change_targets import list_changed_names
     from axis.envelope.limits import PackageLimits
     from axis.envelope.package import parse_package
     from axis.services.installation.resources import open_body_store
@@ -308,6 +315,7 @@ def _parse_header(
         "subject": envelope.title and envelope.title[:2000],
         "sender": envelope.sender.organ_id,
         "priority": getattr(envelope, "priority", None),
+        "changes": list_changed_names(envelope),
     }
     return header, envelope.addresses
 
