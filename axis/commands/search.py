@@ -191,8 +191,6 @@ def search(
     _print_total(shown, total, is_cut=shown == limit and total > shown, is_file=bool(output))
     if query.text or selection.senders or selection.recipients or selection.offices:
         print_unread_count(session)
-    if selection.recipients and "refused" in selection.states:
-        print_message("a package that the axis has refused has no recipients; search by its sender")
     if not shown:
         print_message("no documents found; try fewer words or a different date range")
         context.exit(1)

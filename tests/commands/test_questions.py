@@ -4,12 +4,13 @@ from __future__ import annotations
 
 import re
 import shlex
-from datetime import UTC, datetime, timedelta
+from datetime import UTC, date, datetime, timedelta
 from itertools import permutations, product
 from pathlib import Path
 
 import openpyxl
 import pytest
+import sqlalchemy as sa
 from msgspec import structs
 
 from axis.commands import search, status
@@ -18,6 +19,7 @@ from axis.envelope.values import BusinessInfo, BusinessType
 from axis.services.accounts import os_account
 from axis.store.access_log import list_access_log_entries
 from axis.store.engine import transaction
+from axis.store.tables.delivery import PACKAGE
 from tests.adapters.console.sent import HOA_SON, move_in_time, submit_unvalidated
 from tests.commands.questions import CIRCULAR, PHONE, Desk, open_desk
 from tests.support.documents import G22, H14, H41, document
@@ -170,6 +172,15 @@ def test_a_citation_finds_a_refused_document_with_another_offices_number(desk: D
     assert found["cause"] == "signature.missing"
     assert desk.rows("status", REFUSED)[0]["package_id"] == str(accepted)
     assert f"Also matches: {REFUSED}" in desk.run("status", REFUSED).stdout
+
+
+def test_a_citations_date_chooses_between_a_refused_and_an_accepted_document(desk: Desk):
+    refused, accepted = desk.send(61, "H99.9"), desk.send(61, H41, subject="V/v khác")
+    with transaction(desk.world.engine) as connection:
+        redate = sa.update(PACKAGE).where(PACKAGE.c.id == accepted)
+        connection.execute(redate.values(issued_on=date(2020, 1, 2)))
+    for key, day in ((refused, "30/09/2015"), (accepted, "02/01/2020")):
+        assert desk.rows("status", f"61/VPCP-TTĐT ngày {day}")[0]["package_id"] == str(key)
 
 
 def test_a_returned_document_has_one_cause_and_names_the_senders_phone(desk: Desk):

@@ -121,7 +121,7 @@ def iter_result_rows(
             shared = {name: row.get(name) for name in RECIPIENT_FIELDS} | {"overdue": False}
             for report, card in zip(selected, reporter.list_cards(selected), strict=True):
                 yield shared | build_recipient_fields(report, card)
-            if not selected:  # a refused package has no recipients
+            if not selected:  # a refused package has no deliveries
                 yield shared
 
 
