@@ -8,6 +8,12 @@ from uuid import UUID
 
 import click
 
+from axis.commands.support.filters import (
+    add_delivery_filter_options,
+    build_delivery_filter,
+    pin_action_filter,
+    validate_office_option,
+)
 from axis.commands.support.language import translate
 from axis.commands.support.output import (
     json_option,
@@ -16,13 +22,7 @@ from axis.commands.support.output import (
     print_message,
     print_rows,
 )
-from axis.commands.support.selection import (
-    DELIVERY_ID_TYPE,
-    add_delivery_filter_options,
-    build_delivery_filter,
-    pin_action_filter,
-    validate_office_option,
-)
+from axis.commands.support.selection import DELIVERY_ID_TYPE
 from axis.commands.support.session import CommandSession
 from axis.delivery.causes import (
     DELIVERY_CAUSES,

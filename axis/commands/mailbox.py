@@ -10,6 +10,7 @@ from uuid import UUID
 
 import click
 
+from axis.commands.support.filters import echo_selection, filter_option
 from axis.commands.support.language import translate
 from axis.commands.support.output import (
     add_limit_option,
@@ -22,12 +23,7 @@ from axis.commands.support.output import (
     print_rows,
 )
 from axis.commands.support.renamed_options import RenamedOption
-from axis.commands.support.selection import (
-    DELIVERY_ID_TYPE,
-    echo_selection,
-    filter_option,
-    validate_system_option,
-)
+from axis.commands.support.selection import DELIVERY_ID_TYPE, validate_system_option
 from axis.commands.support.session import CommandSession
 from axis.durable import open_durably, write_output_file
 

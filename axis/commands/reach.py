@@ -8,9 +8,9 @@ from typing import TYPE_CHECKING
 
 import click
 
+from axis.commands.support.filters import AliasedChoice, filter_option, resolve_offices
 from axis.commands.support.language import translate
 from axis.commands.support.output import add_output_format_options, print_message, print_rows
-from axis.commands.support.selection import AliasedChoice, filter_option, resolve_offices
 from axis.commands.support.session import CommandSession
 
 if TYPE_CHECKING:

@@ -20,6 +20,13 @@ from axis.commands.support.documents import (
     split_document_names,
 )
 from axis.commands.support.file_formats import choose_file_format
+from axis.commands.support.filters import (
+    add_urgency_options,
+    echo_selection,
+    filter_option,
+    get_state_choice,
+    get_urgency,
+)
 from axis.commands.support.language import translate
 from axis.commands.support.output import (
     add_limit_option,
@@ -31,13 +38,6 @@ from axis.commands.support.output import (
     print_paragraph,
     print_rows,
     print_table,
-)
-from axis.commands.support.selection import (
-    add_urgency_options,
-    echo_selection,
-    filter_option,
-    get_state_choice,
-    get_urgency,
 )
 from axis.commands.support.tables import get_output_width
 from axis.errors import AxisError, FaultCategory

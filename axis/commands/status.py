@@ -13,9 +13,10 @@ import click
 from axis.commands.support.authorization import log_shown_documents
 from axis.commands.support.dates import add_period_options
 from axis.commands.support.documents import find_document, split_document_names
+from axis.commands.support.filters import echo_offices, filter_option
 from axis.commands.support.language import translate
 from axis.commands.support.output import json_option, print_message
-from axis.commands.support.selection import DurationParamType, echo_offices, filter_option
+from axis.commands.support.selection import DurationParamType
 from axis.errors import AxisError, FaultCategory
 
 if TYPE_CHECKING:

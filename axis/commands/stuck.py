@@ -8,6 +8,7 @@ from typing import TYPE_CHECKING, Any, Final
 import click
 
 from axis.commands.support.dates import add_period_options
+from axis.commands.support.filters import add_delivery_filter_options, build_delivery_filter
 from axis.commands.support.language import translate
 from axis.commands.support.output import (
     add_output_format_options,
@@ -19,7 +20,6 @@ from axis.commands.support.output import (
     print_message,
     print_rows,
 )
-from axis.commands.support.selection import add_delivery_filter_options, build_delivery_filter
 from axis.commands.support.session import CommandSession
 from axis.delivery.causes import RESPONSIBLE_PARTY_NAMES, UnroutedCause
 

@@ -11,6 +11,7 @@ import click
 
 from axis.commands.support.authorization import log_shown_documents
 from axis.commands.support.documents import find_document, print_other_matches
+from axis.commands.support.filters import filter_option
 from axis.commands.support.language import translate
 from axis.commands.support.output import (
     format_utc_timestamp,
@@ -21,7 +22,6 @@ from axis.commands.support.output import (
     print_paragraph,
     use_pager,
 )
-from axis.commands.support.selection import filter_option
 from axis.commands.support.session import CommandSession
 
 if TYPE_CHECKING:

@@ -9,6 +9,7 @@ from uuid import UUID
 import click
 
 from axis.commands.support.dates import add_period_options
+from axis.commands.support.filters import echo_selection, filter_option
 from axis.commands.support.language import translate
 from axis.commands.support.output import (
     add_limit_option,
@@ -19,7 +20,7 @@ from axis.commands.support.output import (
     print_message,
     print_rows,
 )
-from axis.commands.support.selection import APPROVAL_REQUEST_ID_TYPE, echo_selection, filter_option
+from axis.commands.support.selection import APPROVAL_REQUEST_ID_TYPE
 from axis.trust.roles import CONSOLE_PREFIX, AdminRole
 
 if TYPE_CHECKING:

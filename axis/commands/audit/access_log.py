@@ -8,6 +8,7 @@ import click
 
 from axis.commands.support.dates import add_period_options
 from axis.commands.support.documents import replace_file_by_digest
+from axis.commands.support.filters import echo_selection, filter_option
 from axis.commands.support.ledger_files import required_reason_option
 from axis.commands.support.output import (
     add_limit_option,
@@ -15,7 +16,6 @@ from axis.commands.support.output import (
     iter_limited,
     print_rows,
 )
-from axis.commands.support.selection import echo_selection, filter_option
 from axis.commands.support.session import CommandSession
 
 

@@ -10,6 +10,7 @@ from typing import TYPE_CHECKING, Any
 import click
 
 from axis.commands.office.directory import parse_time_option, parse_until_option
+from axis.commands.support.filters import filter_option, resolve_offices
 from axis.commands.support.import_problems import report_import_problems
 from axis.commands.support.language import translate
 from axis.commands.support.output import (
@@ -24,7 +25,6 @@ from axis.commands.support.output import (
     print_rows,
 )
 from axis.commands.support.renamed_options import legacy_reason_option
-from axis.commands.support.selection import filter_option, resolve_offices
 from axis.commands.support.session import CommandSession
 from axis.commands.support.signing_key import add_password_options, resolve_password
 

@@ -12,6 +12,7 @@ import click
 
 from axis.commands.support.dates import parse_span_option
 from axis.commands.support.file_formats import choose_file_format
+from axis.commands.support.filters import filter_option, resolve_offices
 from axis.commands.support.import_problems import (
     describe_table,
     print_import_warnings,
@@ -29,7 +30,7 @@ from axis.commands.support.output import (
     print_message,
     print_rows,
 )
-from axis.commands.support.selection import OFFICE_LEVEL_TYPE, filter_option, resolve_offices
+from axis.commands.support.selection import OFFICE_LEVEL_TYPE
 from axis.commands.support.session import CommandSession
 from axis.durable import write_output_file
 from axis.services.accounts.os_account import get_os_account

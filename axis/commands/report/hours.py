@@ -10,6 +10,7 @@ import click
 
 from axis.commands.office.directory import parse_time_option, parse_until_option
 from axis.commands.support.file_formats import choose_file_format
+from axis.commands.support.filters import filter_option, resolve_offices, resolve_province_offices
 from axis.commands.support.language import translate
 from axis.commands.support.ledger_files import show_progress_bar
 from axis.commands.support.output import (
@@ -19,12 +20,7 @@ from axis.commands.support.output import (
     print_rows,
 )
 from axis.commands.support.renamed_options import RenamedOption
-from axis.commands.support.selection import (
-    filter_option,
-    resolve_offices,
-    resolve_province_offices,
-    validate_message_type_option,
-)
+from axis.commands.support.selection import validate_message_type_option
 from axis.commands.support.session import CommandSession
 
 _FILE_FORMATS = ("csv", "json", "xlsx")

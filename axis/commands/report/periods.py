@@ -12,11 +12,12 @@ import click
 
 from axis.commands.support.dates import parse_span_option
 from axis.commands.support.file_formats import choose_file_format
+from axis.commands.support.filters import filter_option, resolve_report_offices
 from axis.commands.support.language import translate
 from axis.commands.support.letterhead import add_letterhead_options
 from axis.commands.support.output import print_json_object, print_line, print_message, print_table
 from axis.commands.support.renamed_options import RenamedOption
-from axis.commands.support.selection import OFFICE_LEVEL_TYPE, filter_option, resolve_report_offices
+from axis.commands.support.selection import OFFICE_LEVEL_TYPE
 from axis.commands.support.session import CommandSession
 
 if TYPE_CHECKING:

@@ -10,17 +10,17 @@ import click
 
 from axis.commands.support.dates import DATE_PARAM_TYPE
 from axis.commands.support.file_formats import choose_file_format
+from axis.commands.support.filters import (
+    filter_option,
+    resolve_province_offices,
+    resolve_report_offices,
+)
 from axis.commands.support.language import translate
 from axis.commands.support.output import (
     add_output_format_options,
     is_table_output,
     print_line,
     print_rows,
-)
-from axis.commands.support.selection import (
-    filter_option,
-    resolve_province_offices,
-    resolve_report_offices,
 )
 from axis.commands.support.session import CommandSession
 

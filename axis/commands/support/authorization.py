@@ -263,7 +263,7 @@ def _serialize_argument(parameter: click.Parameter, value: Any) -> Any:
     """
     from pathlib import Path
 
-    from axis.commands.support.selection import FilterOption
+    from axis.commands.support.filters import FilterOption
 
     if isinstance(value, tuple | list):
         if isinstance(parameter, FilterOption) and len(value) == 1 and parameter.name != "states":

@@ -10,9 +10,9 @@ from typing import Any, Final
 import click
 
 from axis.commands.support.documents import print_other_matches
+from axis.commands.support.filters import echo_selection
 from axis.commands.support.language import translate
 from axis.commands.support.output import print_json_object, print_line, print_paragraph
-from axis.commands.support.selection import echo_selection
 from axis.commands.support.session import CommandSession
 from axis.commands.support.tables import get_output_width, lay_out_table
 from axis.delivery.causes import RESPONSIBLE_PARTY_NAMES, ResponsibleParty
