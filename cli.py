@@ -402,7 +402,7 @@ SUMMARIES_BELOW: Final[Mapping[str, str]] = {
     "system certificate": "Manage client certificates for TLS authentication.",
 }
 
-#: What people type for a command, and the calls that they may mean.
+#: Common guesses at command names, with the commands to suggest.
 GUESSES: Final[Mapping[str, Sequence[str]]] = {
     guess: calls.split(", ")
     for guesses, calls in (

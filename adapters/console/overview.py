@@ -32,7 +32,7 @@ from axis.delivery.lanes import PriorityLane
 from axis.delivery.workdays import WorkdayCalendar
 from axis.directory.values import OfficeLevel
 from axis.errors import FaultCategory, Refusal
-from axis.operations.overview import OverviewAlarm, load_overview
+from axis.operations.overview import MAX_SILENT_SYSTEMS, OverviewAlarm, load_overview
 from axis.operations.overview_texts import FLOW_HEADLINES, describe_task
 from axis.services.accounts.admin_actions import begin_admin_action
 from axis.services.accounts.console_accounts import ConsoleAccountKind
@@ -114,6 +114,7 @@ def _render_overview(request: ConsoleRequest, template: str) -> ConsoleResponse:
         request,
         template,
         overview=overview,
+        max_silent=MAX_SILENT_SYSTEMS,
         flow=overview.flow.name.lower(),
         headline_of_flow=request.say(FLOW_HEADLINES[overview.flow]),
         describe_task=lambda task: describe_task(task, request.lang),

@@ -12,6 +12,7 @@ from pathlib import Path
 from typing import Any, Final
 from uuid import UUID
 
+from adapters.console.downloads.page import MEDIA_TYPES
 from adapters.console.naming import (
     get_current_directory,
     make_office_lookup_by_code,
@@ -45,10 +46,6 @@ from axis.services.status.rows import iter_result_rows, write_result_file
 RESULTS_PER_PAGE = 20
 #: The fields that select documents.
 _FIELDS: Final = (*FILTER_FIELDS, "q", "to", "all")
-_MEDIA_TYPES: Final = {
-    "csv": "text/csv; charset=utf-8",
-    "xlsx": "application/vnd.openxmlformats-officedocument.spreadsheetml.sheet",
-}
 
 
 def show_search_page(visit: ConsoleRequest) -> ConsoleResponse:
@@ -114,7 +111,7 @@ def _render_form(visit: ConsoleRequest, **values: Any) -> ConsoleResponse:
 
 def download_results(visit: ConsoleRequest) -> FileDownload:
     """Return all results of a search as the file that ``axis search --output`` writes."""
-    form = visit.get_choice("format", list(_MEDIA_TYPES)) or "csv"
+    form = visit.get_choice("format", ("csv", "xlsx")) or "csv"
     by_recipient = visit.get_choice("by", ("document", "recipient")) == "recipient"
     resolver, query = get_resolver(visit), _widen_empty_query(_parse_query(visit))
     also_words = visit.text("all") == "1"
@@ -136,7 +133,7 @@ def download_results(visit: ConsoleRequest) -> FileDownload:
             )
         return path
 
-    return FileDownload(prepare=prepare, media=_MEDIA_TYPES[form])
+    return FileDownload(prepare=prepare, media=MEDIA_TYPES[form])
 
 
 def _parse_query(visit: ConsoleRequest) -> SearchQuery:

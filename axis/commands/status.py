@@ -108,7 +108,7 @@ def status(
 def _wait_for_answer(
     session: CommandSession, look: Callable[[], _Answer], timeout: timedelta, final: Sequence[int]
 ) -> _Answer:
-    """Look until the exit code is final or the time is up. An outage does not end the wait."""
+    """Poll until the exit code is final or the time is up. An outage does not end the wait."""
     deadline, pause = time.monotonic() + timeout.total_seconds(), _FIRST_PAUSE_S
     while True:
         is_last = time.monotonic() >= deadline

@@ -117,6 +117,11 @@ def get_number_key(text: str) -> tuple[str, ...]:
     return tuple(part.lstrip("0") or "0" if part.isdecimal() else part for part in parts)
 
 
+def capitalize_first(text: str) -> str:
+    """Return a text with a capital first letter, and its other letters unchanged."""
+    return text[:1].upper() + text[1:]
+
+
 def is_same_name(first: str, second: str) -> bool:
     """Return whether two names differ only in case or tone placement, like ``Hoà`` and ``Hòa``."""
     return first == second or to_comparison_key(first) == to_comparison_key(second)

@@ -27,6 +27,7 @@ from axis.store.documents import LoadScope, load_document_set
 from axis.store.packages import build_reference_filter
 from axis.store.selection import (
     FAILED_STATE_VALUES,
+    STUCK_STATE_VALUES,
     build_overdue_filter,
     build_selected_state_filter,
     build_state_filter,
@@ -44,7 +45,6 @@ from axis.store.vxp_links import HeldState
 
 #: Distinguishes a cause from a system id, which cannot contain a colon.
 _CAUSE_KEY_PREFIX = "cause:"
-_HELD_OR_PARKED = (DeliveryState.HELD.value, DeliveryState.PARKED.value)
 _CARRIED = PACKAGE.alias("carried")
 
 
@@ -268,7 +268,7 @@ def build_delivery_conditions(chosen: DeliveryFilter) -> list[sa.ColumnElement[b
     if chosen.in_need is not None:
         conditions.append(
             sa.or_(
-                DELIVERY.c.state.in_(_HELD_OR_PARKED),
+                DELIVERY.c.state.in_(STUCK_STATE_VALUES),
                 DELIVERY.c.system_id.in_(sa.select(SYSTEM_HEALTH.c.system_id)),
                 _build_link_failure_filter(),
                 sa.and_(~build_registered_filter(), build_overdue_filter(chosen.in_need)),
@@ -556,7 +556,7 @@ def _build_recent_filter(chosen: DeliveryFilter) -> sa.ColumnElement[bool]:
         return DELIVERY.c.routed_at > since
     late = chosen.in_need
     return DELIVERY.c.routed_at > sa.case(
-        (DELIVERY.c.state.in_(_HELD_OR_PARKED), since),
+        (DELIVERY.c.state.in_(STUCK_STATE_VALUES), since),
         (
             DELIVERY.c.lane == PriorityLane.EXPRESS.value,
             sa.literal(late.express - day, DELIVERY.c.routed_at.type),

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Collection, Mapping
+from datetime import datetime
 from enum import StrEnum
 from typing import Any, Final
 from uuid import UUID
@@ -10,7 +11,7 @@ from uuid import UUID
 import sqlalchemy as sa
 
 from axis.store.bulk import insert_rows
-from axis.store.tables.delivery import REFUSED_CLAIM
+from axis.store.tables.delivery import DELIVERY, PACKAGE, REFUSED_CLAIM
 from axis.store.visibility import build_id_filter, build_membership_filter
 
 _C: Final = REFUSED_CLAIM.c
@@ -54,3 +55,18 @@ def find_claims(connection: sa.Connection, ids: Collection[UUID]) -> dict[UUID, 
     for row in connection.execute(query) if ids else ():
         found[row.package_id].add((ClaimKind(row.kind), row.name))
     return found
+
+
+def build_refused_filter(
+    names: Collection[str], ids: Collection[UUID], after: datetime
+) -> sa.ColumnElement[bool]:
+    """Build an SQL condition for recently refused packages with a number, DocumentId or id."""
+    c = PACKAGE.c
+    is_named = c.sign.in_(names) | c.document_id.in_(names) | build_id_filter(c.id, ids)
+    return is_named & ~c.accepted & (c.decided_at > after)
+
+
+def find_routed_addresses(connection: sa.Connection, package_ids: Collection[UUID]) -> set[str]:
+    """Return the addresses for which some packages have deliveries."""
+    is_own = build_id_filter(DELIVERY.c.package_id, package_ids)
+    return set(connection.scalars(sa.select(DELIVERY.c.address).where(is_own)))

@@ -35,7 +35,7 @@ Condition = sa.ColumnElement[bool]
 
 #: In the same order as in the predicate of ``ix_delivery_failed``, which SQLite compares literally.
 FAILED_STATE_VALUES: Final = (DeliveryState.REFUSED.value, DeliveryState.EXPIRED.value)
-_STUCK_STATE_VALUES: Final = (DeliveryState.HELD.value, DeliveryState.PARKED.value)
+STUCK_STATE_VALUES: Final = (DeliveryState.HELD.value, DeliveryState.PARKED.value)
 _P, _D, _STATUS = PACKAGE.c, DELIVERY.c, PACKAGE.alias("status").c
 
 #: Most packages can have these states, so no index narrows them.
@@ -213,7 +213,7 @@ def _list_for_state(
     state: SelectedState, selection: Selection, chosen: Condition
 ) -> list[Alternative]:
     others = {
-        SelectedState.UNDER_WAY: _STUCK_STATE_VALUES,
+        SelectedState.UNDER_WAY: STUCK_STATE_VALUES,
         SelectedState.DELIVERED: UNFINISHED_STATE_VALUES,
     }.get(state)
     package = None if others is None else ~_has(chosen & build_state_filter(others))

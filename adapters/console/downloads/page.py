@@ -25,7 +25,7 @@ from axis import VIETNAM_TIMEZONE
 from axis.directory.scope import list_provinces
 from axis.errors import AxisError, FaultCategory
 
-_MEDIA_TYPES: Final = {
+MEDIA_TYPES: Final = {
     "csv": "text/csv; charset=utf-8",
     "pdf": "application/pdf",
     "xlsx": "application/vnd.openxmlformats-officedocument.spreadsheetml.sheet",
@@ -49,7 +49,7 @@ def handle_downloads_page(visit: ConsoleRequest) -> ConsoleResponse | FileDownlo
         return _render_forms(visit, error, submitted=kind)
     return FileDownload(
         prepare=partial(write_ordered_file, visit, order),
-        media="application/zip" if kind is FileKind.AUDIT_EXPORT else _MEDIA_TYPES[order.form],
+        media="application/zip" if kind is FileKind.AUDIT_EXPORT else MEDIA_TYPES[order.form],
         headers=(visit.build_cookie(_READY_COOKIE, kind, lives_s=60, is_for_scripts=True),),
         render_error=partial(_render_forms, visit, submitted=kind, command=order.command),
     )

@@ -94,7 +94,7 @@ def _print_candidates(session: CommandSession, packages: Sequence[Package]) -> N
 
 
 def print_other_matches(session: CommandSession, matches: DocumentMatches) -> None:
-    """Say how a document was found if not by its name, and what else the caller may mean."""
+    """Print notices about a match by subject, other matches and related refusals."""
     is_aside, others = not is_table_output(), matches.others
     if matches.is_by_subject:
         text = translate(
@@ -114,7 +114,7 @@ def print_other_matches(session: CommandSession, matches: DocumentMatches) -> No
 
 
 def print_unread_count(session: CommandSession) -> None:
-    """Say how many packages a search by number, words or office could not look into."""
+    """Print the number of unread packages, which a search by number or office cannot find."""
     if count := sum(each.is_unread and each.is_open for each in session.resolver.unrouted):
         print_message(
             "{count} packages have not been read yet, so their numbers are unknown; list them "

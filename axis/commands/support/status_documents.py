@@ -21,7 +21,7 @@ from axis.directory.codes import list_code_spellings
 from axis.errors import Lang
 from axis.formats.periods import describe_time
 from axis.formats.sanitizing import to_single_line
-from axis.formats.spelling import get_number_key
+from axis.formats.spelling import capitalize_first, get_number_key
 from axis.services.search.lookup import DocumentMatches, describe_issue
 from axis.services.search.trace.waiting import DeliveryExplanation
 from axis.services.status.documents import DocumentStatus, group_by_advice
@@ -110,10 +110,10 @@ def iter_verdict_lines(
     reporter.preload([package], (report for _, same in groups for report in same[:limit]))
     (sender,) = reporter.look_up([(package.sender_office, package.sender)])
     if why := status.explain_package(lang):
-        yield f"  {capitalize(why.text)}."
+        yield f"  {capitalize_first(why.text)}."
         yield from _iter_advice(why, sender, lang)
     for why, reports in groups:
-        yield from ("", f"{capitalize(why.text)}:")
+        yield from ("", f"{capitalize_first(why.text)}:")
         shown = reports[:limit]
         pairs = zip(shown, reporter.list_cards(shown), strict=True)
         yield from _format_rows(
@@ -148,7 +148,7 @@ def _iter_advice(why: DeliveryExplanation, sender: OfficeCard, lang: Lang) -> It
     """Yield the next step. It names the operator, or the sender's contact, if they must act."""
     owner = RESPONSIBLE_PARTY_NAMES[why.owner].in_language(lang)
     step = f"{owner}: {why.next}" if why.owner is ResponsibleParty.OPERATOR else why.next
-    yield f"→ {capitalize(step)}."
+    yield f"→ {capitalize_first(step)}."
     if why.owner is ResponsibleParty.SENDER and (contact := describe_contact(sender)):
         yield "  " + translate("Sender: {name}, {contact}").format(
             name=_name(sender), contact=contact
@@ -172,11 +172,6 @@ def describe_contact(card: OfficeCard) -> str:
     """Return an office's telephone number or else its email address, and whose it is."""
     contact = card.phone or card.email
     return f"{contact} ({card.contact_of})" if contact and card.contact_of else contact
-
-
-def capitalize(text: str) -> str:
-    """Return a phrase as the beginning of a sentence."""
-    return text[:1].upper() + text[1:]
 
 
 def quote_argument(text: str) -> str:

@@ -11,7 +11,6 @@ from axis.commands.support.language import translate
 from axis.commands.support.output import print_json_object, print_line, print_paragraph
 from axis.commands.support.session import CommandSession
 from axis.commands.support.status_documents import (
-    capitalize,
     describe_contact,
     print_indented_table,
     quote_argument,
@@ -19,6 +18,7 @@ from axis.commands.support.status_documents import (
 from axis.commands.support.stuck_rows import list_stuck_rows, print_rows_by_cause
 from axis.delivery.reach import SystemReachability
 from axis.directory.values import OfficeState
+from axis.formats.spelling import capitalize_first
 from axis.services.status.offices import OfficeStatus
 from axis.services.status.recipients import RecipientReporter
 
@@ -87,7 +87,7 @@ def _format_verdict(reporter: RecipientReporter, status: OfficeStatus) -> str:
         text = translate("{count} deliveries have not reached it; overdue, held or failed: {late}.")
         backlog = text.format(count=count, late=status.needing)
     mark = "✓" if status.is_well else "✗"
-    return f"{mark} {capitalize(_describe_connection(reporter, status))}. {backlog}"
+    return f"{mark} {capitalize_first(_describe_connection(reporter, status))}. {backlog}"
 
 
 def _describe_connection(reporter: RecipientReporter, status: OfficeStatus) -> str:

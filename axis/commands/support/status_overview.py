@@ -9,8 +9,8 @@ import click
 from axis.commands.support.language import translate
 from axis.commands.support.output import print_json_object, print_paragraph
 from axis.commands.support.session import CommandSession
-from axis.commands.support.status_documents import capitalize
 from axis.delivery.reach import SystemReachability
+from axis.formats.spelling import capitalize_first
 from axis.operations.overview import FlowState, Overview, ProvinceTask
 from axis.operations.overview_texts import FLOW_HEADLINES, describe_task
 from axis.services.deliveries.summary import summarize_all_deliveries
@@ -102,7 +102,7 @@ def _list_problems(session: CommandSession, overview: Overview) -> list[dict[str
     alerts = [
         {
             "name": alarm.refusal.code,
-            "text": capitalize(alarm.refusal.text(lang)),
+            "text": capitalize_first(alarm.refusal.text(lang)),
             "documents": [],
             "next": alarm.refusal.hint(lang),
         }

@@ -26,6 +26,7 @@ from axis.formats.reports.document import (
     TableRow,
     format_value,
 )
+from axis.formats.spelling import capitalize_first
 from axis.services.audit.labels import describe_value
 from axis.services.reports.columns import DAILY_COLUMNS_BY_KEY, ReportColumn, find_problem_columns
 from axis.services.reports.locations import OfficeSnapshot
@@ -33,7 +34,6 @@ from axis.services.reports.presentation import (
     PROVINCE_HEADING,
     PROVINCE_SUMMARY_TITLE,
     build_key_figures,
-    capitalize_first,
     describe_scope,
     name_province_group,
 )

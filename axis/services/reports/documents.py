@@ -18,6 +18,7 @@ from axis.formats.reports.document import (
     TableValue,
     format_value,
 )
+from axis.formats.spelling import capitalize_first
 from axis.services.reports.columns import (
     DELIVERY_TIME_COLUMNS,
     RECEIPT_COLUMNS,
@@ -30,7 +31,6 @@ from axis.services.reports.presentation import (
     PROVINCE_SUMMARY_TITLE,
     build_bar_chart,
     build_key_figures,
-    capitalize_first,
 )
 from axis.services.reports.scope import ReportGrouping
 from axis.services.reports.sheets import ReportRow, ReportSheet, format_cell

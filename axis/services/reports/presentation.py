@@ -17,6 +17,7 @@ from axis.formats.reports.document import (
     TableValue,
     format_value,
 )
+from axis.formats.spelling import capitalize_first
 from axis.services.reports.columns import LEVEL_NAMES
 from axis.services.reports.locations import OfficeSnapshot
 from axis.services.reports.scope import ReportScope
@@ -27,11 +28,6 @@ PROVINCE_SUMMARY_TITLE: Final = VietnameseFirstText(
 )
 PROVINCE_HEADING: Final = VietnameseFirstText(vi="Tỉnh, thành phố", en="Province")
 _MAX_BARS: Final = 10
-
-
-def capitalize_first(text: str) -> str:
-    """Return a text with a capital first letter, and its other letters unchanged."""
-    return text[:1].upper() + text[1:]
 
 
 def complete_letterhead(settings: Settings, given: Letterhead | None = None) -> Letterhead:

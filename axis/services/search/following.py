@@ -1,4 +1,4 @@
-"""Find the documents that have begun to match a search, or have changed, since the last look."""
+"""Find the documents that have begun to match a search, or have changed, since the last poll."""
 
 from __future__ import annotations
 
@@ -9,7 +9,7 @@ from uuid import UUID
 
 import sqlalchemy as sa
 
-from axis.delivery.selection import SelectedState
+from axis.delivery.selection import SelectedState, Selection
 from axis.services.search.queries import (
     DocumentSearch,
     DocumentSearchResult,
@@ -24,7 +24,7 @@ from axis.store.search_index import INDEX_OVERLAP
 
 
 class SearchFollower:
-    """Compares each look with the one before. Its memory is bounded by the pending documents."""
+    """Compares each poll with the previous one. Its memory is bounded by the pending documents."""
 
     def __init__(self, engine: sa.Engine) -> None:
         self._engine = engine
@@ -43,16 +43,15 @@ class SearchFollower:
         selection, since = wanted.criteria, (self._looked_at or now) - INDEX_OVERLAP
         with read_transaction(self._engine) as connection:
 
-            def find(**changes: object) -> set[UUID]:
-                query = replace(wanted, selection=replace(selection, **changes))  # type: ignore[arg-type]
+            def find(narrowed: Selection) -> set[UUID]:
+                query = replace(wanted, selection=narrowed)
                 return set(DocumentSearch(connection, query, unrouted).iter_ids())
 
             # An older document changes only while it is pending, or by a refusal or a recall.
-            pending = find(states=frozenset({SelectedState.PENDING}))
+            pending = find(replace(selection, states=frozenset({SelectedState.PENDING})))
             watched = self._pending | pending | list_requested_packages(connection, since)
-            ids = find(package_ids=frozenset(watched)) | find(
-                since=max(since, selection.since or since)
-            )
+            ids = find(replace(selection, package_ids=frozenset(watched)))
+            ids |= find(replace(selection, since=max(since, selection.since or since)))
             states, returns = count_delivery_states(connection, ids), find_returns(connection, ids)
             waiting = {each.package.id: each for each in unrouted}
             returned = {key for key, _ in returns}

@@ -152,10 +152,10 @@ class DocumentLookup:
             return matches
         if (citation := parse_citation(text)) is None:
             return self.find_by_words(text, selection)
-        cited = self.find(citation.number, selection)
+        by_words, is_bare = self.find_by_words(text, selection), citation.number == text
+        cited = matches if is_bare else self.find(citation.number, selection)
         if not cited.documents and citation.number.isdecimal():
-            cited = self.find_by_words(citation.number, selection)
-        by_words = self.find_by_words(text, selection)
+            cited = by_words if is_bare else self.find_by_words(citation.number, selection)
         subject = fold_diacritics(text)
         if any(fold_diacritics(p.subject or "") == subject for p in by_words.documents):
             return by_words

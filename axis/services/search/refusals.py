@@ -19,9 +19,14 @@ from axis.services.documents.reading import MAX_NAMED_PACKAGES, load_related_doc
 from axis.services.search.unrouted import UnroutedPackage
 from axis.store.directory import find_office_names
 from axis.store.packages import select_packages
-from axis.store.refused_claims import Claim, ClaimKind, find_claims, select_claimants
-from axis.store.tables.delivery import DELIVERY, PACKAGE
-from axis.store.visibility import build_id_filter
+from axis.store.refused_claims import (
+    Claim,
+    ClaimKind,
+    build_refused_filter,
+    find_claims,
+    find_routed_addresses,
+    select_claimants,
+)
 
 _MAX_NAMED_OFFICES: Final = 5
 #: Numbers start again each year, so a much older package is another document.
@@ -43,7 +48,7 @@ _MISSED: Final = BilingualText(en="It did not reach {}.", vi="Gói tin đó chư
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class OpenRefusal:
-    """A refused sending or change that its sender has not made good, or a change that waits."""
+    """An uncorrected refusal of a sending or change, or a change that is not delivered yet."""
 
     package: Package
     what: BilingualText
@@ -77,12 +82,9 @@ def list_open_refusals(
     if not names:
         return []
     changes = set(connection.scalars(select_claimants(ClaimKind.CHANGE, names)))
-    c, senders = PACKAGE.c, {code for package in sent for code in _spell(package.sender)}
-    is_named = c.sign.in_(names) | c.document_id.in_(names) | build_id_filter(c.id, changes)
-    is_recent = c.decided_at > min(package.decided_at for package in sent) - _MAX_AGE
-    found = select_packages(
-        connection, is_named & ~c.accepted & is_recent, scope=scope, limit=MAX_NAMED_PACKAGES
-    )
+    senders = {code for package in sent for code in _spell(package.sender)}
+    is_named = build_refused_filter(names, changes, min(p.decided_at for p in sent) - _MAX_AGE)
+    found = select_packages(connection, is_named, scope=scope, limit=MAX_NAMED_PACKAGES)
     kinds, known = {None, *(p.kind for p in sent)}, {p.id for p in sent}
 
     def is_own(p: Package) -> bool:
@@ -95,10 +97,9 @@ def list_open_refusals(
     claims, latest = find_claims(connection, [package.id for package in refused]), {}
     for package in refused:
         own = claims[package.id]
-        twins = [other for other in sent if _is_twin(other, package, own)]
+        twins = [other for other in sent if _is_same_attempt(other, package, own)]
         reached = {code for p in twins if p.id in waiting for code in waiting[p.id].recipients}
-        is_twin = build_id_filter(DELIVERY.c.package_id, [p.id for p in twins])
-        reached.update(connection.scalars(sa.select(DELIVERY.c.address).where(is_twin)))
+        reached |= find_routed_addresses(connection, [p.id for p in twins])
         codes = {code for kind, name in own if kind is ClaimKind.RECIPIENT for code in _spell(name)}
         codes.difference_update(*map(_spell, reached))
         missed = sorted(set(find_office_names(connection, codes, at=now).values()))
@@ -113,8 +114,8 @@ def list_open_refusals(
     ]
 
 
-def _is_twin(sent: Package, refused: Package, claims: Collection[Claim]) -> bool:
-    """Return whether a package does what a refused one was meant to do."""
+def _is_same_attempt(sent: Package, refused: Package, claims: Collection[Claim]) -> bool:
+    """Return whether a package is another attempt at a refused sending or change."""
     business_type = next((int(n) for kind, n in claims if kind is ClaimKind.BUSINESS_TYPE), None)
     if None not in (business_type, sent.business_type) and business_type != sent.business_type:
         return False

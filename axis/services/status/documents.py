@@ -18,6 +18,7 @@ from axis.delivery.selection import Selection
 from axis.directory.selection import OfficeSet
 from axis.errors import Lang
 from axis.formats.periods import describe_time
+from axis.formats.spelling import capitalize_first
 from axis.plurals import MessageTemplate
 from axis.services.search.lookup import DocumentMatches, get_origin
 from axis.services.search.queries import DocumentSearchResult, load_search_results
@@ -100,7 +101,7 @@ class DocumentStatus:
         ]
         if not self.recipients:
             label = PROGRESS_LABELS[result.sum].in_language(lang)
-            return sentences or [f"{label[0].upper()}{label[1:]}."]
+            return sentences or [f"{capitalize_first(label)}."]
         if withdrawal := summarize_withdrawal(result.document, lang):
             changes = result.document.withdrawals if result.document else ()
             numbers = ", ".join(p.sign for p in changes if p.sign and p.sign != result.package.sign)
