@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import re
 from collections.abc import Collection, Mapping
 from typing import TYPE_CHECKING, Any, Final
 from uuid import UUID
@@ -22,6 +21,7 @@ from adapters.console.request import ConsoleRequest
 from adapters.console.visibility import get_recipient_limit
 from axis.delivery.operator_actions import OperatorAction
 from axis.errors import Lang
+from axis.services.accounts.action_texts import ARGUMENT_LABELS, OFFICE_ARGUMENTS
 from axis.services.deliveries.stuck import DeliveryFilter, DeliveryMatch, find_deliveries
 from axis.trust.certificates import get_common_name
 
@@ -57,25 +57,6 @@ _TITLES: Final = {
     "admin approve": ("Phê duyệt yêu cầu", "Approve a request"),
     "admin refuse": ("Từ chối yêu cầu", "Refuse a request"),
 }
-#: The labels of frequent arguments that no form of their command has.
-_LABELS: Final = {
-    "address code codes office receiver": ("Cơ quan", "Office"),
-    "cause": ("Nguyên nhân", "Cause"),
-    "delivery_id delivery_ids": ("Lượt chuyển phát", "Deliveries"),
-    "document doc_id package": ("Văn bản", "Document"),
-    "files folder": ("Tệp", "Files"),
-    "from_text on_text": ("Hiệu lực từ", "Valid from"),
-    "limit": ("Số lượng tối đa", "Limit"),
-    "province within": ("Tỉnh, thành phố", "Province"),
-    "request": ("Yêu cầu", "Request"),
-    "state states": ("Trạng thái", "State"),
-    "system system_id system_ids": ("Hệ thống", "System"),
-    "timeout_s": ("Thời gian chờ (giây)", "Timeout in seconds"),
-    "to": ("Nơi nhận mới", "New recipient"),
-}
-_OFFICE_ARGUMENTS: Final = re.compile(
-    r"address|codes?|communes|default|hold|into|left_out|member|office|parent.*|province|receiver|to|within"
-)
 
 
 def find_form(command: str, names: Collection[str] = ()) -> AdminForm | None:
@@ -103,7 +84,9 @@ def describe_arguments(
     """Return the label and text of each argument. ``labels`` has the command line's help."""
     form = find_form(command, arguments)
     known = {
-        name: pair[request.lang == "en"] for key, pair in _LABELS.items() for name in key.split()
+        name: pair[request.lang == "en"]
+        for key, pair in ARGUMENT_LABELS.items()
+        for name in key.split()
     }
     known |= {field.name: request.say(field.label) for field in (form.fields if form else ())}
     if command.startswith(("cert", "system certificate")):
@@ -137,7 +120,7 @@ def _name_value(request: ConsoleRequest, name: str, value: Any) -> str:
         return f"{value['path']} {value.get('sha256') or ''}"
     directory, text = get_current_directory(request), str(value)
     within = get_recipient_limit(request)
-    if _OFFICE_ARGUMENTS.fullmatch(name):
+    if OFFICE_ARGUMENTS.fullmatch(name):
         holders = {fact.office_id for fact in directory.get_code_holders(text)}
         office = make_office_lookup_by_code(directory, request.now)(text)
         return str(office) if within is None or holders <= within else text

@@ -175,18 +175,20 @@ def acts(
       axis admin acts --by nam --command cert --json
     """
     from axis.bilingual import BilingualText
+    from axis.services.accounts.action_texts import describe_admin_action
     from axis.services.accounts.admin_actions import list_admin_actions, list_recorded_commands
     from axis.services.search.selection import require_known_value
     from axis.trust.roles import REQUIRED_ROLES
 
-    period = session.resolver.resolve(since=since, until=until)
+    resolver = session.resolver
+    period = resolver.resolve(since=since, until=until)
     echo_selection(period)
     paths = [each.split() for each in {*REQUIRED_ROLES, *list_recorded_commands(session.engine)}]
     known = sorted({" ".join(path[: n + 1]) for path in paths for n in range(len(path))})
     label = BilingualText(en="recorded command", vi="lệnh được ghi nhật ký")
     recorded = list_admin_actions(
         session.engine,
-        who=session.resolver.find_accounts(who),
+        who=resolver.find_accounts(who),
         command=[require_known_value(label, text, known) for text in command],
         since=period.since,
         until=period.until,
@@ -201,11 +203,11 @@ def acts(
             "why": act.why,
             "approved_by": act.approved_by,
             "id": act.id,
+            "description": describe_admin_action(act, resolver.load_directory(), session.lang),
         }
         for act in iter_limited(recorded, limit)
     ]
-    columns = ("at", "who", "command", "arguments", "why", "approved_by")
-    print_rows(rows, as_json=as_json, columns=columns)
+    print_rows(rows, as_json=as_json, columns=("at", "command", "description"))
 
 
 @click.command
