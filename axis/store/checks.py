@@ -100,6 +100,7 @@ ROLE_PRIVILEGES: Final[Mapping[str, Mapping[str, frozenset[str]]]] = {
         "ledger_inbox": frozenset({"SELECT", "INSERT", "DELETE"}),
         "ledger_entry": frozenset({"SELECT", "INSERT"}),
         "ledger_checkpoint": frozenset({"SELECT", "INSERT"}),
+        "ledger_span": frozenset({"SELECT", "INSERT"}),
     },
     "axis_auditor": {
         "ledger_entry": frozenset({"SELECT"}),

@@ -21,6 +21,7 @@ from axis.ledger.entry import SealedLedgerEntry, StoredLedgerEntry
 from axis.ledger.row_check import LedgerRowTuple, to_row_tuple
 from axis.store.bulk import InsertBatch
 from axis.store.engine import transaction
+from axis.store.ledger_spans import SPAN_ENTRIES, record_complete_spans
 from axis.store.tables.ledger import LEDGER_ENTRY, LEDGER_HEAD, LEDGER_INBOX, LEDGER_NOTARY
 
 _COLUMNS: Final = (
@@ -186,6 +187,8 @@ def sequence_entries(
         connection.execute(
             sa.update(LEDGER_HEAD).where(LEDGER_HEAD.c.log == log).values(size=size + placed)
         )
+    if size % SPAN_ENTRIES + placed >= SPAN_ENTRIES:
+        record_complete_spans(connection, log, size + placed)
     return SequencingResult(taken, placed, size + placed)
 
 

@@ -44,6 +44,17 @@ LEDGER_ENTRY = sa.Table(
     sa.Index("ix_ledger_entry_delivery", "package_id", "delivery_id"),
 )
 
+#: The range of the entries' times in each complete span of a log, so that a period is found
+#: without reading the log. Entries are not appended in the order of their times.
+LEDGER_SPAN = sa.Table(
+    "ledger_span",
+    METADATA,
+    sa.Column("log", sa.SmallInteger, primary_key=True, autoincrement=False),
+    sa.Column("start", sa.BigInteger, primary_key=True, autoincrement=False),  # the first index
+    sa.Column("earliest", sa.String(24), nullable=False),  # as written in the entry
+    sa.Column("latest", sa.String(24), nullable=False),
+)
+
 #: The size of each log; the next entry gets this index.
 LEDGER_HEAD = sa.Table(
     "ledger_head",
