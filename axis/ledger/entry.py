@@ -192,7 +192,7 @@ class EntrySealer:
             "v": ENTRY_VERSION,
             "event": entry.event.value,
             "id": entry_id,
-            "time": _format_timestamp(entry.at),
+            "time": format_entry_time(entry.at),
         }
         if entry.prev is not None:
             fields["prev"] = entry.prev
@@ -276,7 +276,8 @@ def _collect_committed_values(entry: LedgerEntry) -> dict[str, str | UUID]:
     return values
 
 
-def _format_timestamp(at: datetime) -> str:
+def format_entry_time(at: datetime) -> str:
+    """Return a time as entries have it. Such texts sort chronologically."""
     if at.tzinfo is None:
         raise ValueError("the timestamp must include a time zone")
     text = at.astimezone(UTC).isoformat(timespec="milliseconds")

@@ -38,17 +38,40 @@ def hash_children(left: bytes, right: bytes) -> bytes:
 
 
 def list_covering_nodes(start: int, stop: int) -> list[tuple[int, int]]:
-    """Return the smallest set of nodes that covers exactly the leaves in ``[start, stop)``.
-
-    ``start`` must be a multiple of the largest power of two that is below ``stop - start`` or
-    equals it, as it is for every subtree of RFC 9162; the nodes come from left to right.
-    """
+    """Return the fewest nodes that cover exactly the leaves in ``[start, stop)``, in order."""
     nodes = []
     while start < stop:
-        level = (stop - start).bit_length() - 1
+        level = min(stop - start, start & -start or stop).bit_length() - 1
         nodes.append((level, start >> level))
         start += 1 << level
     return nodes
+
+
+class MerkleFrontier:
+    """Computes the roots of a growing tree from its leaves, or from nodes that stand for them."""
+
+    def __init__(self) -> None:
+        self.size = 0
+        self._hashes: list[bytes] = []  #: one for each bit of the size, the highest first
+
+    def add(self, digest: bytes, level: int = 0) -> None:
+        """Append a leaf hash, or a node that covers the next ``2**level`` leaves.
+
+        Raises:
+            ValueError: no node of this level begins here, or the hash has another length.
+        """
+        if len(digest) != HASH_BYTES or not 0 <= level < 63 or self.size % (1 << level):
+            raise ValueError("the node does not continue the tree")
+        carry = self.size >> level
+        self.size += 1 << level
+        while carry & 1:
+            digest, carry = hash_children(self._hashes.pop(), digest), carry >> 1
+        self._hashes.append(digest)
+
+    @property
+    def root(self) -> bytes:
+        """The root hash at the present size."""
+        return combine_hashes(self._hashes)
 
 
 def combine_hashes(hashes: Sequence[bytes]) -> bytes:
