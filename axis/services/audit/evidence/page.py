@@ -10,7 +10,7 @@ from __future__ import annotations
 import hashlib
 import zlib
 from base64 import b64encode
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
 from functools import cache
 from importlib.resources import files
 from typing import Final
@@ -25,6 +25,8 @@ from axis.structs import prepare_struct_type
 _SCRIPTS: Final = (
     "sha256.js",
     "ledger.js",
+    "zip.js",
+    "dom.js",
     "evidence.js",
     "files.js",
     "texts.js",
@@ -88,8 +90,13 @@ def parse_statement(page: bytes) -> EvidenceStatement:
 
 @cache
 def _render_fixed_parts() -> tuple[bytes, bytes]:
-    style = _read_asset("page.css")
-    script = '"use strict";\n' + "\n".join(map(_read_asset, _SCRIPTS))
+    scripts = list(map(read_asset, _SCRIPTS))
+    return render_fixed_parts("Gói chứng cứ · Evidence file", scripts, read_asset("body.html"))
+
+
+def render_fixed_parts(title: str, scripts: Sequence[str], body: str) -> tuple[bytes, bytes]:
+    """Return the open head of an offline page that runs only these scripts, and the rest."""
+    style, script = read_asset("page.css"), '"use strict";\n' + "\n".join(scripts)
     policy = (
         f"default-src 'none'; script-src {_format_hash_source(script)}; "
         f"style-src {_format_hash_source(style)}; base-uri 'none'; form-action 'none'"
@@ -98,14 +105,15 @@ def _render_fixed_parts() -> tuple[bytes, bytes]:
         '<!DOCTYPE html><html lang="vi"><head><meta charset="utf-8">\n'
         f'<meta http-equiv="Content-Security-Policy" content="{policy}">\n'
         '<meta name="viewport" content="width=device-width, initial-scale=1">\n'
-        "<title>Gói chứng cứ · Evidence file</title>\n"
+        f"<title>{title}</title>\n"
         f"<style>{style}</style>\n<script>{script}</script>\n"
     )
-    return head.encode(), f"</head><body>{_read_asset('body.html')}</body></html>".encode()
+    return head.encode(), f"</head><body>{body}</body></html>".encode()
 
 
-def _read_asset(name: str) -> str:
-    return (files("axis.services.audit.evidence") / "assets" / name).read_text(encoding="utf-8")
+def read_asset(name: str, package: str = __package__) -> str:
+    """Return a script, a style sheet or some markup of a page."""
+    return (files(package) / "assets" / name).read_text(encoding="utf-8")
 
 
 def _format_hash_source(text: str) -> str:

@@ -4,21 +4,6 @@ const PAGE_PATH = "index.html";
 const SEAL_PATH = "META-INF/signatures0.xml";
 const VERDICT_KINDS = ["SubmissionAcceptance", "SubmissionRejection"];
 
-/** Returns a function to call in a long loop. It reports the progress and lets the browser draw. */
-function createPacer(onProgress) {
-  let last = performance.now();
-  return async (fraction) => {
-    if (performance.now() - last < 200) return;
-    onProgress(fraction);
-    await new Promise((resolve) => {
-      const channel = new MessageChannel(); // timers are throttled in a background tab
-      channel.port1.onmessage = resolve;
-      channel.port2.postMessage(null);
-    });
-    last = performance.now();
-  };
-}
-
 /** Returns the document as it was loaded. Call this before anything is displayed. */
 function capturePage() {
   const serialize = (node) => node.outerHTML ?? new XMLSerializer().serializeToString(node);

@@ -4,27 +4,8 @@ const MAX_ROWS = 100; // recipients that are listed until the reader asks for al
 const MAX_HISTORIES = 40; // recipients whose events are listed together
 const MAX_NAMED = 3; // recipients that are named in the first sentence
 const EXTRA_COPY_REASONS = ["possible-duplicate", "possible-copy"];
-let language = "vi";
 
-function element(tag, attributes, ...children) {
-  const node = document.createElement(tag);
-  for (const [name, value] of Object.entries(attributes)) {
-    if (name.startsWith("on")) node.addEventListener(name.slice(2), value);
-    else node.setAttribute(name, value);
-  }
-  for (const child of children.flat(Infinity)) if (child) node.append(child);
-  return node;
-}
-
-const pick = (pair) => pair[language === "vi" ? 1 : 0];
-const isolate = (text) => element("bdi", {}, text);
-const note = (...content) => element("small", {}, content);
-const joinNodes = (nodes, separator) => nodes.map((node, i) => [i > 0 && separator, node]);
-const fillTemplate = (template, values) =>
-  template.split(/\{(\w+)\}/).map((part, i) => (i % 2 ? values[part] : part));
-const say = (name, values = {}) => fillTemplate(pick(TEXTS[name]), values);
 const capitalize = (text) => text.charAt(0).toUpperCase() + text.slice(1);
-const formatNumber = (number) => String(number).replace(/\B(?=(\d{3})+$)/g, pick([",", "."]));
 const formatDay = (iso) => pick([iso, iso.split("-").reverse().join("/")]);
 const fold = (text) => text.toLowerCase().normalize("NFD").replace(/\p{M}/gu, "").replace(/đ/g, "d");
 
