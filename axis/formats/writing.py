@@ -16,6 +16,7 @@ import textwrap
 from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
 from contextlib import contextmanager
 from datetime import datetime, timedelta
+from functools import lru_cache
 from itertools import chain, islice
 from typing import IO, TYPE_CHECKING, Any, Final, Protocol
 
@@ -36,6 +37,7 @@ _MIN_COLUMN_WIDTH, _MAX_COLUMN_WIDTH = 9, 60
 _LINE_HEIGHT_PT: Final = 15
 _PAGE_WIDTH: Final = 190
 MAX_ROW_HEIGHT_PT: Final = 409  #: Excel's limit
+_MAX_WRAPPED_CHARS: Final = 4000  #: they fill a row of that height
 #: Figures that show a problem are red, and also bold for printing in black and white.
 PROBLEM_COLOUR: Final = "#B3261E"
 PROBLEM_CELL: Final = {"bold": True, "font_color": PROBLEM_COLOUR}
@@ -130,6 +132,12 @@ def create_workbook(file: str | IO[bytes], *, constant_memory: bool = False) -> 
             looks_rich = string.startswith("<r>") and string.endswith("</r>")
             return super()._write_string(row, col, string + " " * looks_rich, cell_format)
 
+        def set_row(self, row: int, height: float) -> Any:
+            if constant_memory:  # XlsxWriter also keeps the heights of rows that it has written
+                self.row_info.pop(row - 2, None)
+                self.row_sizes.pop(row - 2, None)
+            return super().set_row(row, height)
+
     with xlsxwriter.Workbook(file, options) as book:
         book.worksheet_class = TextSafeWorksheet
         yield book
@@ -160,7 +168,7 @@ def write_sheet(
         book: a workbook from :func:`create_workbook`.
         name: the name of the sheet.
         headings: the column headings.
-        rows: text, numbers, naive times or None for an empty cell; read only once.
+        rows: text, numbers, naive times, durations or None for an empty cell; read only once.
         above: a title and remarks to put above the table, followed by an empty row.
         fixed: the number of frozen columns.
         has_total: whether the last row is a total, which filters exclude.
@@ -177,7 +185,8 @@ def write_sheet(
     number = book.add_format({**cell, "num_format": "#,##0"})
     problem = book.add_format({**cell, "num_format": "#,##0", **PROBLEM_CELL})
     plain = book.add_format(cell) if wraps else None
-    time = book.add_format({"num_format": "dd/mm/yyyy hh:mm:ss", "align": "center"})
+    time = book.add_format({**cell, "num_format": "dd/mm/yyyy hh:mm:ss", "align": "center"})
+    duration = book.add_format({**cell, "num_format": "[h]:mm:ss"})
     sheet = book.add_worksheet(name)
     for place, text in enumerate(above):
         title = book.add_format({"bold": True, "font_size": 14}) if place == 0 else None
@@ -196,7 +205,7 @@ def write_sheet(
     sheet.set_row(top, _compute_row_height(headings, widths))
     last = top
     for last, row in enumerate(chain(first, ahead), start=top + 1):
-        if wraps:  # LibreOffice does not fit the height of rows in a workbook with charts
+        if wraps:  # LibreOffice does not fit the height of these rows
             sheet.set_row(last, _compute_row_height(row, widths))
         problems = find_problem_cells(row, problem_columns)
         for place, value in enumerate(row):
@@ -206,6 +215,8 @@ def write_sheet(
                 sheet.write_number(last, place, value, number if has_total or wraps else None)
             elif isinstance(value, datetime):
                 sheet.write_datetime(last, place, value, time)
+            elif isinstance(value, timedelta):
+                sheet.write_number(last, place, value / timedelta(days=1), duration)
             elif value is not None and value != "":
                 sheet.write_string(last, place, str(value), plain)
             elif wraps:
@@ -229,11 +240,16 @@ def write_sheet(
 def _compute_row_height(row: Sequence[object], widths: Sequence[int]) -> int:
     """Return the height in points that the wrapped texts of a row need."""
     lines = [
-        len(textwrap.wrap(value, width - 2))
+        _count_lines(value[:_MAX_WRAPPED_CHARS], width - 2)
         for value, width in zip(row, widths, strict=True)
         if isinstance(value, str) and len(value) > width - 2
     ]
     return min(_LINE_HEIGHT_PT * max([1, *lines]), MAX_ROW_HEIGHT_PT)
+
+
+@lru_cache(maxsize=4096)
+def _count_lines(text: str, width: int) -> int:
+    return len(textwrap.wrap(text, width))
 
 
 def _compute_column_width(heading: str, values: Iterable[object]) -> int:
