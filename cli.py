@@ -278,7 +278,7 @@ COMMANDS: Final[Mapping[str, CommandTableEntry]] = {
         "key": "axis.commands.audit.keys:key",
         "readings": "axis.commands.audit.access_log:readings",
         "report": "axis.commands.audit.report:report",
-        "verify": "axis.commands.audit.keys:verify",
+        "verify": "axis.commands.audit.verify:verify",
     },
     "admin": {
         "add": "axis.commands.admin.accounts:add",

@@ -131,6 +131,7 @@ PAGE_ROUTES: Final = (
         _GET_METHODS | _POST_METHODS,
         kinds=_STAFF,
         is_scoped=True,
+        has_files=True,
     ),
     PageRoute("/installer", download_installer, is_scoped=True),
     PageRoute("/admin", show_admin_index, kinds=_STAFF, is_scoped=True),

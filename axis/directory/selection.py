@@ -34,6 +34,11 @@ class OfficeSet:
         """Return whether a code, as a package has written it, is that of one of the offices."""
         return (code or "").strip().upper() in self.codes
 
+    def includes(self, office_id: str | None, code: str | None) -> bool:
+        """Return whether a sender or recipient, with the code that named it, is one of them."""
+        is_by_code = office_id is None or office_id in self.successor_ids
+        return office_id in self.ids or (is_by_code and self.has_code(code))
+
 
 def build_office_set(directory: Directory, office_ids: Collection[str]) -> OfficeSet:
     """Return offices with their codes and successors."""

@@ -1,48 +1,71 @@
-"""Find the ledger entries of a period, and record exports even for read-only database users."""
+"""Select ledger entries for exports, and record exports even for read-only database users."""
 
 from __future__ import annotations
 
-from datetime import datetime
-from typing import Final, NamedTuple
+from collections.abc import Collection
+from typing import Final
+from uuid import UUID
 
 import sqlalchemy as sa
 
-from axis.ledger.entry import SealedLedgerEntry
+from axis.delivery.selection import SelectedState, Selection
+from axis.ledger.entry import SealedLedgerEntry, StoredLedgerEntry
+from axis.ledger.events import LedgerEvent
+from axis.store.documents import find_owner_ids, select_document_packages
 from axis.store.ledger import append_ledger_entries
+from axis.store.selection import build_selected_state_filter
+from axis.store.tables.delivery import DELIVERY, PACKAGE
 from axis.store.tables.ledger import LEDGER_ENTRY
+from axis.store.visibility import build_id_filter, build_membership_filter
 
-#: Entries are canonical JSON, in which this key precedes the time. No fact has the same name.
-_TIME_KEY: Final = b'"time":"'
-_TIME_LENGTH: Final = len("2026-01-01T00:00:00")
-
-
-class EntryRange(NamedTuple):
-    """The ledger indexes ``[start, stop)``, and how many of their entries are in a period."""
-
-    start: int
-    stop: int
-    matches: int
+_E: Final = LEDGER_ENTRY.c
 
 
-def find_period_range(
-    connection: sa.Connection, log: int, start: int, stop: int, *, since: datetime, until: datetime
-) -> EntryRange:
-    """Return the smallest range within ``[start, stop)`` that has all its entries of a period.
+def find_document_package_ids(connection: sa.Connection, ids: Collection[UUID]) -> frozenset[UUID]:
+    """Return some packages with the versions, changes and statuses of their documents."""
+    c = PACKAGE.c
+    about = sa.select(sa.func.coalesce(c.about_package_id, c.id)).where(build_id_filter(c.id, ids))
+    owners = find_owner_ids(connection, set(connection.scalars(about))).values()
+    parts = {*ids, *connection.scalars(select_document_packages(set(owners)))}
+    statuses = sa.select(c.id).where(build_id_filter(c.about_package_id, parts))
+    return frozenset(parts.union(connection.scalars(statuses)))
 
-    ``since`` and the exclusive ``until`` are whole seconds in UTC.
-    """
-    c = LEDGER_ENTRY.c
-    key = sa.literal(_TIME_KEY, sa.LargeBinary)
+
+def list_package_indexes(connection: sa.Connection, log: int, ids: Collection[UUID]) -> list[int]:
+    """Return the indexes of some packages' entries in a log."""
+    query = sa.select(_E.log, _E.leaf_index).where(build_id_filter(_E.package_id, ids))
+    return sorted(index for each, index in connection.execute(query) if each == log)
+
+
+def select_indexes_in_states(
+    connection: sa.Connection, log: int, span: range, selection: Selection, others: Collection[str]
+) -> set[int]:
+    """Return the entries whose delivery has a selected state or one of ``others`` now."""
+    shared = build_selected_state_filter(selection)
+    conditions = [build_membership_filter(DELIVERY.c.state, others)]
+    conditions += [] if shared is None else [shared]
+    conditions += [~PACKAGE.c.accepted] if SelectedState.REFUSED in selection.states else []
+    query = (
+        sa.select(_E.leaf_index)
+        .join(PACKAGE, PACKAGE.c.id == _E.package_id)
+        .outerjoin(DELIVERY, DELIVERY.c.id == _E.delivery_id)
+        .where(_E.log == log, _E.leaf_index.between(span.start, span.stop - 1), sa.or_(*conditions))
+    )
+    return set(connection.scalars(query))
+
+
+def list_event_entries(
+    connection: sa.Connection, package_ids: Collection[UUID], events: Collection[LedgerEvent]
+) -> list[StoredLedgerEntry]:
+    """Return the entries in the logs that record one of some events for some packages, in order."""
     find = sa.func.instr if connection.dialect.name == "sqlite" else sa.func.pg_catalog.position
-    time = sa.func.substr(
-        c.leaf, find(c.leaf, key) + len(_TIME_KEY), _TIME_LENGTH, type_=sa.LargeBinary
+    markers = (sa.literal(f'"event":"{each}"'.encode(), sa.LargeBinary) for each in events)
+    query = sa.select(LEDGER_ENTRY).where(
+        build_id_filter(_E.package_id, package_ids),
+        sa.or_(*(find(_E.leaf, marker) > 0 for marker in markers)),
     )
-    low, high = (at.isoformat().encode()[:_TIME_LENGTH] for at in (since, until))
-    query = sa.select(sa.func.min(c.leaf_index), sa.func.max(c.leaf_index), sa.func.count()).where(
-        c.log == log, c.leaf_index >= start, c.leaf_index < stop, time >= low, time < high
-    )
-    first, last, count = connection.execute(query).one()
-    return EntryRange(first, last + 1, count) if count else EntryRange(stop, stop, 0)
+    found = (StoredLedgerEntry(**row._asdict()) for row in connection.execute(query))
+    return sorted(found, key=lambda entry: (entry.log, entry.leaf_index))
 
 
 def insert_export_entry(connection: sa.Connection, entry: SealedLedgerEntry) -> None:

@@ -28,6 +28,7 @@ from axis.store.bulk import (
     select_rows_by_ids,
 )
 from axis.store.deliveries import UNFINISHED_STATE_VALUES
+from axis.store.refused_claims import ClaimKind, find_claims
 from axis.store.tables.delivery import DELIVERY, PACKAGE
 from axis.store.tables.delivery_tracking import BODY_PURGE
 from axis.store.tables.reports import DOCUMENT_ANSWER
@@ -458,51 +459,47 @@ class LedgerEntryContext:
     address: str | None = None
     office_id: str | None = None
     state: str | None = None
+    subject: str | None = None
+    sender_office: str | None = None
+    system_id: str | None = None  #: the system that submitted the package
+    accepted: bool | None = None  #: None if the entry is not about a package
+    decided_at: datetime | None = None
+    priority: int | None = None
+    receiving_system: str | None = None
+    routed_at: datetime | None = None
+    status_code: str | None = None  #: the last status that the recipient has reported
+    claimed: Collection[str] = ()  #: the codes that a refused package names as recipients
 
 
 def find_entry_contexts(
-    connection: sa.Connection, package_ids: Collection[UUID]
+    connection: sa.Connection,
+    package_ids: Collection[UUID],
+    delivery_ids: Collection[UUID] | None = None,
 ) -> dict[object, LedgerEntryContext]:
-    """Return the package and delivery details needed to describe ledger entries.
-
-    The result is keyed by package ID or delivery ID.
-    """
-    packages = {
-        row.id: row
-        for row in connection.execute(
-            sa.select(
-                PACKAGE.c.id,
-                PACKAGE.c.kind,
-                PACKAGE.c.document_id,
-                PACKAGE.c.sign,
-                PACKAGE.c.sender,
-            ).where(PACKAGE.c.id.in_(package_ids))
-        )
-    }
+    """Return the details of some packages, and of some or all of their deliveries, by ID."""
+    p, d = PACKAGE.c, DELIVERY.c
+    names = ["kind", "document_id", "sign", "sender", "subject", "sender_office", "system_id"]
+    names += ["accepted", "decided_at", "priority"]
+    query = sa.select(p.id, *(p[name] for name in names)).where(build_id_filter(p.id, package_ids))
+    packages = {key: dict(zip(names, row, strict=True)) for key, *row in connection.execute(query)}
+    refused = [key for key, own in packages.items() if not own["accepted"]]
+    for key, claims in find_claims(connection, refused).items():
+        packages[key]["claimed"] = [name for kind, name in claims if kind is ClaimKind.RECIPIENT]
     contexts: dict[object, LedgerEntryContext] = {
-        package_id: LedgerEntryContext(
-            kind=row.kind, document_id=row.document_id, sign=row.sign, sender=row.sender
-        )
-        for package_id, row in packages.items()
+        key: LedgerEntryContext(**own) for key, own in packages.items()
     }
-    for row in connection.execute(
-        sa.select(
-            DELIVERY.c.id,
-            DELIVERY.c.package_id,
-            DELIVERY.c.address,
-            DELIVERY.c.office_id,
-            DELIVERY.c.state,
-        ).where(DELIVERY.c.package_id.in_(package_ids))
-    ):
-        package = packages[row.package_id]
+    columns = (d.id, d.package_id, d.address, d.office_id, d.state, d.system_id, d.routed_at)
+    column, ids = (d.package_id, package_ids) if delivery_ids is None else (d.id, delivery_ids)
+    query = sa.select(*columns, d.status_code).where(build_id_filter(column, ids))
+    for row in connection.execute(query):
         contexts[row.id] = LedgerEntryContext(
-            kind=package.kind,
-            document_id=package.document_id,
-            sign=package.sign,
-            sender=package.sender,
+            **packages.get(row.package_id, {}),
             address=row.address,
             office_id=row.office_id,
             state=str(row.state),
+            receiving_system=row.system_id,
+            routed_at=row.routed_at,
+            status_code=row.status_code,
         )
     return contexts
 

@@ -47,7 +47,7 @@ ARGUMENTS = {
     "search": "vpcp",
     "office search": "ubnd",
     "alert list": "--messages",
-    "audit export": "export --why x",
+    "audit export": "export.zip --why x",
     "audit report": "report.html --why x --from 2026-01-01 --until 2026-01-02",
     "audit readings": "--why x",
     "receipt get": "7816/VPCP-TTĐT",

@@ -19,6 +19,7 @@ from axis import errors
 from axis.commands.support.language import activate_language, translate
 from axis.formats.json_schema import build_schemas
 from axis.ledger.entry import LedgerLeaf
+from axis.services.audit.archive.page import render_verifier_page
 from cli import SUMMARIES
 from tests.project import catalogue
 from tests.project.limits import limits_page
@@ -161,6 +162,7 @@ def entry_schema_page() -> str:
 #: Committed files.
 PAGES: Final[Mapping[str, Callable[[], str]]] = {
     "docs/entry.v1.schema.json": entry_schema_page,
+    "docs/verify_audit.html": lambda: render_verifier_page().decode() + "\n",
     "docs/images/delivery-states.svg": draw_state_diagram,
     "docs/integrate/amqp.asyncapi.yaml": amqp_page,
 }

@@ -52,6 +52,7 @@ COSTLY = (
     "formats/test_table_limits.py",
     "operations/alerts/test_watch.py::test_an_alert_is_not_over",
     "project/test_structs.py",
+    "services/audit/test_audit_file.py",
     "services/audit/test_evidence_contents.py",
     "services/audit/test_export.py",
     "services/recovery/test_stop.py::test_no_log_gets_a_second_history",

@@ -3,17 +3,22 @@
 from __future__ import annotations
 
 import shlex
-from collections.abc import Mapping
-from dataclasses import dataclass
+from collections.abc import Mapping, Sequence
+from dataclasses import dataclass, replace
 from datetime import date, datetime, time, timedelta
 from enum import StrEnum
 from typing import Final
 
 from adapters.console.naming import get_current_directory
 from adapters.console.request import ConsoleRequest
+from adapters.console.selection import get_resolver
 from axis import VIETNAM_TIMEZONE
 from axis.directory.scope import ProvinceScope, build_province_scope, require_province
 from axis.errors import AxisError
+from axis.services.audit.archive.references import Reference, parse_references
+from axis.services.audit.rows import ExportFilter
+from axis.services.audit.selection import resolve_export_filter
+from axis.services.installation.resources import open_audit_database
 from axis.services.reports.periods import PeriodKind, ReportingPeriod, get_period_containing
 from axis.services.reports.statistics.feed import MAX_STATISTICS_DAYS
 
@@ -31,7 +36,7 @@ FORMATS: Final[Mapping[FileKind, tuple[str, ...]]] = {
     FileKind.REPORT: ("pdf", "xlsx"),
     FileKind.STATISTICS: ("xlsx", "csv"),
     FileKind.AUDIT_REPORT: ("pdf", "xlsx"),
-    FileKind.AUDIT_EXPORT: ("xlsx", "csv", "jsonl", "parquet"),
+    FileKind.AUDIT_EXPORT: ("zip", "xlsx", "csv", "jsonl", "parquet"),
 }
 GROUPINGS: Final[Mapping[FileKind, tuple[str, ...]]] = {
     FileKind.REPORT: ("auto", "province", "office", "level"),
@@ -40,7 +45,6 @@ GROUPINGS: Final[Mapping[FileKind, tuple[str, ...]]] = {
 MAX_DAYS: Final[Mapping[FileKind, int]] = {
     FileKind.STATISTICS: MAX_STATISTICS_DAYS,
     FileKind.AUDIT_REPORT: 366,
-    FileKind.AUDIT_EXPORT: 366,
 }
 MIN_REASON_LENGTH, MAX_REASON_LENGTH = 3, 500
 
@@ -57,6 +61,9 @@ class FileOrder:
     period: ReportingPeriod | None = None  #: set for a daily, weekly or monthly report
     by: str = ""
     why: str = ""
+    choice: ExportFilter | None = None  #: the rows of an audit export
+    after: Reference | None = None
+    references: Sequence[Reference] = ()
 
     @property
     def bounds(self) -> tuple[datetime, datetime]:
@@ -96,12 +103,19 @@ class FileOrder:
         elif self.kind is FileKind.AUDIT_REPORT:
             words = ["audit", "report", file, *days, "--why", self.why]
         else:
-            words = ["audit", "export", self.stem, "--format", self.form, *days]
-            words += ["--log", str(self.first.year), "--why", self.why]
+            words = ["audit", "export", *self._list_export_words(days), "--why", self.why]
         if self.scope:
-            option = "--branch" if self.kind is FileKind.AUDIT_EXPORT else "--province"
-            words += [option, self.scope.province.code]
+            words += ["--province", self.scope.province.code]
         return shlex.join(["axis", *words])
+
+    def _list_export_words(self, days: list[str]) -> list[str]:
+        words = [f"{self.stem}.zip"] if self.form == "zip" else [self.stem, "--format", self.form]
+        words += ["--after", self.after.name] if self.after else days
+        for name in {each.name for each in self.references} if not self.after else ():
+            words += ["--with", name]
+        for term in self.choice.selection.terms if self.choice else ():
+            words += [word for value in term.values for word in (f"--{term.name}", value)]
+        return words
 
 
 def read_file_order(visit: ConsoleRequest, kind: FileKind) -> FileOrder:
@@ -128,12 +142,37 @@ def read_file_order(visit: ConsoleRequest, kind: FileKind) -> FileOrder:
             by=by,
         )
     first, last = _require_date(visit, "from"), _require_date(visit, "until")
+    if kind is FileKind.AUDIT_EXPORT:
+        why = _require_reason(visit)
+        return _add_export_filter(
+            visit, FileOrder(kind=kind, form=form, first=first, last=last, scope=scope, why=why)
+        )
     if not 0 <= (last - first).days < MAX_DAYS[kind]:
         raise AxisError("download.period", days=MAX_DAYS[kind])
-    if kind is FileKind.AUDIT_EXPORT and first.year != last.year:
-        raise AxisError("download.two-years")
     why = "" if kind is FileKind.STATISTICS else _require_reason(visit)
     return FileOrder(kind=kind, form=form, first=first, last=last, scope=scope, by=by, why=why)
+
+
+def _add_export_filter(visit: ConsoleRequest, order: FileOrder) -> FileOrder:
+    """Resolve the fields of an audit export as its command resolves the same options."""
+    file, is_series = visit.files.get("earlier"), bool(visit.text("after"))
+    if (is_series and file is None) or (file and order.form != "zip"):
+        raise AxisError("download.earlier-file")
+    references = parse_references(file.name, file.content) if file else []
+    installation = visit.installation
+    with open_audit_database(installation.settings, installation.engine) as engine:
+        choice = resolve_export_filter(
+            replace(get_resolver(visit), engine=engine),
+            why=order.why,
+            who=visit.person.name,
+            since="" if is_series else str(order.first),
+            until="" if is_series else str(order.last),
+            provinces=[order.scope.province.code] if order.scope else [],
+            offices=visit.texts("office", most=255),
+            documents=visit.texts("document", most=255),
+        )
+    after = references[-1] if is_series else None
+    return replace(order, choice=choice, after=after, references=references)
 
 
 def _read_scope(visit: ConsoleRequest) -> ProvinceScope | None:

@@ -13,13 +13,12 @@ from adapters.console.naming import get_current_directory
 from adapters.console.request import ConsoleRequest
 from adapters.web.response import DownloadJob
 from axis.errors import AxisError
-from axis.services.audit.branch import build_province_branch
+from axis.services.audit.archive.create import create_audit_file
+from axis.services.audit.archive.plan import AuditOrder
 from axis.services.audit.export import export_audit_rows
 from axis.services.audit.export_source import ProgressCallback
 from axis.services.audit.period_report import create_audit_report
-from axis.services.audit.rows import ExportFilter
 from axis.services.installation.resources import open_audit_database
-from axis.services.ledger.gaps import list_period_logs
 from axis.services.reports.creation import create_period_report
 from axis.services.reports.rendering import ReportFormat
 from axis.services.reports.scope import ReportGrouping
@@ -27,7 +26,7 @@ from axis.services.reports.statistics.feed import Row, StatisticsGrouping, strea
 from axis.services.reports.statistics.files import write_statistics_file
 
 #: Maximum number of rows of the statistics and of an audit export.
-MAX_ROWS: Final = 50_000
+MAX_ROWS: Final = 100_000
 #: Maximum time to read the rows of these files. The supplied reverse proxy waits for 120 s.
 MAX_PREPARATION_S: Final = 100
 
@@ -124,31 +123,37 @@ def _write_audit_report(
 def _write_audit_export(
     visit: ConsoleRequest, order: FileOrder, path: Path, progress: ProgressCallback
 ) -> Path:
-    """Write the export with its signed manifest, and pack its folder into a ZIP file."""
-    folder, directory = path.with_name(order.stem), get_current_directory(visit)
-    branch = None
-    if order.scope is not None:
-        branch = build_province_branch(directory, order.scope, is_restricted=bool(visit.scope))
-    choice = ExportFilter(begin=order.first, end=order.last, branch=branch)
-    with open_audit_database(visit.installation.settings, visit.installation.engine) as engine:
-        logs = list_period_logs(engine, *choice.utc_bounds)
-        for log in logs or [order.first.year]:  # without a log, the export raises the error
-            export_audit_rows(
-                engine,
-                visit.installation.settings,
-                folder / str(log) if len(logs) > 1 else folder,
-                choice,
+    """Write the audit file, or an export in one format, whose folder is packed into a ZIP file."""
+    assert order.choice is not None  # noqa: S101  every order of this kind has one
+    settings, folder = visit.installation.settings, path.with_name(order.stem)
+    with open_audit_database(settings, visit.installation.engine) as engine:
+        if order.form == "zip":
+            wanted = AuditOrder(
+                choice=order.choice,
                 why=order.why,
-                form=order.form,
-                now=visit.now,
-                log=log,
-                lang=visit.lang,
                 who=visit.person.name,
+                lang=visit.lang,
+                after=order.after,
+                references=order.references,
                 max_rows=MAX_ROWS,
-                progress=progress,
-                # People open a workbook on its own, so its name must say what it is.
-                stem=folder.name if order.form == "xlsx" else "part",
             )
+            create_audit_file(engine, settings, path, wanted, now=visit.now, progress=progress)
+            return path
+        export_audit_rows(
+            engine,
+            settings,
+            folder,
+            order.choice,
+            why=order.why,
+            form=order.form,
+            now=visit.now,
+            lang=visit.lang,
+            who=visit.person.name,
+            max_rows=MAX_ROWS,
+            progress=progress,
+            # People open a workbook on its own, so its name must say what it is.
+            stem=folder.name if order.form == "xlsx" else "part",
+        )
     return Path(shutil.make_archive(str(folder), "zip", folder.parent, folder.name))
 
 

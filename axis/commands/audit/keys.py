@@ -1,19 +1,15 @@
-"""``axis audit init|key|verify``: create and print export keys, and verify an export."""
+"""``axis audit init|key``: create and print export keys."""
 
 from __future__ import annotations
-
-from pathlib import Path
 
 import click
 
 from axis.commands.support.language import translate
 from axis.commands.support.ledger_files import (
-    load_verifier_key,
     log_year_option,
-    print_gap,
     resolve_log_year,
 )
-from axis.commands.support.output import json_option, print_json_object, print_message, print_result
+from axis.commands.support.output import json_option, print_json_object, print_message
 from axis.commands.support.session import CommandSession
 
 
@@ -62,32 +58,3 @@ def key(session: CommandSession, log: int | None, as_json: bool) -> None:
         print_json_object({"name": vkey.name, "id": vkey.key_id.hex(), "key": str(vkey)})
     else:
         click.echo(str(vkey))
-
-
-@click.command
-@click.argument("folder", type=click.Path(exists=True, file_okay=False, path_type=Path))
-@click.option(
-    "--key", required=True, help="Verification key of the export, or a file that contains the key."
-)
-@json_option
-def verify(folder: Path, key: str, as_json: bool) -> None:
-    """Verify the signature and file integrity of an audit export.
-
-    \b
-    Examples:
-      axis audit verify h1 --key export.vkey
-      axis audit verify h1 --key export.vkey --json
-    """
-    from axis.services.audit.manifest import verify_export
-
-    manifest = verify_export(folder, load_verifier_key(key))
-    for gap in manifest.gaps:
-        print_gap(gap)
-    if as_json:
-        print_json_object({"good": True, "rows": manifest.rows, "origin": manifest.origin})
-    else:
-        print_result(
-            "the export is valid: {rows} rows from {origin}",
-            rows=manifest.rows,
-            origin=manifest.origin,
-        )

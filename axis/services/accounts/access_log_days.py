@@ -161,18 +161,22 @@ def _hash_entries(records: Iterable[AccessLogEntry]) -> str:
     """
     hasher = hashlib.sha256()
     for record in records:
-        fields = [
-            str(record.id),
-            record.at.isoformat(timespec="microseconds"),
-            record.who,
-            record.action,
-            str(record.package_id or ""),
-            record.criteria,
-            record.words,
-            record.why or "",
-        ]
-        hasher.update(encode_canonical(fields) + b"\n")
+        hasher.update(encode_canonical(list_access_fields(record)) + b"\n")
     return hasher.hexdigest()
+
+
+def list_access_fields(record: AccessLogEntry) -> list[str]:
+    """Return the fields of an access log entry as its daily digest covers them."""
+    return [
+        str(record.id),
+        record.at.isoformat(timespec="microseconds"),
+        record.who,
+        record.action,
+        str(record.package_id or ""),
+        record.criteria,
+        record.words,
+        record.why or "",
+    ]
 
 
 def _append_ledger_entry(

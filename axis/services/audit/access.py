@@ -13,7 +13,7 @@ from __future__ import annotations
 from collections.abc import Mapping
 from dataclasses import dataclass
 from datetime import datetime
-from uuid import NAMESPACE_URL, uuid5
+from uuid import NAMESPACE_URL, UUID, uuid5
 
 import sqlalchemy as sa
 
@@ -87,8 +87,8 @@ def record_audit_export(
     digest: bytes,
     facts: Mapping[str, str | int],
     now: datetime,
-) -> None:
-    """Record in the ledger that an auditor received an export.
+) -> UUID:
+    """Record in the ledger that an auditor received an export, and return the entry's id.
 
     The operation is idempotent.
 
@@ -110,4 +110,5 @@ def record_audit_export(
         why=auditor.why,
         facts={"sha256": digest.hex(), **facts},
     )
-    insert_export_entry(connection, sealer.seal(entry))
+    insert_export_entry(connection, sealed := sealer.seal(entry))
+    return sealed.entry_id

@@ -20,20 +20,27 @@ from axis.directory.snapshot import Directory
 from axis.durable import replace_durably, write_durably
 from axis.errors import AxisError, Lang
 from axis.ledger.canonical import encode_canonical
-from axis.ledger.gap import GapStatement
 from axis.ledger.note import VerifierKey
 from axis.services.accounts.access_log import DocumentAccess, record_access
-from axis.services.audit.access import authorize_auditor, create_export_sealer, record_audit_export
+from axis.services.audit.access import (
+    AuditorIdentity,
+    authorize_auditor,
+    create_export_sealer,
+    record_audit_export,
+)
 from axis.services.audit.branch import build_directory_branch
 from axis.services.audit.export_source import (
     ProgressCallback,
-    iter_entry_ranges,
-    iter_matching_rows,
+    check_row_limit,
+    iter_batches,
+    load_signed_logs,
+    locate_period,
 )
 from axis.services.audit.export_xlsx import describe_selection
 from axis.services.audit.formats import EXPORT_WRITERS, ExportLayout
 from axis.services.audit.labels import add_readable_columns
 from axis.services.audit.manifest import (
+    MANIFEST_FILE,
     MANIFEST_KIND,
     ExportFile,
     ExportManifest,
@@ -42,10 +49,12 @@ from axis.services.audit.manifest import (
     sign_manifest,
 )
 from axis.services.audit.rows import ExportFilter, ExportRow
+from axis.services.audit.selection import describe_filter, name_filter, record_filter
+from axis.services.audit.texts import say
 from axis.services.ledger.checkpoints import require_latest_checkpoint, resolve_period_log
 from axis.services.ledger.gaps import list_gaps
 from axis.settings import Settings
-from axis.store.checkpoints import find_first_checkpoint_above
+from axis.store.checkpoints import SignedCheckpoint, find_first_checkpoint_above
 from axis.store.directory import load_directory
 from axis.store.engine import transaction
 from axis.structs import prepare_struct_type
@@ -58,15 +67,14 @@ class _ExportProgress(msgspec.Struct, frozen=True):
     files: list[ExportFile]
     size: int | None = None  #: size of the checkpoint; None: the latest checkpoint
     lang: Lang | None = None  #: see :class:`ExportLayout`
+    sizes: dict[int, int] = {}  #: the size of each log, if there are several
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class _ExportParameters:
     """The parameters of an export."""
 
-    log: int
-    size: int  #: size of the checkpoint that the export is based on
-    root: bytes
+    checkpoints: Sequence[SignedCheckpoint]  #: one for each log that is read, oldest first
     choice: ExportFilter
     format: str  #: a key of ``EXPORT_WRITERS``
     part_rows: int
@@ -77,8 +85,8 @@ class _ExportParameters:
     @property
     def identity(self) -> str:
         """A hash of the parameters, used to recognise an interrupted export."""
-        choice = _describe_filter(self.choice)
-        fields = [self.log, self.size, self.root.hex(), choice, self.format, self.part_rows]
+        logs = [value for c in self.checkpoints for value in (c.log, c.size, c.root.hex())]
+        fields = [*logs, record_filter(self.choice), self.format, self.part_rows]
         return hashlib.sha256(encode_canonical(fields)).hexdigest()
 
 
@@ -119,7 +127,7 @@ def export_audit_rows(
         why: the reason, for the ledger.
         form: a key of ``EXPORT_WRITERS``.
         now: the current time.
-        log: year of the log; default: that of the period's last day, or else the newest.
+        log: the number of the only log to read; default: all that have entries of the period.
         part_rows: the maximum number of rows per file.
         branch: an office code, to select the rows of that office and its subordinates.
         branch_at: the time at which membership of the branch is determined; default: ``now``.
@@ -135,7 +143,7 @@ def export_audit_rows(
         AxisError: ``audit.no-reason``: no reason is given.
         AxisError: ``ledger.no-checkpoint``: nothing is signed yet.
         OfficeUnknownError: no office has the code of the branch.
-        AxisError: ``audit.other-export``: the folder holds another export.
+        AxisError: ``audit.other-export``: the folder holds a finished export, or another one.
         AxisError: ``export.too-large``: more than ``max_rows`` rows match.
         AxisError: ``ledger.entry-malformed``: a stored entry was modified.
         AxisError: a key cannot be used.
@@ -143,28 +151,16 @@ def export_audit_rows(
     # 1. Authorise the auditor and log the access before reading anything, and select the rows.
     with transaction(engine) as connection:
         auditor = authorize_auditor(connection, settings.audit, why, who=who)
-        year = resolve_period_log(connection, log, choice.end)
         directory = load_directory(connection)
-        earlier = _read_progress(folder)
-        checkpoint = require_latest_checkpoint(connection, year)
-        if earlier and earlier.size:  # the ledger may have grown since the interruption
-            begun_at = find_first_checkpoint_above(connection, year, earlier.size - 1)
-            checkpoint = begun_at or checkpoint
+    earlier = _read_progress(folder)
     if branch is not None:
         offices = build_directory_branch(directory, branch, branch_at or now, as_of=as_of)
         choice = replace(choice, branch=offices)
-    access = DocumentAccess(
-        who=auditor.who,
-        action="audit export",
-        text=choice.document or "",
-        criteria=sorted(_describe_filter(choice)),
-        why=why,
-    )
-    record_access(engine, None, access, now=now)
+    log_export_access(engine, auditor, choice, now=now)
+    checkpoints, unsigned = _choose_checkpoints(engine, choice, log, earlier, now)
+    last = checkpoints[-1]
     parameters = _ExportParameters(
-        log=year,
-        size=checkpoint.size,
-        root=checkpoint.root,
+        checkpoints=checkpoints,
         choice=choice,
         format=form,
         part_rows=part_rows,
@@ -172,28 +168,39 @@ def export_audit_rows(
         max_rows=max_rows,
         stem=stem,
     )
-    signer, sealer = load_export_signer(settings, year, engine), create_export_sealer(settings)
+    signer, sealer = load_export_signer(settings, last.log, engine), create_export_sealer(settings)
     # 2. Resume an interrupted run of the same export; complete parts are kept.
     if earlier and earlier.identity != parameters.identity:
-        raise AxisError("audit.other-export", folder=str(folder))
+        raise _build_occupied_error(folder, "other-export")
     folder.mkdir(parents=True, exist_ok=True)
     files = earlier.files if earlier else []
     # 3. Write the parts; after a crash, the last, incomplete part is written again.
-    rows = _iter_rows(engine, directory, parameters, files[-1].until if files else 0, progress)
+    start = (files[-1].log or last.log, files[-1].until) if files else (0, 0)
+    rows = _iter_rows(engine, directory, parameters, start, progress)
     gaps = tuple(list_gaps(engine))
-    layout = _build_layout(parameters, settings.console.operator, gaps)
+    notes = describe_selection(
+        choice,
+        operator=settings.console.operator,
+        checkpoints=checkpoints,
+        filters=describe_filter(name_filter(choice, directory, now)),
+        lang=parameters.lang or lang,
+    )
+    notes += [gap.describe().in_language(parameters.lang or lang) for gap in gaps]
+    layout = ExportLayout(lang=parameters.lang, notes=notes)
     _write_part_files(rows, parameters, layout, folder, files)
     # 4. Write and sign the manifest.
     manifest = ExportManifest(
         kind=MANIFEST_KIND,
         origin=signer.verifier.name.removesuffix("/export"),
-        size=parameters.size,
-        root=parameters.root.hex(),
-        choice=_describe_filter(parameters.choice),
+        size=last.size,
+        root=last.root.hex(),
+        choice=record_filter(choice) | ({"log": str(log)} if log else {}),
         format=parameters.format,
         rows=sum(file.rows for file in files),
         files=files,
         gaps=gaps,
+        logs=tuple(each.log for each in checkpoints),
+        unsigned=unsigned,
     )
     digest = sign_manifest(folder, manifest, signer)
     # 5. Record it; repeating the same export does not add a second entry.
@@ -205,20 +212,42 @@ def export_audit_rows(
     return AuditExport(manifest, signer.verifier)
 
 
-def _build_layout(
-    parameters: _ExportParameters, operator: str, gaps: Sequence[GapStatement]
-) -> ExportLayout:
-    if parameters.lang is None:
-        return ExportLayout(lang=None)
-    notes = describe_selection(
-        parameters.choice,
-        operator=operator,
-        log=parameters.log,
-        size=parameters.size,
-        lang=parameters.lang,
+def log_export_access(
+    engine: sa.Engine, auditor: AuditorIdentity, choice: ExportFilter, *, now: datetime
+) -> None:
+    """Write the access log entry of an export, which names the documents of its filter."""
+    named = (term.values for term in choice.selection.terms if term.name == "document")
+    access = DocumentAccess(
+        who=auditor.who,
+        action="audit export",
+        text=choice.document or "",
+        names=next(named, ()),
+        criteria=sorted(record_filter(choice)),
+        why=auditor.why,
     )
-    notes += [gap.describe().in_language(parameters.lang) for gap in gaps]
-    return ExportLayout(lang=parameters.lang, notes=notes)
+    record_access(engine, None, access, now=now)
+
+
+def _choose_checkpoints(
+    engine: sa.Engine,
+    choice: ExportFilter,
+    log: int | None,
+    earlier: _ExportProgress | None,
+    now: datetime,
+) -> tuple[list[SignedCheckpoint], int]:
+    """Return the checkpoints of the logs to read, and the period's entries that are unsigned."""
+    signed, unsigned = load_signed_logs(engine, choice, now)
+    sizes = {number: checkpoint.size for number, checkpoint in signed.items()}
+    logs = [n for n, found in locate_period(engine, sizes, choice, None).items() if found.spans]
+    with transaction(engine) as connection:
+        if log or not logs:
+            logs = [resolve_period_log(connection, log, choice.end)]
+        if earlier and earlier.size:  # the ledger may have grown since the interruption
+            begun = earlier.sizes or {logs[-1]: earlier.size}
+            found = [find_first_checkpoint_above(connection, n, k - 1) for n, k in begun.items()]
+            if all(found):
+                return list(filter(None, found)), unsigned
+        return [signed.get(n) or require_latest_checkpoint(connection, n) for n in logs], unsigned
 
 
 def _write_part_files(
@@ -232,20 +261,21 @@ def _write_part_files(
 
     Each file is appended to ``files`` as soon as it is complete.
     """
-    start = files[-1].until if files else 0
-    while start < parameters.size:
+    sizes = {each.log: each.size for each in parameters.checkpoints}
+    end = max(sizes.items())
+    while not files or (files[-1].log or end[0], files[-1].until) < end:
         name = f"{parameters.stem}-{len(files):05}.{parameters.format}"
         counter = _RowCounter(islice(source, parameters.part_rows))
         EXPORT_WRITERS[parameters.format](folder / f".{name}", counter, layout)
         if not counter.count and files:
             (folder / f".{name}").unlink()
             return
-        start = counter.last + 1 if counter.count == parameters.part_rows else parameters.size
+        log, until = counter.next if counter.count == parameters.part_rows else end
         replace_durably(folder / f".{name}", folder / name)
         digest = hash_file(folder / name)
-        files.append(ExportFile(name=name, rows=counter.count, sha256=digest, until=start))
+        files.append(ExportFile(name=name, rows=counter.count, sha256=digest, until=until, log=log))
         state = _ExportProgress(
-            identity=parameters.identity, files=files, size=parameters.size, lang=layout.lang
+            identity=parameters.identity, files=files, size=end[1], lang=layout.lang, sizes=sizes
         )
         write_durably(folder / _PROGRESS_FILE, msgspec.json.encode(state))
 
@@ -256,12 +286,12 @@ class _RowCounter:
     def __init__(self, rows: Iterator[ExportRow]) -> None:
         self._rows = rows
         self.count = 0
-        self.last = 0
+        self.next = 0, 0  #: the log and the index after the last row
 
     def __iter__(self) -> Iterator[ExportRow]:
         for row in self._rows:
             self.count += 1
-            self.last = int(row["index"] or 0)
+            self.next = int(row["log"] or 0), int(row["index"] or 0) + 1
             yield row
 
 
@@ -269,22 +299,20 @@ def _iter_rows(
     engine: sa.Engine,
     directory: Directory,
     parameters: _ExportParameters,
-    start: int,
+    start: tuple[int, int],
     progress: ProgressCallback,
 ) -> Iterator[ExportRow]:
-    """Yield the rows of an export from the ledger index ``start``."""
+    """Yield the rows of an export from a log and index on."""
     choice, lang, limit = parameters.choice, parameters.lang, parameters.max_rows
-    ranges, matches = [], 0
-    for found in iter_entry_ranges(engine, parameters.log, start, parameters.size, choice):
-        ranges.append(found)
-        matches += found.matches
-        progress(0, max(matches, 1))
-        if limit is not None and matches > limit and choice.is_period_only:
-            raise AxisError("export.too-large", limit=limit)
-    rows = iter_matching_rows(engine, parameters.log, ranges, choice, progress)
-    for count, row in enumerate(rows, start=1):
-        if limit is not None and count > limit:
-            raise AxisError("export.too-large", limit=limit)
+    sizes = {each.log: each.size for each in parameters.checkpoints if each.log >= start[0]}
+    spans = (
+        (log, range(max(span.start, start[1] if log == start[0] else 0), span.stop))
+        for log, found in locate_period(engine, sizes, choice, limit).items()
+        for span in found.spans
+    )
+    batches = iter_batches(engine, spans, choice, progress)
+    for count, row in enumerate((step.row for _, steps in batches for step in steps), start=1):
+        check_row_limit(count, limit)
         yield add_readable_columns(row, directory, lang) if lang else row
 
 
@@ -293,21 +321,13 @@ def _read_progress(folder: Path) -> _ExportProgress | None:
     path = folder / _PROGRESS_FILE
     if path.exists():
         return msgspec.json.decode(path.read_bytes(), type=prepare_struct_type(_ExportProgress))
+    if (folder / MANIFEST_FILE).exists():
+        raise _build_occupied_error(folder, "finished-export")
     if any(folder.glob("part-*")):
-        raise AxisError("audit.other-export", folder=str(folder))
+        raise _build_occupied_error(folder, "other-export")
     return None
 
 
-def _describe_filter(choice: ExportFilter) -> dict[str, str]:
-    criteria = {
-        "offices": ",".join(sorted(choice.offices)),
-        "branch": str(choice.branch or ""),
-        "begin": str(choice.begin or ""),
-        "end": str(choice.end or ""),
-        "time_zone": "UTC+7" if choice.begin or choice.end else "",
-        "document": choice.document or "",
-        "kind": choice.kind or "",
-        "event": choice.event or "",
-        "state": choice.state or "",
-    }
-    return {name: value for name, value in criteria.items() if value}
+def _build_occupied_error(folder: Path, content: str) -> AxisError:
+    text = say(content)
+    return AxisError("audit.other-export", folder=str(folder), what_en=text.en, what_vi=text.vi)

@@ -7,10 +7,12 @@ from datetime import datetime
 from pathlib import Path
 from typing import Final
 
+from axis.bilingual import BilingualText
 from axis.errors import Lang
 from axis.formats.writing import create_workbook, write_sheet
-from axis.services.audit.labels import describe_value
 from axis.services.audit.rows import ExportFilter, ExportRow
+from axis.services.audit.texts import describe_period, say
+from axis.store.checkpoints import SignedCheckpoint
 from axis.trust.weaknesses import mark_sender
 
 #: The columns that are printed, with their English and Vietnamese headings and their widths.
@@ -77,35 +79,15 @@ def _iter_cells(rows: Iterable[ExportRow], lang: Lang) -> Iterator[list[object]]
 
 
 def describe_selection(
-    choice: ExportFilter, *, operator: str, log: int, size: int, lang: Lang
+    choice: ExportFilter,
+    *,
+    operator: str,
+    checkpoints: Sequence[SignedCheckpoint],
+    filters: BilingualText,
+    lang: Lang,
 ) -> list[str]:
     """Return the lines that tell a reader which rows an export contains."""
-
-    def say(vi: str, en: str) -> str:
-        return vi if lang == "vi" else en
-
-    period = []
-    if choice.begin:
-        period.append(say("từ 00:00 ngày ", "from 00:00 on ") + f"{choice.begin:%d/%m/%Y}")
-    if choice.end:
-        period.append(say("đến hết ngày ", "to the end of ") + f"{choice.end:%d/%m/%Y}")
-    days = " ".join(period) or say("không giới hạn", "not limited")
-    criteria = {
-        say("Đơn vị vận hành Trục", "Operator"): operator,
-        say("Cơ quan và các đơn vị trực thuộc", "Office and its subordinates"): (
-            choice.branch and f"{choice.branch.name} ({choice.branch.code})"
-        ),
-        say("Cơ quan", "Offices"): ", ".join(sorted(choice.offices)),
-        say("Văn bản", "Document"): choice.document,
-        say("Loại thông điệp", "Message type"): describe_value("kind", choice.kind, lang),
-        say("Sự kiện", "Event"): describe_value("event", choice.event, lang),
-        say("Trạng thái", "State"): describe_value("state", choice.state, lang),
-    }
-    return [
-        say(f"Thời gian: {days} (giờ Việt Nam, UTC+7)", f"Period: {days} (Vietnam time, UTC+7)"),
-        *(f"{name}: {value}" for name, value in criteria.items() if value),
-        say(
-            f"Nguồn: sổ cái năm {log}, điểm kiểm tra số {size}",
-            f"Source: the ledger of {log}, checkpoint {size}",
-        ),
-    ]
+    lines = [describe_period(*choice.time_bounds), say("filters", filters=filters)]
+    lines = lines[: 1 + bool(filters.en)]
+    lines += [say("source", log=each.log, size=str(each.size)) for each in checkpoints]
+    return [*filter(None, [operator]), *(line.in_language(lang) for line in lines)]

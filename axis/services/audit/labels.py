@@ -149,13 +149,13 @@ def describe_value(column: str, value: str | None, lang: Lang) -> str | None:
 def add_readable_columns(row: ExportRow, directory: Directory, lang: Lang) -> ExportRow:
     """Return an export row with its readable columns. Offices are named as of the row's time."""
     at = datetime.fromisoformat(str(row["time"]))
-    served_code, served_name = _identify_office(directory, row["served"], at)
+    served_code, served_name = identify_office(directory, row["served"], at)
     return row | {
         "local_time": at.astimezone(VIETNAM_TIMEZONE).isoformat(" ", "seconds")[:19],
         "event_label": describe_value("event", row["event"], lang),
         "kind_label": describe_value("kind", row["kind"], lang),
-        "sender_name": _identify_office(directory, row["sender"], at)[1],
-        "recipient_name": _identify_office(directory, row["recipient"], at)[1],
+        "sender_name": identify_office(directory, row["sender"], at)[1],
+        "recipient_name": identify_office(directory, row["recipient"], at)[1],
         "served_code": served_code,
         "served_name": served_name,
         "state_label": describe_value("state", row["state"], lang),
@@ -165,7 +165,7 @@ def add_readable_columns(row: ExportRow, directory: Directory, lang: Lang) -> Ex
     }
 
 
-def _identify_office(
+def identify_office(
     directory: Directory, id_or_code: str | int | None, at: datetime
 ) -> tuple[str | None, str | None]:
     """Return an office's code and name. A closed office has its last code and name."""

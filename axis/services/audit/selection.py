@@ -1,74 +1,183 @@
-"""Check the filter of an audit export, so that a mistyped one does not sign an empty export."""
+"""Resolve what an auditor has typed into the filter of an export, and describe such a filter."""
 
 from __future__ import annotations
 
+from collections.abc import Mapping, Sequence
 from dataclasses import replace
+from datetime import date, datetime, time, timedelta
 from typing import Final
 
-import sqlalchemy as sa
-
+from axis import VIETNAM_TIMEZONE
 from axis.bilingual import BilingualText
+from axis.delivery.selection import STATE_ALIASES, SelectedState
 from axis.delivery.states import DeliveryState
-from axis.directory.codes import list_code_spellings
-from axis.errors import AxisError
-from axis.formats.spelling import get_number_key
+from axis.directory.scope import build_province_scope, require_province
+from axis.directory.selection import expand_with_subordinates
+from axis.directory.snapshot import Directory
 from axis.ledger.events import LedgerEvent
 from axis.services.audit.access import authorize_auditor
-from axis.services.audit.rows import ExportFilter, get_event_name
-from axis.services.documents.reading import find_packages_by_id_or_name
-from axis.services.search.selection import SelectionResolver, require_known_value
+from axis.services.audit.branch import (
+    DirectoryBranch,
+    build_directory_branch,
+    build_province_branch,
+)
+from axis.services.audit.labels import identify_office
+from axis.services.audit.rows import ExportFilter, get_event_name, list_values
+from axis.services.search.selection import SelectionResolver, parse_period, require_known_value
 from axis.store.engine import transaction
+from axis.store.exports import find_document_package_ids
 from axis.store.packages import select_package_kinds
 
-_EVENT: Final = BilingualText(en="event", vi="sự kiện")
-_STATE: Final = BilingualText(en="state", vi="trạng thái")
-_TYPE: Final = BilingualText(
-    en="message type among the packages", vi="loại thông điệp trong số các gói tin"
-)
+#: The parts of a filter, by their keys in a manifest.
+FILTER_LABELS: Final = {
+    "offices": BilingualText(en="office", vi="cơ quan"),
+    "branch": BilingualText(en="office with its subordinates", vi="cơ quan và đơn vị trực thuộc"),
+    "sender": BilingualText(en="sender", vi="nơi gửi"),
+    "address": BilingualText(en="recipient", vi="nơi nhận"),
+    "document": BilingualText(en="document", vi="văn bản"),
+    "system_id": BilingualText(en="system", vi="hệ thống"),
+    "urgency": BilingualText(en="urgency", vi="độ khẩn"),
+    "kind": BilingualText(en="message type", vi="loại thông điệp"),
+    "event": BilingualText(en="event", vi="sự kiện"),
+    "state": BilingualText(en="state", vi="trạng thái"),
+    "log": BilingualText(en="log", vi="sổ"),
+}
+_TERM_KEYS: Final = {"office": "offices", "states": "state"}
+_SHARED_STATES: Final = (*SelectedState, *STATE_ALIASES)
 
 
 def resolve_export_filter(
-    resolver: SelectionResolver, typed: ExportFilter, *, why: str
+    resolver: SelectionResolver,
+    *,
+    why: str,
+    who: str | None = None,
+    since: str = "",
+    until: str = "",
+    branch_at: tuple[datetime, str] | None = None,
+    **typed: Sequence[str],
 ) -> ExportFilter:
-    """Authorise the auditor, and return a filter with the values that the rows have.
+    """Authorise the auditor, and return the filter for what was typed.
+
+    Args:
+        resolver: resolves the names, within what the account may read.
+        why: the reason for the export.
+        who: the auditor's console account; default: the operating system account.
+        since: the start of the period.
+        until: its end.
+        branch_at: the time of the hierarchy for ``branch``, also as it was typed.
+        typed: the parts of a selection, and ``provinces``, ``kinds`` and ``events``.
 
     Raises:
         AxisError: the account is not authorised, or a value names nothing.
     """
-    kind, event, state, document = typed.kind, typed.event, typed.state, typed.document
+
+    def choose(key: str, texts: Sequence[str], known: Sequence[str]) -> list[str]:
+        return sorted({require_known_value(FILTER_LABELS[key], text, known) for text in texts})
+
     with transaction(resolver.engine) as connection:
-        authorize_auditor(connection, resolver.settings.audit, why)
-        if kind is not None:
-            kinds = sorted(select_package_kinds(connection))
-            kind = require_known_value(_TYPE, kind, kinds)
-        if document is not None:
-            document = _find_exported_name(connection, document)
-    if event is not None:
-        event = require_known_value(_EVENT, event, [get_event_name(each) for each in LedgerEvent])
-    if state is not None:
-        state = require_known_value(_STATE, state, [*DeliveryState, "delivered"])
-    codes: set[str] = set()
-    for text in typed.offices:
-        directory = resolver.load_directory()
-        records = (directory.get_record(each.office_id) for each in resolver.find_offices([text]))
-        own = [fact.code for record in records if record for fact in record.codes]
-        for code in sorted(own, key=lambda code: code != text):
-            codes |= set() if list_code_spellings(code) & codes else {code}
-    return replace(
-        typed,
-        offices=frozenset(codes),
-        document=document,
-        kind=kind,
-        event=event,
-        state=DeliveryState.CONFIRMED.value if state == "delivered" else state,
+        if authorize_auditor(connection, resolver.settings.audit, why, who=who).user:
+            resolver.unrouted = []  # they have no entries, and the role cannot read them
+        kinds = sorted(select_package_kinds(connection)) if typed.get("kinds") else []
+    kinds = choose("kind", typed.pop("kinds", ()), kinds)
+    events = choose("event", typed.pop("events", ()), list(map(get_event_name, LedgerEvent)))
+    states = choose("state", typed.pop("states", ()), [*_SHARED_STATES, *DeliveryState])
+    branch = _resolve_branch(
+        resolver, typed.pop("branch", ()), typed.pop("provinces", ()), branch_at
+    )
+    shared = [state for state in states if state in _SHARED_STATES]
+    selection = resolver.resolve(since="", until="", states=shared, **typed)
+    if selection.package_ids is not None:
+        with transaction(resolver.engine) as connection:
+            ids = find_document_package_ids(connection, selection.package_ids)
+        selection = replace(selection, package_ids=ids)
+    begin, end = parse_period(since, until, resolver.now)
+    return ExportFilter(
+        selection=selection,
+        branch=branch,
+        begin=begin and _simplify_bound(begin, days=0),
+        end=end and _simplify_bound(end, days=1),
+        kind=kinds or None,
+        event=events or None,
+        state=[state for state in states if state not in shared] or None,
+        scope=resolver.scope,
     )
 
 
-def _find_exported_name(connection: sa.Connection, text: str) -> str:
-    """Return the number or DocumentId that a text stands for, as it is stored."""
-    found = find_packages_by_id_or_name(connection, text.strip())
-    names = [name for package in found for name in (package.document_id, package.sign) if name]
-    if not names:
-        raise AxisError("document.unknown", name=text)
-    same = (name for name in names if get_number_key(name) == get_number_key(text))
-    return text if text in names else next(same, names[0])
+def _resolve_branch(
+    resolver: SelectionResolver,
+    branches: Sequence[str],
+    provinces: Sequence[str],
+    as_of: tuple[datetime, str] | None,
+) -> DirectoryBranch | None:
+    """Return the offices under some others. Without a time, former subordinates count too."""
+    if not branches and not provinces:
+        return None
+    directory, now, ids = resolver.load_directory(), resolver.now, set[str]()
+    tops = resolver.find_offices(branches, at=as_of[0] if as_of else None, is_top=True)
+    for top in tops if as_of else ():
+        ids |= build_directory_branch(directory, top.code, as_of[0] if as_of else now).office_ids
+    ids.update(() if as_of else expand_with_subordinates(directory, [t.office_id for t in tops]))
+    for top in resolver.find_offices(provinces, at=now, is_top=True):
+        tops.append(require_province(directory, top.code, now))
+        scope = build_province_scope(directory, tops[-1].office_id, now)
+        ids |= build_province_branch(directory, scope).office_ids
+    return DirectoryBranch(
+        code=",".join(top.code for top in tops),
+        name=", ".join(top.name for top in tops),
+        as_of=as_of[1] if as_of else "",
+        office_ids=frozenset(ids),
+        directory=directory,
+    )
+
+
+def _simplify_bound(at: datetime, *, days: int) -> date:
+    """Return a bound as a day if it is at midnight, as manifests have always stated it."""
+    local = at.astimezone(VIETNAM_TIMEZONE)
+    return local.date() - timedelta(days=days) if local.time() == time() else local
+
+
+def record_filter(choice: ExportFilter) -> dict[str, str]:
+    """Return the parts of a filter that are set, with values that select the same again."""
+    criteria = {
+        "offices": ",".join(sorted(choice.offices)),
+        "branch": str(choice.branch or ""),
+        "begin": str(choice.begin or ""),
+        "end": str(choice.end or ""),
+        "time_zone": "UTC+7" if choice.begin or choice.end else "",
+        "document": choice.document or "",
+        **{
+            name: ",".join(list_values(getattr(choice, name)))
+            for name in ("kind", "event", "state")
+        },
+    }
+    for name, values, _, _ in choice.selection.terms:
+        key = _TERM_KEYS.get(name, name)
+        criteria[key] = ",".join(filter(None, (criteria.get(key), *sorted(values))))
+    return {name: value for name, value in criteria.items() if value}
+
+
+def name_filter(choice: ExportFilter, directory: Directory, now: datetime) -> dict[str, str]:
+    """Return the parts of a filter for readers, without its period."""
+    named = {
+        k: v.replace(",", ", ") for k, v in record_filter(choice).items() if k in FILTER_LABELS
+    }
+    for key in named.keys() & {"offices", "sender", "address"}:
+        codes = named[key].split(", ")
+        names = (identify_office(directory, code, now)[1] or "–" for code in codes)
+        named[key] = ", ".join(map("{} ({})".format, names, codes))
+    if "document" in named:
+        named["document"] = record_filter(choice)["document"]
+    if branch := choice.branch:
+        named["branch"] = f"{branch.name} ({branch.code}) {branch.as_of}".strip()
+    return named
+
+
+def describe_filter(parts: Mapping[str, str]) -> BilingualText:
+    """Return the parts of a filter as one line in each language."""
+    labels = [
+        (FILTER_LABELS.get(key, BilingualText(en=key, vi=key)), v) for key, v in parts.items()
+    ]
+    return BilingualText(
+        en="; ".join(f"{label.en}: {value}" for label, value in labels),
+        vi="; ".join(f"{label.vi}: {value}" for label, value in labels),
+    )

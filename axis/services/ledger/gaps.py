@@ -11,7 +11,7 @@ import sqlalchemy as sa
 from axis.ledger.checkpoint import Checkpoint
 from axis.ledger.entry import LedgerLeaf, StoredLedgerEntry, parse_leaf
 from axis.ledger.gap import GapStatement, read_gap
-from axis.ledger.logs import get_log_year, get_segment, parse_log_number
+from axis.ledger.logs import get_segment, parse_log_number
 from axis.ledger.merkle import build_inclusion_proof, hash_leaf, verify_inclusion
 from axis.ledger.tiles import TILE_WIDTH, LedgerTile, TileNodes, parse_bundle
 from axis.services.ledger.rollback import find_first_open_log, find_stop, list_open_contradictions
@@ -53,16 +53,6 @@ def read_published_gap(source: TileSource, checkpoint: Checkpoint) -> GapStateme
     """Return the gap with which a published log begins, if it does."""
     log = parse_log_number(checkpoint.origin)
     return read_gap(read_first_leaf(source, checkpoint), log) if get_segment(log) else None
-
-
-def list_period_logs(engine: sa.Engine, since: datetime, until: datetime) -> list[int]:
-    """Return the logs of a period's years, with its bounds in UTC. A gap adds a log to a year.
-
-    The first hours of 1 January in Vietnam are in the previous year's log.
-    """
-    years = range(since.year, until.year + 1)
-    with open_read_connection(engine) as connection:
-        return [log for log in list_logs(connection) if get_log_year(log) in years]
 
 
 def list_other_logs(engine: sa.Engine, log: int) -> list[int]:

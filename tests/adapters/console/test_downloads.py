@@ -53,7 +53,7 @@ FILES = (
     ),
     *({"file": "statistics", "format": form} for form in ("csv", "xlsx")),
     *({"file": "audit-report", "format": form} for form in ("pdf", "xlsx")),
-    *({"file": "audit-export", "format": form} for form in ("csv", "jsonl", "xlsx")),
+    *({"file": "audit-export", "format": form} for form in ("zip", "jsonl", "xlsx")),
 )
 
 
@@ -212,8 +212,7 @@ def test_wrong_input_returns_to_its_form(console: AdminConsole) -> None:
         ("statistics", {"from": "2020-01-01", "until": "2020-02-01"}, "download.period"),
         ("audit-report", {"until": "2020-01-01"}, "download.period"),
         ("audit-report", {"why": " "}, "http.parameter"),
-        ("audit-export", {"from": "2020-12-31", "until": "2021-01-01"}, "download.two-years"),
-        ("audit-export", {"from": "2020-01-01", "until": "2020-01-01"}, "ledger.no-checkpoint"),
+        ("audit-export", {"until": "2020-01-01"}, "selection.period"),
     ):
         page = download(client, file, **values)
         assert page.codes == [code]

@@ -291,7 +291,7 @@ def test_a_period_of_last_year_is_read_from_the_ledger_of_that_year(
     assert "2027" in make(filled, settings, tmp_path / "new", "csv", end=date.max).origin
 
 
-def test_the_commands_name_the_logs_of_a_period_after_new_year(
+def test_the_commands_read_the_logs_of_a_period_after_new_year(
     filled: sa.Engine, settings: Settings, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     january = datetime(2027, 1, 4, tzinfo=UTC)
@@ -301,15 +301,18 @@ def test_the_commands_name_the_logs_of_a_period_after_new_year(
     monkeypatch.setenv("AXIS_HOME", settings.home)
     monkeypatch.setenv("AXIS_DATABASE_URL", filled.url.render_as_string(hide_password=False))
 
-    def run(command: str, name: str, *words: str) -> str:
+    def run(command: str, name: str, *words: str) -> None:
         result = CliRunner().invoke(axis, ["audit", command, str(tmp_path / name), *words, *WHY])
         assert result.exit_code == 0, result.output
-        return result.stderr
 
-    assert "--log: 2026" in run("export", "all")
-    assert "--log: 2026" in run("export", "night", "--from", "2027-01-01")
-    assert "--log" not in run("export", "new", "--from", "2027-01-02")
-    assert "--log" not in run("export", "old", "--until", "2026-12-31")
+    for name, words, logs in (
+        ("all", (), [2026, 2027]),
+        ("new", ("--from", "2027-01-01"), [2027]),
+        ("old", ("--until", "2026-12-31"), [2026]),
+        ("one", ("--log", "2026"), [2026]),
+    ):
+        run("export", name, *words)
+        assert json.loads((tmp_path / name / "manifest.json").read_bytes())["logs"] == logs
     run("report", "old.html", "--from", "2026-01-01", "--until", "2026-12-31")
     root = get_latest_checkpoint(filled, 2026).root
     assert root.hex() in (tmp_path / "old.html").read_text("utf-8")

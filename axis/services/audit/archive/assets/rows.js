@@ -1,0 +1,171 @@
+// Compares the CSV rows with entries that are proven. row_check.py makes the same checks.
+
+const NEW_DELIVERY_EVENTS = ["ContentConsignment", "ConsignmentHeld"];
+const DAY_MS = 24 * 3600 * 1000;
+const toLocalTime = (iso) => new Date(Date.parse(iso.replace(/(\.\d{3})\d+/, "$1")) + 7 * 3600 * 1000).toISOString().slice(0, 19).replace("T", " ");
+const fromLocalTime = (text) => Date.parse(`${text.replace(" ", "T")}+07:00`);
+const getEventName = (leaf) => leaf.event.split(/[/:]/).pop();
+
+/** Reads the parts of a table, one row ahead. */
+class TableReader {
+  constructor(files, table, totals) {
+    Object.assign(this, { table, totals, paths: [], columns: SETTINGS.tables[table] });
+    this.rows = (async function* (reader) {
+      let path, number;
+      for (let part = 0; ; part++) {
+        const name = `${table}-${String(part).padStart(5, "0")}.csv`;
+        if (part && !files.files.has(name)) break;
+        reader.paths.push((path = name));
+        number = 1;
+        for await (const row of files.rows(path, reader.columns)) yield [{ path, row: ++number }, row];
+      }
+      yield [{ path, row: number + 1 }, null];
+    })(this);
+  }
+
+  async advance() {
+    [this.nextPlace, this.next] = (await this.rows.next()).value;
+  }
+
+  require(isRight, column) {
+    if (!isRight) check(false, "audit.row-mismatch", { ...this.place, column });
+  }
+
+  /** Returns the next row, which must have the expected cells, and counts it. */
+  async take(expected = {}) {
+    const row = this.next, count = (name) => this.totals.set(name, (this.totals.get(name) ?? 0) + 1);
+    this.place = this.nextPlace;
+    this.require(row, this.columns[0]);
+    for (const column in expected) this.require(row[column] === expected[column], column);
+    count(this.table);
+    if (this.table === "steps") {
+      count(`event:${row.event}`);
+      if (row.event === "SubmissionAcceptance") count("accepted");
+      if (row.late) count("late");
+    } else if (this.table === "documents" && row.counted) {
+      count(row.delivery_id ? "incoming" : "refused");
+      if (row.state === "confirmed") count("received");
+    }
+    await this.advance();
+    return row;
+  }
+}
+
+/** Takes entries in the order of the proofs. */
+class RowChecker {
+  constructor(files, manifest) {
+    Object.assign(this, { files, manifest, totals: new Map(), unprovenChanges: 0, sealedDays: [], sealedRecords: 0 });
+    Object.assign(this, { acceptances: new Map(), older: new Map(), redirections: new Set(), seals: new Map() });
+    this.claims = new Map(); // times of receipt that are not proven yet, by delivery
+    this.purgedBefore = "";
+    this.tables = Object.fromEntries(Object.keys(SETTINGS.tables).map((name) => [name, new TableReader(files, name, this.totals)]));
+  }
+
+  async start() {
+    for (const table of Object.values(this.tables)) await table.advance();
+  }
+
+  requireFormat(isRight) {
+    check(isRight, "audit.file-malformed", { path: this.files.name });
+  }
+
+  /** Takes what an entry proves about other rows. */
+  addSupport(leaf, values) {
+    const event = getEventName(leaf), { delivery } = values;
+    if (event === "SubmissionAcceptance") {
+      if (this.acceptances.size === SETTINGS.remembered) [this.older, this.acceptances] = [this.acceptances, new Map()];
+      this.requireFormat(["package", "doc", "from"].every((name) => name in values || !(name in leaf)));
+      this.acceptances.set(values.package, { id: leaf.id, doc: values.doc ?? "", from: values.from ?? "" });
+    } else if (event === "ContentHandover" && this.claims.has(delivery)) {
+      const claimed = this.claims.get(delivery), time = toLocalTime(leaf.time);
+      check(time >= (claimed || "~"), "audit.receipt-mismatch", { delivery });
+      if (time === claimed) this.claims.delete(delivery);
+    } else if (event === "ConsignmentRedirected") {
+      this.redirections.add(leaf.id);
+    } else if (event === "ReadingsRecorded") {
+      this.seals.set(leaf.facts.day, leaf.facts);
+    } else if (event === "ReadingsPurge" && leaf.facts.before > this.purgedBefore) {
+      this.purgedBefore = leaf.facts.before;
+    }
+  }
+
+  /** Compares the next step with its entry, and the rows of other tables that belong to it. */
+  async addStep({ log, index }, leaf, values) {
+    this.addSupport(leaf, values);
+    const acceptance = this.acceptances.get(values.package) ?? this.older.get(values.package);
+    this.requireFormat(!("delivery" in leaf) || acceptance || ("doc" in values && "from" in values));
+    const { time, id, status = "", reason = "", weak = "", prev } = leaf, { after } = this.manifest;
+    const cells = { proof: `${log}/${index}`, time, local_time: toLocalTime(time), event: getEventName(leaf),
+      status, reason, weak, late: after && time < after.cutoff ? "yes" : "", entry_id: id };
+    for (const [column, name] of Object.entries(SETTINGS.opened)) {
+      this.requireFormat(name in values || !(name in leaf));
+      cells[column] = values[name] ?? acceptance?.[name] ?? "";
+    }
+    const step = await this.tables.steps.take(cells);
+    if (step.event === "AdministrativeAct") return this.checkChange(step, leaf.facts ?? {});
+    const isNew = (this.redirections.has(prev) || (acceptance && prev === acceptance.id))
+      && NEW_DELIVERY_EVENTS.includes(step.event) && step.kind !== "status";
+    const isListed = this.tables.documents.next?.proof === step.proof;
+    if (isNew || isListed || step.event === "SubmissionRejection") await this.checkDocument(step);
+  }
+
+  takeRow(table, step, cells) {
+    return this.tables[table].take({ ...Object.fromEntries(SETTINGS.shared[table].map((name) => [name, step[name]])), ...cells });
+  }
+
+  async checkDocument(step) {
+    const table = this.tables.documents, row = await this.takeRow("documents", step);
+    if (step.event === "SubmissionRejection") {
+      table.require(!row.received_at, "received_at");
+    } else {
+      const isRouting = [...NEW_DELIVERY_EVENTS, "ConsignmentReleased"].includes(step.event);
+      table.require(isRouting && !this.claims.has(step.delivery_id), "proof");
+      this.claims.set(step.delivery_id, row.received_at);
+    }
+    const delay = row.received_at && String((fromLocalTime(row.received_at) - fromLocalTime(row.local_time)) / 1000);
+    table.require(row.delay_s === delay, "delay_s");
+  }
+
+  async checkChange(step, { role = "", command = "" }) {
+    const row = await this.takeRow("changes", step, { role, command });
+    if (row.proven !== "yes") return void this.unprovenChanges++;
+    const quote = (...names) => names.map((name) => JSON.stringify(row[name])).join();
+    const record = `[${quote("package_id", "time", "who", "role", "command")},${row.arguments},${quote("why", "approved_by")}]`;
+    this.tables.changes.require(step.body === `sha256:${hashToHex(utf8(record))}`, "arguments");
+  }
+
+  /** Checks that no row is left without a proof, and compares the access log and the totals. */
+  async finish() {
+    await this.checkAccess();
+    const tables = Object.values(this.tables), read = tables.flatMap((table) => table.paths);
+    for (const table of tables) {
+      table.place = table.nextPlace;
+      table.require(!table.next, table.columns[0]);
+    }
+    for (const path of this.files.files.keys()) check(!/\.csv$/i.test(path) || read.includes(path), "audit.file-unlisted", { path });
+    for (const [delivery, receivedAt] of this.claims) check(!receivedAt, "audit.receipt-mismatch", { delivery });
+    for (const name of [...this.totals.keys(), ...Object.keys(this.manifest.totals)]) {
+      check((this.totals.get(name) ?? 0) === (this.manifest.totals[name] ?? 0), "audit.total-mismatch", { name });
+    }
+  }
+
+  async checkAccess() {
+    const table = this.tables.access, { after, since, until, filters } = this.manifest, days = new Map();
+    for (let last; table.next; ) {
+      const row = await table.take(), day = row.local_time.slice(0, 10);
+      table.require(row.local_time === toLocalTime(row.time) && (day === last || !days.has(day)), "local_time");
+      if (day !== last) days.set((last = day), { count: 0, hash: new Sha256() });
+      days.get(day).hash.update(utf8(`${JSON.stringify(table.columns.slice(0, 8).map((name) => row[name]))}\n`));
+      days.get(day).count++;
+    }
+    const first = after ? fromLocalTime(`${toLocalTime(after.cutoff).slice(0, 10)} 00:00:00`) : Date.parse(since);
+    for (const day of Object.keys(filters).length ? [] : [...this.seals.keys()].sort()) {
+      const start = fromLocalTime(`${day} 00:00:00`), seal = this.seals.get(day);
+      if (start < first || start + DAY_MS > Date.parse(until) || day < this.purgedBefore) continue;
+      const { count, hash } = days.get(day) ?? { count: 0, hash: new Sha256() };
+      check(count === seal.count && toHex(hash.digest()) === seal.sha256, "audit.access-mismatch", { day });
+      this.sealedDays.push(day);
+      this.sealedRecords += count;
+    }
+  }
+}

@@ -1,0 +1,208 @@
+"""Compare the CSV rows of an audit file with entries that are proven, in bounded memory."""
+
+from __future__ import annotations
+
+import hashlib
+from collections import Counter
+from collections.abc import Iterator, Mapping
+from datetime import date, datetime, timedelta
+from itertools import count, groupby
+from typing import Final
+
+from axis import VIETNAM_TIMEZONE
+from axis.errors import AxisError
+from axis.ledger.canonical import encode_canonical
+from axis.ledger.events import LedgerEvent
+from axis.services.audit.archive.layout import (
+    OPENED_COLUMNS,
+    REMEMBERED_ACCEPTANCES,
+    SHARED_COLUMNS,
+    TABLES,
+    Acceptance,
+    AuditManifest,
+    Leaf,
+    Position,
+    compute_delay,
+    count_row,
+    derive_step_cells,
+    get_access_period,
+    iter_table_rows,
+)
+from axis.services.audit.export_files import ExportFiles
+from axis.services.audit.texts import format_local_time
+
+_NEW_DELIVERY_EVENTS: Final = ("ContentConsignment", "ConsignmentHeld")
+
+
+class _TableReader:
+    """Reads the parts of a table, one row ahead."""
+
+    def __init__(self, files: ExportFiles, table: str, totals: Counter[str]) -> None:
+        self._files, self._table, self._totals = files, table, totals
+        self._rows, self.paths = self._iter_rows(), list[str]()
+        self._ahead = next(self._rows)
+        self._place = self._ahead[:2]
+
+    def peek(self) -> Mapping[str, str]:
+        """Return the next row, which is empty at the end of the table."""
+        return self._ahead[2]
+
+    def take(self) -> Mapping[str, str]:
+        """Return the next row and count it. Failures then name this row."""
+        self._place, row = self._ahead[:2], self.peek()
+        self.require(bool(row), TABLES[self._table][0])
+        count_row(self._totals, self._table, row)
+        self._ahead = next(self._rows)
+        return row
+
+    def require(self, is_right: bool, column: str) -> None:
+        if not is_right:
+            path, number = self._place
+            raise AxisError("audit.row-mismatch", path=path, row=number, column=column)
+
+    def compare(self, expected: Mapping[str, str]) -> Mapping[str, str]:
+        """Return the next row, which must have these cells."""
+        row = self.take()
+        if not expected.items() <= row.items():
+            differing = [name for name in row if row[name] != expected.get(name, row[name])]
+            self.require(False, differing[0])
+        return row
+
+    def _iter_rows(self) -> Iterator[tuple[str, int, dict[str, str]]]:
+        place, number = "", 1
+        for part in count():
+            if (path := f"{self._table}-{part:05}.csv") not in self._files.sizes and part:
+                break
+            self.paths.append(path)
+            place = self._files.locate(path)
+            with self._files.open(path) as file:
+                for number, row in enumerate(iter_table_rows(file, self._table), start=2):
+                    if row is None:
+                        raise AxisError("audit.file-malformed", path=place)
+                    yield place, number, row
+        yield place, number + 1, {}
+
+
+class RowChecker:
+    """Takes entries in the order of the proofs. A difference raises ``audit.row-mismatch``."""
+
+    def __init__(self, files: ExportFiles, manifest: AuditManifest) -> None:
+        self.totals: Counter[str] = Counter()
+        self.unproven_changes = 0
+        self.sealed_days: list[str] = []
+        self.sealed_records = 0
+        self._files, self._manifest = files, manifest
+        self._tables = {name: _TableReader(files, name, self.totals) for name in TABLES}
+        self._acceptances: dict[str, Acceptance] = {}
+        self._older_acceptances: dict[str, Acceptance] = {}
+        self._redirections: set[str] = set()
+        self._claims: dict[str, str] = {}  #: times of receipt that are not proven yet, by delivery
+        self._seals: dict[str, tuple[int, str]] = {}
+        self._purged_before = ""
+
+    def add_support(self, leaf: Leaf, values: Mapping[str, str]) -> None:
+        """Take what an entry proves about other rows."""
+        match leaf["event"]:
+            case LedgerEvent.SUBMISSION_ACCEPTANCE:
+                if len(self._acceptances) == REMEMBERED_ACCEPTANCES:
+                    self._older_acceptances, self._acceptances = self._acceptances, {}
+                opened = (values[name] if name in leaf else "" for name in ("doc", "from"))
+                self._acceptances[values["package"]] = Acceptance(leaf["id"], *opened)
+            case LedgerEvent.CONTENT_HANDOVER if values.get("delivery") in self._claims:
+                claimed, time = self._claims[values["delivery"]], format_local_time(leaf["time"])
+                if time == claimed:
+                    del self._claims[values["delivery"]]
+                elif time < (claimed or "~"):
+                    raise AxisError("audit.receipt-mismatch", delivery=values["delivery"])
+            case LedgerEvent.CONSIGNMENT_REDIRECTED:
+                self._redirections.add(leaf["id"])
+            case LedgerEvent.READINGS_RECORDED:
+                self._seals[leaf["facts"]["day"]] = leaf["facts"]["count"], leaf["facts"]["sha256"]
+            case LedgerEvent.READINGS_PURGE:
+                self._purged_before = max(self._purged_before, leaf["facts"]["before"])
+
+    def add_step(self, position: Position, leaf: Leaf, values: Mapping[str, str]) -> None:
+        """Compare the next step with its entry, and the rows of other tables that belong to it."""
+        if any(name in leaf and name not in values for name in OPENED_COLUMNS.values()):
+            raise ValueError("a commitment is not opened")
+        self.add_support(leaf, values)
+        package = values["package"]
+        acceptance = self._acceptances.get(package) or self._older_acceptances.get(package)
+        if "delivery" in leaf and not (acceptance or values.keys() >= {"doc", "from"}):
+            raise ValueError("the acceptance is missing")
+        cells = derive_step_cells(position, leaf, values, acceptance, self._manifest.after)
+        step = self._tables["steps"].compare(cells)
+        if step["event"] == "AdministrativeAct":
+            self._check_change(step, leaf)
+            return
+        cause = leaf.get("prev")
+        is_new = cause in self._redirections or (acceptance and cause == acceptance.entry_id)
+        is_new = is_new and step["event"] in _NEW_DELIVERY_EVENTS and step["kind"] != "status"
+        is_listed = self._tables["documents"].peek().get("proof") == step["proof"]
+        if is_new or is_listed or step["event"] == "SubmissionRejection":
+            self._check_document(step)
+
+    def _take_row(self, table: str, step: Mapping[str, str], **cells: str) -> Mapping[str, str]:
+        shared = {name: step[name] for name in SHARED_COLUMNS[table].split()}
+        return self._tables[table].compare(shared | cells)
+
+    def _check_document(self, step: Mapping[str, str]) -> None:
+        table, row = self._tables["documents"], self._take_row("documents", step)
+        if step["event"] == "SubmissionRejection":
+            table.require(not row["received_at"], "received_at")
+        else:
+            is_routing = step["event"] in (*_NEW_DELIVERY_EVENTS, "ConsignmentReleased")
+            table.require(is_routing and step["delivery_id"] not in self._claims, "proof")
+            self._claims[step["delivery_id"]] = row["received_at"]
+        delay = compute_delay(row["local_time"], row["received_at"])
+        table.require(row["delay_s"] == delay, "delay_s")
+
+    def _check_change(self, step: Mapping[str, str], leaf: Leaf) -> None:
+        facts = {name: leaf.get("facts", {}).get(name, "") for name in ("role", "command")}
+        row = self._take_row("changes", step, **facts)
+        if row["proven"] != "yes":
+            self.unproven_changes += 1
+            return
+        before = encode_canonical(
+            [row[n] for n in ("package_id", "time", "who", "role", "command")]
+        )
+        after = encode_canonical([row["why"], row["approved_by"]])
+        digest = hashlib.sha256(b",".join((before[:-1], row["arguments"].encode(), after[1:])))
+        self._tables["changes"].require(step["body"] == f"sha256:{digest.hexdigest()}", "arguments")
+
+    def finish(self) -> None:
+        """Check that no row is left without a proof, and compare the access log and the totals."""
+        self._check_access()
+        for name, table in self._tables.items():
+            if table.peek():
+                table.take()
+                table.require(False, TABLES[name][0])
+        read = {path for table in self._tables.values() for path in table.paths}
+        for path in sorted(self._files.sizes.keys() - read):
+            if path.lower().endswith(".csv"):
+                raise AxisError("audit.file-unlisted", path=self._files.locate(path))
+        for delivery, received_at in self._claims.items():
+            if received_at:
+                raise AxisError("audit.receipt-mismatch", delivery=delivery)
+        for name in sorted({*self.totals, *self._manifest.totals}):
+            if self.totals[name] != self._manifest.totals.get(name, 0):
+                raise AxisError("audit.total-mismatch", name=name)
+
+    def _check_access(self) -> None:
+        table, manifest, found = self._tables["access"], self._manifest, {}
+        rows = iter(lambda: table.peek() and table.take(), {})
+        for day, records in groupby(rows, lambda row: format_local_time(row["time"])[:10]):
+            size, digest = 0, hashlib.sha256()
+            for size, row in enumerate(records, start=1):  # noqa: B007
+                is_local = row["local_time"] == format_local_time(row["time"])
+                table.require(is_local and day not in found, "local_time")
+                digest.update(encode_canonical([row[n] for n in TABLES["access"][:8]]) + b"\n")
+            found[day] = size, digest.hexdigest()
+        since, until = get_access_period(manifest.since, manifest.until, manifest.after)
+        for day, seal in sorted(() if manifest.filters else self._seals.items()):
+            start = datetime.combine(date.fromisoformat(day), datetime.min.time(), VIETNAM_TIMEZONE)
+            if since <= start <= until - timedelta(days=1) and day >= self._purged_before:
+                if found.get(day, (0, hashlib.sha256().hexdigest())) != seal:
+                    raise AxisError("audit.access-mismatch", day=day)
+                self.sealed_days.append(day)
+                self.sealed_records += seal[0]

@@ -1,0 +1,308 @@
+"""The command and the page give the same verdict on honest files and on forgeries."""
+
+import hashlib
+import json
+import zipfile
+from datetime import datetime, timedelta
+
+import pytest
+from playwright.sync_api import expect
+
+from axis import VIETNAM_TIMEZONE
+from axis.services.audit.archive.page import render_verifier_page
+from tests.adapters.console.conftest import browser
+from tests.support.audit_files import PERIOD, Forgery, pack
+from tests.support.chromium import check_page
+from tests.support.documents import G22, H14, H41
+from tests.support.restorable_axis import state_gap
+
+__all__ = ["browser"]
+
+
+def ask_command(history):
+    def judge(archive, *others, fingerprint=history.fingerprint):
+        words = [word for each in others for word in ("--with", each)]
+        done = history.run("audit", "verify", archive, "--key", fingerprint, "--json", *words)
+        verdict = json.loads(done.stdout)["verdict"] if done.stdout else done.exception.code
+        assert (done.exit_code == 0) == verdict.endswith("confirmed")
+        return verdict
+
+    return judge
+
+
+def ask_page(history, page):
+    (history.folder / "verify.html").write_bytes(render_verifier_page())
+
+    def judge(archive, *others, fingerprint=history.fingerprint):
+        page.goto((history.folder / "verify.html").as_uri())
+        page.fill("#published", fingerprint)
+        page.set_input_files("#references", others)
+        page.set_input_files("#archive", sorted(archive.iterdir()) if archive.is_dir() else archive)
+        expect(page.locator("[data-title=checking], [data-title=waiting]")).to_have_count(
+            0, timeout=60_000
+        )
+        banner = page.evaluate("({...document.getElementById('verdict').dataset})")
+        verdict = banner["code"] or banner["title"].replace("unverified", "audit.other-key")
+        assert (banner["state"] == "valid") == verdict.endswith("confirmed")
+        return verdict
+
+    return judge
+
+
+@pytest.fixture
+def page(browser):
+    with browser.new_context(offline=True, timezone_id="America/Lima") as context:
+        yield context.new_page()
+
+
+@pytest.fixture(params=["command", pytest.param("page", marks=pytest.mark.browser)])
+def judge(request, history):
+    if request.param == "command":
+        return ask_command(history)
+    return ask_page(history, request.getfixturevalue("page"))
+
+
+def change(table, column, value="000.00.00.A80", **cells):
+    return lambda forgery: forgery.find(table, **cells).update({column: value})
+
+
+def remove(table, **cells):
+    return lambda forgery: forgery.tables[table].remove(forgery.find(table, **cells))
+
+
+def duplicate(table):
+    def edit(forgery):
+        rows, row = forgery.tables[table], forgery.find(table)
+        rows.insert(rows.index(row), row)
+
+    return edit
+
+
+def drop_step(*, hides_entry):
+    return lambda f: f.drop(f.find("steps", event="ContentFetch")["proof"], hides_entry=hides_entry)
+
+
+def drop_end(place):
+    """Drop the first or the last row, and hide the neighbour that shows where the period ends."""
+
+    def edit(forgery):
+        forgery.drop(list(forgery.iter_entry_places())[place])
+        forgery.drop(forgery.tables["steps"][place]["proof"])
+
+    return edit
+
+
+def change_with_opening(forgery):
+    row = forgery.find("steps", event="ContentFetch")
+    row["recipient"] = forgery.find_line(row["proof"])["open"]["to"][1] = "000.00.00.A80"
+
+
+def close_commitment(forgery):
+    row = forgery.find("steps", event="ContentFetch")
+    row["recipient"] = forgery.find_line(row["proof"])["open"].pop("to") and ""
+
+
+def change_total(forgery):
+    forgery.counts_again = False
+    forgery.manifest["totals"]["received"] += 1
+
+
+def omit_first_log(forgery):
+    del forgery.manifest["logs"][0]
+    forgery.lines = [line for line in forgery.lines if line["log"] != 2030]
+
+
+ROW, MISSING = "audit.row-mismatch", "audit.rows-missing"
+HANDOVER, CONFIRMED = {"event": "ContentHandover"}, {"state": "confirmed"}
+PROVEN_COLUMNS = "proof time local_time event status reason weak late entry_id package_id"
+PROVEN_COLUMNS += " delivery_id document_id sender recipient served body who why"
+FORGERIES = [
+    *((change("steps", column, **HANDOVER), ROW) for column in PROVEN_COLUMNS.split()),
+    *((change("documents", name, **CONFIRMED), ROW) for name in ("recipient", "sender", "delay_s")),
+    *((change("changes", name), ROW) for name in ("who", "approved_by", "arguments", "command")),
+    *(
+        (edit(table), ROW)
+        for table in ("steps", "documents", "changes")
+        for edit in (remove, duplicate)
+    ),
+    (lambda f: f.tables["steps"].append(f.find("steps") | {"proof": "2131/999"}), ROW),
+    (
+        lambda f: f.find("documents", **CONFIRMED).update(received_at="", delay_s=""),
+        "audit.receipt-mismatch",
+    ),
+    (
+        lambda f: (r := f.find("documents", **CONFIRMED)).update(
+            received_at=r["local_time"], delay_s="0"
+        ),
+        "audit.receipt-mismatch",
+    ),
+    (change("access", "who"), "audit.access-mismatch"),
+    (remove("access"), "audit.access-mismatch"),
+    (change_total, "audit.total-mismatch"),
+    (change_with_opening, "audit.proof-invalid"),
+    (close_commitment, "audit.file-malformed"),
+    (drop_step(hides_entry=True), MISSING),
+    (drop_step(hides_entry=False), MISSING),
+    (drop_end(0), MISSING),
+    (drop_end(-1), MISSING),
+    (
+        lambda f: f.manifest["next_start"].append(f.manifest["next_start"].pop() + 1),
+        "audit.file-malformed",
+    ),
+    (
+        lambda f: f.files.update({"steps-00002.csv": f.files["steps-00000.csv"]}),
+        "audit.file-unlisted",
+    ),
+]
+
+
+def test_the_holder_of_the_key_cannot_change_drop_add_or_duplicate_a_row(history, judge):
+    archive = history.export("a.zip", *PERIOD)
+    assert judge(Forgery(history, archive).save("same.zip")) == "unconfirmed"
+    verdicts = []
+    for edit, _ in FORGERIES:
+        edit(forgery := Forgery(history, archive))
+        verdicts.append(judge(forgery.save("forged.zip")))
+    assert verdicts == [code for _, code in FORGERIES]
+    omit_first_log(forgery := Forgery(history, history.export("b.zip", "--from", "2031-01-06")))
+    assert judge(forgery.save("forged.zip")) == "audit.proof-invalid"
+
+
+def test_a_rebuilt_tree_is_noticed_only_with_something_from_elsewhere(history, judge):
+    earlier = history.export("earlier.zip", *PERIOD)
+    checkpoint, copies = history.keep_checkpoint("kept"), history.copy_ledger("copy")
+    assert (
+        history.run(
+            "receipt", "get", "23/VPCP-TTĐT", "--office", H14, "-o", history.folder / "r"
+        ).exit_code
+        == 0
+    )
+    receipt = max((history.folder / "r").iterdir())
+    receipt.write_text(receipt.read_text("utf-8"), "utf-16", newline="\r\n")
+    archive = history.export("a.zip", *PERIOD)
+    forgery = Forgery(history, archive)
+    row = [row for row in forgery.tables["steps"] if row["event"] == "ContentFetch"][-1]
+    line, row["recipient"] = forgery.find_line(row["proof"]), "000.00.00.A80"
+    line["open"]["to"][1] = row["recipient"]
+    opening = json.dumps([line["open"]["to"][0], "to", row["recipient"]], separators=(",", ":"))
+    commitment = f"sha256:{hashlib.sha256(opening.encode()).hexdigest()}"
+    line["entry"] = line["entry"].replace(json.loads(line["entry"])["to"], commitment)
+    forgery.rebuild(lambda lines: None)
+    forged = forgery.save("forged.zip")
+    assert judge(forged) == "unconfirmed"
+    for other in (checkpoint, receipt, earlier, copies[-1]):
+        assert judge(archive, other) == "confirmed"
+        assert judge(forged, other) == "audit.history-differs"
+    assert judge(forged, copies[0]) == "partly-confirmed"
+
+
+def test_a_ledger_copy_shows_rows_that_were_cut_from_the_ends(history, judge):
+    history.act(at=datetime(2030, 12, 30, tzinfo=VIETNAM_TIMEZONE))
+    history.act()
+    copies, archive = history.copy_ledger("copy"), history.export("a.zip", *PERIOD)
+    assert judge(archive, *copies) == "confirmed"
+    forgery = Forgery(history, archive)  # the late entry lies beyond a neighbour of the period
+    forgery.drop(forgery.tables["steps"][-1]["proof"])
+    places = list(forgery.iter_entry_places())
+    for place in places[places.index(forgery.tables["steps"][-1]["proof"]) + 2 :]:
+        forgery.drop(place)
+    assert judge(forgery.save("forged.zip")) == "unconfirmed"
+    assert judge(forgery.save("forged.zip"), *copies) == MISSING
+    history.act()
+    checkpoint, copies = history.keep_checkpoint("kept"), history.copy_ledger("later")
+    forgery = Forgery(history, history.export("b.zip", "--from", "2031-01-05"))
+    forgery.drop(forgery.tables["steps"][-1]["proof"])
+    forgery.rebuild(list.pop)  # the last row goes with a checkpoint that ends before it
+    assert judge(forgery.save("forged.zip"), *copies) == MISSING
+    assert judge(forgery.save("forged.zip"), checkpoint) == "doubtful"
+
+
+def test_a_file_that_is_omitted_from_a_series_is_noticed(history, judge):
+    series = [history.export("0.zip", *PERIOD)]
+    for number in (1, 2):
+        history.send(500 + number, G22, (H41,))
+        series.append(history.export(f"{number}.zip", "--after", series[-1]))
+    assert judge(series[1], series[0]) == "partly-confirmed"
+    assert judge(series[2], series[1]) == "unconfirmed"
+    assert judge(series[2], series[0]) == "audit.series-broken"
+    drop_first = Forgery(history, series[2])
+    drop_first.drop(drop_first.tables["steps"][0]["proof"])
+    assert judge(drop_first.save("forged.zip"), series[1]) == MISSING
+
+
+def test_a_series_continues_after_a_restore_and_names_the_loss(history, judge, time_machine):
+    restored = history.copy(history.folder / "restored")
+    history.send(500, G22, (H41,))
+    lost = history.export("lost.zip")
+    restored.world.now = history.world.now + timedelta(hours=1)
+    time_machine.move_to(restored.world.now)
+    state_gap(restored.world.axis, since=restored.world.now)
+    restored.send(501, G22, (H41,))
+    archive = restored.export("next.zip", "--after", lost)
+    restored.world.engine.dispose()
+    history.world.now += timedelta(hours=2)
+    assert [row["event"] for row in Forgery(history, archive).tables["steps"]][:2] == [
+        "LedgerGap",
+        "SubmissionAcceptance",
+    ]
+    assert judge(archive, lost) == "doubtful"
+
+
+def test_files_that_were_changed_without_the_key_are_refused(history, judge):
+    archive = history.export("a.zip", *PERIOD)
+    with zipfile.ZipFile(archive) as opened:
+        files = {name: opened.read(name) for name in opened.namelist()}
+        opened.extractall(history.folder / "extracted")
+
+    def repack(changes):
+        changed = {
+            name: content for name, content in (files | changes).items() if content is not None
+        }
+        return pack(history.folder / "b.zip", changed)
+
+    assert judge(history.folder / "extracted") == "unconfirmed"
+    assert (
+        judge(pack(history.folder / "c.zip", {f"a/{n}": c for n, c in files.items()}))
+        == "unconfirmed"
+    )
+    assert judge(repack({"__MACOSX/._index.html": b""})) == "unconfirmed"
+    for name in files.keys() - {"manifest.note"}:
+        assert judge(repack({name: files[name] + b" "})) == "audit.export-damaged"
+    assert judge(repack({"steps-00000.csv": None})) == "audit.export-damaged"
+    assert judge(repack({"more.xlsx": b""})) == "audit.file-unlisted"
+    with zipfile.ZipFile(bomb := repack({}), "a", zipfile.ZIP_DEFLATED) as opened:
+        opened.writestr("zeros", bytes(48 << 20))
+    assert judge(bomb) == "audit.file-too-large"
+    (cut := history.folder / "cut.zip").write_bytes(archive.read_bytes()[:-500])
+    assert judge(cut) == "audit.not-an-export"
+    assert judge(archive, fingerprint="AB" * 32) == "audit.other-key"
+    assert judge(archive, archive) == judge(archive, cut) == "audit.not-a-reference"
+    other = history.keep_checkpoint("other")
+    other.write_text(f"x{other.read_text('utf-8')}", "utf-8")
+    assert judge(archive, other) == "audit.other-ledger"
+
+
+@pytest.mark.browser
+def test_the_files_own_page_shows_the_selection_and_keeps_texts_as_text(history, page):
+    done = history.run(
+        "audit", "export", history.folder / "a.zip", *PERIOD, "--why", "</script><img src=x>"
+    )
+    assert done.exit_code == 0
+    index = zipfile.ZipFile(history.folder / "a.zip").extract("index.html", history.folder)
+    page.goto(f"file://{index}")
+    assert "29/12/2030 – 04/01/2031" in page.inner_text("#selection")
+    assert "</script><img src=x>" in page.inner_text("#selection")
+    page.set_input_files("#archive", history.folder / "a.zip")
+    expect(page.locator("#verdict")).to_have_attribute("data-title", "noKey", timeout=60_000)
+    page.fill("#published", history.fingerprint.lower())
+    page.click("#language")
+    verdict = json.loads(
+        history.run(
+            "audit", "verify", history.folder / "a.zip", "--key", history.first_key, "--json"
+        ).stdout
+    )
+    assert page.locator("#selection p").all_inner_texts() == verdict["selection"]
+    assert page.locator("#proven li").all_inner_texts() == verdict["proven"]
+    assert page.locator(".warning, #unproven li").count() == len(verdict["unproven"])
+    assert not page.locator("img").count()
+    check_page(page, "audit-file")
