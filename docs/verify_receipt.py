@@ -7,6 +7,7 @@ VERIFIER-KEY is the output of ``axis ledger key`` (name+id+base64), or a file th
 The last argument is PACKAGE if it follows a receipt and its name does not end in .tlog-proof.
 Exit code 0: every entry is in the log that this key signed, its opened values are genuine, and at
 least one states the digest of PACKAGE, if given. Otherwise, it prints the reason and exits with 1.
+Files may be saved as Windows saves them: with CRLF, a byte order mark, or in UTF-16.
 
 The formats: c2sp.org/tlog-proof, c2sp.org/tlog-checkpoint, c2sp.org/signed-note, RFC 6962.
 This file shares no code with the axis, on purpose.
@@ -15,8 +16,10 @@ This file shares no code with the axis, on purpose.
 import base64
 import hashlib
 import json
+import os
 import re
 import sys
+from contextlib import suppress
 from datetime import datetime
 from pathlib import Path
 
@@ -26,6 +29,22 @@ from cryptography.hazmat.primitives.asymmetric.ed25519 import Ed25519PublicKey
 
 class InvalidError(Exception):
     """The receipt proves nothing."""
+
+
+def restore_text(content: bytes) -> str:
+    """Return the text of a file as it was before an editor or PowerShell saved it."""
+    if content.startswith(b"\xff\xfe") or content[1:2] == b"\0":
+        text = content.decode("utf-16-le", "replace")
+    elif content.startswith((b"\xfe\xff", b"\0")):
+        text = content.decode("utf-16-be", "replace")
+    else:  # 0x97 is the em dash in the code pages of Windows
+        text = content.replace(b"\n\x97 ", "\n\u2014 ".encode()).decode("utf-8", "replace")
+    text = text.removeprefix("\ufeff")
+    for code_page in ("cp437", "cp850", "cp1252", "cp1258"):  # PowerShell misreads UTF-8 as these
+        if "\u2014".encode().decode(code_page) in text:
+            with suppress(UnicodeError):
+                text = text.encode(code_page).decode("utf-8")
+    return "\n".join(line.rstrip("\r") for line in text.split("\n")).rstrip("\n") + "\n"
 
 
 def demand(condition: object, reason: str) -> None:
@@ -81,7 +100,8 @@ def list_keys(key: bytes, lines: list[str], at: tuple[int, int], time: float) ->
 
 def open_checkpoint(note: str, vkey_file: str, time: float = 0) -> tuple[str, int, bytes]:
     """Check the log's signature; return origin, size and root."""
-    vkey, *known = vkey_file.strip().splitlines()
+    vkey, *known = [line.strip() for line in vkey_file.strip().split("\n")]
+    demand(vkey.count("+") >= 2, "the verifier key is neither a file nor name+id+base64")
     name, key_id, public = vkey.split("+", 2)
     key = unbase64(public)
     demand(len(key) == 33 and key[0] == 1, "the verifier key is not of type Ed25519")
@@ -106,7 +126,7 @@ def open_checkpoint(note: str, vkey_file: str, time: float = 0) -> tuple[str, in
     by_id = {sha256(name.encode() + b"\n\x01" + each)[:4]: each for each in keys}
     signed = False
     for line in signatures:
-        demand(line.startswith("\u2014 "), "a signature line is malformed")
+        demand(line.startswith("\u2014 "), "a signature line does not begin with an em dash")
         signer, _, encoded = line[2:].partition(" ")
         blob = unbase64(encoded)
         if signer == name and blob[:4] in by_id:
@@ -137,10 +157,7 @@ def check_inclusion(leaf: bytes, index: int, size: int, path: list[bytes], root:
 
 def verify(content: bytes, vkey: str, package: bytes | None = None) -> dict[str, object]:
     """Return what the receipt proves; raise InvalidError if it proves nothing."""
-    try:
-        head, gap, checkpoint = content.decode("utf-8").partition("\n\n")
-    except UnicodeDecodeError as error:
-        raise InvalidError("not UTF-8") from error
+    head, gap, checkpoint = restore_text(content).partition("\n\n")
     lines = head.split("\n")
     demand(gap and len(lines) >= 3, "not a proof file with an entry")
     demand(lines[0] == "c2sp.org/tlog-proof@v1", "not a proof file")
@@ -175,7 +192,7 @@ def verify_all(files: list[str], vkey: str, package: bytes | None) -> list[dict[
     for file in files:
         try:
             proven.append(verify(Path(file).read_bytes(), vkey))
-        except (InvalidError, KeyError, TypeError, ValueError, AttributeError) as error:
+        except Exception as error:  # whatever a damaged file causes, it proves nothing
             raise InvalidError(f"{file}: {error}") from error
     if package is not None:
         digests = [result["entry"].get("body") for result in proven]
@@ -189,13 +206,13 @@ def main(words: list[str]) -> int:
         print(__doc__, file=sys.stderr)
         return 2
     vkey, receipts, package = words[1], words[2:], None
-    if Path(vkey).is_file():
-        vkey = Path(vkey).read_text(encoding="utf-8")
-    if len(receipts) > 1 and not receipts[-1].endswith(".tlog-proof"):
-        package = Path(receipts.pop()).read_bytes()
     try:
-        proven = verify_all(receipts, vkey.strip(), package)
-    except InvalidError as error:
+        # Path.is_file raises an error for a key that is too long for a file name.
+        key = Path(vkey).read_bytes() if os.path.isfile(vkey) else os.fsencode(vkey)  # noqa: PTH113
+        if len(receipts) > 1 and not receipts[-1].endswith(".tlog-proof"):
+            package = Path(receipts.pop()).read_bytes()
+        proven = verify_all(receipts, restore_text(key), package)
+    except (InvalidError, OSError) as error:
         print("NOT VALID:", error)
         return 1
     print("VALID")
@@ -205,4 +222,6 @@ def main(words: list[str]) -> int:
 
 
 if __name__ == "__main__":
+    # Redirected output on Windows uses a code page that lacks most Vietnamese letters.
+    sys.stdout.reconfigure(errors="backslashreplace")
     sys.exit(main(sys.argv))

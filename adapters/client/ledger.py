@@ -15,7 +15,7 @@ from axis.errors import AxisError
 from axis.ledger.checkpoint import Checkpoint, parse_checkpoint, verify_checkpoint
 from axis.ledger.errors import LedgerRollbackError
 from axis.ledger.logs import get_ledger_name, parse_log_number
-from axis.ledger.note import VerifierKey, parse_note, parse_verifier_key
+from axis.ledger.note import VerifierKey, parse_exact_note, parse_note, parse_verifier_key
 from axis.ledger.proof import parse_proof
 from axis.ledger.receipt import verify_receipt, verify_receipt_body
 from axis.ledger.view import accept_checkpoint
@@ -31,7 +31,7 @@ class LogKey:
     planned key changes.
     """
 
-    def __init__(self, text: str) -> None:
+    def __init__(self, text: str | bytes) -> None:
         """Parse a key in the format that ``axis ledger key`` prints.
 
         Raises:
@@ -150,7 +150,7 @@ def update_trusted_checkpoint(
         raise AxisError("client.no-log-key")
     if note is None:
         response = yield ClientRequest(method="GET", path="/v1/ledger/checkpoint")
-        note = response.content.decode("utf-8", "replace")
+        note = str(parse_exact_note(response.content))
     key.follow(memory.checkpoint(key.name))
     log_key = key.of(note).follow(note)
     offered = verify_checkpoint(note, log_key).checkpoint

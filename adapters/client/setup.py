@@ -113,7 +113,7 @@ class ClientOptions(TypedDict, total=False):
     ca: Path | str | None  #: PEM file of the authority of the axis's own certificate
     proxy: str | None  #: URL of an outgoing proxy, or ``none``; by default as in ``HTTPS_PROXY``
     trust: Trust  #: whom to trust as a signer, and our offices' codes
-    log_key: str  #: the line that ``axis ledger key`` prints
+    log_key: str | bytes  #: the output of ``axis ledger key``
     signer: Signer  #: our key, for statuses
     memory: (
         ClientStateStore | Path | str

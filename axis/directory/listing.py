@@ -24,7 +24,7 @@ from axis.directory.records import get_office_at
 from axis.directory.snapshot import Directory
 from axis.directory.values import OfficeState, to_micros
 from axis.errors import AxisError
-from axis.ledger.note import NoteSigner, VerifierKey, parse_note, verify_note
+from axis.ledger.note import NoteSigner, VerifierKey, parse_exact_note, verify_note
 from axis.structs import prepare_struct_type
 
 _TITLE: Final = "axis directory v1"
@@ -170,7 +170,7 @@ def verify_signed_listing(
     """
     text, _, rest = data.partition(b"\n\n")
     signatures, _, body = rest.partition(b"\n\n")
-    note: Any = parse_note(text + b"\n\n" + signatures + b"\n")
+    note: Any = parse_exact_note(text + b"\n\n" + signatures + b"\n")
     verify_note(note, [key.follow(str(note)) for key in keys])
     lines = note.text.splitlines()
     if len(lines) != 5 or lines[0] != _TITLE:

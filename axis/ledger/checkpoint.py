@@ -75,12 +75,12 @@ def parse_checkpoint(text: str) -> Checkpoint:
 
 
 def verify_checkpoint(
-    note: str | bytes, log_key: VerifierKey, others: Iterable[VerifierKey] = ()
+    note: str | bytes | SignedNote, log_key: VerifierKey, others: Iterable[VerifierKey] = ()
 ) -> VerifiedCheckpoint:
     """Parse a checkpoint and verify its signatures, which must include the log's own.
 
     The key's successor is accepted after a planned handover. A retired key is accepted only up to
-    its handover.
+    its handover. To refuse other line ends and encodings, pass the result of ``parse_exact_note``.
 
     Raises:
         AxisError: ``ledger.key-replaced``: an unknown key claims to have replaced this lost key.
@@ -89,7 +89,7 @@ def verify_checkpoint(
             known key is invalid.
         AxisError: ``ledger.checkpoint-malformed``: the text is not a checkpoint of this log.
     """
-    parsed = parse_note(note)
+    parsed = note if isinstance(note, SignedNote) else parse_note(note)
     log_key = _choose_key(parsed, log_key.follow(str(parsed)))
     verified = verify_note(parsed, (log_key, *others))
     if not any(signature.key == log_key for signature in verified):

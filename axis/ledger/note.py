@@ -23,6 +23,7 @@ from axis.errors import AxisError
 from axis.ledger.errors import VerifierKeyError
 from axis.ledger.handover import Handover, extend_chain, is_handover_line, iter_handovers
 from axis.ledger.logs import is_same_ledger
+from axis.ledger.saved_text import restore_saved_text
 
 ED25519: Final = 0x01
 COSIGNATURE: Final = 0x04
@@ -58,7 +59,7 @@ class VerifierKey:
 
     def for_note(self, note: str) -> VerifierKey:
         """Return this key for the log that a checkpoint names. See :meth:`for_origin`."""
-        return self.for_origin(note.partition("\n")[0])
+        return self.for_origin(restore_saved_text(note).partition("\n")[0])
 
     def list_lines(self) -> list[str]:
         """Return the lines of a key file, which are the key and its handovers."""
@@ -188,14 +189,15 @@ class NoteSigner:
         return SignatureLine(name=self.verifier.name, key_id=self.verifier.key_id, blob=blob)
 
 
-def parse_verifier_key(text: str) -> VerifierKey:
+def parse_verifier_key(text: str | bytes) -> VerifierKey:
     """Parse a verifier key in the form ``name+keyid+base64``, which handover lines may follow.
 
     Raises:
         VerifierKeyError: the text is malformed, the type is unknown, or the id does not match the
             key.
     """
-    first, *others = text.strip().splitlines() or [""]
+    text = restore_saved_text(text).strip()
+    first, *others = text.splitlines() or [""]
     if not all(is_handover_line(line) for line in others if line.strip()):
         raise VerifierKeyError(got=text)
     name, _, rest = first.strip().partition("+")
@@ -214,7 +216,12 @@ def parse_verifier_key(text: str) -> VerifierKey:
 
 
 def parse_note(note: str | bytes) -> SignedNote:
-    """Parse a signed note without verifying its signatures.
+    """Parse a saved note like :func:`parse_exact_note`, after :func:`.restore_saved_text`."""
+    return parse_exact_note(note if len(note) > MAX_NOTE_BYTES else restore_saved_text(note))
+
+
+def parse_exact_note(note: str | bytes) -> SignedNote:
+    """Parse a signed note strictly, as protocols require, without verifying its signatures.
 
     Raises:
         AxisError: ``ledger.note-malformed``: the note is not UTF-8, contains a control character or

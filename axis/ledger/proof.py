@@ -15,6 +15,7 @@ from axis.errors import AxisError
 from axis.ledger.checkpoint import VerifiedCheckpoint, verify_checkpoint
 from axis.ledger.merkle import HASH_BYTES, verify_inclusion
 from axis.ledger.note import VerifierKey
+from axis.ledger.saved_text import restore_saved_text
 
 PROOF_HEADER: Final = "c2sp.org/tlog-proof@v1"
 MAX_PROOF_BYTES: Final = 4_000_000
@@ -38,17 +39,14 @@ class InclusionProof:
 
 
 def parse_proof(content: bytes) -> InclusionProof:
-    """Parse a proof file.
+    """Parse a proof file in any form that :func:`.restore_saved_text` reads.
 
     Raises:
         AxisError: ``ledger.proof-malformed``: the file is not in the C2SP tlog-proof format.
     """
     if len(content) > MAX_PROOF_BYTES:
         raise AxisError("ledger.proof-malformed", reason="the file is too long")
-    try:
-        head, gap, checkpoint = content.decode().partition("\n\n")
-    except UnicodeDecodeError as error:
-        raise AxisError("ledger.proof-malformed", reason="the file is not valid UTF-8") from error
+    head, gap, checkpoint = restore_saved_text(content).partition("\n\n")
     lines = head.split("\n")
     if not gap or lines.pop(0) != PROOF_HEADER or not lines:
         raise AxisError("ledger.proof-malformed", reason=f"the first line must be {PROOF_HEADER}")

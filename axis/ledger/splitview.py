@@ -22,6 +22,7 @@ from axis.ledger.merkle import (
     verify_consistency,
 )
 from axis.ledger.note import VerifierKey
+from axis.ledger.saved_text import restore_saved_text
 from axis.structs import prepare_struct_type
 
 SPLIT_VIEW_FORMAT = "axis-split-view/v1"
@@ -64,7 +65,9 @@ def parse_split_view(content: bytes) -> SplitViewProof:
         AxisError: ``ledger.proof-malformed``: the file is not a split-view proof.
     """
     try:
-        file = msgspec.json.decode(content, type=prepare_struct_type(_SplitViewFile))
+        file = msgspec.json.decode(
+            restore_saved_text(content), type=prepare_struct_type(_SplitViewFile)
+        )
         if file.kind != SPLIT_VIEW_FORMAT:
             raise AxisError(
                 "ledger.proof-malformed", reason=f"the kind field must be {SPLIT_VIEW_FORMAT}"

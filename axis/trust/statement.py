@@ -15,7 +15,7 @@ from axis.errors import AxisError
 from axis.ledger.note import (
     NoteSigner,
     VerifierKey,
-    parse_note,
+    parse_exact_note,
     verify_current_signature,
 )
 from axis.structs import prepare_struct_type
@@ -71,7 +71,7 @@ def verify_statement(
             another request.
     """
     try:
-        note = parse_note(signed.note)
+        note = parse_exact_note(signed.note)
         verify_current_signature(note, key)
         statement = msgspec.json.decode(signed.statement, type=prepare_struct_type(TrustStatement))
     except (AxisError, msgspec.DecodeError) as error:

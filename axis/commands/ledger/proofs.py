@@ -195,12 +195,13 @@ def consistency(
       axis ledger consistency mine.checkpoint --with theirs.checkpoint --convict split.json
     """
     from axis.ledger.logs import parse_log_number
+    from axis.ledger.saved_text import restore_saved_text
     from axis.services.ledger.watching import compare_checkpoints
 
-    old_note = _read_signed_note(old)
+    old_note = restore_saved_text(read_file(old))
     log = log or parse_log_number(old_note.partition("\n")[0]) or None
     source, vkey, newest, checkpoint = open_ledger_log(context.obj, log, tiles, key)
-    note = _read_signed_note(other) if other else newest
+    note = restore_saved_text(read_file(other)) if other else newest
     compared = compare_checkpoints(source, vkey, old_note, note, size=checkpoint.size)
     if compared.split is not None:
         contradiction = compared.split.encode()
@@ -218,11 +219,3 @@ def consistency(
         "path": [base64.b64encode(value).decode() for value in compared.path],
     }
     print_fields(row, as_json=as_json)
-
-
-def _read_signed_note(path: Path) -> str:
-    """Read a signed note, such as a ledger checkpoint, from a file.
-
-    Line endings are converted back to LF, because the signature covers them.
-    """
-    return read_file(path).decode("utf-8-sig", "replace").replace("\r\n", "\n")

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import os
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager
 from pathlib import Path
@@ -125,12 +126,11 @@ def load_verifier_keys(keys: str) -> list[VerifierKey]:
 
 def _read_key_text(key: str) -> str:
     """Return the contents of a key file, or the argument itself if it is not a file."""
-    from axis.formats.decoding import read_text
+    from axis.formats.bounded import read_file
+    from axis.ledger.saved_text import restore_saved_text
 
-    try:
-        return read_text(Path(key)) if Path(key).is_file() else key
-    except ValueError:
-        return key  # not a text file, so the parse error will name it
+    # Unlike Path.is_file, this accepts a key with handovers, which is too long for a file name.
+    return restore_saved_text(read_file(Path(key)) if os.path.isfile(key) else key)  # noqa: PTH113
 
 
 def print_fields(row: dict[str, object], *, as_json: bool) -> None:

@@ -19,7 +19,7 @@ from axis.errors import AxisError, describe_io_error
 from axis.ledger.checkpoint import verify_checkpoint
 from axis.ledger.logs import get_log_year, get_segment, make_log_number
 from axis.ledger.merkle import build_consistency_proof
-from axis.ledger.note import SignedNote, VerifierKey, parse_note, parse_verifier_key
+from axis.ledger.note import SignedNote, VerifierKey, parse_exact_note, parse_verifier_key
 from axis.ledger.tiles import TileNodes
 from axis.services.ledger.rollback import record_contradiction, record_objection
 from axis.services.ledger.signing import get_log_origin, get_tile_folder, load_ledger_key
@@ -200,9 +200,9 @@ def _request_cosignature(
         raise AxisError("notary.rewritten", size=known, where=witness.key.name)
     if status != 200:
         raise WitnessUnusableError(name=witness.key.name, reason=f"{status} {response.strip()}")
-    note = parse_note(last.note)
+    note = parse_exact_note(last.note)
     try:
-        lines = parse_note(note.text + "\n" + response).signatures
+        lines = parse_exact_note(note.text + "\n" + response).signatures
         line = next(
             line
             for line in lines

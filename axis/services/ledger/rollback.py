@@ -17,7 +17,7 @@ from axis.errors import AxisError
 from axis.ledger.checkpoint import Checkpoint, parse_checkpoint, verify_checkpoint
 from axis.ledger.logs import get_segment, make_log_number, parse_log_number
 from axis.ledger.merkle import compute_root_hash
-from axis.ledger.note import ED25519, VerifierKey
+from axis.ledger.note import ED25519, VerifierKey, parse_exact_note
 from axis.ledger.tiles import TileNodes
 from axis.services.ledger.signing import (
     get_log_origin,
@@ -134,7 +134,7 @@ def authenticate_checkpoint(
     history = "\n".join(record.handover or "" for record in records)
     for key in iter_keys():
         with suppress(AxisError):
-            signed = verify_checkpoint(note, key.follow(history).for_note(note))
+            signed = verify_checkpoint(parse_exact_note(note), key.follow(history).for_note(note))
             if signed.log_key.public not in retired and parse_log_number(signed.checkpoint.origin):
                 return signed.checkpoint
     return None

@@ -22,7 +22,7 @@ from axis.errors import AxisError
 from axis.ledger.checkpoint import Checkpoint, verify_checkpoint
 from axis.ledger.locate import TrustedTiles, compute_root_from_tiles, locate_mismatches
 from axis.ledger.logs import parse_log_number
-from axis.ledger.note import VerifierKey
+from axis.ledger.note import VerifierKey, parse_exact_note
 from axis.ledger.row_check import LedgerFinding, LedgerFindingKind, check_ledger_rows
 from axis.ledger.tiles import TILE_WIDTH
 from axis.services.ledger.bodycheck import find_damaged_bodies
@@ -122,7 +122,7 @@ def verify_log(
         raise AxisError("ledger.no-checkpoint", log=log)
     if parse_log_number(notes[0].partition("\n")[0]) == log:
         key = key.for_note(notes[0])
-    signed = [verify_checkpoint(note, key).checkpoint for note in notes]
+    signed = [verify_checkpoint(parse_exact_note(note), key).checkpoint for note in notes]
     newest = max(signed, key=lambda checkpoint: checkpoint.size)
     result = LogVerificationResult(checkpoint=newest, entries=newest.size)
     # 2. Check the rows, segment by segment.
@@ -256,7 +256,7 @@ def _find_invalid_checkpoints(
 ) -> Iterator[LedgerFinding]:
     for checkpoint in recorded:
         try:
-            signed = verify_checkpoint(checkpoint.note, key).checkpoint
+            signed = verify_checkpoint(parse_exact_note(checkpoint.note), key).checkpoint
             full = tile_roots[: checkpoint.size // TILE_WIDTH]
             whole = [root for root in full if root is not None]
             if (signed.size, signed.root) != (checkpoint.size, checkpoint.root):

@@ -15,6 +15,7 @@ from axis.ledger.gap import GapStatement
 from axis.ledger.logs import parse_log_number
 from axis.ledger.merkle import build_consistency_proof
 from axis.ledger.note import VerifierKey
+from axis.ledger.saved_text import restore_saved_text
 from axis.ledger.splitview import SplitViewProof, prove_split_view
 from axis.ledger.tiles import TileNodes
 from axis.ledger.view import accept_checkpoint
@@ -71,7 +72,7 @@ def check_log_growth(source: TileSource, key: VerifierKey, memory: Path) -> LogG
             checkpoint.
         AxisError: ``ledger.no-checkpoint``: the log has no checkpoint.
     """
-    last = memory.read_bytes().decode(errors="replace") if memory.exists() else None
+    last = restore_saved_text(memory.read_bytes()) if memory.exists() else None
     note = source.read_checkpoint()
     if note is None:
         raise AxisError("ledger.no-checkpoint", log=key.name)

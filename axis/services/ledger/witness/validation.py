@@ -11,7 +11,7 @@ from typing import Final
 from axis.errors import AxisError
 from axis.ledger.checkpoint import Checkpoint, parse_checkpoint, verify_checkpoint
 from axis.ledger.merkle import HASH_BYTES, verify_consistency
-from axis.ledger.note import VerifierKey, parse_note
+from axis.ledger.note import VerifierKey, parse_exact_note
 from axis.services.ledger.witness.errors import (
     InconsistentCheckpointError,
     LogSignatureError,
@@ -71,7 +71,7 @@ def get_log_key(request: AddCheckpointRequest, logs: Mapping[str, VerifierKey]) 
         LogUnknownError: the witness does not follow this log.
     """
     try:
-        origin = parse_checkpoint(parse_note(request.note).text).origin
+        origin = parse_checkpoint(parse_exact_note(request.note).text).origin
     except AxisError as error:
         raise RequestMalformedError(reason=error.refusal.text()) from error
     for key in (logs.get(origin), *(key.for_origin(origin) for key in logs.values())):
