@@ -188,7 +188,8 @@ def correct_closed_report(
                 closes=_format_local_time(period.closes_at(days)),
             )
         report.revision = stored.revision + 1
-        insert_closed_report(connection, _to_closed_report(report, who=who))
+        while not insert_closed_report(connection, _to_closed_report(report, who=who)):
+            report.revision += 1  # a simultaneous correction has taken this number
     return report
 
 

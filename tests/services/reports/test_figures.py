@@ -18,6 +18,7 @@ from axis.services.reports.figures import PeriodReport
 from axis.services.reports.periods import PeriodKind, parse_period
 from axis.services.reports.tally import TALLY_COUNT_FIELDS, PeriodTally
 from axis.store.engine import transaction
+from axis.store.reports import select_closed_report
 from axis.store.tables.delivery import DELIVERY
 from axis.store.tables.delivery_tracking import CHANGE_REQUEST
 from tests.support.report_rows import at, delivery, keep, package, status
@@ -239,3 +240,25 @@ def test_what_is_over_stays_and_what_goes_on_is_provisional(engine: sa.Engine) -
 
 def test_a_week_without_a_document_has_no_lines(tmp_path: Path, engine: sa.Engine) -> None:
     assert get_period_report(engine, WEEK, now=LATER, express=EXPRESS, days=DAYS).lines == []
+
+
+def test_simultaneous_corrections_are_both_stored(postgresql_engine: sa.Engine) -> None:
+    engine, terms = postgresql_engine, {"now": LATER, "express": EXPRESS, "days": DAYS}
+    close_period(engine, WEEK, **terms)
+    rivals = []
+
+    def correct_first(_connection, _cursor, statement: str, *_) -> None:
+        """Commit another correction after the first one has chosen its revision."""
+        if statement.startswith("INSERT INTO closed_report") and not rivals:
+            rivals.append("started")
+            rivals.append(correct_closed_report(engine, WEEK, who="mai", why="rival", **terms))
+
+    sa.event.listen(engine, "before_cursor_execute", correct_first)
+    try:
+        report = correct_closed_report(engine, WEEK, who="lan", why="own", **terms)
+    finally:
+        sa.event.remove(engine, "before_cursor_execute", correct_first)
+    with transaction(engine) as connection:
+        stored = select_closed_report(connection, WEEK.key)
+    assert (rivals[1].revision, report.revision, stored.revision, stored.who) == (2, 3, 3, "lan")
+    assert get_period_report(engine, WEEK, **terms) == report
