@@ -38,7 +38,7 @@ jobs:
           python-version: ${{ matrix.python }}
       - uses: actions/setup-go@v6
         with:
-          go-version-file: tests/workers/notary/reader/go.mod
+          go-version-file: examples/verifiers/go/go.mod
           cache: false
       - name: Run the tests
         env:

@@ -1,7 +1,8 @@
-"""The guides stay short. Words are counted as ``wc -w`` counts them."""
+"""The guides stay short and are written for users. Words are counted as ``wc -w`` counts them."""
 
 from __future__ import annotations
 
+import re
 import runpy
 from collections.abc import Iterator
 
@@ -48,3 +49,13 @@ def test_all_guides_together_have_under_30000_words():
     guides = {page for name, tab in read_tabs().items() if name not in OTHER_TABS for page in tab}
     assert "project/readme.md" in guides
     assert sum(map(count_words, guides)) < 30_000
+
+
+def test_no_guide_sends_its_reader_into_the_tests():
+    docs = CHECKOUT / "docs"
+    pages = [
+        p for p in docs.rglob("*.md") if p.relative_to(docs).parts[0] not in ("reference", "adr")
+    ]
+    pages += [*CHECKOUT.glob("clients/*/README.md"), CHECKOUT / "examples/README.md"]
+    assert docs / "audit.md" in pages
+    assert [page for page in pages if re.search(r"\btests/", page.read_text("utf-8"))] == []

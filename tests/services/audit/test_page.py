@@ -131,10 +131,7 @@ def _lay_out(folder: Path, settings: Settings, body: bytes, tsa: DevelopmentTsa)
     shutil.copy(tsa.roots, folder / "tsa-roots.pem")
     (folder / "docs").mkdir()
     shutil.copy(PAGE.with_name("verify_receipt.py"), folder / "docs")
-    for name in ("reader", "reader_node"):
-        shutil.copytree(
-            CHECKOUT / "tests/workers/notary" / name, folder / "tests/workers/notary" / name
-        )
+    shutil.copytree(CHECKOUT / "examples/verifiers", folder / "examples/verifiers")
     (folder / "axis.toml").write_text(
         f"home = '{settings.home}'\n"
         f"[database]\nurl = '{settings.database.url}'\n"

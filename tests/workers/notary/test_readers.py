@@ -31,11 +31,13 @@ from axis.store import ledger
 from axis.store.engine import transaction
 from axis.workers.notary.process import sequence_pending_entries
 from tests.support.ledger import sealed
+from tests.support.paths import CHECKOUT
+from tests.support.saved_text import SAVED_FORMS
 from tests.support.witness import SIGNER, Served
 
 pytestmark = pytest.mark.system
 
-HERE = Path(__file__).parent
+VERIFIERS = CHECKOUT / "examples/verifiers"
 YEAR = 2026
 AT = datetime(YEAR, 11, 21, tzinfo=UTC)
 ORIGIN = f"axis.example/ledger/{YEAR}"
@@ -52,7 +54,7 @@ def go(tmp_path_factory: pytest.TempPathFactory) -> Path:
     program = tmp_path_factory.mktemp("reader") / "reader"
     built = subprocess.run(
         [tool, "build", "-o", str(program), "."],
-        cwd=HERE / "reader",
+        cwd=VERIFIERS / "go",
         env=os.environ | {"GOFLAGS": "-mod=mod"},
         capture_output=True,
         text=True,
@@ -71,7 +73,7 @@ def node(tmp_path_factory: pytest.TempPathFactory) -> list[str]:
         pytest.skip("no Node.js on this machine")
     folder = tmp_path_factory.mktemp("reader_node")
     for name in ("package.json", "read.js"):
-        shutil.copy(HERE / "reader_node" / name, folder)
+        shutil.copy(VERIFIERS / "node" / name, folder)
     words = ["install", "--ignore-scripts", "--no-package-lock", "--no-audit", "--no-fund"]
     installed = subprocess.run(
         [npm, *words], cwd=folder, capture_output=True, text=True, check=False, timeout=120
@@ -181,6 +183,24 @@ def test_what_verifies_the_provenance_of_npm_packages_verifies_a_receipt(
     assert run(*node, file, cosigned.key).returncode == 1
     file.write_bytes(cosigned.receipt(index))
     assert run(*node, file, SIGNER.verifier).returncode == 1  # a key that has not signed for it
+
+
+@pytest.mark.slow
+def test_both_readers_accept_files_as_windows_saves_them(
+    cosigned: Log, go: Path, node: list[str], tmp_path: Path
+) -> None:
+    receipt, checkpoint = cosigned.receipt(7), cosigned.folder.read_checkpoint()
+    file, key, witness = (tmp_path / name for name in ("one.tlog-proof", "log.vkey", "w.vkey"))
+    for form, save in SAVED_FORMS.items():
+        file.write_bytes(save(receipt.decode()))
+        key.write_bytes(save(f"{cosigned.key}\n"))
+        witness.write_bytes(save(f"{SIGNER.verifier}\n"))
+        (cosigned.folder.path / "checkpoint").write_bytes(save(checkpoint))
+        assert run(go, file, key, witness).stdout == f"{ORIGIN} 700 7\n", form
+        assert run(go, cosigned.folder.path, key, witness).stdout == f"{ORIGIN} 700\n", form
+        assert run(*node, file, key).stdout == f"{ORIGIN} 700 7\n", form
+    file.write_bytes(moved(receipt, 7, 6).decode().encode("utf-16"))
+    assert (run(go, file, key).returncode, run(*node, file, key).returncode) == (1, 1)
 
 
 def moved(receipt: bytes, index: int, other: int) -> bytes:

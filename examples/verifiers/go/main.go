@@ -4,12 +4,16 @@
 //	reader FOLDER VERIFIER-KEY [WITNESS-KEY...]
 //	reader RECEIPT.tlog-proof VERIFIER-KEY [WITNESS-KEY...]
 //
+// A key is given as its line or as a file, of which the first line counts. Text files may be saved
+// as Windows saves them.
+//
 // Of a log it checks the note's signature, that each witness named has cosigned it, the tiles up to
 // the root, the place of every entry, and that the log grew from every smaller size that is a
 // multiple of STEP; of a receipt, the same signatures and the place of its entry.
 package main
 
 import (
+	"bytes"
 	"encoding/base64"
 	"encoding/binary"
 	"encoding/json"
@@ -18,9 +22,11 @@ import (
 	"os"
 	"path"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
+	"unicode/utf16"
 
 	fnote "github.com/transparency-dev/formats/note"
 	"github.com/transparency-dev/formats/proof"
@@ -83,6 +89,42 @@ func check(err error) {
 	}
 }
 
+// The em dash of a signature line, as PowerShell misreads it in the code pages 437, 850 and 1252 or
+// 1258, and as the last two encode it.
+var dashes = strings.NewReplacer("\nΓÇö ", "\n— ", "\nÔÇö ", "\n— ", "\nâ€” ", "\n— ", "\n\x97 ", "\n— ")
+
+// readText returns the text of a file as it was before an editor or PowerShell saved it.
+func readText(name string) []byte {
+	content, err := os.ReadFile(name)
+	check(err)
+	var order binary.ByteOrder
+	if bytes.HasPrefix(content, []byte{0xff, 0xfe}) || bytes.IndexByte(content, 0) == 1 {
+		order = binary.LittleEndian
+	} else if bytes.HasPrefix(content, []byte{0xfe, 0xff}) || bytes.IndexByte(content, 0) == 0 {
+		order = binary.BigEndian
+	}
+	text := string(content)
+	if order != nil && len(content)%2 == 0 {
+		units := make([]uint16, len(content)/2)
+		check(binary.Read(bytes.NewReader(content), order, units))
+		text = string(utf16.Decode(units))
+	}
+	text = regexp.MustCompile(`\r+\n`).ReplaceAllString(strings.TrimPrefix(text, "\ufeff"), "\n")
+	return []byte(strings.TrimRight(dashes.Replace(text), "\r\n") + "\n")
+}
+
+// readKey returns the first line of a key file, or of the argument if it is not a file.
+func readKey(key string) string {
+	if _, err := os.Stat(key); err == nil {
+		key = string(readText(key))
+	}
+	line, _, _ := strings.Cut(strings.TrimPrefix(key, "\ufeff"), "\n")
+	if strings.Count(line, "+") < 2 {
+		log.Fatalf("%q is neither a key file nor name+id+base64", line)
+	}
+	return strings.TrimSpace(line)
+}
+
 // rename returns the published key under the name of another year or segment of the same ledger.
 func rename(key, origin string) string {
 	parts := strings.SplitN(key, "+", 3)
@@ -141,9 +183,7 @@ func checkReceipt(content []byte, keys []string) {
 }
 
 func checkLog(root string, keys []string) {
-	signed, err := os.ReadFile(filepath.Join(root, "checkpoint"))
-	check(err)
-	origin, tree := openCheckpoint(signed, keys)
+	origin, tree := openCheckpoint(readText(filepath.Join(root, "checkpoint")), keys)
 	size, hash := tree.N, tree.Hash
 	reader := tlog.TileHashReader(tree, folder(root))
 	all, err := entries(root, size)
@@ -167,11 +207,16 @@ func checkLog(root string, keys []string) {
 }
 
 func main() {
+	if len(os.Args) < 3 {
+		fmt.Fprintln(os.Stderr, "usage: reader FOLDER|RECEIPT VERIFIER-KEY [WITNESS-KEY...]")
+		os.Exit(2)
+	}
 	what, keys := os.Args[1], os.Args[2:]
+	for index, key := range keys {
+		keys[index] = readKey(key)
+	}
 	if info, err := os.Stat(what); err == nil && !info.IsDir() {
-		content, err := os.ReadFile(what)
-		check(err)
-		checkReceipt(content, keys)
+		checkReceipt(readText(what), keys)
 		return
 	}
 	checkLog(what, keys)
