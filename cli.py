@@ -260,6 +260,7 @@ COMMANDS: Final[Mapping[str, CommandTableEntry]] = {
         "proof": "axis.commands.ledger.proofs:proof",
         "consistency": "axis.commands.ledger.proofs:consistency",
         "verify": "axis.commands.ledger.verify:verify_",
+        "verify-conflict": "axis.commands.ledger.proofs:verify_conflict",
         "export": "axis.commands.ledger.verify:export_",
         "timestamp": "axis.commands.ledger.timestamp:timestamp",
         "watch": "axis.commands.ledger.verify:watch",

@@ -16,6 +16,7 @@ from axis.ledger.note import (
     COSIGNATURE,
     NoteSigner,
     SignedNote,
+    parse_exact_note,
     parse_note,
     parse_verifier_key,
     verify_note,
@@ -126,7 +127,7 @@ def test_no_changed_bit_of_a_checkpoint_passes(bit: int) -> None:
 )
 def test_what_is_no_note_is_refused_as_such(note: str | bytes) -> None:
     with pytest.raises(AxisError) as refused:
-        parse_note(note)
+        parse_exact_note(note)
     assert refused.value.code == "ledger.note-malformed"
 
 

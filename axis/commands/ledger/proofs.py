@@ -1,4 +1,4 @@
-"""``axis ledger head|key|proof|consistency``: print checkpoint, key and proofs for an audit."""
+"""``axis ledger head|key|proof|consistency|verify-conflict``: print and check proofs."""
 
 from __future__ import annotations
 
@@ -11,18 +11,27 @@ import click
 from axis.commands.ledger.entries import parse_entry_reference
 from axis.commands.support.ledger_files import (
     get_local_verifier_key,
+    load_verifier_key,
     log_year_option,
     open_ledger_log,
     print_fields,
     resolve_log_year,
     verifier_key_option,
 )
-from axis.commands.support.output import json_option, print_json_object, print_message
+from axis.commands.support.output import json_option, print_json_object, print_message, print_result
 from axis.commands.support.renamed_options import RenamedOption
 from axis.commands.support.session import CommandSession
 from axis.durable import write_output_file
 from axis.errors import AxisError
 from axis.formats.bounded import read_file
+
+_source_option = click.option(
+    "--source",
+    "tiles",
+    cls=RenamedOption,
+    formerly=["--tiles"],
+    help="Folder, ZIP file or URL of the ledger. Default: the local ledger folder.",
+)
 
 
 @click.command
@@ -94,13 +103,7 @@ def key(session: CommandSession, log: int | None, as_json: bool) -> None:
 @click.command
 @click.argument("name", metavar="INDEX")
 @log_year_option
-@click.option(
-    "--source",
-    "tiles",
-    cls=RenamedOption,
-    formerly=["--tiles"],
-    help="Folder or URL of the ledger. Default: the local ledger folder.",
-)
+@_source_option
 @verifier_key_option
 @json_option
 @click.pass_obj
@@ -156,13 +159,7 @@ def proof(
     help="Checkpoint file to compare with OLD. Default: the ledger's latest checkpoint.",
 )
 @log_year_option
-@click.option(
-    "--source",
-    "tiles",
-    cls=RenamedOption,
-    formerly=["--tiles"],
-    help="Folder or URL of the ledger. Default: the local ledger folder.",
-)
+@_source_option
 @verifier_key_option
 @click.option(
     "--convict",
@@ -187,7 +184,8 @@ def consistency(
     file OLD.
 
     If the two checkpoints conflict, the command prints evidence that the ledger has forked and
-    exits with code 1. Use --convict to save the evidence to a file.
+    exits with code 1. Use --convict to save the evidence to a file, which anyone can check with
+    `axis ledger verify-conflict`.
 
     \b
     Examples:
@@ -211,6 +209,10 @@ def consistency(
             "the checkpoints conflict, which means that the ledger has forked; keep this evidence:"
         )
         click.echo(contradiction.decode())
+        print_message(
+            "anyone can check it with `axis ledger verify-conflict {file} --key KEY`",
+            file=convict or "FILE",
+        )
         context.exit(1)
     row = {
         "consistent": True,
@@ -219,3 +221,43 @@ def consistency(
         "path": [base64.b64encode(value).decode() for value in compared.path],
     }
     print_fields(row, as_json=as_json)
+
+
+@click.command("verify-conflict")
+@click.argument("file", type=click.Path(exists=True, dir_okay=False, path_type=Path))
+@click.option(
+    "--key", required=True, help="Verifier key of the ledger, or a file that contains the key."
+)
+@json_option
+def verify_conflict(file: Path, key: str, as_json: bool) -> None:
+    """Verify offline that a file proves a fork of the ledger.
+
+    FILE is the evidence from `axis ledger consistency --convict`, or the .split.json file from
+    `axis ledger watch`. The command exits with code 0 if the ledger's key has signed two
+    conflicting checkpoints, and with code 1 if the file does not prove this.
+
+    \b
+    Examples:
+      axis ledger verify-conflict split.json --key axis.vkey
+      axis ledger verify-conflict seen.split.json --key axis.vkey --json
+    """
+    from axis.ledger.splitview import parse_split_view, verify_split_view
+
+    vkey = load_verifier_key(key)
+    try:
+        a, b = verify_split_view(parse_split_view(read_file(file)), vkey)
+    except AxisError as error:
+        if not as_json:
+            raise
+        print_json_object({"proven": False, "code": error.code})
+        raise click.exceptions.Exit(1) from error
+    if as_json:
+        row = {"proven": True, "origin": a.origin, "old_size": a.size, "new_size": b.size}
+        print_json_object(row | {"old_root": a.root.hex(), "new_root": b.root.hex()})
+    else:
+        print_result(
+            "conflict proven: {origin} has signed incompatible checkpoints of sizes {a} and {b}",
+            origin=a.origin,
+            a=a.size,
+            b=b.size,
+        )

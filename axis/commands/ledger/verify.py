@@ -37,7 +37,7 @@ from axis.commands.support.session import CommandSession
     "tiles",
     cls=RenamedOption,
     formerly=["--tiles"],
-    help="Verify the exported ledger in this folder or at this URL, without using the database.",
+    help="Verify the exported ledger in this folder, ZIP file or URL, without the database.",
 )
 @verifier_key_option
 @click.option("--bodies", is_flag=True, help="Also read and hash the content of accepted packages.")
@@ -71,6 +71,7 @@ def verify_(
     Examples:
       axis ledger verify --bodies --resume verify.state
       axis ledger verify --source export/2026 --key axis.vkey
+      axis ledger verify --source copy.zip --key axis.vkey
     """
     import os
 
@@ -139,9 +140,9 @@ def verify_(
     "folder",
     cls=RenamedOption,
     formerly=["--tiles"],
-    type=click.Path(file_okay=False, path_type=Path),
+    type=click.Path(path_type=Path),
     required=True,
-    help="Folder to export the ledger to.",
+    help="Folder or .zip file to export the ledger to.",
 )
 @log_year_option
 @log_source_option
@@ -156,22 +157,40 @@ def export_(
     key: str | None,
     as_json: bool,
 ) -> None:
-    """Export the ledger to a folder in the C2SP tlog-tiles format.
+    """Export the ledger to a folder or a ZIP file in the C2SP tlog-tiles format.
 
-    Run the command again to resume an interrupted export or to add new entries.
+    Run the command again to resume an interrupted export or to add new entries. A ZIP file is
+    written again from the start.
 
     \b
     Examples:
       axis ledger export --output export/2026
+      axis ledger export --output copy.zip --log 2026
       axis ledger export --output mirror --source https://axis.example/ledger/2026 --key axis.vkey
     """
-    from axis.services.ledger.exporting import export_gaps, export_tiles
-    from axis.services.ledger.tilefolder import TileFolder
+    from axis.services.ledger.exporting import (
+        export_gaps,
+        export_tiles,
+        export_zip,
+        load_gap_receipts,
+    )
+    from axis.services.ledger.gaps import list_gaps
+    from axis.services.ledger.tilesource import CopiedTileFolder
 
+    is_zip = folder.suffix.lower() == ".zip" and not folder.is_dir()
+    if folder.is_file() and not is_zip:
+        raise click.UsageError(translate("--output must be a folder or a .zip file"))
     opened, vkey, _, _ = open_ledger_log(session, log, source, key)
     with show_progress_bar(translate("export")) as progress:
-        checkpoint = export_tiles(opened, TileFolder(folder), vkey, log=log or 0, progress=progress)
-    for gap in export_gaps(session.engine, session.settings, folder) if source is None else ():
+        if is_zip:
+            receipts = {} if source else load_gap_receipts(session.engine, session.settings)
+            checkpoint = export_zip(opened, folder, vkey, receipts, log=log or 0, progress=progress)
+        else:
+            target = CopiedTileFolder(folder)
+            checkpoint = export_tiles(opened, target, vkey, log=log or 0, progress=progress)
+            if source is None:
+                export_gaps(session.engine, session.settings, folder)
+    for gap in list_gaps(session.engine) if source is None else ():
         print_gap(gap)
     print_fields(
         {"origin": checkpoint.origin, "size": checkpoint.size, "root": checkpoint.root.hex()},
@@ -210,7 +229,8 @@ def watch(
     Each new checkpoint must be consistent with the previous one.
 
     If the ledger has forked or been rolled back, the command saves any available evidence next to
-    the --memory file and exits with code 1.
+    the --memory file and exits with code 1. `axis ledger verify-conflict` checks the .split.json
+    file.
 
     \b
     Examples:
@@ -236,10 +256,10 @@ def watch(
 
 
 def _verify_tiles(context: click.Context, tiles: str, key: str | None, *, as_json: bool) -> None:
-    from axis.formats.bounded import read_file
     from axis.ledger.gap import verify_gap
     from axis.ledger.tilecheck import check_exported_tiles
     from axis.services.ledger.gaps import read_published_gap
+    from axis.services.ledger.tilesource import CopiedTileFolder, ZipTileSource
 
     if key is None:
         raise click.UsageError(
@@ -259,8 +279,10 @@ def _verify_tiles(context: click.Context, tiles: str, key: str | None, *, as_jso
                 print_json_object({"path": file.path, "index": file.entry})
             else:
                 print_line(file.path + (f" #{file.entry}" if file.entry is not None else ""))
-    files = sorted(Path(tiles).glob("gap-*.tlog-proof"))
-    stated = [verify_gap(read_file(file), vkey) for file in files]
+    receipts = (
+        source.iter_gap_receipts() if isinstance(source, CopiedTileFolder | ZipTileSource) else ()
+    )
+    stated = [verify_gap(receipt, vkey) for receipt in receipts]
     first = None if wrong else read_published_gap(source, checkpoint)
     gaps = {gap.log: gap for gap in (*stated, first) if gap}
     for gap in gaps.values():

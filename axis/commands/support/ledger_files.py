@@ -56,7 +56,7 @@ output_folder_option = click.option(
 )
 log_source_option = click.option(
     "--source",
-    help="Folder or URL to read the ledger from; default: this installation's ledger folder.",
+    help="Folder, ZIP file or URL of the ledger. Default: the local ledger folder.",
 )
 
 

@@ -1,23 +1,24 @@
-"""Export a log's tiles to another folder, for auditors."""
+"""Export a log's tiles to a folder or a ZIP file, for auditors."""
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterator
+import zipfile
+from collections.abc import Callable, Iterator, Mapping
 from itertools import islice
 from pathlib import Path
 
 import sqlalchemy as sa
 
-from axis.durable import write_durably
+from axis.durable import open_durably, write_durably
 from axis.errors import AxisError
 from axis.ledger.checkpoint import Checkpoint, verify_checkpoint
 from axis.ledger.gap import GapStatement
 from axis.ledger.note import VerifierKey
 from axis.ledger.tiles import LedgerTile, iter_new_tiles
-from axis.services.ledger.gaps import select_gaps
+from axis.services.ledger.gaps import list_gaps, select_gaps
 from axis.services.ledger.receipts import ReceiptSource
 from axis.services.ledger.tilefolder import TileFolder
-from axis.services.ledger.tilesource import TileSource
+from axis.services.ledger.tilesource import TileSource, ZipTileSource
 from axis.settings import Settings
 from axis.store.engine import open_read_connection
 
@@ -45,14 +46,7 @@ def export_tiles(
         AxisError: ``ledger.tile-conflict``: the target has a file with the same name and different
             content.
     """
-    note = source.read_checkpoint()
-    if note is None:
-        raise AxisError("ledger.no-checkpoint", log=log)
-    checkpoint = verify_checkpoint(note, key.for_note(note)).checkpoint
-    if (found := (target.read_checkpoint() or note).partition("\n")[0]) != checkpoint.origin:
-        raise AxisError(
-            "ledger.export-other-log", path=str(target.path), found=found, origin=checkpoint.origin
-        )
+    note, checkpoint = _verify_source(source, key, log, target)
     done = 0
     total = sum(1 for _ in iter_new_tiles(checkpoint.size))
     for batch in _batch_tiles(iter_new_tiles(checkpoint.size)):
@@ -64,16 +58,64 @@ def export_tiles(
     return checkpoint
 
 
+def export_zip(
+    source: TileSource,
+    path: Path,
+    key: VerifierKey,
+    gap_receipts: Mapping[str, bytes],
+    *,
+    log: int,
+    progress: Callable[[int, int], None],
+) -> Checkpoint:
+    """Export a log like :func:`export_tiles`, but as a ZIP file that appears only when complete."""
+    note, checkpoint = _verify_source(
+        source, key, log, ZipTileSource(path) if zipfile.is_zipfile(path) else None
+    )
+    total = sum(1 for _ in iter_new_tiles(checkpoint.size))
+    with (
+        open_durably(path) as file,
+        zipfile.ZipFile(file, "w", zipfile.ZIP_DEFLATED, compresslevel=1) as archive,
+    ):
+        for name, content in {"checkpoint": note.encode(), **gap_receipts}.items():
+            archive.writestr(name, content)
+        for done, tile in enumerate(iter_new_tiles(checkpoint.size), 1):
+            archive.writestr(tile.path, source.read(tile))
+            progress(done, total)
+    return checkpoint
+
+
 def export_gaps(engine: sa.Engine, settings: Settings, folder: Path) -> list[GapStatement]:
     """Write the receipt of each gap's statement into an export, and return the gaps."""
+    for name, content in load_gap_receipts(engine, settings).items():
+        write_durably(folder / name, content)
+    return list_gaps(engine)
+
+
+def load_gap_receipts(engine: sa.Engine, settings: Settings) -> dict[str, bytes]:
+    """Return the receipt of each signed gap statement, by its file name in an export."""
     with open_read_connection(engine) as connection:
-        gaps = select_gaps(connection)
-    for receipt in ReceiptSource(engine, settings).iter_receipts(entry for _, entry in gaps):
-        if receipt.proof is not None:
-            write_durably(
-                folder / f"gap-{receipt.entry.log}.tlog-proof", str(receipt.proof).encode()
-            )
-    return [gap for gap, _ in gaps]
+        entries = [entry for _, entry in select_gaps(connection)]
+    return {
+        f"gap-{receipt.entry.log}.tlog-proof": str(receipt.proof).encode()
+        for receipt in ReceiptSource(engine, settings).iter_receipts(entries)
+        if receipt.proof is not None
+    }
+
+
+def _verify_source(
+    source: TileSource, key: VerifierKey, log: int, target: TileFolder | ZipTileSource | None
+) -> tuple[str, Checkpoint]:
+    """Return the source's note and checkpoint, unless the target is a copy of another log."""
+    note = source.read_checkpoint()
+    if note is None:
+        raise AxisError("ledger.no-checkpoint", log=log)
+    checkpoint = verify_checkpoint(note, key.for_note(note)).checkpoint
+    origin = checkpoint.origin
+    if target and (found := (target.read_checkpoint() or note).partition("\n")[0]) != origin:
+        raise AxisError(
+            "ledger.export-other-log", path=str(target.path), found=found, origin=origin
+        )
+    return note, checkpoint
 
 
 def _batch_tiles(tiles: Iterator[LedgerTile]) -> Iterator[list[LedgerTile]]:

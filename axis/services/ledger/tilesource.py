@@ -1,18 +1,32 @@
-"""Read a log's files from a folder or a web server."""
+"""Read a log's files from a folder, a ZIP file or a web server."""
 
 from __future__ import annotations
 
+import re
+import sys
 import urllib.error
 import urllib.request
+import weakref
+from collections.abc import Callable, Iterator
 from pathlib import Path
 from typing import Final, Protocol
 
+from axis.envelope.errors import EnvelopeError
+from axis.envelope.unzip import BoundedZipArchive, ZipLimits
 from axis.errors import AxisError, describe_io_error
+from axis.formats.bounded import read_file
+from axis.ledger.note import parse_exact_note
+from axis.ledger.saved_text import restore_saved_text
 from axis.ledger.tiles import LedgerTile
 from axis.services.ledger.tilefolder import TileFolder, derive_partial_tile
 
 _TIMEOUT_S: Final = 30.0
 _MAX_TILE_BYTES: Final = 256 * (65_535 + 2)
+#: Two million files hold 255 million entries. Only the files that a signed checkpoint needs are
+#: unpacked, one at a time and in memory, so their total size needs no limit.
+_ZIP_LIMITS: Final = ZipLimits(
+    entries=2_000_000, entry_bytes=_MAX_TILE_BYTES, total_bytes=sys.maxsize
+)
 
 
 class TileSource(Protocol):
@@ -39,22 +53,17 @@ class HttpTileSource:
             AxisError: ``ledger.tile-missing``: the server has neither the tile nor its full tile.
             AxisError: ``ledger.source-unavailable``: the server does not answer.
         """
-        content = self._get(tile.path)
-        if content is not None:
-            return content
-        full = self._get(LedgerTile(tile.level, tile.number).path)
-        if full is None:
-            raise AxisError("ledger.tile-missing", path=tile.path)
-        return derive_partial_tile(tile, full)
+        return _read_tile(self._get, tile)
 
     def read_checkpoint(self) -> str | None:
         """Return the newest signed checkpoint.
 
         Raises:
             AxisError: ``ledger.source-unavailable``: the server does not answer.
+            AxisError: ``ledger.note-malformed``: it does not follow C2SP signed-note exactly.
         """
         content = self._get("checkpoint")
-        return None if content is None else content.decode(errors="replace")
+        return None if content is None else str(parse_exact_note(content))
 
     def _get(self, path: str) -> bytes | None:
         url = f"{self._prefix}/{path}"
@@ -77,8 +86,69 @@ class HttpTileSource:
             ) from error
 
 
+class CopiedTileFolder(TileFolder):
+    """A copy of a log in a folder, whose text files may have been saved on Windows."""
+
+    def read_checkpoint(self) -> str | None:
+        """Return the copy's checkpoint as it was signed, or None if there is none."""
+        path = self.path / "checkpoint"
+        return restore_saved_text(read_file(path)) if path.exists() else None
+
+    def iter_gap_receipts(self) -> Iterator[bytes]:
+        """Yield the unverified receipts of the ledger's gaps."""
+        return map(read_file, sorted(self.path.glob("gap-*.tlog-proof")))
+
+
+class ZipTileSource:
+    """A copy of a log in a ZIP file. Its methods may raise ``ledger.copy-damaged``."""
+
+    def __init__(self, path: Path) -> None:
+        self.path, file = path, path.open("rb")
+        weakref.finalize(self, file.close)
+        try:
+            self._archive = BoundedZipArchive(file, _ZIP_LIMITS)
+        except EnvelopeError as error:
+            raise AxisError("ledger.copy-damaged", path=str(path)) from error
+        # Compress-Archive in Windows PowerShell separates folders with backslashes.
+        self._files = {each.written_name.replace("\\", "/"): each for each in self._archive.entries}
+
+    def read(self, tile: LedgerTile) -> bytes:
+        """Unpack a tile, or raise ``ledger.tile-missing``."""
+        return _read_tile(self._unpack, tile)
+
+    def read_checkpoint(self) -> str | None:
+        """Return the copy's checkpoint as it was signed, or None if there is none."""
+        content = self._unpack("checkpoint")
+        return None if content is None else restore_saved_text(content)
+
+    def iter_gap_receipts(self) -> Iterator[bytes]:
+        """Yield the unverified receipts of the ledger's gaps."""
+        names = (name for name in self._files if re.fullmatch(r"gap-.*\.tlog-proof", name))
+        return (self._unpack(name) or b"" for name in sorted(names))
+
+    def _unpack(self, name: str) -> bytes | None:
+        entry = self._files.get(name)
+        try:
+            return None if entry is None else b"".join(self._archive.unpack(entry))
+        except EnvelopeError as error:
+            raise AxisError("ledger.copy-damaged", path=str(self.path / name)) from error
+
+
+def _read_tile(read: Callable[[str], bytes | None], tile: LedgerTile) -> bytes:
+    if (content := read(tile.path)) is not None:
+        return content
+    if (full := read(LedgerTile(tile.level, tile.number).path)) is None:
+        raise AxisError("ledger.tile-missing", path=tile.path)
+    return derive_partial_tile(tile, full)
+
+
 def open_tile_source(name: str) -> TileSource:
-    """Return a tile source for a URL or a folder path."""
+    """Return a tile source for a URL, a ZIP file or a folder.
+
+    Raises:
+        AxisError: ``ledger.copy-damaged``: a file is not a readable ZIP file.
+    """
     if name.startswith(("http://", "https://")):
         return HttpTileSource(name)
-    return TileFolder(Path(name))
+    path = Path(name)
+    return ZipTileSource(path) if path.is_file() else CopiedTileFolder(path)
