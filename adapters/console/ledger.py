@@ -1,17 +1,32 @@
-"""The console page of the ledger, with its signature age, pending entries and witnesses."""
+"""The console page of the ledger, with its status and the downloads of each log."""
 
 from __future__ import annotations
 
+import time
+from pathlib import Path
+from typing import Final
+
+from adapters.console.downloads.writers import MAX_PREPARATION_S
 from adapters.console.render import render_page
 from adapters.console.request import ConsoleRequest
-from adapters.web.response import ConsoleResponse
+from adapters.web.response import (
+    ConsoleResponse,
+    DownloadJob,
+    FileDownload,
+    build_download_response,
+)
 from axis.errors import AxisError
-from axis.services.ledger.signing import get_log_origin, load_ledger_key
+from axis.services.ledger.checkpoints import get_latest_checkpoint, list_latest_checkpoints
+from axis.services.ledger.exporting import export_zip, load_gap_receipts
+from axis.services.ledger.signing import get_log_origin, get_tile_folder, load_ledger_key
 from axis.services.ledger.status import get_ledger_status
+
+#: The largest log that can safely be packed within ``MAX_PREPARATION_S``.
+MAX_COPY_ENTRIES: Final = 2_000_000
 
 
 def show_ledger_status(visit: ConsoleRequest) -> ConsoleResponse:
-    """Show the status of the most recent ledger log."""
+    """Show the status of the most recent ledger log, and list all logs."""
     settings = visit.installation.settings
     witnesses = settings.notary.witnesses
     status = get_ledger_status(visit.installation.engine, settings, witnesses=witnesses)
@@ -19,11 +34,51 @@ def show_ledger_status(visit: ConsoleRequest) -> ConsoleResponse:
         visit,
         "ledger.html",
         ledger=status,
+        logs=list_latest_checkpoints(visit.installation.engine),
         origin=get_log_origin(settings, status.log) if status.log else None,
         fingerprint=_find_key_fingerprint(visit, status.log) if status.log else None,
         quorum=settings.notary.witness_quorum,
         is_late=status.is_late(visit.now),
     )
+
+
+def download_checkpoint(visit: ConsoleRequest) -> ConsoleResponse:
+    """Return the latest signed checkpoint of a log as a text file."""
+    signed = get_latest_checkpoint(visit.installation.engine, _get_requested_log(visit))
+    return build_download_response(signed.note, f"so-cai-{signed.log}-{signed.size}.checkpoint")
+
+
+def download_verifier_key(visit: ConsoleRequest) -> ConsoleResponse:
+    """Return the public key of a log, as ``axis ledger key`` prints it."""
+    log = get_latest_checkpoint(visit.installation.engine, _get_requested_log(visit)).log
+    key = load_ledger_key(visit.installation.engine, visit.installation.settings, log)
+    return build_download_response("\n".join([*key.list_lines(), ""]), f"so-cai-{log}.vkey")
+
+
+def download_copy(visit: ConsoleRequest) -> FileDownload:
+    """Return a log as the ZIP file that ``axis ledger export`` writes."""
+    engine, settings = visit.installation.engine, visit.installation.settings
+    signed = get_latest_checkpoint(engine, _get_requested_log(visit))
+    log, deadline = signed.log, time.monotonic() + MAX_PREPARATION_S
+    if signed.size > MAX_COPY_ENTRIES:
+        raise AxisError("download.ledger-too-large", log=log)
+
+    def prepare(job: DownloadJob) -> Path:
+        def check_limits(_done: int, _total: int) -> None:
+            job.raise_if_cancelled()
+            if time.monotonic() > deadline:
+                raise AxisError("download.ledger-too-large", log=log)
+
+        path, source = job.folder / f"so-cai-{log}.zip", get_tile_folder(settings, log)
+        key, receipts = load_ledger_key(engine, settings, log), load_gap_receipts(engine, settings)
+        export_zip(source, path, key, receipts, log=log, progress=check_limits)
+        return path
+
+    return FileDownload(prepare=prepare, media="application/zip")
+
+
+def _get_requested_log(visit: ConsoleRequest) -> int | None:
+    return visit.get_integer("log", 0, most=9999) or None
 
 
 def _find_key_fingerprint(request: ConsoleRequest, log: int) -> str | None:

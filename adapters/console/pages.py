@@ -124,6 +124,13 @@ PAGE_ROUTES: Final = (
     PageRoute("/systems/{system_id}", systems.show_system, kinds=_STAFF, is_scoped=True),
     PageRoute("/certificates", certificates.show_certificates, kinds=_STAFF, is_scoped=True),
     PageRoute("/ledger", ledger.show_ledger_status, kinds=_STAFF, is_scoped=True),
+    PageRoute("/ledger/checkpoint", ledger.download_checkpoint, kinds=_STAFF, is_scoped=True),
+    PageRoute("/ledger/key", ledger.download_verifier_key, kinds=_STAFF, is_scoped=True),
+    # A log cannot be verified in part, and its public entries name no office or document, so the
+    # auditor of a province gets all of it. Other accounts do not need this costly download.
+    PageRoute(
+        "/ledger/copy", ledger.download_copy, kinds=(ConsoleAccountKind.AUDITOR,), is_scoped=True
+    ),
     PageRoute("/reports", reports.show_traffic_reports, kinds=_STAFF, is_scoped=True),
     PageRoute(
         "/downloads",

@@ -75,6 +75,12 @@ def get_latest_checkpoint(engine: sa.Engine, log: int | None = None) -> SignedCh
         return require_latest_checkpoint(connection, resolve_log_year(connection, log))
 
 
+def list_latest_checkpoints(engine: sa.Engine) -> list[SignedCheckpoint]:
+    """Return the latest checkpoint of each log, newest log first."""
+    with transaction(engine) as connection:
+        return list_final_checkpoints(connection)[::-1]
+
+
 def require_latest_checkpoint(connection: sa.Connection, log: int) -> SignedCheckpoint:
     """Return a log's latest checkpoint, raising an error if it has none.
 
