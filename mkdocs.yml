@@ -133,6 +133,7 @@ nav:
           - project/certificates.md
           - reference/trust.md
           - reference/ledger.md
+          - reference/audit-file.md
           - reference/evidence.md
           - reference/threats.md
       - Operation:

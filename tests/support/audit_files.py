@@ -85,7 +85,7 @@ class History:
             why=SUBJECT,
         )
         world = self.world
-        now = at or world.now
+        now = (at or world.now).astimezone(UTC)
         begin_admin_action(world.engine, world.axis.sealer, order, two_persons=False, now=now)
 
     def send(self, number: int, sender: str, to: tuple[str, ...]) -> list:

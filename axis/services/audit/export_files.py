@@ -7,7 +7,7 @@ import re
 import zipfile
 import zlib
 from collections.abc import Callable, Collection, Iterator, Mapping
-from contextlib import contextmanager
+from contextlib import ExitStack, contextmanager
 from dataclasses import dataclass, replace
 from pathlib import Path
 from typing import IO, Final, TypeVar
@@ -98,24 +98,29 @@ def open_export(path: Path) -> Iterator[ExportFiles]:
     Raises:
         AxisError: ``audit.not-an-export`` or ``audit.file-too-large``.
     """
-    if path.is_dir():
-        found = {p.relative_to(path).as_posix(): p for p in path.rglob("*") if p.is_file()}
-        sizes = {name: p.stat().st_size for name, p in found.items() if not LITTER.search(name)}
-        yield ExportFiles(str(path), sizes, lambda name: found[name].open("rb"))
-        return
-    try:
-        archive = zipfile.ZipFile(path)
-    except (zipfile.BadZipFile, NotImplementedError, ValueError) as error:
-        raise AxisError("audit.not-an-export", path=str(path)) from error
-    with archive:
-        sizes = {}
-        for info in archive.infolist():
-            # zipfile does not limit the output of one decompression step for other methods.
-            is_bounded = info.compress_type in (zipfile.ZIP_STORED, zipfile.ZIP_DEFLATED)
-            if info.filename in sizes or not is_bounded:
-                raise AxisError("audit.file-unlisted", path=f"{path}/{info.filename}")
-            if not info.is_dir() and not LITTER.search(info.filename):
-                sizes[info.filename] = info.file_size
-        if sum(sizes.values()) > MAX_EXPANSION * path.stat().st_size + SMALL_FILE_BYTES:
-            raise AxisError("audit.file-too-large", path=str(path))
-        yield ExportFiles(str(path), sizes, archive.open)
+    with ExitStack() as stack:  # it also closes the files that a failed check has left open
+        if path.is_dir():
+            found = {p.relative_to(path).as_posix(): p for p in path.rglob("*") if p.is_file()}
+            sizes = {name: p.stat().st_size for name, p in found.items() if not LITTER.search(name)}
+            yield ExportFiles(str(path), sizes, lambda n: stack.enter_context(found[n].open("rb")))
+            return
+        try:
+            archive = stack.enter_context(zipfile.ZipFile(path))
+        except (zipfile.BadZipFile, NotImplementedError, ValueError) as error:
+            raise AxisError("audit.not-an-export", path=str(path)) from error
+        sizes = _list_zip_files(archive, path)
+        yield ExportFiles(str(path), sizes, lambda name: stack.enter_context(archive.open(name)))
+
+
+def _list_zip_files(archive: zipfile.ZipFile, path: Path) -> dict[str, int]:
+    sizes = {}
+    for info in archive.infolist():
+        # zipfile does not limit the output of one decompression step for other methods.
+        is_bounded = info.compress_type in (zipfile.ZIP_STORED, zipfile.ZIP_DEFLATED)
+        if info.filename in sizes or not is_bounded:
+            raise AxisError("audit.file-unlisted", path=f"{path}/{info.filename}")
+        if not info.is_dir() and not LITTER.search(info.filename):
+            sizes[info.filename] = info.file_size
+    if sum(sizes.values()) > MAX_EXPANSION * path.stat().st_size + SMALL_FILE_BYTES:
+        raise AxisError("audit.file-too-large", path=str(path))
+    return sizes

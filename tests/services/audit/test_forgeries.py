@@ -32,15 +32,14 @@ def ask_command(history):
 
 def ask_page(history, page):
     (history.folder / "verify.html").write_bytes(render_verifier_page())
+    page.goto((history.folder / "verify.html").as_uri())
 
     def judge(archive, *others, fingerprint=history.fingerprint):
-        page.goto((history.folder / "verify.html").as_uri())
+        page.set_input_files("#archive", [])
         page.fill("#published", fingerprint)
         page.set_input_files("#references", others)
         page.set_input_files("#archive", sorted(archive.iterdir()) if archive.is_dir() else archive)
-        expect(page.locator("[data-title=checking], [data-title=waiting]")).to_have_count(
-            0, timeout=60_000
-        )
+        page.wait_for_selector("#verdict:not([data-title=checking], [data-title=waiting])")
         banner = page.evaluate("({...document.getElementById('verdict').dataset})")
         verdict = banner["code"] or banner["title"].replace("unverified", "audit.other-key")
         assert (banner["state"] == "valid") == verdict.endswith("confirmed")
@@ -163,7 +162,7 @@ def test_the_holder_of_the_key_cannot_change_drop_add_or_duplicate_a_row(history
     for edit, _ in FORGERIES:
         edit(forgery := Forgery(history, archive))
         verdicts.append(judge(forgery.save("forged.zip")))
-    assert verdicts == [code for _, code in FORGERIES]
+    assert dict(enumerate(verdicts)) == dict(enumerate(code for _, code in FORGERIES))
     omit_first_log(forgery := Forgery(history, history.export("b.zip", "--from", "2031-01-06")))
     assert judge(forgery.save("forged.zip")) == "audit.proof-invalid"
 

@@ -173,19 +173,33 @@ def test_a_reader_goes_from_the_key_to_the_verdict_as_the_page_says(
     for block in blocks():
         if "go build" in block and shutil.which("go") is None:
             continue
-        done = desk.run(block)
+        done = desk.run(f"axis notary --once\n{block}")  # the desk has no running notary
         assert done.returncode == 0, f"{block}\n{done.stdout}\n{done.stderr}"
         said += done.stdout
+    for verdict in (
+        "confirm every row",
+        "the timestamp of",
+        str(SIGNER.verifier.name),
+        "without a hole",
+    ):
+        assert verdict in " ".join(said.split()), verdict
     for verdict in ("VALID", "was sealed by", "valid: ", "ContentHandover", "consistent"):
         assert verdict in said, verdict
     assert "NOT VALID" not in said
+    (timer,) = re.findall(r"^ExecStart=(.*)", PAGE.read_text(encoding="utf-8"), re.MULTILINE)
+    assert desk.run("mkdir series; cp audit.zip series").returncode == 0
+    line = timer.replace("$$", "$").replace("%%", "%")  # as systemd expands it
+    done = desk.run(
+        f"cd series; AXIS_CONFIG=../axis.toml {line}; axis audit verify *.zip --key ../axis.vkey"
+    )
+    assert done.returncode == 0, done.stderr
 
 
 @pytest.mark.slow
 def test_one_changed_byte_turns_every_verdict(desk: Console, tools: Path) -> None:
     assert tools.is_dir()
-    for block in blocks()[:6]:
-        if "go build" not in block:
+    for block in blocks():
+        if re.search("ledger key|--output log|receipt get", block):
             assert desk.run(block).returncode == 0, block
     copy = desk.folder / "package.edxml"
     copy.write_bytes(copy.read_bytes()[:-1] + b" ")
@@ -215,7 +229,7 @@ def test_after_yesterdays_backup_the_operator_reads_what_the_page_says(
     shutil.copy(kept, records)
     done = desk.run("axis notary --once")
     assert done.returncode == 70
-    page = PAGE.read_text(encoding="utf-8").partition("## 10.")[2]
+    page = PAGE.read_text(encoding="utf-8").partition("## 12.")[2]
     shown = page.partition("```text\n")[2].partition("```")[0].splitlines()
     for line, told in zip(shown, done.stderr.strip().splitlines()[-2:], strict=True):
         assert re.sub(r"\d+ |\(.*\)", "", line) == re.sub(r"\d+ |\(.*\)", "", told)

@@ -7,7 +7,7 @@ from pathlib import Path
 
 import msgspec
 
-from axis.errors import AxisError
+from axis.errors import AxisError, FaultCategory
 from axis.formats.bounded import SMALL_FILE_BYTES
 from axis.ledger.checkpoint import Checkpoint, parse_checkpoint
 from axis.ledger.events import LedgerEvent
@@ -48,21 +48,27 @@ def load_references(name: str) -> list[Reference]:
     Raises:
         AxisError: ``audit.not-a-reference``: it has none.
     """
-    if not name.startswith(("http://", "https://")):
-        if not (path := Path(name)).exists():
-            raise AxisError("audit.not-a-reference", source=name)
+    try:
+        return _load_references(name, Path(name))
+    except (AxisError, FileNotFoundError) as error:
+        if isinstance(error, AxisError) and error.fault is not FaultCategory.INPUT:
+            raise
+        raise AxisError("audit.not-a-reference", source=name) from error
+
+
+def _load_references(name: str, path: Path) -> list[Reference]:
+    if not name.startswith(("http://", "https://")) and not (path / "checkpoint").is_file():
         if not path.is_dir():
             with path.open("rb") as file:
                 if not (head := file.read(SMALL_FILE_BYTES)).startswith(b"PK"):
                     return parse_references(name, head)
-        if not (path / "checkpoint").is_file():
-            with open_export(path) as files:
-                if any(each.rpartition("/")[2] == MANIFEST_FILE for each in files.sizes):
-                    found = (each.read(MANIFEST_FILE) for each in files.split(MANIFEST_FILE))
-                    return [one for content in found for one in parse_references(name, content)]
+        with open_export(path) as files:
+            if "checkpoint" not in files.sizes:
+                found = (each.read(MANIFEST_FILE) for each in files.split(MANIFEST_FILE))
+                return [one for content in found for one in parse_references(name, content)]
     copy = open_tile_source(name)
-    (found_in_copy,) = parse_references(name, (copy.read_checkpoint() or "").encode())
-    return [Reference(name, found_in_copy.checkpoint, copy)]
+    own = parse_references(name, (copy.read_checkpoint() or "").encode())[0]
+    return [Reference(name, own.checkpoint, copy)]
 
 
 def parse_references(name: str, content: bytes) -> list[Reference]:

@@ -23,6 +23,7 @@ from axis.services.audit.archive.layout import (
     PROOFS_FILE,
     RECEIPT_FILE,
     AuditManifest,
+    Leaf,
     Position,
     ProofLine,
 )
@@ -155,7 +156,7 @@ def _read_lines(files: ExportFiles, progress: ProgressCallback) -> Iterator[Proo
 def _require_inclusion(line: ProofLine, checkpoints: Mapping[int, Checkpoint]) -> None:
     checkpoint, leaf = checkpoints[line.log], hash_leaf(line.entry.encode())
     root = compute_root_from_proof(leaf, line.index, checkpoint.size, line.path or ())
-    if root != checkpoint.root:
+    if root != checkpoint.root or not line.entry:
         raise AxisError("audit.proof-invalid", log=line.log)
 
 
@@ -195,36 +196,45 @@ def _check_lines(archive: VerifiedArchive, lines: Iterator[ProofLine]) -> None:
     manifest, after = archive.manifest, archive.manifest.after
     hidden: Position | None = None  # the first hidden entry since the last one that was shown
     last_time, next_start = "", None
+
+    def report_missing(position: Position) -> None:
+        if not manifest.filters:
+            raise AxisError("audit.rows-missing", entry="{}/{}".format(*position))
+
     for line in lines:
-        position, missing = (line.log, line.index), None
+        position = line.log, line.index
         if not line.entry:
             hidden = hidden or position
             if after and (line.log, line.index + (1 << line.level)) > after.start:
-                missing = max(position, after.start)
-        else:
-            leaf, values = msgspec.json.decode(line.entry), {}
-            for name, (salt, value) in (line.open or {}).items():
-                if compute_commitment(salt, name, value) != leaf.get(name):
-                    raise AxisError("audit.proof-invalid", log=line.log)
-                values[name] = value
-            if line.path is not None:
-                archive.rows.add_support(leaf, values)
-                continue
-            last_time, is_selected = leaf["time"], manifest.selects(position, leaf["time"])
-            if hidden and not after and (archive.first or last_time >= manifest.since):
-                missing = hidden
-            if line.open is not None:
-                if not is_selected:
-                    raise ValueError("a row is outside the period")
-                archive.rows.add_step(position, leaf, values)
-            elif is_selected:
-                missing = position
-            next_start = next_start or (position if last_time >= manifest.until else None)
-            archive.first, archive.last, hidden = archive.first or position, position, None
-        if missing and not manifest.filters:
-            raise AxisError("audit.rows-missing", entry="{}/{}".format(*missing))
-    if not manifest.filters:
-        if hidden and not after and last_time < manifest.until:
-            raise AxisError("audit.rows-missing", entry="{}/{}".format(*hidden))
-        if manifest.next_start != (next_start or manifest.build_series_position().head):
-            raise ValueError("the next file would leave out entries")
+                report_missing(position)
+            continue
+        leaf, values = _open_line(line)
+        if line.path is not None:
+            archive.rows.add_support(leaf, values)
+            continue
+        last_time, is_selected = leaf["time"], manifest.selects(position, leaf["time"])
+        if hidden and not after and (archive.first or last_time >= manifest.since):
+            report_missing(hidden)
+        if line.open is not None:
+            if not is_selected:
+                raise ValueError("a row is outside the period")
+            archive.rows.add_step(position, leaf, values)
+        elif is_selected:
+            report_missing(position)
+        next_start = next_start or (position if last_time >= manifest.until else None)
+        archive.first, archive.last, hidden = archive.first or position, position, None
+    if hidden and not after and last_time < manifest.until:
+        report_missing(hidden)
+    next_start = next_start or manifest.build_series_position().head
+    if manifest.next_start != next_start and not manifest.filters:
+        raise ValueError("the next file would leave out entries")
+
+
+def _open_line(line: ProofLine) -> tuple[Leaf, dict[str, str]]:
+    """Return a line's entry, and the values that match its commitments."""
+    leaf, values = msgspec.json.decode(line.entry), {}
+    for name, (salt, value) in (line.open or {}).items():
+        if compute_commitment(salt, name, value) != leaf.get(name):
+            raise AxisError("audit.proof-invalid", log=line.log)
+        values[name] = value
+    return leaf, values
