@@ -279,6 +279,7 @@ COMMANDS: Final[Mapping[str, CommandTableEntry]] = {
         "key": "axis.commands.audit.keys:key",
         "readings": "axis.commands.audit.access_log:readings",
         "report": "axis.commands.audit.report:report",
+        "signins": "axis.commands.audit.access_log:signins",
         "verify": "axis.commands.audit.verify:verify",
     },
     "admin": {
@@ -415,8 +416,13 @@ GUESSES: Final[Mapping[str, Sequence[str]]] = {
         ("resend redeliver resubmit notify", "retry, release"),
         ("cancel abort drop", "give-up"),
         ("forward reroute", "redirect"),
-        ("log logs journal events", "trace DOCUMENT, admin acts, audit readings, ledger list"),
-        ("audit-log", "audit readings, admin acts"),
+        (
+            "log logs journal events",
+            "trace DOCUMENT, admin acts, audit readings, audit signins, ledger list",
+        ),
+        ("audit-log audit-logs", "audit readings, audit signins, admin acts"),
+        ("login logins logon signin signins sign-in sign-ins", "audit signins"),
+        ("audit-login audit-logins audit-failed admin-logins console-logins", "audit signins"),
         ("export download excel xlsx csv dump", "search -o FILE.xlsx, audit export"),
         ("agencies agency offices units", "office list, reach, status --office OFFICE"),
         ("offline online connections connected", "reach --state offline"),

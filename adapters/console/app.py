@@ -23,6 +23,7 @@ from adapters.console.signin import (
     LANG_COOKIE,
     get_session_cookie_name,
     get_session_timeouts,
+    record_failure,
     require_same_origin,
 )
 from adapters.console.signin_limits import SigninRateLimiter
@@ -59,7 +60,9 @@ class ConsoleApp:
     def __init__(self, installation: GatewayServices, limits: GatewayRateLimiter) -> None:
         self._installation = installation
         self._limits = limits
-        self._signin_limiter = SigninRateLimiter(limits, installation.settings.console.signin_rate)
+        self._signin_limiter = SigninRateLimiter(
+            limits, installation.settings.console.signin_rate, installation.read_access_key
+        )
         self._threads = ThreadPoolExecutor(RENDER_THREADS, thread_name_prefix="console")
         self._recorder = ThreadPoolExecutor(RENDER_THREADS, thread_name_prefix="console record")
         self._downloads = DownloadSender(patience_s=installation.settings.gateway.body_s)
@@ -154,10 +157,18 @@ class ConsoleApp:
     ) -> ConsoleResponse | FileDownload:
         if request.method == "POST":
             require_csrf_token(request.cookies.get(FORM_COOKIE, ""), request.text("form"))
-            self._signin_limiter.count_attempt(request.address, request.text("name"))
+            self._count_attempt(request, request.text("name"))
         elif request.path.startswith("/openid"):
-            self._signin_limiter.count_attempt(request.address, f"openid {request.address}")
+            self._count_attempt(request, "", key=f"openid {request.address}")
         return page.make(request)
+
+    def _count_attempt(self, request: ConsoleRequest, name: str, *, key: str = "") -> None:
+        """Apply the sign-in rate limit, and record an attempt that it refuses."""
+        try:
+            self._signin_limiter.count_attempt(request.address, key or name)
+        except AxisError as error:
+            record_failure(request, name, error)
+            raise
 
     def _authorize(self, page: PageRoute, request: ConsoleRequest) -> ConsoleUser:
         secret = request.cookies.get(get_session_cookie_name(secure=request.secure))
@@ -173,7 +184,7 @@ class ConsoleApp:
         if request.method == "POST":
             require_csrf_token(user.secret, request.text("form"))
             if request.path == "/account":  # this form checks the current password
-                self._signin_limiter.count_attempt(request.address, user.name)
+                self._count_attempt(request, user.name)
         if user.must_change and request.path not in ("/account", "/signout"):
             return redirect(request.link("/account"))
         if user.province_id is not None:

@@ -5,7 +5,7 @@ from __future__ import annotations
 from typing import Final
 
 from adapters.console.request import ConsoleRequest
-from adapters.console.signin import sanitize_redirect_target, start_user_session
+from adapters.console.signin import record_failure, sanitize_redirect_target, start_user_session
 from adapters.web.response import ConsoleResponse, redirect
 from axis.errors import AxisError
 from axis.formats.decoding import read_text
@@ -33,21 +33,27 @@ def start_openid_signin(visit: ConsoleRequest) -> ConsoleResponse:
 def handle_openid_callback(visit: ConsoleRequest) -> ConsoleResponse:
     """Complete an OpenID sign-in and start a session if the user has a console account."""
     provider = _build_provider(visit)
-    if visit.text("error"):
-        raise AxisError("signin.openid-refused", reason=visit.text("error"))
-    identity = openid.complete_openid_signin(
-        provider,
-        visit.cookies.get(OPENID_COOKIE, ""),
-        state=visit.text("state"),
-        code=visit.text("code", most=4096),
-        now=visit.now,
-    )
-    account = resolve_openid_account(visit.installation.engine, identity)
+    name = ""
+    try:
+        if visit.text("error"):
+            raise AxisError("signin.openid-refused", reason=visit.text("error"))
+        identity = openid.complete_openid_signin(
+            provider,
+            visit.cookies.get(OPENID_COOKIE, ""),
+            state=visit.text("state"),
+            code=visit.text("code", most=4096),
+            now=visit.now,
+        )
+        name = identity.name
+        account = resolve_openid_account(visit.installation.engine, identity)
+    except AxisError as error:
+        record_failure(visit, name, error)
+        raise
     next_url = sanitize_redirect_target(visit.root, visit.cookies.get(f"{OPENID_COOKIE}-next", ""))
     expired = [
         visit.build_cookie(name, "", lives_s=0) for name in (OPENID_COOKIE, f"{OPENID_COOKIE}-next")
     ]
-    return start_user_session(visit, account, next_url, *expired)
+    return start_user_session(visit, account, next_url, *expired, method="openid")
 
 
 def _build_provider(request: ConsoleRequest) -> openid.OpenIDProvider:

@@ -18,6 +18,7 @@ from axis.services.accounts.errors import PasswordWeakError, SigninDeniedError
 from axis.services.accounts.passwords import MIN_PASSWORD_LENGTH
 from axis.services.accounts.sessions import SessionTimeouts, begin_session, sign_out
 from axis.settings import Settings
+from axis.store.access_log import SigninEvent
 
 if TYPE_CHECKING:
     from axis.store.console import AccountRecord
@@ -81,6 +82,7 @@ def handle_sign_in(visit: ConsoleRequest) -> ConsoleResponse:
             now=visit.now,
         )
     except SigninDeniedError as error:
+        record_failure(visit, visit.text("name"), error)
         values |= {"refusal": error.refusal, "is_over": False}
         response = render_page(visit, "signin.html", **values)
         return ConsoleResponse(status=401, body=response.body, headers=(form_cookie,))
@@ -88,12 +90,29 @@ def handle_sign_in(visit: ConsoleRequest) -> ConsoleResponse:
     return start_user_session(visit, account, next_url, expired)
 
 
+def record_failure(visit: ConsoleRequest, name: str, error: AxisError) -> None:
+    """Record a failed sign-in, or a failed password change if the user is signed in."""
+    event = SigninEvent.PASSWORD_CHANGE_FAILED if visit.signed_in else SigninEvent.SIGN_IN_FAILED
+    visit.installation.signin_failures.record(event, name, visit.address, error.code)
+
+
 def start_user_session(
-    visit: ConsoleRequest, account: AccountRecord, where: str, *headers: tuple[str, str]
+    visit: ConsoleRequest,
+    account: AccountRecord,
+    where: str,
+    *headers: tuple[str, str],
+    method: str = "password",
 ) -> ConsoleResponse:
     """Start a session and redirect to the page that was requested."""
     terms = get_session_timeouts(visit.installation.settings)
-    secret = begin_session(visit.installation.engine, account.name, terms=terms, now=visit.now)
+    secret = begin_session(
+        visit.installation.engine,
+        account.name,
+        terms=terms,
+        now=visit.now,
+        address=visit.address,
+        method=method,
+    )
     name = get_session_cookie_name(secure=visit.secure)
     return redirect(
         visit.link("/account") if account.must_change else where or visit.link("/"),
@@ -104,7 +123,7 @@ def start_user_session(
 
 def handle_sign_out(visit: ConsoleRequest) -> ConsoleResponse:
     """End the user's session and redirect to the sign-in page."""
-    sign_out(visit.installation.engine, visit.person.secret)
+    sign_out(visit.installation.engine, visit.person.secret, address=visit.address)
     expired = visit.build_cookie(get_session_cookie_name(secure=visit.secure), "", lives_s=0)
     return redirect(visit.link("/signin"), expired)
 
@@ -129,10 +148,19 @@ def handle_account_page(visit: ConsoleRequest) -> ConsoleResponse:
         try:
             engine = visit.installation.engine
             old_password = visit.get_password("before")
-            change_password(engine, user.name, old_password, new_password, session=user.secret)
+            change_password(
+                engine,
+                user.name,
+                old_password,
+                new_password,
+                session=user.secret,
+                address=visit.address,
+            )
         except (SigninDeniedError, PasswordWeakError) as refused:
             error = refused
-    if error is None and user.must_change:
+    if error is not None:
+        record_failure(visit, user.name, error)
+    elif user.must_change:
         return redirect(visit.link("/"))
     refusal = as_refusal(error) if error else None
     status = get_http_status(refusal) if refusal else 200

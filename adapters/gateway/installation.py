@@ -42,6 +42,7 @@ from axis.delivery.states import DeliveryEvent
 from axis.delivery.values import Delivery, DeliveryWithBody, ListedDelivery, Package
 from axis.errors import AxisError, Refusal
 from axis.ledger.entry import EntrySealer
+from axis.services.accounts.signin_log import SigninFailureRecorder
 from axis.services.attachments.inspection.reports import list_attachment_reports
 from axis.services.certificates.registry import create_certificate_cache
 from axis.services.certificates.trust_source import open_trust_source
@@ -128,6 +129,8 @@ class GatewayServices:
         self.engine = engine
         self.bodies = open_body_store(settings)
         self.cleanups = AsyncExitStack()  #: run when the gateway stops
+        self.signin_failures = SigninFailureRecorder(engine)
+        self.cleanups.callback(self.signin_failures.flush)
         self.appends = UploadAppendTracker()
         self.callers = CallerAuthenticator(engine, self.read_access_key)
         self.calls = SystemActivityRecorder(engine)

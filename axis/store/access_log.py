@@ -1,10 +1,11 @@
-"""Store and query the access log of document views and searches."""
+"""Store and query the access log of document views, searches and sign-ins."""
 
 from __future__ import annotations
 
 from collections.abc import Collection, Iterator, Sequence
 from dataclasses import dataclass
 from datetime import datetime
+from enum import StrEnum
 from uuid import UUID
 
 import sqlalchemy as sa
@@ -13,9 +14,20 @@ from axis.store.tables.administrators import ADMIN_ACT, ADMINISTRATOR, CONSOLE_A
 from axis.store.tables.delivery import DELIVERY, PACKAGE
 
 
+class SigninEvent(StrEnum):
+    """The actions in the access log that concern an account instead of documents."""
+
+    SIGN_IN = "sign-in"
+    SIGN_IN_FAILED = "sign-in failed"
+    SIGN_OUT = "sign-out"
+    PASSWORD_CHANGED = "password changed"  # noqa: S105
+    PASSWORD_CHANGE_FAILED = "password change failed"  # noqa: S105
+    CREDENTIALS_RESET = "credentials reset"
+
+
 @dataclass(frozen=True, slots=True, kw_only=True)
 class AccessLogEntry:
-    """A record that a user viewed a document, a document list or search results."""
+    """A record that a user viewed documents or search results, or of a :class:`SigninEvent`."""
 
     id: UUID
     at: datetime
@@ -47,6 +59,7 @@ def list_access_log_entries(
     since: datetime | None = None,
     until: datetime | None = None,
     only_searches: bool = False,
+    events: Collection[SigninEvent] = (),
     limit: int | None = None,
 ) -> Iterator[AccessLogEntry]:
     """Yield the access log entries in a period (``until`` is exclusive), newest first.
@@ -59,10 +72,12 @@ def list_access_log_entries(
         since: the start of the period.
         until: the end of the period.
         only_searches: return only the entries for searches by words.
+        events: return the entries of these events instead of those about documents.
         limit: the maximum number of entries.
     """
     c = READING.c
     query = sa.select(READING).order_by(c.at.desc(), c.id).limit(limit)
+    query = query.where(c.action.in_(events) if events else c.action.not_in(list(SigninEvent)))
     if package is not None:
         is_viewed = c.package_id.in_(sa.select(PACKAGE.c.id).where(package))
         query = query.where(is_viewed | c.package_id.in_(also) if also else is_viewed)
@@ -82,7 +97,8 @@ def select_account_names(connection: sa.Connection, *, only_readers: bool) -> se
     """Return the accounts in the access log, and else all that exist or have acted."""
     columns = [ADMIN_ACT.c.who, ADMINISTRATOR.c.account, CONSOLE_ACCOUNT.c.name]
     queries = [sa.select(each) for each in (READING.c.who, *([] if only_readers else columns))]
-    return set(connection.scalars(sa.union(*queries) if queries[1:] else queries[0].distinct()))
+    names = connection.scalars(sa.union(*queries) if queries[1:] else queries[0].distinct())
+    return set(names) - {""}  # of failed sign-ins with unknown names
 
 
 def list_access_log_for_digest(

@@ -10,6 +10,7 @@ import sqlalchemy as sa
 
 from axis.envelope.values import DocumentEnvelope, StatusEnvelope
 from axis.formats.spelling import contains_all_words
+from axis.store.access_log import SigninEvent
 from axis.store.tables import METADATA
 from axis.store.tables.administrators import (
     ADMINISTRATOR,
@@ -38,9 +39,13 @@ def count_account_rows(connection: sa.Connection, account: str) -> int:
     return _count_matches(connection, _ACCOUNT_COLUMNS, account)
 
 
-def count_account_accesses(connection: sa.Connection, account: str) -> int:
-    """Count the access log entries for an account."""
-    return _count_matches(connection, [READING.c.who], account)
+def count_account_accesses(
+    connection: sa.Connection, account: str, *, signins: bool = False
+) -> int:
+    """Count an account's access log entries about documents, or else those about its sign-ins."""
+    is_signin = READING.c.action.in_(list(SigninEvent))
+    chosen = (READING.c.who == account, is_signin if signins else ~is_signin)
+    return connection.scalar(sa.select(sa.func.count()).where(*chosen)) or 0
 
 
 def count_account_actions(connection: sa.Connection, account: str) -> int:

@@ -11,7 +11,9 @@ import pytest
 from click.testing import CliRunner
 
 from axis.errors import AxisError
+from axis.services.accounts.signin_log import record_signin_event
 from axis.services.installation.key_files import create_notary_key
+from axis.store.access_log import SigninEvent
 from axis.store.alarms import AlertMessage, insert_alert_messages
 from axis.store.engine import transaction
 from axis.workers.notary.process import sequence_pending_entries
@@ -50,6 +52,7 @@ ARGUMENTS = {
     "audit export": "export.zip --why x",
     "audit report": "report.html --why x --from 2026-01-01 --until 2026-01-02",
     "audit readings": "--why x",
+    "audit signins": "--why x",
     "receipt get": "7816/VPCP-TTĐT",
     "redirect": "--to H41 --why x --state pending",
     **dict.fromkeys(("retry", "release", "park", "give-up"), "--why x --state pending"),
@@ -128,6 +131,8 @@ def test_a_cut_list_says_so_and_csv_is_complete(desk: Desk):
     ]
     with transaction(desk.world.engine) as connection:
         insert_alert_messages(connection, messages)
+        for name in ("hoa", "lan"):
+            record_signin_event(connection, SigninEvent.SIGN_IN, name, "192.0.2.1", now=now)
     limited = [
         w for w, command in SELECTING.items() if any(p.name == "limit" for p in command.params)
     ]

@@ -35,6 +35,7 @@ from axis.ledger.events import LedgerEvent
 from axis.operations.doctor.values import CheckStatus
 from axis.services.accounts.console_accounts import ConsoleAccountKind
 from axis.services.deliveries.reconciliation import DiscrepancyKind
+from axis.store.access_log import SigninEvent
 from axis.trust.inspection.explain import InspectionOutcome
 from axis.trust.registry import CertificateState
 from cli import SECTIONS, SUMMARIES, SUMMARIES_BELOW, axis
@@ -67,6 +68,7 @@ BY_VARIABLE: Final = (
         for kind in (
             *(
                 states.DeliveryState,
+                SigninEvent,
                 PriorityLane,
                 values.OfficeState,
                 values.OfficeLevel,

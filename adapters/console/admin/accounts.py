@@ -128,7 +128,11 @@ def _prepare_reset(request: ConsoleRequest, given: FormInput) -> ActionPlan:
     def apply() -> ActionResult:
         key = request.installation.read_access_key()
         credentials = reset_account(
-            request.installation.engine, name, key=key, by=request.person.name
+            request.installation.engine,
+            name,
+            key=key,
+            by=request.person.name,
+            address=request.address,
         )
         message = say(f"Đã cấp lại mật khẩu cho {name}.", f"The account {name} was reset.")
         return _build_result(request, message, credentials)

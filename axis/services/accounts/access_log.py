@@ -180,6 +180,13 @@ def build_document_filter(
     named = find_packages_by_id_or_name(connection, name.strip())
     if not named and not is_known:
         raise AxisError("document.unknown", name=name)
+    return build_related_filter(connection, named)
+
+
+def build_related_filter(
+    connection: sa.Connection, named: Collection[Package]
+) -> sa.ColumnElement[bool]:
+    """Return an SQL condition that selects all packages of the documents of some packages."""
     ids = {package.about_package_id or package.id for package in named}
     parts = select_document_packages(set(find_owner_ids(connection, ids).values()))
     return build_package_filter({*ids, *(p.id for p in named), *connection.scalars(parts)})

@@ -31,7 +31,9 @@ from axis.services.accounts.passwords import (
     hash_password,
     verify_password,
 )
+from axis.services.accounts.signin_log import record_signin_event
 from axis.store import console
+from axis.store.access_log import SigninEvent
 from axis.store.administrators import close_console_requests, list_account_roles, save_account_roles
 from axis.store.console import AccountRecord
 from axis.store.directory import load_latest_directory
@@ -172,9 +174,11 @@ def list_accounts(engine: sa.Engine) -> Sequence[AccountRecord]:
 
 
 def reset_account(
-    engine: sa.Engine, name: str, *, key: bytes, by: str | None = None
+    engine: sa.Engine, name: str, *, key: bytes, by: str | None = None, address: str = ""
 ) -> AccountCredentials:
     """Give an account a new password and authenticator secret, and end its sessions.
+
+    The access log records ``by`` with their network ``address``, which a command does not have.
 
     Raises:
         AxisError: ``signin.account-unknown``: no account has this name.
@@ -183,14 +187,17 @@ def reset_account(
         account = _require_account(connection, name)
         roles = list_console_roles(list_account_roles(connection), name)
         _review(connection, "reset", name, account.kind, account.office_id, roles)
-        issuers = _list_issuers(connection, by or get_os_account())
+        by, now = by or get_os_account(), datetime.now(UTC)
+        issuers = _list_issuers(connection, by)
         if get_acting_console_account() == name:  # its former issuers may be the ones who act
             issuers = issuers[1:]
         credentials = _renew_credentials(connection, account, key)
         console.update_account(connection, name, issuers=issuers)
         if get_acting_console_account() != name:  # its former holder may have made them
-            close_console_requests(connection, name, datetime.now(UTC))
+            close_console_requests(connection, name, now)
         console.delete_account_sessions(connection, name)
+        event = SigninEvent.CREDENTIALS_RESET
+        record_signin_event(connection, event, name, address, f"by={by}", now=now)
     return credentials
 
 
@@ -270,7 +277,7 @@ def authenticate_with_password(
 
 
 def change_password(
-    engine: sa.Engine, name: str, before: str, after: str, *, session: str = ""
+    engine: sa.Engine, name: str, before: str, after: str, *, session: str = "", address: str = ""
 ) -> None:
     """Set a password chosen by the user, and end the account's other sessions.
 
@@ -280,6 +287,7 @@ def change_password(
         before: the current password.
         after: the new password.
         session: the secret of the session that stays open.
+        address: the client's network address, for the access log.
 
     Raises:
         SigninDeniedError: the current password is wrong, or was changed meanwhile.
@@ -298,6 +306,8 @@ def change_password(
         ):
             raise SigninDeniedError
         console.delete_account_sessions(connection, name, but=hash_session_secret(session))
+        now = datetime.now(UTC)
+        record_signin_event(connection, SigninEvent.PASSWORD_CHANGED, name, address, now=now)
 
 
 def hash_session_secret(secret: str) -> bytes:

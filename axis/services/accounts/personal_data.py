@@ -114,6 +114,15 @@ DATA_CATEGORIES: Final[Mapping[str, tuple[BilingualText, BilingualText]]] = {
             en="to keep an audit trail of document access", vi="để truy vết việc xem văn bản"
         ),
     ),
+    "signins": (
+        BilingualText(
+            en="sign-ins and password changes of the account, with network addresses",
+            vi="các lần đăng nhập, đổi mật khẩu của tài khoản, kèm địa chỉ mạng",
+        ),
+        BilingualText(
+            en="to detect misuse of the account", vi="để phát hiện việc sử dụng trái phép tài khoản"
+        ),
+    ),
     "signed-packages": (
         BilingualText(
             en="packages signed with a certificate in the person's name",
@@ -190,6 +199,8 @@ def summarize_personal_data(
             found["account"] = personal_data_store.count_account_rows(connection, account)
             found["acts"] = personal_data_store.count_account_actions(connection, account)
             found["readings"] = personal_data_store.count_account_accesses(connection, account)
+            if n := personal_data_store.count_account_accesses(connection, account, signins=True):
+                found["signins"] = n  # only console accounts have any
         if words:
             found["signed-packages"] = personal_data_store.count_packages_by_certificate_name(
                 connection, words
@@ -198,7 +209,7 @@ def summarize_personal_data(
     found |= in_contents or {}
     days = retention.readings_days
     limited = BilingualText(en=f"{days} days", vi=f"{days} ngày") if days else _UNLIMITED_RETENTION
-    kept = {"searches": limited, "readings": limited}
+    kept = dict.fromkeys(("searches", "readings", "signins"), limited)
     kept |= dict.fromkeys(in_contents or (), _CONTENT_RETENTION)
     return [
         PersonalDataCategory(

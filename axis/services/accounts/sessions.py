@@ -11,7 +11,7 @@ import hashlib
 import hmac
 import secrets
 from dataclasses import dataclass
-from datetime import datetime, timedelta
+from datetime import UTC, datetime, timedelta
 from typing import Final
 
 import sqlalchemy as sa
@@ -20,6 +20,8 @@ from axis.errors import AxisError
 from axis.services.accounts.approvers import list_issuers
 from axis.services.accounts.console_accounts import ConsoleAccountKind, hash_session_secret
 from axis.services.accounts.errors import SessionExpiredError
+from axis.services.accounts.signin_log import record_signin_event
+from axis.store.access_log import SigninEvent
 from axis.store.administrators import list_account_roles
 from axis.store.console import (
     AccountRecord,
@@ -75,15 +77,28 @@ class ConsoleUser:
         return derive_csrf_token(self.secret)
 
 
-def begin_session(engine: sa.Engine, name: str, *, terms: SessionTimeouts, now: datetime) -> str:
-    """Start a console session and return its secret.
+def begin_session(
+    engine: sa.Engine,
+    name: str,
+    *,
+    terms: SessionTimeouts,
+    now: datetime,
+    address: str = "",
+    method: str = "local",
+) -> str:
+    """Start a console session, record the sign-in, and return the session's secret.
 
     Expired sessions are deleted at the same time.
+
+    Raises:
+        AxisError: ``admin.not-recorded``: the sign-in cannot be recorded, so there is no session.
     """
     secret = secrets.token_urlsafe(32)
     with transaction(engine) as connection:
         delete_expired_sessions(connection, idle=now - terms.idle, whole=now - terms.whole)
         insert_session(connection, hash_session_secret(secret), name, at=now)
+        details = f"method={method}"
+        record_signin_event(connection, SigninEvent.SIGN_IN, name, address, details, now=now)
     return secret
 
 
@@ -138,10 +153,15 @@ def _list_issuing_provinces(connection: sa.Connection, name: str) -> tuple[str, 
     return tuple({account.office_id for account in accounts if account.office_id})
 
 
-def sign_out(engine: sa.Engine, secret: str) -> None:
-    """End a session."""
+def sign_out(engine: sa.Engine, secret: str, *, address: str = "") -> None:
+    """End a session and record that. The session ends even if the record fails."""
     with transaction(engine) as connection:
+        session = find_session(connection, hash_session_secret(secret))
         delete_session(connection, hash_session_secret(secret))
+    if session is not None:
+        with transaction(engine) as connection:
+            now = datetime.now(UTC)
+            record_signin_event(connection, SigninEvent.SIGN_OUT, session.account, address, now=now)
 
 
 def derive_csrf_token(secret: str) -> str:

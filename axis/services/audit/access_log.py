@@ -1,4 +1,4 @@
-"""Let auditors query the access log by document, user or search words."""
+"""Let auditors query the access log by document, user, search words or sign-in event."""
 
 from __future__ import annotations
 
@@ -16,13 +16,14 @@ from axis.ledger.entry import EntrySealer
 from axis.services.accounts.access_log import (
     DocumentAccess,
     build_document_filter,
+    build_related_filter,
     has_searched,
     record_access,
 )
 from axis.services.audit.access import authorize_auditor
 from axis.services.search.selection import SelectionResolver
 from axis.settings import AuditSettings
-from axis.store.access_log import AccessLogEntry, list_access_log_entries
+from axis.store.access_log import AccessLogEntry, SigninEvent, list_access_log_entries
 from axis.store.engine import transaction
 from axis.store.packages import find_packages
 
@@ -34,11 +35,12 @@ class AccessLogQuery:
     A field that is not set matches every entry.
     """
 
-    document: str | None = None  #: a DocumentId, a number/notation or a package id
+    document: str | Sequence[str] | None = None  #: DocumentIds, numbers or package ids
     who: str | Sequence[str] | None = None
     searched: str = ""  #: words that must all occur in one search
     since: datetime | None = None
     until: datetime | None = None
+    events: Sequence[SigninEvent] = ()  #: selects their entries instead of those about documents
 
 
 def query_access_log(
@@ -64,7 +66,7 @@ def query_access_log(
         sealer: returns the sealer whose key identifies search words.
         limit: the maximum number of entries.
         now: the current time.
-        resolver: checks the accounts, and finds the documents that have no deliveries yet.
+        resolver: checks the accounts, and finds the documents unless the audit role is used.
 
     Raises:
         AxisError: ``audit.not-an-auditor``: the account or the database user is not authorised.
@@ -76,28 +78,32 @@ def query_access_log(
     with transaction(engine) as connection:
         auditor = authorize_auditor(connection, settings, why)
     criteria = [name for name in AccessLogQuery.__slots__ if getattr(asked, name)]
-    access = DocumentAccess(who=auditor.who, action="audit readings", criteria=criteria, why=why)
+    action = "audit signins" if asked.events else "audit readings"
+    access = DocumentAccess(who=auditor.who, action=action, criteria=criteria, why=why)
     record_access(engine, None, access, now=now)
-    who, unrouted = asked.who, list[UUID]()
+    who = asked.who
     if resolver is not None and who:
         names = [who] if isinstance(who, str) else who
         who = resolver.find_accounts(names, only_readers=bool(settings.role))
-    known = {}
+    typed = [asked.document] if isinstance(asked.document, str) else asked.document or ()
+    documents, known, ids = list(filter(None, typed)), {}, set[UUID]()
     if resolver is not None and not settings.role:  # the role cannot read these packages
         known = {each.package.id: each.package for each in resolver.unrouted}
-        unrouted = [u.package.id for u in resolver.lookup.find(asked.document or "").unrouted]
+        ids = set(resolver.resolve(documents=documents).package_ids or ())
     with transaction(engine) as connection:
-        document = None
-        if asked.document:
-            document = build_document_filter(connection, asked.document, is_known=bool(unrouted))
+        if ids:
+            filters = [build_related_filter(connection, find_packages(connection, ids).values())]
+        else:
+            filters = [build_document_filter(connection, name) for name in documents]
         found = list_access_log_entries(
             connection,
-            package=document,
-            also=unrouted,
+            package=sa.or_(*filters) if filters else None,
+            also=ids & known.keys(),
             who=who,
             since=asked.since,
             until=asked.until,
             only_searches=bool(words),
+            events=asked.events,
             limit=None if words else limit,
         )
         if words:

@@ -56,8 +56,8 @@ ADMIN_REQUEST = sa.Table(
     sa.Index("ix_admin_request_digest", "digest"),
 )
 
-#: The access log, with one row for each document view or search. The ledger has an entry for each
-#: day, with the digest of its rows. No row holds a subject, a body or a searched word.
+#: The access log, with one row for each document view, search or sign-in event. The ledger has an
+#: entry for each day, with the digest of its rows. No row holds a subject, body or searched word.
 READING = sa.Table(
     "reading",
     METADATA,

@@ -79,6 +79,12 @@ def test_who_the_provider_knows_and_who_has_an_account_is_let_in(way: Way) -> No
     way.provider.claims = {"sub": "another"}
     assert _code(way.go()) == "signin.openid-stranger"
     way.provider.claims = {}
+    recorded = way.world.command("audit", "signins", "--limit", "3", "--why", "test")
+    assert [(row["account"], row["details"]) for row in recorded] == [
+        ("quyen", "reason=signin.openid-stranger"),
+        ("quyen", "method=openid"),
+        ("", "reason=signin.openid-stranger"),
+    ]
     way.world.command("console", "account", "remove", "quyen", "--yes")
     assert way.http.get(f"{way.world.url}/console/stuck").status_code == 303
 

@@ -36,7 +36,8 @@ chaos soak, chaos cluster, chaos model, db upgrade, db check, backup files, back
 ledger head, ledger key, ledger proof, ledger consistency,
 ledger verify, ledger export, ledger watch, ledger timestamp, notary init,
 witness init, witness serve, witness list, witness suspects,
-audit consistency, audit export, audit init, audit key, audit readings, audit report, audit verify,
+audit consistency, audit export, audit init, audit key, audit readings,
+audit signins, audit report, audit verify,
 evidence verify, receipt verify,
 admin list, admin approve, admin refuse
 """
