@@ -95,6 +95,7 @@ def select_admin_actions(
     command: str | Collection[str] | None = None,
     since: datetime | None = None,
     until: datetime | None = None,
+    why: Collection[str] | None = None,
     limit: int | None = 100,
 ) -> Sequence[AdminAction]:
     """Return the commands that administrators have run, newest first."""
@@ -106,6 +107,8 @@ def select_admin_actions(
         names = [command] if isinstance(command, str) else command
         groups = (c.command.startswith(f"{name} ", autoescape=True) for name in names)
         query = query.where(sa.or_(c.command.in_(names), *groups))
+    if why is not None:
+        query = query.where(c.why.in_(why))
     if until is not None:
         query = query.where(c.at < until)
     if since is not None:

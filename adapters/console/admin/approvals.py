@@ -12,18 +12,19 @@ from adapters.console.command_texts import describe_arguments, get_command_title
 from adapters.console.paging import sort_rows
 from adapters.console.render import render_page
 from adapters.console.request import ConsoleRequest
+from adapters.console.selection import get_resolver, resolve_fields
 from adapters.web.response import ConsoleResponse, redirect
 from axis.errors import AxisError
+from axis.services.accounts.action_search import find_admin_actions
 from axis.services.accounts.admin_actions import (
     authorize_approver,
     decide_approval_request,
-    list_admin_actions,
     list_recent_approval_requests,
 )
 from axis.services.accounts.os_account import has_os_account
 
 if TYPE_CHECKING:
-    from axis.store.administrators import ApprovalRequest
+    from axis.store.administrators import AdminAction, ApprovalRequest
 
 _ACTIONS_SHOWN: Final = 200
 
@@ -87,25 +88,23 @@ def handle_approval_decision(request: ConsoleRequest) -> ConsoleResponse:
 
 
 def show_actions(forms: Sequence[AdminForm], request: ConsoleRequest) -> ConsoleResponse:
-    """List the latest administrative actions. A province sees those of its own accounts."""
-    engine = request.installation.engine
-    authors = (
-        [(None, None)]
-        if request.scope is None
-        else [(account.name, account.created_at) for account in list_visible_accounts(request)]
-    )
-    actions = [
-        action
-        for who, since in authors
-        for action in list_admin_actions(
-            engine, who=who, command=None, since=since, limit=_ACTIONS_SHOWN
-        )
+    """List the selected administrative actions. A province sees those of its own accounts."""
+    own = {a.name: a.created_at for a in list_visible_accounts(request)} if request.scope else None
+
+    def is_own(action: AdminAction) -> bool:
+        if own is None or action.who not in own or action.at < own[action.who]:
+            return False
         # An account on the server may have the same name.
-        if who is None
-        or action.is_console
-        or (action.is_console is None and not has_os_account(who))
-    ]
-    actions.sort(key=lambda action: action.at, reverse=True)
+        return not has_os_account(action.who) if action.is_console is None else action.is_console
+
+    resolver = get_resolver(request)
+    actions = find_admin_actions(
+        resolver,
+        resolve_fields(request, resolver),
+        who=resolver.find_accounts(request.texts("by"), among=own) or list(own or ()),
+        limit=_ACTIONS_SHOWN + 1,
+        is_visible=is_own if request.scope else None,
+    )
     shown = sort_rows(
         request,
         actions[:_ACTIONS_SHOWN],
@@ -117,5 +116,5 @@ def show_actions(forms: Sequence[AdminForm], request: ConsoleRequest) -> Console
         "admin/actions.html",
         actions=shown,
         describe=describe_arguments,
-        most=_ACTIONS_SHOWN,
+        is_cut=len(actions) > _ACTIONS_SHOWN,
     )

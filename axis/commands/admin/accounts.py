@@ -152,6 +152,11 @@ def list_(session: CommandSession, as_json: bool) -> None:
 @filter_option(
     "--command", help="Show only actions made with this command or command group, such as cert."
 )
+@filter_option(
+    "--document",
+    metavar="DOCUMENT",
+    help="Show only actions that named or changed the document with this number or ID.",
+)
 @add_period_options
 @add_limit_option(100, "Maximum number of rows, starting with the newest, or 0 for all.")
 @add_output_format_options
@@ -160,6 +165,7 @@ def acts(
     session: CommandSession,
     who: tuple[str, ...],
     command: tuple[str, ...],
+    document: tuple[str, ...],
     since: str,
     until: str,
     limit: int | None,
@@ -169,29 +175,35 @@ def acts(
 
     Each action is also recorded in the ledger.
 
+    An action is recorded before it runs, so it is listed even if it then failed. The first example
+    shows who changed rights last month.
+
     \b
     Examples:
-      axis admin acts --from 2026-11-01
+      axis admin acts --command admin --command console --from "last month" --until "last month"
+      axis admin acts --document 7816/VPCP-TTĐT
       axis admin acts --by nam --command cert --json
     """
     from axis.bilingual import BilingualText
+    from axis.commands.support.documents import replace_file_by_digest
+    from axis.services.accounts.action_search import find_admin_actions
     from axis.services.accounts.action_texts import describe_admin_action
-    from axis.services.accounts.admin_actions import list_admin_actions, list_recorded_commands
+    from axis.services.accounts.admin_actions import list_recorded_commands
     from axis.services.search.selection import require_known_value
     from axis.trust.roles import REQUIRED_ROLES
 
     resolver = session.resolver
-    period = resolver.resolve(since=since, until=until)
-    echo_selection(period)
+    documents = list(map(replace_file_by_digest, document))
+    selection = resolver.resolve(since=since, until=until, documents=documents)
+    echo_selection(selection)
     paths = [each.split() for each in {*REQUIRED_ROLES, *list_recorded_commands(session.engine)}]
     known = sorted({" ".join(path[: n + 1]) for path in paths for n in range(len(path))})
     label = BilingualText(en="recorded command", vi="lệnh được ghi nhật ký")
-    recorded = list_admin_actions(
-        session.engine,
+    recorded = find_admin_actions(
+        resolver,
+        selection,
         who=resolver.find_accounts(who),
         command=[require_known_value(label, text, known) for text in command],
-        since=period.since,
-        until=period.until,
         limit=limit and limit + 1,
     )
     rows = [

@@ -273,17 +273,24 @@ class SelectionResolver:
         self._require_single(text, list(found))
         return found
 
-    def find_accounts(self, texts: Sequence[str], *, only_readers: bool = False) -> list[str]:
-        """Return the accounts that some names are in any case, including removed ones.
+    def find_accounts(
+        self,
+        texts: Sequence[str],
+        *,
+        only_readers: bool = False,
+        among: Collection[str] | None = None,
+    ) -> list[str]:
+        """Return the accounts that some names are in any case: any ever known, or ``among`` some.
 
         Raises:
             AxisError: ``selection.unknown``.
         """
         if not texts:
             return []
-        with open_read_connection(self.engine) as connection:
-            known = sorted(select_account_names(connection, only_readers=only_readers))
-        return [require_known_value(_ACCOUNT, text, known) for text in texts]
+        if among is None:
+            with open_read_connection(self.engine) as connection:
+                among = select_account_names(connection, only_readers=only_readers)
+        return [require_known_value(_ACCOUNT, text, sorted(among)) for text in texts]
 
     def _require_single(self, text: str, found: Sequence[str]) -> None:
         if self.is_for_action and len(found) > 1:
