@@ -18,7 +18,6 @@ from axis.services.accounts.errors import PasswordWeakError, SigninDeniedError
 from axis.services.accounts.passwords import MIN_PASSWORD_LENGTH
 from axis.services.accounts.sessions import SessionTimeouts, begin_session, sign_out
 from axis.settings import Settings
-from axis.store.access_log import SigninEvent
 
 if TYPE_CHECKING:
     from axis.store.console import AccountRecord
@@ -92,8 +91,8 @@ def handle_sign_in(visit: ConsoleRequest) -> ConsoleResponse:
 
 def record_failure(visit: ConsoleRequest, name: str, error: AxisError) -> None:
     """Record a failed sign-in, or a failed password change if the user is signed in."""
-    event = SigninEvent.PASSWORD_CHANGE_FAILED if visit.signed_in else SigninEvent.SIGN_IN_FAILED
-    visit.installation.signin_failures.record(event, name, visit.address, error.code)
+    failures = visit.installation.signin_failures
+    failures.record(name, visit.address, error.code, is_change=visit.signed_in is not None)
 
 
 def start_user_session(

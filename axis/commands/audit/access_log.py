@@ -118,10 +118,9 @@ def signins(
       axis audit signins --failed --from "this month" --why "kiểm tra định kỳ"
       axis audit signins --by nam --why "đơn 12/2026" --csv
     """
-    from axis.services.accounts.signin_log import parse_signin_entry
-    from axis.store.access_log import SigninEvent
+    from axis.services.accounts.signin_log import list_signin_events, parse_signin_entry
 
-    events = [event for event in SigninEvent if not failed or event.endswith("failed")]
+    events = list_signin_events(only_failures=failed)
     columns = ("at", "account", "event", "count", "address", "details")
     rows = [
         dict(zip(columns, (each.at, each.who, each.action, *parse_signin_entry(each)), strict=True))

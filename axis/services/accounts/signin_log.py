@@ -64,6 +64,11 @@ def record_signin_event(
         raise AxisError("admin.not-recorded", reason=str(error.orig).strip()) from error
 
 
+def list_signin_events(*, only_failures: bool) -> list[SigninEvent]:
+    """Return the kinds of event, for a query of the access log."""
+    return [event for event in SigninEvent if not only_failures or event.endswith("failed")]
+
+
 def parse_signin_entry(entry: AccessLogEntry) -> tuple[int, str, str]:
     """Return the number of events that a row stands for, their addresses, and further details."""
     found = _CRITERIA.fullmatch(entry.criteria)
@@ -96,14 +101,15 @@ class SigninFailureRecorder:
         self._written = 0
         self._timer: threading.Timer | None = None
 
-    def record(self, event: SigninEvent, name: str, address: str, reason: str) -> None:
-        """Record a failed attempt with the name that was typed, and its error code.
+    def record(self, name: str, address: str, reason: str, *, is_change: bool = False) -> None:
+        """Record a failed sign-in or password change, with the typed name and the error code.
 
         Raises:
             DatabaseUnavailableError: the name cannot be checked now, and nor can a password.
         """
         with open_read_connection(self._engine) as connection:
             who = name if find_account(connection, name) else ""
+        event = SigninEvent.PASSWORD_CHANGE_FAILED if is_change else SigninEvent.SIGN_IN_FAILED
         now = datetime.now(UTC)
         failure = _FailureSummary(now, now, 1, {address[:64]}, {reason})
         with self._lock:

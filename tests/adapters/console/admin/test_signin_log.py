@@ -154,7 +154,7 @@ def test_a_flood_on_two_processes_is_bounded_and_written_after_it_stops(engine, 
     for number in range(20):
         for process in processes:
             for name in ("a", "b", "c", f"stranger {number}"):
-                process.record(FAILED, name, f"198.51.100.{number}", "signin.denied")
+                process.record(name, f"198.51.100.{number}", "signin.denied")
     for name in ("FIRST_SUMMARY_S", "WINDOW_S"):
         monkeypatch.setattr(signin_log, name, 0.01)
     for process in processes:
