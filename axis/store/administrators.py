@@ -119,7 +119,9 @@ def select_admin_actions(
     ]
 
 
-def find_admin_actions(connection: sa.Connection, ids: Collection[UUID]) -> dict[UUID, AdminAction]:
+def select_actions_by_id(
+    connection: sa.Connection, ids: Collection[UUID]
+) -> dict[UUID, AdminAction]:
     """Return some recorded actions by their ids."""
     rows = connection.execute(sa.select(ADMIN_ACT).where(ADMIN_ACT.c.id.in_(ids))) if ids else ()
     return {r.id: AdminAction(**r._asdict() | {"role": AdminRole(r.role)}) for r in rows}

@@ -11,7 +11,6 @@ import sqlalchemy as sa
 from axis.delivery.selection import SelectedState, Selection
 from axis.ledger.entry import SealedLedgerEntry, StoredLedgerEntry
 from axis.ledger.events import LedgerEvent
-from axis.store.documents import find_owner_ids, select_document_packages
 from axis.store.ledger import append_ledger_entries
 from axis.store.selection import build_selected_state_filter
 from axis.store.tables.delivery import DELIVERY, PACKAGE
@@ -19,16 +18,6 @@ from axis.store.tables.ledger import LEDGER_ENTRY
 from axis.store.visibility import build_id_filter, build_membership_filter
 
 _E: Final = LEDGER_ENTRY.c
-
-
-def find_document_package_ids(connection: sa.Connection, ids: Collection[UUID]) -> frozenset[UUID]:
-    """Return some packages with the versions, changes and statuses of their documents."""
-    c = PACKAGE.c
-    about = sa.select(sa.func.coalesce(c.about_package_id, c.id)).where(build_id_filter(c.id, ids))
-    owners = find_owner_ids(connection, set(connection.scalars(about))).values()
-    parts = {*ids, *connection.scalars(select_document_packages(set(owners)))}
-    statuses = sa.select(c.id).where(build_id_filter(c.about_package_id, parts))
-    return frozenset(parts.union(connection.scalars(statuses)))
 
 
 def list_package_indexes(connection: sa.Connection, log: int, ids: Collection[UUID]) -> list[int]:

@@ -465,6 +465,7 @@ class LedgerEntryContext:
     accepted: bool | None = None  #: None if the entry is not about a package
     decided_at: datetime | None = None
     priority: int | None = None
+    is_status: bool = False
     receiving_system: str | None = None
     routed_at: datetime | None = None
     status_code: str | None = None  #: the last status that the recipient has reported
@@ -480,8 +481,11 @@ def find_entry_contexts(
     p, d = PACKAGE.c, DELIVERY.c
     names = ["kind", "document_id", "sign", "sender", "subject", "sender_office", "system_id"]
     names += ["accepted", "decided_at", "priority"]
-    query = sa.select(p.id, *(p[name] for name in names)).where(build_id_filter(p.id, package_ids))
-    packages = {key: dict(zip(names, row, strict=True)) for key, *row in connection.execute(query)}
+    query = sa.select(p.id, p.status_code, *(p[name] for name in names))
+    packages = {
+        key: dict(zip(names, row, strict=True), is_status=status is not None)
+        for key, status, *row in connection.execute(query.where(build_id_filter(p.id, package_ids)))
+    }
     refused = [key for key, own in packages.items() if not own["accepted"]]
     for key, claims in find_claims(connection, refused).items():
         packages[key]["claimed"] = [name for kind, name in claims if kind is ClaimKind.RECIPIENT]

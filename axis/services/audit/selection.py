@@ -6,15 +6,18 @@ from collections.abc import Mapping, Sequence
 from dataclasses import replace
 from datetime import date, datetime, time, timedelta
 from typing import Final
+from uuid import UUID
 
 from axis import VIETNAM_TIMEZONE
 from axis.bilingual import BilingualText
-from axis.delivery.selection import STATE_ALIASES, SelectedState
+from axis.delivery.selection import STATE_ALIASES, SelectedState, Selection
 from axis.delivery.states import DeliveryState
 from axis.directory.scope import build_province_scope, require_province
 from axis.directory.selection import expand_with_subordinates
 from axis.directory.snapshot import Directory
 from axis.ledger.events import LedgerEvent
+from axis.services.accounts.access_log import build_related_filter
+from axis.services.accounts.action_search import find_admin_actions
 from axis.services.audit.access import authorize_auditor
 from axis.services.audit.branch import (
     DirectoryBranch,
@@ -25,8 +28,7 @@ from axis.services.audit.labels import identify_office
 from axis.services.audit.rows import ExportFilter, get_event_name, list_values
 from axis.services.search.selection import SelectionResolver, parse_period, require_known_value
 from axis.store.engine import transaction
-from axis.store.exports import find_document_package_ids
-from axis.store.packages import select_package_kinds
+from axis.store.packages import find_packages, select_package_kinds, select_packages
 
 #: The parts of a filter, by their keys in a manifest.
 FILTER_LABELS: Final = {
@@ -87,9 +89,7 @@ def resolve_export_filter(
     shared = [state for state in states if state in _SHARED_STATES]
     selection = resolver.resolve(since="", until="", states=shared, **typed)
     if selection.package_ids is not None:
-        with transaction(resolver.engine) as connection:
-            ids = find_document_package_ids(connection, selection.package_ids)
-        selection = replace(selection, package_ids=ids)
+        selection = replace(selection, package_ids=_expand_documents(resolver, selection))
     begin, end = parse_period(since, until, resolver.now)
     return ExportFilter(
         selection=selection,
@@ -101,6 +101,16 @@ def resolve_export_filter(
         state=[state for state in states if state not in shared] or None,
         scope=resolver.scope,
     )
+
+
+def _expand_documents(resolver: SelectionResolver, selection: Selection) -> frozenset[UUID]:
+    """Return what the entries of some documents name: their packages, and the actions on them."""
+    ids = set(selection.package_ids or ())
+    with transaction(resolver.engine) as connection:
+        related = build_related_filter(connection, find_packages(connection, ids).values())
+        packages = select_packages(connection, related, scope=resolver.scope, limit=None)
+    actions = [] if resolver.scope else find_admin_actions(resolver, selection, who=(), limit=None)
+    return frozenset({*ids, *(each.id for each in packages), *(each.id for each in actions)})
 
 
 def _resolve_branch(

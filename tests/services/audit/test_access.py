@@ -14,6 +14,7 @@ import sqlalchemy as sa
 from click.testing import CliRunner, Result
 
 from adapters.tools.servers.postgresql import PrivatePostgreSQL
+from axis.delivery.selection import SelectedState
 from axis.errors import AxisError
 from axis.ledger.entry import EntrySealer, StoredLedgerEntry, parse_leaf
 from axis.ledger.events import LedgerEvent
@@ -143,6 +144,23 @@ def test_an_auditor_takes_an_export_without_the_keys_of_the_notary(
     of_office = call("audit", "export", str(tmp_path / "one"), "--office", "H99", "--why", WHY)
     assert code_of(of_office) == "office.unknown"
     assert code_of(call("audit", "readings", *of_one[1:])) == "document.unknown"
+
+
+def test_the_role_can_write_an_audit_file_with_every_filter(
+    home: Settings, users: Users, tmp_path: Path
+) -> None:
+    engine = open_engine(users.owner)
+    sent = package("G22", AT, sign="5/VPCP")
+    keep(engine, sent, delivery(sent, "H41"))
+    engine.dispose()
+    key = call("ledger", "key").stdout.strip()
+    states = [word for state in (*SelectedState, "expired") for word in ("--state", state)]
+    for number, words in enumerate(([], ["--document", "05/vpcp"], states, ["--type", "document"])):
+        recorded(users, home)  # signs the record of the previous export
+        path = str(tmp_path / f"{number}.zip")
+        done = call("audit", "export", path, "--until", f"{AT:%Y}", *words, "--why", WHY)
+        assert done.exit_code == 0, (words, done.exception)
+        assert call("audit", "verify", path, "--key", key).exit_code == 0
 
 
 def test_a_report_is_asked_for_and_recorded_likewise(

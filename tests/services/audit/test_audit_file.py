@@ -294,6 +294,13 @@ def test_an_office_has_its_letters_under_every_code_and_spelling(history):
         rows = read_table(history.export(f"{number}.zip", "--office", name), "documents")
         assert [row["sign"][:3] for row in rows] == ["501", "502", "503"]
     assert len(read_table(history.export("d.zip", "--document", "502/vpcp-ttdt"), "documents")) == 1
+    (delivery,) = history.send(504, G22, ("H41.61",))
+    assert history.run("park", "--office", "H41.61", "--why", "kiểm tra", "--yes").exit_code == 0
+    assert history.run("trace", delivery.id).exit_code == 0
+    archive = history.export("p.zip", "--document", delivery.id)
+    assert [row["command"] for row in read_table(archive, "changes")] == ["park"]
+    assert [row["action"] for row in read_table(archive, "access")] == ["trace", "audit export"]
+    assert verify(history, archive).exit_code == 0
     delivered = read_table(
         history.export("s.zip", "--state", "delivered", "--state", "redirected"), "steps"
     )

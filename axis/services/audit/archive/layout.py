@@ -54,8 +54,8 @@ TABLES: Final = {
         "documents": "received_at delay_s sign subject kind kind_label sender_name office_code "
         "office_name state state_label status status_label reason_label counted",
         "steps": f"proof time local_time event status reason weak late entry_id "
-        f"{' '.join(OPENED_COLUMNS)} sign kind kind_label event_label sender_name office_code "
-        "office_name state status_label reason_label",
+        f"{' '.join(OPENED_COLUMNS)} sign kind is_status kind_label event_label sender_name "
+        "office_code office_name state status_label reason_label",
         "changes": "time role command arguments approved_by proven description",
         "access": "id time who action package_id criteria words why local_time sign",
     }.items()

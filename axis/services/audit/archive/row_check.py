@@ -137,7 +137,7 @@ class RowChecker:
             return
         cause = leaf.get("prev")
         is_new = cause in self._redirections or (acceptance and cause == acceptance.entry_id)
-        is_new = is_new and step["event"] in _NEW_DELIVERY_EVENTS and step["kind"] != "status"
+        is_new = is_new and step["event"] in _NEW_DELIVERY_EVENTS and not step["is_status"]
         is_listed = self._tables["documents"].peek().get("proof") == step["proof"]
         if is_new or is_listed or step["event"] == "SubmissionRejection":
             self._check_document(step)

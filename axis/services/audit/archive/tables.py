@@ -49,7 +49,7 @@ from axis.store.access_log import (
     list_access_log_entries,
     list_access_log_for_digest,
 )
-from axis.store.administrators import AdminAction, find_admin_actions
+from axis.store.administrators import AdminAction, select_actions_by_id
 from axis.store.engine import transaction
 from axis.store.exports import list_event_entries
 from axis.store.packages import LedgerEntryContext, find_entry_contexts
@@ -145,7 +145,7 @@ class RowWriter:
             accepted = list_event_entries(connection, unknown, [LedgerEvent.SUBMISSION_ACCEPTANCE])
             outcomes = list_event_entries(connection, routed, _OUTCOMES)
             refusals = list_event_entries(connection, by_event["SubmissionRejection"], _REFUSALS)
-            actions = find_admin_actions(connection, by_event["AdministrativeAct"])
+            actions = select_actions_by_id(connection, by_event["AdministrativeAct"])
             letters = select_type_roles(connection).letters
         for entry in filter(self.proofs.covers, accepted):
             self.proofs.add_support(entry, ("package", "doc", "from"))
@@ -245,6 +245,7 @@ class RowWriter:
         stated = {f"{k}_label": describe_value(k, v or None, lang) for k, v in labelled.items()} | {
             "sign": context.sign,
             "kind": context.kind,
+            "is_status": "yes" * context.is_status,
             "state": context.state,
             "sender_name": identify_office(self.directory, sender, at)[1] or sender,
             "office_code": code,
@@ -322,4 +323,4 @@ class RowWriter:
 
 
 def _is_routing(event: object, context: LedgerEntryContext) -> bool:
-    return event in _ROUTING_EVENTS and context.kind != "status"
+    return event in _ROUTING_EVENTS and not context.is_status

@@ -21,6 +21,16 @@ _TIME, _NUMBER = ("Time", "Thời điểm", 19), ("Number", "Số, ký hiệu", 
 _SENDER, _RECIPIENT = ("Sender", "Nơi gửi", 20), ("Recipient", "Nơi nhận", 20)
 _ACCOUNT, _REASON = ("Account", "Tài khoản", 14), ("Reason", "Lý do", 40)
 _ENTRY: Final = ("Ledger entry", "Bản ghi sổ cái", 14)
+_VIETNAMESE_WORDS: Final = {
+    "yes": "có",
+    "no": "không",
+    "sign-in": "đăng nhập",
+    "sign-in failed": "đăng nhập thất bại",
+    "sign-out": "đăng xuất",
+    "password changed": "đổi mật khẩu",
+    "password change failed": "đổi mật khẩu thất bại",
+    "credentials reset": "cấp lại mật khẩu và mã xác thực",
+}
 #: For each table: the sheet's names, the number of printed columns, and the columns' headings.
 _SHEETS: Final[Mapping[str, tuple[tuple[str, str], int, Mapping[str, tuple[str, str, int]]]]] = {
     "documents": (
@@ -139,7 +149,7 @@ def _list_totals(totals: Mapping[str, int], lang: Lang) -> list[tuple[str, int]]
 def _iter_cells(
     table: str, parts: Sequence[Path], lang: Lang, count_row: Callable[[], None]
 ) -> Iterator[list[object]]:
-    words = {"yes": "có", "no": "không"} if lang == "vi" else {}
+    words = _VIETNAMESE_WORDS if lang == "vi" else {}
     columns = _SHEETS[table][2]
     for part in parts:
         with part.open("rb") as file:
@@ -157,7 +167,7 @@ def _convert_cell(column: str, text: str, words: Mapping[str, str]) -> object:
         return None
     if column in ("local_time", "received_at"):
         return datetime.fromisoformat(text)
-    if column in ("counted", "late", "proven"):
+    if column in ("counted", "late", "proven", "action"):
         return words.get(text, text)
     if column == "delay_s":
         return timedelta(seconds=max(int(text), 0))

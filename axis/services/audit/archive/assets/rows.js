@@ -104,7 +104,7 @@ class RowChecker {
     const step = await this.tables.steps.take(cells);
     if (step.event === "AdministrativeAct") return this.checkChange(step, leaf.facts ?? {});
     const isNew = (this.redirections.has(prev) || (acceptance && prev === acceptance.id))
-      && NEW_DELIVERY_EVENTS.includes(step.event) && step.kind !== "status";
+      && NEW_DELIVERY_EVENTS.includes(step.event) && !step.is_status;
     const isListed = this.tables.documents.next?.proof === step.proof;
     if (isNew || isListed || step.event === "SubmissionRejection") await this.checkDocument(step);
   }
