@@ -149,6 +149,13 @@ def build_history(folder: Path) -> History:
                 world.order(OperatorAction.REDIRECT, held, to=BUILDING)
                 history.offices[str(world.deliveries(held.package_id)[BUILDING].id)] = G22, BUILDING
             if number % 4 == 0:
+                report = world.report(
+                    "03", document(number, sender=sender, to=tuple(to)), by=to[0], to=sender
+                )
+                history.offices[str(report)] = to[0], None
+                history.offices |= {
+                    str(d.id): (to[0], sender) for d in world.deliveries(report).values()
+                }
                 history.act()
             look = DocumentAccess(
                 who="lan", action="trace", text=f"{number}/VPCP-TTĐT", why=SUBJECT
@@ -291,6 +298,8 @@ def count_totals(tables: dict[str, list[dict[str, str]]]) -> dict[str, int]:
     """Count the totals as the reference describes them."""
     counted = [row for row in tables["documents"] if row["counted"]]
     totals = Counter({name: len(rows) for name, rows in tables.items()})
+    totals["statuses"] = sum(bool(row["is_status"]) for row in tables["documents"])
+    totals["documents"] -= totals["statuses"]
     totals.update(f"event:{row['event']}" for row in tables["steps"])
     totals.update("late" for row in tables["steps"] if row["late"])
     totals.update("incoming" if row["delivery_id"] else "refused" for row in counted)

@@ -38,9 +38,7 @@ def fill(folder, rows, url):
         packages, deliveries, entries = [], [], []
         for number in range(low, min(low + 2500, rows // 4)):
             at = START + timedelta(days=364) * number * 4 / rows
-            sent = package(
-                G22, at, sender=G22, sign=f"{number}/VPCP", subject=SUBJECT.format(number)
-            )
+            sent = package(G22, at, sign=f"{number}/VPCP", subject=SUBJECT.format(number))
             packages.append(sent)
             deliveries.append(to := delivery(sent, H41, confirmed_at=at))
             own = {"at": at, "package_id": sent.id, "system": "vpcp"}

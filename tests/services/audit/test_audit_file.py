@@ -15,6 +15,8 @@ from msgspec import structs
 from axis import VIETNAM_TIMEZONE
 from axis.delivery.operator_actions import OperatorAction
 from axis.ledger.entry import EntrySealer, format_entry_time
+from axis.services.accounts.os_account import get_os_account
+from axis.services.accounts.signin_log import SigninFailureRecorder
 from axis.services.audit.archive import create, proofs, tables, workbook
 from axis.services.installation.key_files import create_notary_key
 from axis.settings import AuditSettings
@@ -203,7 +205,11 @@ def test_the_workbook_shows_the_rows_with_texts_as_text(history, monkeypatch):
     for sheet, table in zip(
         book.worksheets[1:], ("documents", "steps", "changes", "access"), strict=True
     ):
-        assert sheet.max_row - 4 == len(read_table(archive, table)) > 0
+        assert (
+            sheet.max_row - 4
+            == sum(not row.get("is_status") for row in read_table(archive, table))
+            > 0
+        )
     assert " ".join(SUBJECT.split()) in {
         " ".join(str(c.value).split()) for c in book.worksheets[1]["B"]
     }
@@ -267,7 +273,8 @@ def test_a_province_gets_no_value_of_another_province(history, time_machine):
     (archive := history.folder / "a.zip").write_bytes(
         client.request("POST", "/downloads", data=data).content
     )
-    assert {row["recipient"] for row in read_table(archive, "steps")} == {H14}
+    assert all(H14 in (row["sender"], row["recipient"]) for row in read_table(archive, "steps"))
+    assert len(read_table(archive, "steps")) > 20
     assert not read_table(archive, "access") + read_table(archive, "changes")
     lines = map(json.loads, zipfile.ZipFile(archive).read("proofs.jsonl").splitlines())
     opened = {value for line in lines for _, value in line.get("open", {}).values()}
@@ -313,6 +320,46 @@ def test_an_office_has_its_letters_under_every_code_and_spelling(history):
         done = history.run("audit", "export", history.folder / "x.zip", option, "H41.6l", *WHY)
         assert done.exception.code == code
     assert not (history.folder / "x.zip").exists()
+
+
+def test_each_question_of_an_auditor_is_answered_by_one_command(history):
+    def ask(*words):
+        done = history.run(*words, "--json")
+        assert done.exit_code == 0, done.exception
+        return list(map(json.loads, done.stdout.splitlines()))
+
+    entries = history.list_entries()
+    quarter = history.export("q4.zip", "--from", "2030-Q4", "--until", "2030-Q4")
+    assert list_proofs(quarter) == [e["proof"] for e in entries if get_local_time(e).year == 2030]
+    year = history.export("year.zip", "--office", "nghệ an", "--from", "2030", "--until", "2030")
+    assert all(
+        row["subject"]
+        for row in read_table(year, "documents")
+        if row["counted"] and row["delivery_id"]
+    )
+    assert (
+        history.run(
+            "admin", "add", get_os_account(), "--role", "administrator", "--role", "keeper", *WHY
+        ).exit_code
+        == 0
+    )
+    (change,) = ask(
+        "admin", "acts", "--command", "admin", "--from", "this month", "--until", "this month"
+    )
+    assert all(word in change["description"] for word in ("keeper", WHY[1]))
+    assert [row["who"] for row in ask("audit", "readings", "7/vpcp-ttdt", *WHY)] == ["lan"]
+    assert (
+        history.run(
+            "evidence", "make", "7/vpcp-ttdt", "-o", history.folder / "7.zip", *WHY
+        ).exit_code
+        == 0
+    )
+    SigninFailureRecorder(history.world.engine).record("mật khẩu", "192.0.2.1", "signin.denied")
+    assert [bool(row["account"]) for row in ask("audit", "signins", "--failed", *WHY)] == [False]
+    later = history.export("next.zip", "--after", quarter)
+    exports = [row for row in read_table(later, "steps") if row["event"] == "LedgerExport"]
+    assert {(row["who"], row["why"]) for row in exports} == {(get_os_account(), WHY[1])}
+    assert verify(history, later, "--with", quarter).exit_code == 0
 
 
 def test_a_finished_export_is_not_replaced(history):

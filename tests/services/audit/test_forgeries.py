@@ -135,6 +135,7 @@ FORGERIES = [
         ),
         "audit.receipt-mismatch",
     ),
+    (remove("documents", is_status="yes"), ROW),
     (change("access", "who"), "audit.access-mismatch"),
     (remove("access"), "audit.access-mismatch"),
     (change_total, "audit.total-mismatch"),

@@ -27,6 +27,8 @@ PROOFS_FILE: Final = "proofs.jsonl"
 RECEIPT_FILE: Final = "manifest.tlog-proof"
 #: A verifier remembers at least this many acceptances. An earlier one must be given again.
 REMEMBERED_ACCEPTANCES: Final = 100_000
+#: The first step of a delivery with one of these events has a row of documents.
+ROUTING_EVENTS: Final = ("ContentConsignment", "ConsignmentHeld", "ConsignmentReleased")
 MAX_LINE_BYTES: Final = 8 * 1024 * 1024
 #: The csv module accepts ambiguous quoting, and its limit for a cell is a global setting.
 _CSV_CELL: Final = r'("[^"]*+(?:""[^"]*+)*+"|[^",\r\n]*+)'
@@ -51,10 +53,10 @@ SHARED_COLUMNS: Final = {
 TABLES: Final = {
     name: f"{SHARED_COLUMNS.get(name, '')} {columns}".split()
     for name, columns in {
-        "documents": "received_at delay_s sign subject kind kind_label sender_name office_code "
-        "office_name state state_label status status_label reason_label counted",
+        "documents": "received_at delay_s sign subject kind is_status kind_label sender_name "
+        "office_code office_name state state_label status status_label reason_label counted",
         "steps": f"proof time local_time event status reason weak late entry_id "
-        f"{' '.join(OPENED_COLUMNS)} sign kind is_status kind_label event_label sender_name "
+        f"{' '.join(OPENED_COLUMNS)} sign kind kind_label event_label sender_name "
         "office_code office_name state status_label reason_label",
         "changes": "time role command arguments approved_by proven description",
         "access": "id time who action package_id criteria words why local_time sign",
@@ -68,7 +70,6 @@ Leaf = Mapping[str, Any]  #: the JSON object of an entry
 class Acceptance(NamedTuple):
     """What the entry of an acceptance proves for all later entries of its package."""
 
-    entry_id: str
     document_id: str
     sender: str
 
@@ -239,7 +240,7 @@ def compute_delay(sent_at: str, received_at: str) -> str:
 
 def count_row(totals: Counter[str], table: str, row: Mapping[str, str]) -> None:
     """Add a row to the totals, which are counted as in the audit report."""
-    totals[table] += 1
+    totals["statuses" if row.get("is_status") and table == "documents" else table] += 1
     if table == "steps":
         totals[f"event:{row['event']}"] += 1
         totals["accepted"] += row["event"] == "SubmissionAcceptance"

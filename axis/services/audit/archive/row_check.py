@@ -7,7 +7,6 @@ from collections import Counter
 from collections.abc import Iterator, Mapping
 from datetime import date, datetime, timedelta
 from itertools import count, groupby
-from typing import Final
 
 from axis import VIETNAM_TIMEZONE
 from axis.errors import AxisError
@@ -16,6 +15,7 @@ from axis.ledger.events import LedgerEvent
 from axis.services.audit.archive.layout import (
     OPENED_COLUMNS,
     REMEMBERED_ACCEPTANCES,
+    ROUTING_EVENTS,
     SHARED_COLUMNS,
     TABLES,
     Acceptance,
@@ -30,8 +30,6 @@ from axis.services.audit.archive.layout import (
 )
 from axis.services.audit.export_files import ExportFiles
 from axis.services.audit.texts import format_local_time
-
-_NEW_DELIVERY_EVENTS: Final = ("ContentConsignment", "ConsignmentHeld")
 
 
 class _TableReader:
@@ -95,8 +93,8 @@ class RowChecker:
         self._tables = {name: _TableReader(files, name, self.totals) for name in TABLES}
         self._acceptances: dict[str, Acceptance] = {}
         self._older_acceptances: dict[str, Acceptance] = {}
-        self._redirections: set[str] = set()
-        self._claims: dict[str, str] = {}  #: times of receipt that are not proven yet, by delivery
+        #: the time of receipt that each delivery's row states, or None once that is proven
+        self._claims: dict[str, str | None] = {}
         self._seals: dict[str, tuple[int, str]] = {}
         self._purged_before = ""
 
@@ -107,15 +105,13 @@ class RowChecker:
                 if len(self._acceptances) == REMEMBERED_ACCEPTANCES:
                     self._older_acceptances, self._acceptances = self._acceptances, {}
                 opened = (values[name] if name in leaf else "" for name in ("doc", "from"))
-                self._acceptances[values["package"]] = Acceptance(leaf["id"], *opened)
-            case LedgerEvent.CONTENT_HANDOVER if values.get("delivery") in self._claims:
-                claimed, time = self._claims[values["delivery"]], format_local_time(leaf["time"])
-                if time == claimed:
-                    del self._claims[values["delivery"]]
-                elif time < (claimed or "~"):
-                    raise AxisError("audit.receipt-mismatch", delivery=values["delivery"])
-            case LedgerEvent.CONSIGNMENT_REDIRECTED:
-                self._redirections.add(leaf["id"])
+                self._acceptances[values["package"]] = Acceptance(*opened)
+            case LedgerEvent.CONTENT_HANDOVER:
+                delivery, time = values.get("delivery", ""), format_local_time(leaf["time"])
+                if (claimed := self._claims.get(delivery)) == time:
+                    self._claims[delivery] = None
+                elif claimed is not None and time < (claimed or "~"):
+                    raise AxisError("audit.receipt-mismatch", delivery=delivery)
             case LedgerEvent.READINGS_RECORDED:
                 self._seals[leaf["facts"]["day"]] = leaf["facts"]["count"], leaf["facts"]["sha256"]
             case LedgerEvent.READINGS_PURGE:
@@ -134,28 +130,21 @@ class RowChecker:
         step = self._tables["steps"].compare(cells)
         if step["event"] == "AdministrativeAct":
             self._check_change(step, leaf)
-            return
-        cause = leaf.get("prev")
-        is_new = cause in self._redirections or (acceptance and cause == acceptance.entry_id)
-        is_new = is_new and step["event"] in _NEW_DELIVERY_EVENTS and not step["is_status"]
-        is_listed = self._tables["documents"].peek().get("proof") == step["proof"]
-        if is_new or is_listed or step["event"] == "SubmissionRejection":
-            self._check_document(step)
+        elif step["event"] == "SubmissionRejection":
+            self._take_row("documents", step, received_at="", delay_s="")
+        elif step["event"] in ROUTING_EVENTS and "delivery" in leaf:
+            self._check_delivery(step)
 
     def _take_row(self, table: str, step: Mapping[str, str], **cells: str) -> Mapping[str, str]:
         shared = {name: step[name] for name in SHARED_COLUMNS[table].split()}
         return self._tables[table].compare(shared | cells)
 
-    def _check_document(self, step: Mapping[str, str]) -> None:
-        table, row = self._tables["documents"], self._take_row("documents", step)
-        if step["event"] == "SubmissionRejection":
-            table.require(not row["received_at"], "received_at")
-        else:
-            is_routing = step["event"] in (*_NEW_DELIVERY_EVENTS, "ConsignmentReleased")
-            table.require(is_routing and step["delivery_id"] not in self._claims, "proof")
+    def _check_delivery(self, step: Mapping[str, str]) -> None:
+        if step["delivery_id"] not in self._claims:
+            row = self._take_row("documents", step)
             self._claims[step["delivery_id"]] = row["received_at"]
-        delay = compute_delay(row["local_time"], row["received_at"])
-        table.require(row["delay_s"] == delay, "delay_s")
+            delay = compute_delay(row["local_time"], row["received_at"])
+            self._tables["documents"].require(row["delay_s"] == delay, "delay_s")
 
     def _check_change(self, step: Mapping[str, str], leaf: Leaf) -> None:
         facts = {name: leaf.get("facts", {}).get(name, "") for name in ("role", "command")}

@@ -25,6 +25,7 @@ from axis.services.accounts.admin_actions import build_admin_action_entry
 from axis.services.audit.archive.layout import (
     OPENED_COLUMNS,
     REMEMBERED_ACCEPTANCES,
+    ROUTING_EVENTS,
     TABLES,
     Acceptance,
     Leaf,
@@ -55,8 +56,8 @@ from axis.store.exports import list_event_entries
 from axis.store.packages import LedgerEntryContext, find_entry_contexts
 from axis.store.types import select_type_roles
 
-_ROUTING_EVENTS: Final = ("ContentConsignment", "ConsignmentHeld", "ConsignmentReleased")
-_OUTCOMES: Final = (LedgerEvent.CONTENT_HANDOVER, LedgerEvent.CONSIGNMENT_REDIRECTED)
+_HANDOVERS: Final = (LedgerEvent.CONTENT_HANDOVER,)
+_MAX_CITED: Final = 50_000
 _REFUSALS: Final = (LedgerEvent.SUBMISSION_REJECTION,)
 _SEALS: Final = (LedgerEvent.READINGS_RECORDED, LedgerEvent.READINGS_PURGE)
 _ACCESS_BATCH: Final = timedelta(hours=6)
@@ -71,15 +72,16 @@ class CsvTables:
     def __init__(self, folder: Path, part_rows: int) -> None:
         self.totals: Counter[str] = Counter()
         self.parts: dict[str, list[Path]] = {name: [] for name in TABLES}
-        self._folder, self._part_rows = folder, part_rows
+        self._folder, self._part_rows, self._sizes = folder, part_rows, Counter[str]()
         self._pending: dict[Path, list[Sequence[str]]] = defaultdict(list)
         for name in TABLES:
             self._begin_part(name)
 
     def add(self, table: str, row: Mapping[str, str]) -> None:
         """Add a row. It may have more cells than the table has columns."""
-        if self.totals[table] == self._part_rows * len(self.parts[table]):
+        if self._sizes[table] == self._part_rows * len(self.parts[table]):
             self._begin_part(table)
+        self._sizes[table] += 1
         count_row(self.totals, table, row)
         self._pending[self.parts[table][-1]].append([row[name] for name in TABLES[table]])
 
@@ -123,6 +125,8 @@ class RowWriter:
             ]
             self._add_batch([step.entry for step in steps] if plan.filters else entries, steps)
             check_row_limit(self.tables.totals["steps"], self.order.max_rows)
+            if len(self._cited) > _MAX_CITED:
+                self._add_cited_handovers()
         self._add_cited_handovers()
         if not plan.filters or (choice.selection.package_ids and not choice.scope):
             since, until = get_access_period(*choice.time_bounds, plan.after)
@@ -139,11 +143,11 @@ class RowWriter:
             by_event[step.row["event"]].add(step.entry.package_id)
         unknown = {s.entry.package_id for s in steps if s.entry.delivery_id or s.context.accepted}
         unknown = {key for key in unknown if key not in self._acceptances}
-        routed = {s.entry.package_id for s in steps if _is_routing(s.row["event"], s.context)}
+        routed = {key for event in ROUTING_EVENTS for key in by_event[event]}
         with transaction(self.engine) as connection:
             unknown -= by_event["SubmissionAcceptance"]
             accepted = list_event_entries(connection, unknown, [LedgerEvent.SUBMISSION_ACCEPTANCE])
-            outcomes = list_event_entries(connection, routed, _OUTCOMES)
+            handovers = list_event_entries(connection, routed, _HANDOVERS)
             refusals = list_event_entries(connection, by_event["SubmissionRejection"], _REFUSALS)
             actions = select_actions_by_id(connection, by_event["AdministrativeAct"])
             letters = select_type_roles(connection).letters
@@ -151,9 +155,8 @@ class RowWriter:
             self.proofs.add_support(entry, ("package", "doc", "from"))
             self._remember_acceptance(entry)
         by_id: dict[object, list[StoredLedgerEntry]] = defaultdict(list)
-        for entry in filter(self.proofs.covers, outcomes):
-            is_handover = _parse(entry.leaf)["event"] == LedgerEvent.CONTENT_HANDOVER
-            by_id[entry.delivery_id if is_handover else str(entry.entry_id)].append(entry)
+        for entry in filter(self.proofs.covers, handovers):
+            by_id[entry.delivery_id].append(entry)
         last_refusals = {each.package_id: each.entry_id for each in refusals}
         chosen = {step.entry.leaf_index: step for step in steps}
         for entry in entries:
@@ -166,8 +169,10 @@ class RowWriter:
             elif row["event"] == "SubmissionRejection":
                 is_last = last_refusals[entry.package_id] == entry.entry_id
                 self._add_refusal(row, found.context, is_last=is_last)
-            elif _is_routing(row["event"], found.context):
-                self._add_delivery(row, found, leaf, by_id, letters)
+            elif row["event"] in ROUTING_EVENTS and entry.delivery_id:
+                if entry.delivery_id.int not in self._listed:
+                    self._add_delivery(row, found, by_id[entry.delivery_id], letters)
+                self._listed.add(entry.delivery_id.int)
         self.tables.flush()
         self.proofs.flush()
 
@@ -176,7 +181,7 @@ class RowWriter:
         for low in range(0, len(cited), 500):
             ids = {package_id for _, package_id in cited[low : low + 500]}
             with transaction(self.engine) as connection:
-                found = list_event_entries(connection, ids, [LedgerEvent.CONTENT_HANDOVER])
+                found = list_event_entries(connection, ids, _HANDOVERS)
             for entry in found:
                 if self._cited.pop(entry.entry_id, None):
                     self.proofs.add_support(entry, ["delivery"])
@@ -224,7 +229,7 @@ class RowWriter:
 
     def _remember_acceptance(self, entry: StoredLedgerEntry) -> None:
         values = _parse(entry.opening)
-        proven = Acceptance(str(entry.entry_id), values.get("doc", ""), values.get("from", ""))
+        proven = Acceptance(values.get("doc", ""), values.get("from", ""))
         self._acceptances[entry.package_id] = proven
 
     def _add_step(self, step: ExportStep, leaf: Leaf) -> Row:
@@ -245,7 +250,6 @@ class RowWriter:
         stated = {f"{k}_label": describe_value(k, v or None, lang) for k, v in labelled.items()} | {
             "sign": context.sign,
             "kind": context.kind,
-            "is_status": "yes" * context.is_status,
             "state": context.state,
             "sender_name": identify_office(self.directory, sender, at)[1] or sender,
             "office_code": code,
@@ -285,22 +289,13 @@ class RowWriter:
         self,
         step: Row,
         found: ExportStep,
-        leaf: Leaf,
-        outcomes: Mapping[object, Sequence[StoredLedgerEntry]],
+        handovers: Sequence[StoredLedgerEntry],
         letters: Collection[str],
     ) -> None:
-        """Add a delivery at the step that creates it, or that routes it again after a hold."""
+        """Add a delivery with its first handover after a step."""
         entry, context, at = found.entry, found.context, datetime.fromisoformat(step["time"])
-        acceptance, routed_at = self._acceptances.get(entry.package_id), context.routed_at or at
-        is_new = leaf.get("prev") in outcomes or (acceptance and leaf.get("prev") == acceptance[0])
-        is_routed = abs(routed_at - at) < timedelta(seconds=1)
-        if entry.delivery_id is None or not (is_new or is_routed):
-            return
-        if entry.delivery_id.int in self._listed and not is_new:
-            return
-        self._listed.add(entry.delivery_id.int)
-        received_at = ""
-        later = [e for e in outcomes[entry.delivery_id] if get_position(e) > get_position(entry)]
+        received_at, routed_at = "", context.routed_at or at
+        later = [each for each in handovers if get_position(each) > get_position(entry)]
         with suppress(ValueError):
             time, handover = min((_parse(each.leaf)["time"], each.entry_id) for each in later)
             received_at, self._cited[handover] = format_local_time(time), entry.package_id
@@ -319,8 +314,5 @@ class RowWriter:
     def _add_document(self, row: Row, context: LedgerEntryContext, *, is_counted: bool) -> None:
         row["delay_s"] = compute_delay(row["local_time"], row["received_at"])
         row |= {"subject": context.subject or "", "counted": "yes" * is_counted}
+        row["is_status"] = "yes" * (context.is_status and bool(row["delivery_id"]))
         self.tables.add("documents", row)
-
-
-def _is_routing(event: object, context: LedgerEntryContext) -> bool:
-    return event in _ROUTING_EVENTS and not context.is_status

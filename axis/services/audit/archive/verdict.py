@@ -243,7 +243,9 @@ class _Comparison:
             verdict.unproven.append(say("unscanned", logs=", ".join(unscanned)))
         verdict.is_complete = not manifest.filters and not unscanned
         verdict.unproven += [say("retired")] * archive.is_key_retired
-        verdict.unproven.append(say("statement", count=rows.totals["access"] - rows.sealed_records))
+        if (unsealed := rows.totals["access"] - rows.sealed_records) or not manifest.filters:
+            verdict.unproven.append(say("unsealed", count=unsealed))
+        verdict.unproven.append(say("statement"))
         if rows.unproven_changes:
             verdict.doubts.append(say("unproven-changes", count=rows.unproven_changes))
         if manifest.unsigned and not self._is_continued:

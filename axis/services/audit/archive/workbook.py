@@ -154,6 +154,8 @@ def _iter_cells(
     for part in parts:
         with part.open("rb") as file:
             for row in filter(None, iter_table_rows(file, table)):
+                if row.get("is_status"):  # the sheet of steps has them
+                    continue
                 count_row()
                 if "details" in columns:
                     weak = describe_value("weak", row["weak"] or None, lang)

@@ -100,13 +100,13 @@ async function judgeArchive(files, references, pace) {
     const link = readLink(log);
     if (link && confirmed.has(parseCheckpoint(log.note).log)) confirm(link.log, marks.get(`${link.log}/${link.size}`));
   }
-  const steps = rows.totals.get("steps") ?? 0, days = rows.sealedDays;
+  const steps = rows.totals.get("steps") ?? 0, days = rows.sealedDays, unsealed = (rows.totals.get("access") ?? 0) - rows.sealedRecords;
   const uncovered = [...confirmed.values()].reduce((rest, mark) => rest - mark.rows, steps);
   const unscanned = [...checkpoints.keys()].filter((log) => log >= (archive.first?.[0] ?? 0) && !scanned.has(log));
   verdict.proven.unshift(["rows", { count: steps }], !hasFilter && ["unbroken"], days.length && ["sealed", { first: days[0], last: days.at(-1) }]);
   verdict.unproven.unshift(!confirmed.size ? ["no-reference"] : uncovered && ["uncovered", { count: uncovered }]);
   verdict.unproven.push(hasFilter ? ["filtered"] : !manifest.after && unscanned.length && ["unscanned", { logs: unscanned.join(", ") }],
-    ["statement", { count: (rows.totals.get("access") ?? 0) - rows.sealedRecords }]);
+    (unsealed || !hasFilter) && ["unsealed", { count: unsealed }], ["statement"]);
   if (rows.unprovenChanges) verdict.doubts.push(["unproven-changes", { count: rows.unprovenChanges }]);
   if (manifest.unsigned) verdict.doubts.push(["unsigned", { count: manifest.unsigned }]);
   verdict.state = verdict.doubts.length ? "doubtful" : confirmed.size && !uncovered ? "confirmed"

@@ -1,6 +1,6 @@
 // Compares the CSV rows with entries that are proven. row_check.py makes the same checks.
 
-const NEW_DELIVERY_EVENTS = ["ContentConsignment", "ConsignmentHeld"];
+const ROUTING_EVENTS = ["ContentConsignment", "ConsignmentHeld", "ConsignmentReleased"];
 const DAY_MS = 24 * 3600 * 1000;
 const toLocalTime = (iso) => new Date(Date.parse(iso.replace(/(\.\d{3})\d+/, "$1")) + 7 * 3600 * 1000).toISOString().slice(0, 19).replace("T", " ");
 const fromLocalTime = (text) => Date.parse(`${text.replace(" ", "T")}+07:00`);
@@ -37,7 +37,7 @@ class TableReader {
     this.place = this.nextPlace;
     this.require(row, this.columns[0]);
     for (const column in expected) this.require(row[column] === expected[column], column);
-    count(this.table);
+    count(row.is_status ? "statuses" : this.table);
     if (this.table === "steps") {
       count(`event:${row.event}`);
       if (row.event === "SubmissionAcceptance") count("accepted");
@@ -55,8 +55,8 @@ class TableReader {
 class RowChecker {
   constructor(files, manifest) {
     Object.assign(this, { files, manifest, totals: new Map(), unprovenChanges: 0, sealedDays: [], sealedRecords: 0 });
-    Object.assign(this, { acceptances: new Map(), older: new Map(), redirections: new Set(), seals: new Map() });
-    this.claims = new Map(); // times of receipt that are not proven yet, by delivery
+    Object.assign(this, { acceptances: new Map(), older: new Map(), seals: new Map() });
+    this.claims = new Map(); // the time of receipt that each delivery's row states, or null once that is proven
     this.purgedBefore = "";
     this.tables = Object.fromEntries(Object.keys(SETTINGS.tables).map((name) => [name, new TableReader(files, name, this.totals)]));
   }
@@ -75,13 +75,11 @@ class RowChecker {
     if (event === "SubmissionAcceptance") {
       if (this.acceptances.size === SETTINGS.remembered) [this.older, this.acceptances] = [this.acceptances, new Map()];
       this.requireFormat(["package", "doc", "from"].every((name) => name in values || !(name in leaf)));
-      this.acceptances.set(values.package, { id: leaf.id, doc: values.doc ?? "", from: values.from ?? "" });
-    } else if (event === "ContentHandover" && this.claims.has(delivery)) {
+      this.acceptances.set(values.package, { doc: values.doc ?? "", from: values.from ?? "" });
+    } else if (event === "ContentHandover" && typeof this.claims.get(delivery) === "string") {
       const claimed = this.claims.get(delivery), time = toLocalTime(leaf.time);
       check(time >= (claimed || "~"), "audit.receipt-mismatch", { delivery });
-      if (time === claimed) this.claims.delete(delivery);
-    } else if (event === "ConsignmentRedirected") {
-      this.redirections.add(leaf.id);
+      if (time === claimed) this.claims.set(delivery, null);
     } else if (event === "ReadingsRecorded") {
       this.seals.set(leaf.facts.day, leaf.facts);
     } else if (event === "ReadingsPurge" && leaf.facts.before > this.purgedBefore) {
@@ -94,7 +92,7 @@ class RowChecker {
     this.addSupport(leaf, values);
     const acceptance = this.acceptances.get(values.package) ?? this.older.get(values.package);
     this.requireFormat(!("delivery" in leaf) || acceptance || ("doc" in values && "from" in values));
-    const { time, id, status = "", reason = "", weak = "", prev } = leaf, { after } = this.manifest;
+    const { time, id, status = "", reason = "", weak = "" } = leaf, { after } = this.manifest;
     const cells = { proof: `${log}/${index}`, time, local_time: toLocalTime(time), event: getEventName(leaf),
       status, reason, weak, late: after && time < after.cutoff ? "yes" : "", entry_id: id };
     for (const [column, name] of Object.entries(SETTINGS.opened)) {
@@ -102,26 +100,18 @@ class RowChecker {
       cells[column] = values[name] ?? acceptance?.[name] ?? "";
     }
     const step = await this.tables.steps.take(cells);
-    if (step.event === "AdministrativeAct") return this.checkChange(step, leaf.facts ?? {});
-    const isNew = (this.redirections.has(prev) || (acceptance && prev === acceptance.id))
-      && NEW_DELIVERY_EVENTS.includes(step.event) && !step.is_status;
-    const isListed = this.tables.documents.next?.proof === step.proof;
-    if (isNew || isListed || step.event === "SubmissionRejection") await this.checkDocument(step);
+    if (step.event === "AdministrativeAct") await this.checkChange(step, leaf.facts ?? {});
+    else if (step.event === "SubmissionRejection") await this.takeRow("documents", step, { received_at: "", delay_s: "" });
+    else if (ROUTING_EVENTS.includes(step.event) && "delivery" in leaf && !this.claims.has(step.delivery_id)) await this.checkDelivery(step);
   }
 
   takeRow(table, step, cells) {
     return this.tables[table].take({ ...Object.fromEntries(SETTINGS.shared[table].map((name) => [name, step[name]])), ...cells });
   }
 
-  async checkDocument(step) {
+  async checkDelivery(step) {
     const table = this.tables.documents, row = await this.takeRow("documents", step);
-    if (step.event === "SubmissionRejection") {
-      table.require(!row.received_at, "received_at");
-    } else {
-      const isRouting = [...NEW_DELIVERY_EVENTS, "ConsignmentReleased"].includes(step.event);
-      table.require(isRouting && !this.claims.has(step.delivery_id), "proof");
-      this.claims.set(step.delivery_id, row.received_at);
-    }
+    this.claims.set(step.delivery_id, row.received_at);
     const delay = row.received_at && String((fromLocalTime(row.received_at) - fromLocalTime(row.local_time)) / 1000);
     table.require(row.delay_s === delay, "delay_s");
   }
