@@ -27,6 +27,7 @@ class AdminAction:
     why: str | None
     approved_by: str | None = None
     is_console: bool | None = None  #: whether ``who`` is a console account; None if unknown
+    failure: str | None = None  #: the code of the error that ended it
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -125,6 +126,11 @@ def select_actions_by_id(
     """Return some recorded actions by their ids."""
     rows = connection.execute(sa.select(ADMIN_ACT).where(ADMIN_ACT.c.id.in_(ids))) if ids else ()
     return {r.id: AdminAction(**r._asdict() | {"role": AdminRole(r.role)}) for r in rows}
+
+
+def save_action_failure(connection: sa.Connection, ids: Collection[UUID], code: str) -> None:
+    """Record that some actions ended with an error."""
+    connection.execute(sa.update(ADMIN_ACT).where(ADMIN_ACT.c.id.in_(ids)).values(failure=code))
 
 
 def select_recorded_commands(connection: sa.Connection) -> set[str]:

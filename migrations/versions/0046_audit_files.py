@@ -1,4 +1,4 @@
-"""Find the ledger entries of a period without reading a year, and let auditors read actions."""
+"""Find the ledger entries of a period quickly, and let auditors read actions and failures."""
 
 from __future__ import annotations
 
@@ -36,6 +36,7 @@ def upgrade() -> None:
         sa.Column("earliest", sa.String(24), nullable=False),
         sa.Column("latest", sa.String(24), nullable=False),
     )
+    op.add_column("admin_act", sa.Column("failure", sa.String(64)))
     connection = op.get_bind()
     connection.exec_driver_sql(_FILL.format(time=_TIMES[connection.dialect.name]))
     for privilege, role in _list_privileges():
@@ -43,10 +44,11 @@ def upgrade() -> None:
 
 
 def downgrade() -> None:
-    """Drop the table."""
+    """Drop the table and the column."""
     for privilege, role in _list_privileges():
         op.execute(f"revoke {privilege} from {role}")
     op.drop_table("ledger_span")
+    op.drop_column("admin_act", "failure")
 
 
 def _list_privileges() -> list[tuple[str, str]]:

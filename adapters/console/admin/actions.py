@@ -17,6 +17,7 @@ from axis.services.accounts.admin_actions import (
     begin_approved_action,
     close_request,
     list_recent_approval_requests,
+    note_failure,
 )
 from axis.services.accounts.console_accounts import ConsoleAccountKind, list_accounts
 from axis.services.accounts.guard import EffectGuard, is_reviewed
@@ -153,8 +154,10 @@ def plan_requested_action(
 def carry_out_approved(action: PlannedAction) -> None:
     """Record and make the change of a request that has just been approved."""
     installation, now = action.request.installation, action.request.now
-    begin_approved_action(installation.engine, installation.sealer, action.build_command(), now=now)
-    action.apply()
+    with note_failure(installation.engine):
+        command = action.build_command()
+        begin_approved_action(installation.engine, installation.sealer, command, now=now)
+        action.apply()
 
 
 def collect_carried_out(request: ConsoleRequest, form: AdminForm, given: FormInput) -> str | None:

@@ -41,6 +41,7 @@ from axis.errors import AxisError, FaultCategory, Refusal
 from axis.formats.problems import TableRefusedError
 from axis.services.accounts.admin_actions import (
     authorize_command,
+    note_failure,
 )
 
 REASON_FIELD: Final = FormField(
@@ -76,9 +77,11 @@ def handle_admin_form(form: AdminForm, request: ConsoleRequest) -> ConsoleRespon
             return _render_preview(action)
         if _get_fingerprint(action) != request.text("plan.fingerprint"):
             return _render_preview(action, is_outdated=True)
-        if not action.begin():
+        with note_failure(request.installation.engine):
+            result = action.apply() if action.begin() else None
+        if result is None:
             return _render_preview(action, is_waiting=True)
-        return _render_result(request, form, action.apply())
+        return _render_result(request, form, result)
     except AxisError as error:
         if error.fault is not FaultCategory.INPUT:
             raise

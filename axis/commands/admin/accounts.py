@@ -216,6 +216,7 @@ def acts(
             "approved_by": act.approved_by,
             "id": act.id,
             "description": describe_admin_action(act, resolver.load_directory(), session.lang),
+            "failure": act.failure,
         }
         for act in iter_limited(recorded, limit)
     ]

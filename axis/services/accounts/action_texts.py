@@ -140,8 +140,8 @@ _MAX_VALUES: Final = 10
 def describe_admin_action(action: AdminAction, directory: Directory, lang: Lang) -> str:
     """Return who did what to which object, followed by the reason and the approver, if any.
 
-    Offices and systems of every province are named. An action is recorded before it runs, so the
-    sentence does not prove that it succeeded.
+    Offices and systems of every province are named. An action that ended with an error is
+    described as an attempt.
     """
     side, command = lang == "en", action.command
     values = {
@@ -164,6 +164,11 @@ def describe_admin_action(action: AdminAction, directory: Directory, lang: Lang)
         for name, value in values.items()
     )
     parts = [f"{action.who} {('đã ', '')[side]}{text}" + (details and f" ({details})")]
+    if action.failure:
+        attempt = ("KHÔNG HOÀN TẤT ({}). Thao tác đã thử", "NOT COMPLETED ({}). The attempt was")[
+            side
+        ]
+        parts[0] = f"{attempt.format(action.failure)}: {parts[0]}"
     if action.why:
         parts.append(f"{('Lý do', 'Reason')[side]}: {action.why.strip().removesuffix('.')}")
     if action.approved_by:

@@ -9,6 +9,8 @@ from __future__ import annotations
 
 import hashlib
 from collections.abc import Collection, Iterator, Mapping, Sequence
+from contextlib import contextmanager, suppress
+from contextvars import ContextVar
 from dataclasses import dataclass
 from datetime import datetime, timedelta
 from typing import TYPE_CHECKING, Any, Final
@@ -16,6 +18,7 @@ from uuid import UUID, uuid4
 
 import msgspec
 import sqlalchemy as sa
+from sqlalchemy.exc import DBAPIError
 
 from axis.bilingual import BilingualText
 from axis.errors import AxisError
@@ -41,6 +44,7 @@ from axis.store.administrators import (
     mark_approval_used,
     mark_request_carried_out,
     save_account_roles,
+    save_action_failure,
     save_approval_decision,
     select_admin_actions,
     select_recorded_commands,
@@ -67,6 +71,7 @@ _REDACTED_COMMANDS: Final = frozenset(
     }
 )
 _BATCH_SIZE: Final = 500
+_RECORDED: Final[ContextVar[list[UUID]]] = ContextVar("recorded actions")
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -102,6 +107,22 @@ class AdminCommand:
         if self.effect:
             fields.append({"effect": self.effect.hex()})
         return hashlib.sha256(encode_canonical(fields)).digest()
+
+
+@contextmanager
+def note_failure(engine: sa.Engine) -> Iterator[None]:
+    """Mark the actions that a block records, if the block ends with an error."""
+    token = _RECORDED.set(recorded := list[UUID]())
+    try:
+        yield
+    except Exception as error:
+        if recorded and getattr(error, "exit_code", 1) in (1, 2):  # any exit is an exception
+            code = error.code if isinstance(error, AxisError) else "failed"
+            with suppress(AxisError, DBAPIError), transaction(engine) as connection:
+                save_action_failure(connection, recorded, code)
+        raise
+    finally:
+        _RECORDED.reset(token)
 
 
 def authorize_command(engine: sa.Engine, order: AdminCommand) -> None:
@@ -452,6 +473,7 @@ def _record_admin_action(
         is_console=invocation.is_console,
     )
     insert_admin_action(connection, action)
+    _RECORDED.get([]).append(action.id)
     append_ledger_entries(connection, [sealer.seal(build_admin_action_entry(action))])
     return action
 

@@ -24,6 +24,7 @@ from axis.services.accounts.admin_actions import (
     authorize_command,
     begin_admin_action,
     list_roles,
+    note_failure,
     record_if_approved,
     require_role,
 )
@@ -188,6 +189,13 @@ def guard_command(
     Raises:
         AxisError: ``admin.not-permitted`` or ``admin.approval-needed``; nothing was changed.
     """
+    with note_failure(engine):
+        yield from _guard_command(engine, sealer, command, rules)
+
+
+def _guard_command(
+    engine: sa.Engine, sealer: EntrySealer, command: AdminCommand, rules: Sequence[str]
+) -> Iterator[None]:
     is_named = requires_approval([command.command], rules)
     recorded: list[bool] = []  # whether each record has an approval
     if rules and is_reviewed(command.command):

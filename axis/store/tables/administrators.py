@@ -31,6 +31,7 @@ ADMIN_ACT = sa.Table(
     sa.Column("why", sa.Text),
     sa.Column("approved_by", sa.String(255)),
     sa.Column("is_console", sa.Boolean),  # null if an earlier release has recorded it
+    sa.Column("failure", sa.String(64)),  # the error that ended it; the ledger's digest lacks it
     sa.Index("ix_admin_act_at", "at"),
 )
 

@@ -85,6 +85,7 @@ def test_the_list_of_actions_describes_each_and_keeps_its_fields(with_roles):
         "approved_by",
         "id",
         "description",
+        "failure",
     ]
     assert all(word in row["description"] for word in ("hoa", "nam", "registrar", "administrator"))
     assert "{" not in with_roles("hoa", "admin", "acts").stdout

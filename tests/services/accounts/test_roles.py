@@ -34,7 +34,7 @@ agent backup, agent restore, system dossiers list, courier, portal, enrollment l
 agent enroll, agent run, agent open, agent status, agent list, agent doctor, agent vxp,
 chaos soak, chaos cluster, chaos model, db upgrade, db check, backup files, backup verify, restore,
 ledger head, ledger key, ledger proof, ledger consistency,
-ledger verify, ledger export, ledger watch, ledger timestamp, notary init,
+ledger verify, ledger verify-conflict, ledger export, ledger watch, ledger timestamp, notary init,
 witness init, witness serve, witness list, witness suspects,
 audit consistency, audit export, audit init, audit key, audit readings,
 audit signins, audit report, audit verify,
