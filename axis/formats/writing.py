@@ -186,7 +186,7 @@ def write_sheet(
     problem = book.add_format({**cell, "num_format": "#,##0", **PROBLEM_CELL})
     plain = book.add_format(cell) if wraps else None
     time = book.add_format({**cell, "num_format": "dd/mm/yyyy hh:mm:ss", "align": "center"})
-    duration = book.add_format({**cell, "num_format": "[h]:mm:ss"})
+    duration = book.add_format({**cell, "num_format": "[h]:mm:ss", "align": "center"})
     sheet = book.add_worksheet(name)
     for place, text in enumerate(above):
         title = book.add_format({"bold": True, "font_size": 14}) if place == 0 else None

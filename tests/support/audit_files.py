@@ -303,7 +303,9 @@ def count_totals(tables: dict[str, list[dict[str, str]]]) -> dict[str, int]:
     totals.update(f"event:{row['event']}" for row in tables["steps"])
     totals.update("late" for row in tables["steps"] if row["late"])
     totals.update("incoming" if row["delivery_id"] else "refused" for row in counted)
-    totals.update("received" for row in counted if row["state"] == "confirmed")
+    totals.update(
+        "received" for row in counted if row["state"] == "confirmed" and row["received_at"]
+    )
     totals["accepted"] = totals["event:SubmissionAcceptance"]
     return dict(+totals)
 

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import hashlib
+import io
 import re
 import zipfile
 import zlib
@@ -92,27 +93,27 @@ class ExportFiles:
 
 
 @contextmanager
-def open_export(path: Path) -> Iterator[ExportFiles]:
-    """Yield the files in a folder or a ZIP file.
+def open_export(path: Path, content: bytes | None = None) -> Iterator[ExportFiles]:
+    """Yield the files in a folder or a ZIP file, whose ``content`` may be in memory.
 
     Raises:
         AxisError: ``audit.not-an-export`` or ``audit.file-too-large``.
     """
     with ExitStack() as stack:  # it also closes the files that a failed check has left open
-        if path.is_dir():
+        if content is None and path.is_dir():
             found = {p.relative_to(path).as_posix(): p for p in path.rglob("*") if p.is_file()}
             sizes = {name: p.stat().st_size for name, p in found.items() if not LITTER.search(name)}
             yield ExportFiles(str(path), sizes, lambda n: stack.enter_context(found[n].open("rb")))
             return
         try:
-            archive = stack.enter_context(zipfile.ZipFile(path))
+            archive = stack.enter_context(zipfile.ZipFile(io.BytesIO(content) if content else path))
         except (zipfile.BadZipFile, NotImplementedError, ValueError) as error:
             raise AxisError("audit.not-an-export", path=str(path)) from error
-        sizes = _list_zip_files(archive, path)
+        sizes = _list_zip_files(archive, path, len(content) if content else path.stat().st_size)
         yield ExportFiles(str(path), sizes, lambda name: stack.enter_context(archive.open(name)))
 
 
-def _list_zip_files(archive: zipfile.ZipFile, path: Path) -> dict[str, int]:
+def _list_zip_files(archive: zipfile.ZipFile, path: Path, size_bytes: int) -> dict[str, int]:
     sizes = {}
     for info in archive.infolist():
         # zipfile does not limit the output of one decompression step for other methods.
@@ -121,6 +122,6 @@ def _list_zip_files(archive: zipfile.ZipFile, path: Path) -> dict[str, int]:
             raise AxisError("audit.file-unlisted", path=f"{path}/{info.filename}")
         if not info.is_dir() and not LITTER.search(info.filename):
             sizes[info.filename] = info.file_size
-    if sum(sizes.values()) > MAX_EXPANSION * path.stat().st_size + SMALL_FILE_BYTES:
+    if sum(sizes.values()) > MAX_EXPANSION * size_bytes + SMALL_FILE_BYTES:
         raise AxisError("audit.file-too-large", path=str(path))
     return sizes

@@ -88,8 +88,8 @@ def test_the_rows_of_a_selection_equal_an_independent_list(history, seed):
     ]
     places = [each["proof"] for each in expected]
     assert [json.loads(line)["proof"] for line in lines] == places
-    copies = [word for copy in history.copy_ledger("copy") for word in ("--with", copy)]
     archive = history.export("a.zip", *words, "--part-rows", "40")
+    copies = [word for copy in history.copy_ledger("copy") for word in ("--with", copy)]
     rows = [row for row in read_table(archive, "steps") if row["event"] != "LedgerExport"]
     assert [(row["proof"], row["entry_id"]) for row in rows] == [
         (each["proof"], each["id"]) for each in expected
@@ -256,6 +256,8 @@ def test_the_command_and_the_console_write_the_same_rows(history, time_machine):
         ).exit_code
         == 0
     )
+    earlier = "c0.zip", (history.folder / "c0.zip").read_bytes()
+    assert judge(history, download("m.zip", earlier, after="yes"))["rows"]
     assert download("x", after="yes") == ["download.earlier-file"]
     assert download("x", office="H4l") == ["office.unknown"]
     assert download("x", ("a.txt", b"text")) == ["audit.not-a-reference"]
@@ -440,6 +442,18 @@ def test_an_action_that_was_altered_in_the_database_is_marked(history):
     archive = history.export("a.zip", *PERIOD)
     assert {row["proven"] for row in read_table(archive, "changes")} == {"no"}
     assert verify(history, archive).exit_code == 3
+
+
+def test_a_refused_command_is_not_described_as_done(history):
+    assert (
+        history.run("admin", "add", "hoa", "--role", "reader", *WHY).exception.code == "admin.first"
+    )
+    assert history.run("admin", "add", get_os_account(), "--role", "administrator").exit_code == 0
+    archive = history.export("a.zip")
+    refused, done = read_table(archive, "changes")[-2:]
+    assert (refused["failure"], done["failure"]) == ("admin.first", "")
+    assert "admin.first" in refused["description"]
+    assert verify(history, archive).exit_code == 0
 
 
 def test_a_folder_names_a_file_that_it_does_not_cover(history):

@@ -1,5 +1,6 @@
 """The command and the page give the same verdict on honest files and on forgeries."""
 
+import base64
 import hashlib
 import json
 import zipfile
@@ -228,6 +229,71 @@ def test_a_file_that_is_omitted_from_a_series_is_noticed(history, judge):
     drop_first = Forgery(history, series[2])
     drop_first.drop(drop_first.tables["steps"][0]["proof"])
     assert judge(drop_first.save("forged.zip"), series[1]) == MISSING
+    hidden = Forgery(history, series[2])  # it claims that the earlier file has everything
+    for row in list(hidden.tables["steps"]):
+        hidden.drop(row["proof"], hides_entry=False)
+    hidden.manifest["after"]["head"][1] += 1000
+    hidden.manifest["created_at"] = "2030-01-01T00:00:00.000Z"
+    assert judge(hidden.save("forged.zip"), series[1]) == "audit.series-broken"
+
+
+def test_entries_that_are_appended_later_cannot_change_confirmed_rows(history, judge):
+    kept = history.keep_checkpoint("kept")
+
+    def cite_new_entry(forgery, model, before, **fields):
+        """Append a copy of an entry to the ledger, and cite it before a step."""
+        line = forgery.find_line(model["proof"])
+        entry = json.dumps(json.loads(line["entry"]) | fields)
+        last = [each for each in forgery.lines if "path" not in each][-1]
+        new = {"log": last["log"], "index": last["index"] + 1, "entry": entry}
+        support = new | {"open": line["open"], "path": []}
+        forgery.lines.insert(forgery.lines.index(forgery.find_line(before["proof"])), support)
+        digest = base64.b64encode(hashlib.sha256(b"\0" + entry.encode()).digest()).decode()
+        forgery.lines.append({"log": new["log"], "index": new["index"], "hash": digest})
+        forgery.rebuild(lambda lines: None)
+        return forgery.save("forged.zip")
+
+    archive = history.export("b.zip", *PERIOD)
+    assert judge(archive, kept) == "confirmed"
+    forgery = Forgery(history, archive)
+    handover = [row for row in forgery.tables["steps"] if row["event"] == "ContentHandover"][-1]
+    acceptance = forgery.find(
+        "steps", event="SubmissionAcceptance", package_id=handover["package_id"]
+    )
+    assert judge(cite_new_entry(forgery, acceptance, handover), kept) == "audit.proof-invalid"
+    forgery = Forgery(history, archive)
+    row = forgery.find("documents", delivery_id=handover["delivery_id"])
+    row.update(received_at=row["local_time"], delay_s="0")
+    time = forgery.find("steps", proof=row["proof"])["time"]
+    assert (
+        judge(cite_new_entry(forgery, handover, handover, time=time), kept)
+        == "audit.receipt-mismatch"
+    )
+    forgery = Forgery(history, archive)  # such an entry is harmless here, but nothing confirms it
+    assert (
+        judge(cite_new_entry(forgery, handover, handover, event="other"), kept)
+        == "partly-confirmed"
+    )
+
+
+def test_a_file_without_its_last_logs_is_not_called_complete(history):
+    forgery = Forgery(history, history.export("a.zip", *PERIOD))
+    del forgery.manifest["logs"][1:]
+    forgery.lines = [line for line in forgery.lines if line["log"] == 2030]
+    for table, rows in forgery.tables.items():
+        rows[:] = [row for row in rows if table == "access" or row["proof"].startswith("2030/")]
+    steps = {
+        row["delivery_id"] for row in forgery.tables["steps"] if row["event"] == "ContentHandover"
+    }
+    for row in forgery.tables["documents"]:
+        row.update({} if row["delivery_id"] in steps else {"received_at": "", "delay_s": ""})
+    forgery.manifest["next_start"] = [2030, int(forgery.manifest["logs"][0]["note"].split()[1])]
+    words = "audit", "verify", forgery.save("forged.zip"), "--key", history.first_key, "--json"
+    first, second, _ = history.copy_ledger("copy")
+    verdict = json.loads(history.run(*words, "--with", first).stdout)
+    assert not verdict["complete"]
+    assert any(forgery.tables["steps"][-1]["local_time"] in line for line in verdict["unproven"])
+    assert history.run(*words, "--with", first, "--with", second).exception.code == MISSING
 
 
 def test_a_series_continues_after_a_restore_and_names_the_loss(history, judge, time_machine):

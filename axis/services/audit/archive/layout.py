@@ -58,7 +58,7 @@ TABLES: Final = {
         "steps": f"proof time local_time event status reason weak late entry_id "
         f"{' '.join(OPENED_COLUMNS)} sign kind kind_label event_label sender_name "
         "office_code office_name state status_label reason_label",
-        "changes": "time role command arguments approved_by proven description",
+        "changes": "time role command arguments approved_by proven failure description",
         "access": "id time who action package_id criteria words why local_time sign",
     }.items()
 }
@@ -70,6 +70,7 @@ Leaf = Mapping[str, Any]  #: the JSON object of an entry
 class Acceptance(NamedTuple):
     """What the entry of an acceptance proves for all later entries of its package."""
 
+    position: Position
     document_id: str
     sender: str
 
@@ -247,4 +248,4 @@ def count_row(totals: Counter[str], table: str, row: Mapping[str, str]) -> None:
         totals["late"] += bool(row["late"])
     elif table == "documents" and row["counted"]:
         totals["incoming" if row["delivery_id"] else "refused"] += 1
-        totals["received"] += row["state"] == "confirmed"
+        totals["received"] += row["state"] == "confirmed" and bool(row["received_at"])

@@ -72,8 +72,11 @@ def _load_references(name: str, path: Path) -> list[Reference]:
 
 
 def parse_references(name: str, content: bytes) -> list[Reference]:
-    """Return the checkpoints in a signed checkpoint, a receipt or the manifest of an export."""
+    """Return the checkpoints in a signed checkpoint, a receipt, an export or its manifest."""
     try:
+        if content.startswith(b"PK"):
+            with open_export(Path(name), content) as files:
+                content = files.split(MANIFEST_FILE)[-1].read(MANIFEST_FILE)
         text = restore_saved_text(content)
         if not text.startswith("{"):
             note = parse_proof(content).checkpoint if text.startswith(PROOF_HEADER) else text

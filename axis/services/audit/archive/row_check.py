@@ -7,6 +7,7 @@ from collections import Counter
 from collections.abc import Iterator, Mapping
 from datetime import date, datetime, timedelta
 from itertools import count, groupby
+from typing import Final
 
 from axis import VIETNAM_TIMEZONE
 from axis.errors import AxisError
@@ -30,6 +31,8 @@ from axis.services.audit.archive.layout import (
 )
 from axis.services.audit.export_files import ExportFiles
 from axis.services.audit.texts import format_local_time
+
+_SETTLED: Final = (0, 0)  #: no handover precedes this position
 
 
 class _TableReader:
@@ -93,24 +96,27 @@ class RowChecker:
         self._tables = {name: _TableReader(files, name, self.totals) for name in TABLES}
         self._acceptances: dict[str, Acceptance] = {}
         self._older_acceptances: dict[str, Acceptance] = {}
-        #: the time of receipt that each delivery's row states, or None once that is proven
-        self._claims: dict[str, str | None] = {}
+        #: the time of receipt that each delivery's row states, and then the entry that proves it
+        self._claims: dict[str, str | Position] = {}
         self._seals: dict[str, tuple[int, str]] = {}
         self._purged_before = ""
 
-    def add_support(self, leaf: Leaf, values: Mapping[str, str]) -> None:
+    def add_support(
+        self, position: Position, leaf: Leaf, values: Mapping[str, str], *, is_step: bool = False
+    ) -> None:
         """Take what an entry proves about other rows."""
         match leaf["event"]:
             case LedgerEvent.SUBMISSION_ACCEPTANCE:
                 if len(self._acceptances) == REMEMBERED_ACCEPTANCES:
                     self._older_acceptances, self._acceptances = self._acceptances, {}
                 opened = (values[name] if name in leaf else "" for name in ("doc", "from"))
-                self._acceptances[values["package"]] = Acceptance(*opened)
+                self._acceptances[values["package"]] = Acceptance(position, *opened)
             case LedgerEvent.CONTENT_HANDOVER:
                 delivery, time = values.get("delivery", ""), format_local_time(leaf["time"])
-                if (claimed := self._claims.get(delivery)) == time:
-                    self._claims[delivery] = None
-                elif claimed is not None and time < (claimed or "~"):
+                claimed = self._claims.get(delivery, _SETTLED)
+                if claimed == time:
+                    self._claims[delivery] = _SETTLED if is_step else position
+                elif time < (claimed or "~") if isinstance(claimed, str) else position < claimed:
                     raise AxisError("audit.receipt-mismatch", delivery=delivery)
             case LedgerEvent.READINGS_RECORDED:
                 self._seals[leaf["facts"]["day"]] = leaf["facts"]["count"], leaf["facts"]["sha256"]
@@ -121,9 +127,11 @@ class RowChecker:
         """Compare the next step with its entry, and the rows of other tables that belong to it."""
         if any(name in leaf and name not in values for name in OPENED_COLUMNS.values()):
             raise ValueError("a commitment is not opened")
-        self.add_support(leaf, values)
+        self.add_support(position, leaf, values, is_step=True)
         package = values["package"]
         acceptance = self._acceptances.get(package) or self._older_acceptances.get(package)
+        if acceptance and acceptance.position > position:  # it could have been made up later
+            raise AxisError("audit.proof-invalid", log=acceptance.position[0])
         if "delivery" in leaf and not (acceptance or values.keys() >= {"doc", "from"}):
             raise ValueError("the acceptance is missing")
         cells = derive_step_cells(position, leaf, values, acceptance, self._manifest.after)
@@ -171,7 +179,7 @@ class RowChecker:
             if path.lower().endswith(".csv"):
                 raise AxisError("audit.file-unlisted", path=self._files.locate(path))
         for delivery, received_at in self._claims.items():
-            if received_at:
+            if received_at and isinstance(received_at, str):
                 raise AxisError("audit.receipt-mismatch", delivery=delivery)
         for name in sorted({*self.totals, *self._manifest.totals}):
             if self.totals[name] != self._manifest.totals.get(name, 0):

@@ -229,7 +229,7 @@ class RowWriter:
 
     def _remember_acceptance(self, entry: StoredLedgerEntry) -> None:
         values = _parse(entry.opening)
-        proven = Acceptance(values.get("doc", ""), values.get("from", ""))
+        proven = Acceptance(get_position(entry), values.get("doc", ""), values.get("from", ""))
         self._acceptances[entry.package_id] = proven
 
     def _add_step(self, step: ExportStep, leaf: Leaf) -> Row:
@@ -260,7 +260,9 @@ class RowWriter:
         return row
 
     def _add_change(self, step: Row, leaf: Leaf, action: AdminAction | None) -> None:
-        row = step | dict.fromkeys(("time", "arguments", "approved_by", "description"), "")
+        row = step | dict.fromkeys(
+            ("time", "arguments", "approved_by", "failure", "description"), ""
+        )
         row |= {name: leaf.get("facts", {}).get(name, "") for name in ("role", "command")}
         row["proven"] = "no"
         if action is not None:
@@ -268,7 +270,7 @@ class RowWriter:
             row["proven"] = "yes" if step["body"] == f"sha256:{digest.hex()}" else "no"
             row["time"] = action.at.astimezone(UTC).isoformat(timespec="microseconds")
             row["arguments"] = encode_canonical(dict(action.arguments)).decode()
-            row["approved_by"] = action.approved_by or ""
+            row["approved_by"], row["failure"] = action.approved_by or "", action.failure or ""
             row["description"] = describe_admin_action(action, self.directory, self.order.lang)
         self.tables.add("changes", row)
 

@@ -68,7 +68,7 @@ def judge_series(
     """
     series = sorted(
         ((parse_references(each.name, each.read(MANIFEST_FILE))[-1], each) for each in found),
-        key=lambda pair: pair[0].created_at,
+        key=lambda pair: (pair[0].position, pair[0].created_at),
     )
     verdicts, left, carried = list[AuditVerdict](), list(references), list[Reference]()
     while series:
@@ -80,7 +80,8 @@ def judge_series(
         earlier = [*own, *filter(None, [previous])]
         wanted = [each.position for each in (*earlier, *carried, *included)]
         archive = verify_archive(files, trusted, wanted, progress)
-        comparison = _Comparison(files.name, archive, bool(verdicts), progress)
+        is_continued = bool(verdicts and verdicts[0].manifest.after)
+        comparison = _Comparison(files.name, archive, is_continued, progress)
         comparison.check_series(earlier)
         for reference in (*earlier, *carried):
             comparison.compare(reference, untranslated(reference.name), reference is not previous)
@@ -124,6 +125,8 @@ class _Comparison:
         self._is_continued, self._progress = is_continued, progress
         self._confirmed: dict[int, TreeMark] = {}
         self._scanned: set[int] = set()
+        self._has_start = self._manifest.after is None  # or the earlier file has been compared
+        self._has_end = is_continued or not archive.end_time  # or a copy goes on after the period
         self.verdict = AuditVerdict(
             name=name, manifest=archive.manifest, fingerprint=archive.key.fingerprint
         )
@@ -133,8 +136,9 @@ class _Comparison:
         manifest, after = self._manifest, self._manifest.after
         if after is None:
             return
-        earlier = [each for each in references if "" < each.created_at <= manifest.created_at]
-        last = max(earlier, key=lambda each: each.created_at, default=None)
+        head = manifest.build_series_position().head  # the operator could misstate a time
+        earlier = [each for each in references if each.manifest and each.position <= head]
+        last = max(earlier, key=lambda each: (each.position, each.created_at), default=None)
         if last is None or (previous := last.manifest) is None:
             self.verdict.unproven.append(say("unchained"))
             return
@@ -143,8 +147,9 @@ class _Comparison:
         is_same_period = (after.since, after.until) == (end.since, end.until)
         skips_nothing = after.head <= end.start or (after.head <= end.head and is_same_period)
         is_wider = previous.filters and not manifest.filters
-        if after.start > end.start or not skips_nothing or is_wider:
+        if after.start > end.start or after.cutoff != end.cutoff or not skips_nothing or is_wider:
             raise AxisError("audit.series-broken", source=last.name)
+        self._has_start = True
         self.verdict.proven += [say("continues", source=last.name)] * (not manifest.filters)
 
     def has_confirmed(self, position: Position) -> bool:
@@ -182,7 +187,7 @@ class _Comparison:
         if mark.size and is_trusted:
             self._confirmed[log] = max(mark, self._confirmed.get(log, mark))
             self.verdict.proven.append(say("agrees", source=source, size=mark.size, log=log))
-        if reference.copy is not None and not self._manifest.filters:
+        if reference.copy is not None and self._has_start and not self._manifest.filters:
             self._scanned |= {log} if size >= signed else set()
             self.verdict.proven.append(say("scanned", source=source))
             self.verdict.unproven += [say("later", source=source, count=later)] * bool(later)
@@ -194,6 +199,7 @@ class _Comparison:
         archive, manifest, (log, size) = self._archive, self._manifest, reference.position
         tree, head = MerkleFrontier(), manifest.build_series_position().head
         root, missing, later = tree.root, list[Position](), 0
+        end = min(manifest.until, manifest.created_at)
         while tree.size < size:
             self._progress(tree.size, size)
             tile = LedgerTile(None, tree.size // TILE_WIDTH, min(size - tree.size, TILE_WIDTH))
@@ -204,6 +210,7 @@ class _Comparison:
                 if manifest.filters or (archive.first or head) <= position <= archive.last:
                     continue
                 time = entry.partition(b'"time":"')[2][:24].decode(errors="replace")
+                self._has_end |= position >= head and time >= end
                 if not manifest.selects(position, time):
                     continue
                 if position >= head and (self._is_continued or time >= manifest.created_at):
@@ -228,11 +235,17 @@ class _Comparison:
         if days := rows.sealed_days:
             own.append(say("sealed", first=days[0], last=days[-1]))
         verdict.proven[:0] = own
+        newer = sum(
+            not self.has_confirmed((log, index + 1))
+            for log, indexes in archive.supports.items()
+            for index in indexes
+        )
         if not self._confirmed:
             verdict.unproven.insert(0, say("no-reference"))
-        elif verdict.confirmed_rows < steps:
+        elif (uncovered := steps - verdict.confirmed_rows) or newer:
             verdict.state = "partly-confirmed" if verdict.confirmed_rows else "unconfirmed"
-            verdict.unproven.insert(0, say("uncovered", count=steps - verdict.confirmed_rows))
+            verdict.unproven[:0] = [say("newer-proofs", count=newer)] * bool(newer)
+            verdict.unproven[:0] = [say("uncovered", count=uncovered)] * bool(uncovered)
         else:
             verdict.state = "confirmed"
         start = (archive.first or (0, 0))[0]
@@ -241,7 +254,10 @@ class _Comparison:
             verdict.unproven.append(say("filtered"))
         elif unscanned and not manifest.after:
             verdict.unproven.append(say("unscanned", logs=", ".join(unscanned)))
-        verdict.is_complete = not manifest.filters and not unscanned
+        if not (self._has_end or manifest.filters):
+            verdict.unproven.append(say("open-end", time=format_local_time(archive.end_time)))
+        is_bounded = self._has_start and self._has_end
+        verdict.is_complete = is_bounded and not manifest.filters and not unscanned
         verdict.unproven += [say("retired")] * archive.is_key_retired
         if (unsealed := rows.totals["access"] - rows.sealed_records) or not manifest.filters:
             verdict.unproven.append(say("unsealed", count=unsealed))

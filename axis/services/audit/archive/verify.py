@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import hashlib
+from array import array
 from collections.abc import Collection, Iterator, Mapping
 from dataclasses import dataclass, field, replace
 from typing import Final, NamedTuple
@@ -59,6 +60,9 @@ class VerifiedArchive:
     marks: dict[Position, TreeMark] = field(default_factory=dict)
     first: Position | None = None  #: the first and the last entry that are shown
     last: Position = (0, 0)
+    end_time: str = ""  #: the time of the last entry, if the ledger ends before the period does
+    #: the indexes of the entries that only support other rows, by log
+    supports: dict[int, array[int]] = field(default_factory=dict)
 
 
 def verify_archive(
@@ -210,7 +214,8 @@ def _check_lines(archive: VerifiedArchive, lines: Iterator[ProofLine]) -> None:
             continue
         leaf, values = _open_line(line)
         if line.path is not None:
-            archive.rows.add_support(leaf, values)
+            archive.supports.setdefault(line.log, array("q")).append(line.index)
+            archive.rows.add_support(position, leaf, values)
             continue
         last_time, is_selected = leaf["time"], manifest.selects(position, leaf["time"])
         if hidden and not after and (archive.first or last_time >= manifest.since):
@@ -225,6 +230,7 @@ def _check_lines(archive: VerifiedArchive, lines: Iterator[ProofLine]) -> None:
         archive.first, archive.last, hidden = archive.first or position, position, None
     if hidden and not after and last_time < manifest.until:
         report_missing(hidden)
+    archive.end_time = "" if last_time >= manifest.until else last_time or manifest.created_at
     next_start = next_start or manifest.build_series_position().head
     if manifest.next_start != next_start and not manifest.filters:
         raise ValueError("the next file would leave out entries")

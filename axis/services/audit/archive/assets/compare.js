@@ -41,6 +41,7 @@ async function scanCopy(archive, { copy, log, size, root, source }, marked, pace
       if (tree.size === marked) found.root = tree.root;
       if (isFiltered(manifest) || (compare(archive.first ?? head, position) <= 0 && compare(position, archive.last) <= 0)) continue;
       const time = new TextDecoder().decode(entry).match(/"time":"(.{24})/)?.[1] ?? "";
+      if (compare(position, head) >= 0 && (time >= manifest.until || time >= manifest.created_at)) archive.endTime = false;
       if (!selects(manifest, position, time)) continue;
       if (compare(position, head) >= 0 && time >= manifest.created_at) found.later++;
       else found.missing ??= position;
@@ -51,17 +52,20 @@ async function scanCopy(archive, { copy, log, size, root, source }, marked, pace
   return found;
 }
 
-/** Checks that a file of a series continues the latest earlier one. */
+/** Checks that a file of a series continues the latest earlier one, and returns whether there is one. */
 function checkSeries(manifest, references, verdict) {
   const { after } = manifest;
-  const earlier = references.filter((each) => each.manifest && each.manifest.created_at <= manifest.created_at);
+  const order = (a, b) => compare([a.log, a.size], [b.log, b.size]) || (a.manifest.created_at < b.manifest.created_at ? -1 : 1);
+  const earlier = references.filter((each) => each.manifest && compare([each.log, each.size], getSeriesPosition(manifest).head) <= 0);
   if (!earlier.length) return void verdict.unproven.push(["unchained"]);
-  const { source, manifest: previous } = earlier.reduce((a, b) => (a.manifest.created_at < b.manifest.created_at ? b : a));
+  const { source, manifest: previous } = earlier.sort(order).at(-1);
   const end = getSeriesPosition(previous), isSamePeriod = after.since === end.since && after.until === end.until;
   const skipsNothing = compare(after.head, end.start) <= 0 || (compare(after.head, end.head) <= 0 && isSamePeriod);
   const isAsWide = isFiltered(manifest) || !isFiltered(previous);
-  check(compare(after.start, end.start) <= 0 && skipsNothing && isAsWide, "audit.series-broken", { source });
+  const isSameCutoff = after.cutoff === [previous.until, previous.created_at].sort()[0];
+  check(compare(after.start, end.start) <= 0 && skipsNothing && isAsWide && isSameCutoff, "audit.series-broken", { source });
   if (!isFiltered(manifest)) verdict.proven.push(["continues", { source }]);
+  return true;
 }
 
 /** Verifies an audit file, compares it with the references, and returns what it proves. */
@@ -71,7 +75,7 @@ async function judgeArchive(files, references, pace) {
   const confirmed = new Map(), scanned = new Set(), hasFilter = isFiltered(manifest);
   const confirm = (log, mark) => mark.size > (confirmed.get(log)?.size ?? 0) && confirmed.set(log, mark);
   const getSegment = (log) => Math.floor(log / 100);
-  if (manifest.after) checkSeries(manifest, references, verdict);
+  const hasStart = !manifest.after || checkSeries(manifest, references, verdict);
   for (const reference of references) {
     const { source, log, size, copy, manifest: other } = reference;
     check(getLedgerName(reference.origin) === getLedgerName(archive.name), "audit.other-ledger", { source });
@@ -90,7 +94,7 @@ async function judgeArchive(files, references, pace) {
     check(!missing, "audit.rows-missing", { entry: missing?.join("/") });
     confirm(log, mark);
     if (mark.size) verdict.proven.push(["agrees", { source, size: mark.size, log }]);
-    if (copy && !hasFilter) {
+    if (copy && hasStart && !hasFilter) {
       if (size >= signed) scanned.add(log);
       verdict.proven.push(["scanned", { source }]);
       if (later) verdict.unproven.push(["later", { source, count: later }]);
@@ -104,12 +108,14 @@ async function judgeArchive(files, references, pace) {
   const uncovered = [...confirmed.values()].reduce((rest, mark) => rest - mark.rows, steps);
   const unscanned = [...checkpoints.keys()].filter((log) => log >= (archive.first?.[0] ?? 0) && !scanned.has(log));
   verdict.proven.unshift(["rows", { count: steps }], !hasFilter && ["unbroken"], days.length && ["sealed", { first: days[0], last: days.at(-1) }]);
-  verdict.unproven.unshift(!confirmed.size ? ["no-reference"] : uncovered && ["uncovered", { count: uncovered }]);
+  const newer = confirmed.size && archive.supports.filter(([log, index]) => index >= (confirmed.get(log)?.size ?? 0)).length;
+  verdict.unproven.unshift(!confirmed.size ? ["no-reference"] : uncovered && ["uncovered", { count: uncovered }], newer && ["newer-proofs", { count: newer }]);
   verdict.unproven.push(hasFilter ? ["filtered"] : !manifest.after && unscanned.length && ["unscanned", { logs: unscanned.join(", ") }],
+    archive.endTime && !hasFilter && ["open-end", { time: toLocalTime(archive.endTime) }],
     (unsealed || !hasFilter) && ["unsealed", { count: unsealed }], ["statement"]);
   if (rows.unprovenChanges) verdict.doubts.push(["unproven-changes", { count: rows.unprovenChanges }]);
   if (manifest.unsigned) verdict.doubts.push(["unsigned", { count: manifest.unsigned }]);
-  verdict.state = verdict.doubts.length ? "doubtful" : confirmed.size && !uncovered ? "confirmed"
+  verdict.state = verdict.doubts.length ? "doubtful" : confirmed.size && !uncovered && !newer ? "confirmed"
     : uncovered < steps ? "partly-confirmed" : "unconfirmed";
   return verdict;
 }

@@ -15,6 +15,8 @@ const TEXTS = {
     "Trình duyệt này không kiểm chứng được chữ ký hoặc không giải nén được. Hãy dùng trình duyệt mới hơn hoặc chạy lệnh “axis audit verify”."],
   needsCommand: ["{path} is too large for a browser, or has another format. Run “axis audit verify FILE --key axis.vkey”, and name what you compare with --with.",
     "{path} quá lớn đối với trình duyệt hoặc có định dạng khác. Hãy chạy lệnh “axis audit verify FILE --key axis.vkey” và nêu tài liệu đối chiếu bằng --with."],
+  oneFile: ["Select one audit file at a time. Select the file before it in the series under 3.",
+    "Mỗi lần chỉ chọn một tệp kiểm toán. Hãy chọn tệp liền trước trong chuỗi ở mục 3."],
   noKey: ["NOT CONFIRMED: enter the published fingerprint", "CHƯA XÁC NHẬN: hãy nhập mã vân tay đã công bố"],
   noKeyDetail: ["The file agrees with its own key, but anyone can make a key. Enter the fingerprint that the operator of the axis has published.",
     "Tệp khớp với khóa đi kèm, nhưng ai cũng có thể tự tạo khóa. Hãy nhập mã vân tay do đơn vị vận hành Trục công bố."],
@@ -32,7 +34,7 @@ const TEXTS = {
     "Trang không thể tự bảo đảm cho chương trình của chính nó. Khi có tranh chấp, hãy dùng trang kiểm chứng kèm tài liệu hướng dẫn hoặc lệnh “axis audit verify”, lấy từ nguồn tin cậy. Chỉ lệnh này mới kiểm chứng chữ ký chứng kiến và dấu thời gian."],
 };
 /** These errors leave open whether the audit file is valid. */
-const UNDECIDED = ["unsupported", "needsCommand", "audit.not-a-reference", "audit.other-ledger", "audit.not-an-export"];
+const UNDECIDED = ["unsupported", "oneFile", "needsCommand", "audit.not-a-reference", "audit.other-ledger", "audit.not-an-export"];
 
 function tell([name, values = {}]) {
   const show = (key, value) => (typeof value === "number" && key !== "log" ? formatNumber(value)
@@ -82,6 +84,7 @@ class AuditPage {
     if (!this.isBusy) return;
     try {
       check(typeof DecompressionStream === "function" && (await supportsEd25519()), "unsupported");
+      check(selected.length === 1 || !selected.every(({ name }) => /\.zip$/i.test(name)), "oneFile");
       const references = await Promise.all([...this.inputs.selectReferences.files].map(loadReferences));
       const verdict = await judgeArchive(await FileSet.open(selected, "manifest.json"), references.flat(), pace);
       [describeSelection, listOmissions].forEach((describe) => describe(verdict.manifest)); // they must not fail later

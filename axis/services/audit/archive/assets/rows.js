@@ -44,7 +44,7 @@ class TableReader {
       if (row.late) count("late");
     } else if (this.table === "documents" && row.counted) {
       count(row.delivery_id ? "incoming" : "refused");
-      if (row.state === "confirmed") count("received");
+      if (row.state === "confirmed" && row.received_at) count("received");
     }
     await this.advance();
     return row;
@@ -56,7 +56,7 @@ class RowChecker {
   constructor(files, manifest) {
     Object.assign(this, { files, manifest, totals: new Map(), unprovenChanges: 0, sealedDays: [], sealedRecords: 0 });
     Object.assign(this, { acceptances: new Map(), older: new Map(), seals: new Map() });
-    this.claims = new Map(); // the time of receipt that each delivery's row states, or null once that is proven
+    this.claims = new Map(); // the time of receipt that each delivery's row states, and then the entry that proves it
     this.purgedBefore = "";
     this.tables = Object.fromEntries(Object.keys(SETTINGS.tables).map((name) => [name, new TableReader(files, name, this.totals)]));
   }
@@ -70,16 +70,16 @@ class RowChecker {
   }
 
   /** Takes what an entry proves about other rows. */
-  addSupport(leaf, values) {
+  addSupport(position, leaf, values) {
     const event = getEventName(leaf), { delivery } = values;
     if (event === "SubmissionAcceptance") {
       if (this.acceptances.size === SETTINGS.remembered) [this.older, this.acceptances] = [this.acceptances, new Map()];
       this.requireFormat(["package", "doc", "from"].every((name) => name in values || !(name in leaf)));
-      this.acceptances.set(values.package, { doc: values.doc ?? "", from: values.from ?? "" });
-    } else if (event === "ContentHandover" && typeof this.claims.get(delivery) === "string") {
+      this.acceptances.set(values.package, { position, doc: values.doc ?? "", from: values.from ?? "" });
+    } else if (event === "ContentHandover" && this.claims.has(delivery)) {
       const claimed = this.claims.get(delivery), time = toLocalTime(leaf.time);
-      check(time >= (claimed || "~"), "audit.receipt-mismatch", { delivery });
-      if (time === claimed) this.claims.set(delivery, null);
+      check(Array.isArray(claimed) ? compare(position, claimed) >= 0 : time >= (claimed || "~"), "audit.receipt-mismatch", { delivery });
+      if (time === claimed) this.claims.set(delivery, position);
     } else if (event === "ReadingsRecorded") {
       this.seals.set(leaf.facts.day, leaf.facts);
     } else if (event === "ReadingsPurge" && leaf.facts.before > this.purgedBefore) {
@@ -89,8 +89,9 @@ class RowChecker {
 
   /** Compares the next step with its entry, and the rows of other tables that belong to it. */
   async addStep({ log, index }, leaf, values) {
-    this.addSupport(leaf, values);
+    this.addSupport([log, index], leaf, values);
     const acceptance = this.acceptances.get(values.package) ?? this.older.get(values.package);
+    check(!acceptance || compare(acceptance.position, [log, index]) <= 0, "audit.proof-invalid", { log }); // not made up later
     this.requireFormat(!("delivery" in leaf) || acceptance || ("doc" in values && "from" in values));
     const { time, id, status = "", reason = "", weak = "" } = leaf, { after } = this.manifest;
     const cells = { proof: `${log}/${index}`, time, local_time: toLocalTime(time), event: getEventName(leaf),
@@ -133,7 +134,7 @@ class RowChecker {
       table.require(!table.next, table.columns[0]);
     }
     for (const path of this.files.files.keys()) check(!/\.csv$/i.test(path) || read.includes(path), "audit.file-unlisted", { path });
-    for (const [delivery, receivedAt] of this.claims) check(!receivedAt, "audit.receipt-mismatch", { delivery });
+    for (const [delivery, receivedAt] of this.claims) check(!receivedAt || Array.isArray(receivedAt), "audit.receipt-mismatch", { delivery });
     for (const name of [...this.totals.keys(), ...Object.keys(this.manifest.totals)]) {
       check((this.totals.get(name) ?? 0) === (this.manifest.totals[name] ?? 0), "audit.total-mismatch", { name });
     }

@@ -73,7 +73,7 @@ async function verifyArchive(files, wanted, pace) {
     await key.openCheckpoint(note).catch(() => check(false, "audit.proof-invalid", { log }));
     checkpoints.set(log, checkpoint);
   }
-  const archive = { manifest, key, name, checkpoints, marks: new Map(), rows: new RowChecker(files, manifest), first: null, last: [0, 0] };
+  const archive = { manifest, key, name, checkpoints, marks: new Map(), rows: new RowChecker(files, manifest), first: null, last: [0, 0], supports: [] };
   for (const { note, entry, path } of manifest.logs) requireInclusion(archive, { log: parseCheckpoint(note).log, index: 0, entry, path });
   // 2. It vouches for the manifest, and the manifest for all other files.
   check(await isVouchedFor(files, archive, hashToHex(bytes)).catch(() => false), "audit.export-damaged", { path: "manifest.json" });
@@ -166,7 +166,8 @@ async function checkLines(archive, lines) {
       values[name] = value;
     }
     if (line.path) {
-      rows.addSupport(leaf, values);
+      archive.supports.push(position);
+      rows.addSupport(position, leaf, values);
       continue;
     }
     const isSelected = selects(manifest, position, (lastTime = leaf.time));
@@ -183,5 +184,6 @@ async function checkLines(archive, lines) {
     [archive.last, hidden] = [position, null];
   }
   if (hidden && !after && lastTime < manifest.until) reportMissing(hidden);
+  archive.endTime = lastTime < manifest.until && (lastTime || manifest.created_at);
   rows.requireFormat(hasFilter || compare(manifest.next_start, nextStart ?? getSeriesPosition(manifest).head) === 0);
 }
