@@ -167,6 +167,10 @@ def test_the_ledger_of_an_earlier_release_continues_under_a_new_key(stored, is_l
     before, after = (str(stored.folder / name) for name in ("before.zip", "after.zip"))
     stored.run("evidence", "make", sign, "--output", before, "--why", "test")
     old = stored.run("ledger", "key").strip()
+    audits = [str(stored.folder / f"audit-{name}.zip") for name in ("before", "after")]
+    export = "audit", "export", "--until", "2030", "--why", "test"
+    stored.run("notary", "--once")
+    stored.run(*export, audits[0])
     notary = NotarySettings(origin=parse_verifier_key(old).name.rpartition("/")[0])
     settings = Settings(
         home=str(stored.home), database=DatabaseSettings(url=stored.url), notary=notary
@@ -184,3 +188,8 @@ def test_the_ledger_of_an_earlier_release_continues_under_a_new_key(stored, is_l
         assert sign in stored.run("evidence", "verify", file, "--key", key)
     with pytest.raises(AxisError) if is_lost else nullcontext():
         stored.run("evidence", "verify", after, "--key", old)
+    stored.run("notary", "--once")
+    stored.run(*export, audits[1])
+    stored.run("audit", "verify", *audits, "--key", str(new))
+    with pytest.raises(AxisError, match=r"^audit\.other-key") if is_lost else nullcontext():
+        stored.run("audit", "verify", audits[1], "--key", old)

@@ -6,6 +6,7 @@ import random
 import shutil
 import zipfile
 from datetime import datetime, timedelta
+from pathlib import Path
 
 import openpyxl
 import pytest
@@ -24,12 +25,13 @@ from axis.store import ledger
 from axis.store.audit_statistics import select_audit_statistics
 from axis.store.engine import transaction
 from axis.store.ledger_spans import SPAN_ENTRIES, find_period_spans
+from axis.store.migrate import downgrade_schema, upgrade_schema
 from axis.store.tables.ledger import LEDGER_SPAN
 from tests.support.admin_console import open_admin_console
 from tests.support.audit_files import PERIOD, START, SUBJECT, WHY, count_totals, pack, read_table
 from tests.support.batch_axis import BUILDING, UNCONNECTED
 from tests.support.documents import G22, H14, H41
-from tests.support.ledger import entry
+from tests.support.ledger import entry, sealed
 
 at = datetime.fromisoformat
 TABLES = ("steps", "documents", "changes", "access")
@@ -465,6 +467,27 @@ def test_a_folder_names_a_file_that_it_does_not_cover(history):
     shutil.copy(folder / "part-00000.csv", folder / "part-00001.csv")
     assert verify(history, folder).exception.code == "audit.file-unlisted"
     assert verify(history, folder / "part-00000.csv").exception.code == "audit.not-an-export"
+
+
+def test_an_export_of_version_1_1_verifies_and_says_that_it_has_one_log(history):
+    earlier = Path(__file__).with_name("earlier_release")
+    words = earlier / "21511fd-export.zip", "--key", earlier / "21511fd.vkey", "--json"
+    verdict = json.loads(history.run("audit", "verify", *words).stdout)
+    assert (verdict["good"], verdict["filters"]["begin"]) == (True, "2026-12-15")
+    assert len(verdict["unproven"]) == 2
+
+
+def test_the_migration_records_the_spans_that_the_notary_would(sqlite_engine):
+    sealer = EntrySealer(b"k" * 32)
+    with transaction(sqlite_engine) as connection:
+        ledger.append_ledger_entries(connection, sealed(sealer, 2 * SPAN_ENTRIES + 5))
+        epoch = ledger.claim_notary_role(connection, "test", START)
+        ledger.sequence_entries(connection, log=2030, epoch=epoch, limit=10_000)
+        spans = connection.execute(sa.select(LEDGER_SPAN)).all()
+    downgrade_schema(sqlite_engine, "0045_search_by_office")
+    upgrade_schema(sqlite_engine)
+    with transaction(sqlite_engine) as connection:
+        assert connection.execute(sa.select(LEDGER_SPAN)).all() == spans != []
 
 
 def test_a_released_download_with_a_folder_for_each_log_verifies(history):
