@@ -55,6 +55,7 @@ COSTLY = (
     "services/audit/test_audit_file.py",
     "services/audit/test_evidence_contents.py",
     "services/audit/test_export.py",
+    "services/audit/test_forgeries.py",
     "services/recovery/test_stop.py::test_no_log_gets_a_second_history",
     "services/reports/statistics/test_feed.py::test_the_command_writes",
     "services/reports/test_mail.py",

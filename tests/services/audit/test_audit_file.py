@@ -97,7 +97,8 @@ def test_the_rows_of_a_selection_equal_an_independent_list(history, seed):
         (each["proof"], each["id"]) for each in expected
     ]
     verdict = judge(history, archive, *copies)
-    assert (verdict["verdict"], verdict["complete"]) == ("confirmed", seed <= 6)
+    is_over = last < history.world.now.astimezone(VIETNAM_TIMEZONE).replace(tzinfo=None)
+    assert (verdict["verdict"], verdict["complete"]) == ("confirmed", seed <= 6 and is_over)
     assert verdict["totals"] == count_totals({name: read_table(archive, name) for name in TABLES})
     assert judge(history, folder)["rows"] == len(places)
 

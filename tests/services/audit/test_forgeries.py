@@ -62,6 +62,11 @@ def judge(request, history):
     return ask_page(history, request.getfixturevalue("page"))
 
 
+#: The page takes a quarter of a second for each file, so CI leaves some of its cases to the night.
+NIGHTLY_PAGE = pytest.param("page", marks=[pytest.mark.browser, pytest.mark.slow])
+page_at_night = pytest.mark.parametrize("judge", ["command", NIGHTLY_PAGE], indirect=True)
+
+
 def change(table, column, value="000.00.00.A80", **cells):
     return lambda forgery: forgery.find(table, **cells).update({column: value})
 
@@ -157,14 +162,23 @@ FORGERIES = [
 ]
 
 
-def test_the_holder_of_the_key_cannot_change_drop_add_or_duplicate_a_row(history, judge):
+@pytest.mark.parametrize(
+    ("judge", "chosen"),
+    [
+        ("command", FORGERIES),
+        pytest.param("page", FORGERIES[::3], marks=pytest.mark.browser),
+        pytest.param("page", FORGERIES, marks=NIGHTLY_PAGE.marks),
+    ],
+    indirect=["judge"],
+)
+def test_the_holder_of_the_key_cannot_change_drop_add_or_duplicate_a_row(history, judge, chosen):
     archive = history.export("a.zip", *PERIOD)
     assert judge(Forgery(history, archive).save("same.zip")) == "unconfirmed"
     verdicts = []
-    for edit, _ in FORGERIES:
+    for edit, _ in chosen:
         edit(forgery := Forgery(history, archive))
         verdicts.append(judge(forgery.save("forged.zip")))
-    assert dict(enumerate(verdicts)) == dict(enumerate(code for _, code in FORGERIES))
+    assert dict(enumerate(verdicts)) == dict(enumerate(code for _, code in chosen))
     omit_first_log(forgery := Forgery(history, history.export("b.zip", "--from", "2031-01-06")))
     assert judge(forgery.save("forged.zip")) == "audit.proof-invalid"
 
@@ -237,6 +251,7 @@ def test_a_file_that_is_omitted_from_a_series_is_noticed(history, judge):
     assert judge(hidden.save("forged.zip"), series[1]) == "audit.series-broken"
 
 
+@page_at_night
 def test_entries_that_are_appended_later_cannot_change_confirmed_rows(history, judge):
     kept = history.keep_checkpoint("kept")
 
@@ -269,10 +284,47 @@ def test_entries_that_are_appended_later_cannot_change_confirmed_rows(history, j
         judge(cite_new_entry(forgery, handover, handover, time=time), kept)
         == "audit.receipt-mismatch"
     )
+    forgery = Forgery(history, archive)  # the same, cited after the true handover
+    row = forgery.find("documents", delivery_id=handover["delivery_id"])
+    row.update(received_at=row["local_time"], delay_s="0")
+    following = forgery.tables["steps"][forgery.tables["steps"].index(handover) + 1]
+    forged = cite_new_entry(forgery, handover, following, time=time)
+    assert judge(forged, kept) == "audit.receipt-mismatch"
     forgery = Forgery(history, archive)  # such an entry is harmless here, but nothing confirms it
     assert (
         judge(cite_new_entry(forgery, handover, handover, event="other"), kept)
         == "partly-confirmed"
+    )
+
+
+@page_at_night
+def test_entries_with_false_dates_cannot_stand_for_the_ends_of_a_period(history, judge):
+    kept, copies = history.keep_checkpoint("kept"), history.copy_ledger("copy")
+    for day, verdict in (("2030-12-28", MISSING), ("2031-01-04", "unconfirmed")):
+        period = "--from", day, "--until", day
+        history.act(at=datetime.fromisoformat(f"{day}T00:00+07:00") - timedelta(days=1))
+        history.act()
+        forgery = Forgery(history, history.export(f"{day}.zip", *period))
+        *others, _, last = forgery.iter_entry_places()
+        for place in others:
+            forgery.drop(place)
+        forgery.lines = [
+            line for line in forgery.lines if line.get("open", {}) == {} or "path" not in line
+        ]
+        forgery.manifest["next_start"] = list(map(int, last.split("/")))
+        assert not forgery.tables["steps"]
+        assert judge(forgery.save("forged.zip"), kept) == verdict
+        assert judge(forgery.save("forged.zip"), *copies) == MISSING
+
+
+@page_at_night
+def test_a_ledger_copy_has_the_seal_that_a_file_omits(history, judge):
+    forgery = Forgery(history, history.export("a.zip", *PERIOD))
+    forgery.lines = [line for line in forgery.lines if "path" not in line or line["open"]]
+    forgery.tables["access"].pop()
+    assert judge(forgery.save("forged.zip")) == "unconfirmed"
+    assert (
+        judge(forgery.save("forged.zip"), *history.copy_ledger("copy")) == "audit.access-mismatch"
     )
 
 
@@ -294,8 +346,14 @@ def test_a_file_without_its_last_logs_is_not_called_complete(history):
     assert not verdict["complete"]
     assert any(forgery.tables["steps"][-1]["local_time"] in line for line in verdict["unproven"])
     assert history.run(*words, "--with", first, "--with", second).exception.code == MISSING
+    forgery.manifest["created_at"] = "2030-12-31T23:59:00.000Z"
+    forgery.save("forged.zip")
+    verdict = json.loads(history.run(*words, "--with", first, "--with", second).stdout)
+    assert not verdict["complete"]
+    assert "2031-01-01 06:59:00" in verdict["selection"][0]
 
 
+@page_at_night
 def test_a_series_continues_after_a_restore_and_names_the_loss(history, judge, time_machine):
     restored = history.copy(history.folder / "restored")
     history.send(500, G22, (H41,))
@@ -314,6 +372,7 @@ def test_a_series_continues_after_a_restore_and_names_the_loss(history, judge, t
     assert judge(archive, lost) == "doubtful"
 
 
+@page_at_night
 def test_files_that_were_changed_without_the_key_are_refused(history, judge):
     archive = history.export("a.zip", *PERIOD)
     with zipfile.ZipFile(archive) as opened:

@@ -157,10 +157,13 @@ class AuditManifest(msgspec.Struct, frozen=True, kw_only=True):
 
     def describe(self) -> list[BilingualText]:
         """Return the lines that name the period, the filters and the export."""
+        period = describe_period(self.since, self.until)
+        if self.after:
+            period = say("after", time=format_local_time(self.after.cutoff))
+        if self.created_at < self.until:
+            period = say("cut", period=period, time=format_local_time(self.created_at))
         return [
-            say("after", time=format_local_time(self.after.cutoff))
-            if self.after
-            else describe_period(self.since, self.until),
+            period,
             say("filters" if self.filters else "unfiltered", filters=describe_filter(self.filters)),
             say("created", time=format_local_time(self.created_at), who=self.who, why=self.why),
         ]

@@ -5,11 +5,10 @@ from __future__ import annotations
 import hashlib
 from collections import Counter
 from collections.abc import Iterator, Mapping
-from datetime import date, datetime, timedelta
+from datetime import datetime, timedelta
 from itertools import count, groupby
 from typing import Final
 
-from axis import VIETNAM_TIMEZONE
 from axis.errors import AxisError
 from axis.ledger.canonical import encode_canonical
 from axis.ledger.events import LedgerEvent
@@ -90,16 +89,16 @@ class RowChecker:
     def __init__(self, files: ExportFiles, manifest: AuditManifest) -> None:
         self.totals: Counter[str] = Counter()
         self.unproven_changes = 0
-        self.sealed_days: list[str] = []
-        self.sealed_records = 0
+        self.sealed_days: dict[str, int] = {}  #: with the number of their records
         self._files, self._manifest = files, manifest
         self._tables = {name: _TableReader(files, name, self.totals) for name in TABLES}
         self._acceptances: dict[str, Acceptance] = {}
         self._older_acceptances: dict[str, Acceptance] = {}
         #: the time of receipt that each delivery's row states, and then the entry that proves it
         self._claims: dict[str, str | Position] = {}
-        self._seals: dict[str, tuple[int, str]] = {}
-        self._purged_before = ""
+        self._seals: list[Leaf] = []
+        self._days: dict[str, tuple[int, str]] = {}  #: the count and digest of each day's records
+        self.purged_before = ""
 
     def add_support(
         self, position: Position, leaf: Leaf, values: Mapping[str, str], *, is_step: bool = False
@@ -116,12 +115,12 @@ class RowChecker:
                 claimed = self._claims.get(delivery, _SETTLED)
                 if claimed == time:
                     self._claims[delivery] = _SETTLED if is_step else position
-                elif time < (claimed or "~") if isinstance(claimed, str) else position < claimed:
+                elif isinstance(claimed, str) or position < claimed:  # the first handover counts
                     raise AxisError("audit.receipt-mismatch", delivery=delivery)
             case LedgerEvent.READINGS_RECORDED:
-                self._seals[leaf["facts"]["day"]] = leaf["facts"]["count"], leaf["facts"]["sha256"]
+                self._seals.append(leaf["facts"])
             case LedgerEvent.READINGS_PURGE:
-                self._purged_before = max(self._purged_before, leaf["facts"]["before"])
+                self.purged_before = max(self.purged_before, leaf["facts"]["before"])
 
     def add_step(self, position: Position, leaf: Leaf, values: Mapping[str, str]) -> None:
         """Compare the next step with its entry, and the rows of other tables that belong to it."""
@@ -186,7 +185,7 @@ class RowChecker:
                 raise AxisError("audit.total-mismatch", name=name)
 
     def _check_access(self) -> None:
-        table, manifest, found = self._tables["access"], self._manifest, {}
+        table, found = self._tables["access"], self._days
         rows = iter(lambda: table.peek() and table.take(), {})
         for day, records in groupby(rows, lambda row: format_local_time(row["time"])[:10]):
             size, digest = 0, hashlib.sha256()
@@ -195,11 +194,18 @@ class RowChecker:
                 table.require(is_local and day not in found, "local_time")
                 digest.update(encode_canonical([row[n] for n in TABLES["access"][:8]]) + b"\n")
             found[day] = size, digest.hexdigest()
-        since, until = get_access_period(manifest.since, manifest.until, manifest.after)
-        for day, seal in sorted(() if manifest.filters else self._seals.items()):
-            start = datetime.combine(date.fromisoformat(day), datetime.min.time(), VIETNAM_TIMEZONE)
-            if since <= start <= until - timedelta(days=1) and day >= self._purged_before:
-                if found.get(day, (0, hashlib.sha256().hexdigest())) != seal:
-                    raise AxisError("audit.access-mismatch", day=day)
-                self.sealed_days.append(day)
-                self.sealed_records += seal[0]
+        for seal in self._seals:
+            self.check_seal(seal)
+
+    def check_seal(self, seal: Leaf) -> None:
+        """Compare a day's access records with the facts of its seal, if the file has that day."""
+        manifest, day = self._manifest, seal["day"]
+        end = min(manifest.until, manifest.created_at)
+        since, until = get_access_period(manifest.since, end, manifest.after)
+        start = datetime.fromisoformat(f"{day}T00:00:00+07:00")
+        is_whole = since <= start <= until - timedelta(days=1)
+        if is_whole and day >= self.purged_before and not manifest.filters:
+            found = self._days.get(day, (0, hashlib.sha256().hexdigest()))
+            if found != (seal["count"], seal["sha256"]):
+                raise AxisError("audit.access-mismatch", day=day)
+            self.sealed_days[day] = found[0]

@@ -4,7 +4,6 @@ from __future__ import annotations
 
 from collections import Counter, defaultdict
 from collections.abc import Collection, Iterator, Mapping, Sequence
-from contextlib import suppress
 from dataclasses import dataclass, field
 from datetime import UTC, datetime, timedelta
 from pathlib import Path
@@ -110,8 +109,8 @@ class RowWriter:
     #: the acceptances that a verifier is sure to remember, by package
     _acceptances: dict[UUID, Acceptance] = field(default_factory=dict)
     _listed: set[int] = field(default_factory=set)  #: the deliveries that have a row of documents
-    #: the handovers that a row of documents cites, as long as they have not been written as steps
-    _cited: dict[UUID, UUID] = field(default_factory=dict)
+    #: by delivery, the handover that its row cites and its package, until that is in the proofs
+    _cited: dict[UUID | None, tuple[UUID, UUID]] = field(default_factory=dict)
 
     def write(self, now: datetime, progress: ProgressCallback) -> None:
         """Write all rows and proofs."""
@@ -177,13 +176,14 @@ class RowWriter:
         self.proofs.flush()
 
     def _add_cited_handovers(self) -> None:
-        cited = list(self._cited.items())
+        cited = list(self._cited.values())
         for low in range(0, len(cited), 500):
             ids = {package_id for _, package_id in cited[low : low + 500]}
             with transaction(self.engine) as connection:
                 found = list_event_entries(connection, ids, _HANDOVERS)
             for entry in found:
-                if self._cited.pop(entry.entry_id, None):
+                if self._cited.get(entry.delivery_id) == (entry.entry_id, entry.package_id):
+                    del self._cited[entry.delivery_id]
                     self.proofs.add_support(entry, ["delivery"])
             self.proofs.flush()
 
@@ -234,10 +234,13 @@ class RowWriter:
 
     def _add_step(self, step: ExportStep, leaf: Leaf) -> Row:
         entry, context, lang = step.entry, step.context, self.order.lang
+        if leaf["event"] == LedgerEvent.CONTENT_HANDOVER and entry.delivery_id in self._cited:
+            if self._cited[entry.delivery_id][0] != entry.entry_id:  # the first one is not a step
+                self._add_cited_handovers()
+            self._cited.pop(entry.delivery_id, None)
         self.proofs.add_entry(entry, opened := open_entry(entry, OPENED_COLUMNS.values()))
         if leaf["event"] == LedgerEvent.SUBMISSION_ACCEPTANCE:
             self._remember_acceptance(entry)
-        self._cited.pop(entry.entry_id, None)
         values, acceptance = {k: v for k, (_, v) in opened.items()}, self._acceptances
         row = derive_step_cells(
             get_position(entry), leaf, values, acceptance.get(entry.package_id), self.plan.after
@@ -297,10 +300,10 @@ class RowWriter:
         """Add a delivery with its first handover after a step."""
         entry, context, at = found.entry, found.context, datetime.fromisoformat(step["time"])
         received_at, routed_at = "", context.routed_at or at
-        later = [each for each in handovers if get_position(each) > get_position(entry)]
-        with suppress(ValueError):
-            time, handover = min((_parse(each.leaf)["time"], each.entry_id) for each in later)
-            received_at, self._cited[handover] = format_local_time(time), entry.package_id
+        later = (each for each in handovers if get_position(each) > get_position(entry))
+        if handover := next(later, None):
+            received_at = format_local_time(_parse(handover.leaf)["time"])
+            self._cited[entry.delivery_id] = handover.entry_id, entry.package_id
         since, until = self.order.choice.utc_bounds
         row = step | {
             "received_at": received_at,

@@ -6,17 +6,19 @@ from collections.abc import Iterator, Sequence
 from dataclasses import dataclass, field
 from typing import Final
 
+import msgspec
 from cryptography import x509
 
 from axis.bilingual import BilingualText, untranslated
 from axis.errors import AxisError
 from axis.ledger.checkpoint import verify_checkpoint
-from axis.ledger.logs import is_same_ledger
+from axis.ledger.events import LedgerEvent
+from axis.ledger.logs import get_log_year, is_same_ledger
 from axis.ledger.merkle import MerkleFrontier, hash_leaf
 from axis.ledger.note import VerifierKey
 from axis.ledger.tiles import TILE_WIDTH, LedgerTile, parse_bundle
 from axis.ledger.timestamp import verify_timestamp_response
-from axis.services.audit.archive.layout import ARCHIVE_KIND, AuditManifest, Position
+from axis.services.audit.archive.layout import ARCHIVE_KIND, AuditManifest, Leaf, Position
 from axis.services.audit.archive.references import Reference, parse_references, read_link
 from axis.services.audit.archive.verify import TreeMark, VerifiedArchive, verify_archive
 from axis.services.audit.export_files import ExportFiles
@@ -24,9 +26,19 @@ from axis.services.audit.export_source import ProgressCallback
 from axis.services.audit.manifest import MANIFEST_FILE
 from axis.services.audit.texts import format_local_time, say
 from axis.services.ledger.tilesource import TileSource
+from axis.structs import prepare_struct_type
 from axis.trust.extensions import strip_malformed_extensions
 
 _EMPTY_LOG: Final = TreeMark(0, MerkleFrontier().root, 0)
+
+
+class _PublicFields(msgspec.Struct, gc=False):
+    time: str
+    event: str
+    facts: dict[str, str | int] = {}
+
+
+_decode_leaf = msgspec.json.Decoder(prepare_struct_type(_PublicFields)).decode
 
 
 @dataclass(slots=True, kw_only=True)
@@ -125,6 +137,7 @@ class _Comparison:
         self._is_continued, self._progress = is_continued, progress
         self._confirmed: dict[int, TreeMark] = {}
         self._scanned: set[int] = set()
+        self._is_cut = False  # the period has gone on after the export
         self._has_start = self._manifest.after is None  # or the earlier file has been compared
         self._has_end = is_continued or not archive.end_time  # or a copy goes on after the period
         self.verdict = AuditVerdict(
@@ -169,10 +182,13 @@ class _Comparison:
             g.covers(log) and (log, size) > (g.common_log, g.common_size) for g in gaps
         )
         signed = archive.checkpoints[log].size if log in archive.checkpoints else 0
-        missing: list[Position] = []
+        missing, seals = list[Position](), list[Leaf]()
         root = reference.checkpoint.root if mark.size == size else None
         if reference.copy is not None:
-            root, missing, later = self._scan(reference, reference.copy, mark.size)
+            try:
+                root, missing, later = self._scan(reference, reference.copy, mark.size, seals)
+            except (ValueError, LookupError, TypeError) as error:
+                raise AxisError("audit.not-a-reference", source=reference.name) from error
         is_earlier = "" < reference.created_at < self._manifest.created_at
         is_closed = log < max(archive.checkpoints)
         differs = root not in (None, mark.root) or (size > signed and (is_earlier or is_closed))
@@ -184,6 +200,8 @@ class _Comparison:
             return
         if missing:
             raise AxisError("audit.rows-missing", entry="{}/{}".format(*missing[0]))
+        for seal in seals:
+            archive.rows.check_seal(seal)
         if mark.size and is_trusted:
             self._confirmed[log] = max(mark, self._confirmed.get(log, mark))
             self.verdict.proven.append(say("agrees", source=source, size=mark.size, log=log))
@@ -191,11 +209,15 @@ class _Comparison:
             self._scanned |= {log} if size >= signed else set()
             self.verdict.proven.append(say("scanned", source=source))
             self.verdict.unproven += [say("later", source=source, count=later)] * bool(later)
+            self._is_cut |= bool(later) and self._manifest.until < "9998" and not self._is_continued
 
     def _scan(
-        self, reference: Reference, copy: TileSource, marked: int
+        self, reference: Reference, copy: TileSource, marked: int, seals: list[Leaf]
     ) -> tuple[bytes, list[Position], int]:
-        """Return a copy's root at a size, an entry that the file lacks, and the count of later."""
+        """Return a copy's root at a size, an entry that the file lacks, and the count of later.
+
+        The facts of its daily seals are added to ``seals``.
+        """
         archive, manifest, (log, size) = self._archive, self._manifest, reference.position
         tree, head = MerkleFrontier(), manifest.build_series_position().head
         root, missing, later = tree.root, list[Position](), 0
@@ -209,7 +231,9 @@ class _Comparison:
                 root = tree.root if tree.size == marked else root
                 if manifest.filters or (archive.first or head) <= position <= archive.last:
                     continue
-                time = entry.partition(b'"time":"')[2][:24].decode(errors="replace")
+                time = (leaf := _decode_leaf(entry)).time
+                if leaf.event == LedgerEvent.READINGS_RECORDED:
+                    seals.append(leaf.facts)
                 self._has_end |= position >= head and time >= end
                 if not manifest.selects(position, time):
                     continue
@@ -232,7 +256,7 @@ class _Comparison:
         rows, steps = archive.rows, archive.rows.totals["steps"]
         verdict.confirmed_rows = sum(mark.rows for mark in self._confirmed.values())
         own = [say("rows", count=steps), *[say("unbroken")] * (not manifest.filters)]
-        if days := rows.sealed_days:
+        if days := sorted(rows.sealed_days):
             own.append(say("sealed", first=days[0], last=days[-1]))
         verdict.proven[:0] = own
         newer = sum(
@@ -248,19 +272,26 @@ class _Comparison:
             verdict.unproven[:0] = [say("uncovered", count=uncovered)] * bool(uncovered)
         else:
             verdict.state = "confirmed"
-        start = (archive.first or (0, 0))[0]
-        unscanned = [str(n) for n in archive.checkpoints if n >= start and n not in self._scanned]
+        start = (manifest.after.start if manifest.after else archive.first or (0, 0))[0]
+        unscanned = [
+            str(log)
+            for log in sorted(archive.checkpoints.keys() - self._scanned)
+            if log >= start or (not manifest.after and get_log_year(log) >= int(manifest.since[:4]))
+        ]
         if manifest.filters:
             verdict.unproven.append(say("filtered"))
         elif unscanned and not manifest.after:
             verdict.unproven.append(say("unscanned", logs=", ".join(unscanned)))
         if not (self._has_end or manifest.filters):
             verdict.unproven.append(say("open-end", time=format_local_time(archive.end_time)))
-        is_bounded = self._has_start and self._has_end
+        is_bounded = self._has_start and self._has_end and not self._is_cut
         verdict.is_complete = is_bounded and not manifest.filters and not unscanned
         verdict.unproven += [say("retired")] * archive.is_key_retired
-        if (unsealed := rows.totals["access"] - rows.sealed_records) or not manifest.filters:
+        if (
+            unsealed := rows.totals["access"] - sum(rows.sealed_days.values())
+        ) or not manifest.filters:
             verdict.unproven.append(say("unsealed", count=unsealed))
+        verdict.unproven += [say("purged", day=rows.purged_before)] * bool(rows.purged_before)
         verdict.unproven.append(say("statement"))
         if rows.unproven_changes:
             verdict.doubts.append(say("unproven-changes", count=rows.unproven_changes))

@@ -14,7 +14,7 @@ from axis.errors import AxisError
 from axis.ledger.checkpoint import Checkpoint, verify_checkpoint
 from axis.ledger.commitments import compute_commitment
 from axis.ledger.events import LedgerEvent
-from axis.ledger.logs import is_same_ledger
+from axis.ledger.logs import get_log_year, is_same_ledger
 from axis.ledger.merkle import MerkleFrontier, compute_root_from_proof, hash_leaf
 from axis.ledger.note import VerifierKey, parse_note, parse_verifier_key, verify_note
 from axis.ledger.receipt import verify_receipt
@@ -218,8 +218,13 @@ def _check_lines(archive: VerifiedArchive, lines: Iterator[ProofLine]) -> None:
             archive.rows.add_support(position, leaf, values)
             continue
         last_time, is_selected = leaf["time"], manifest.selects(position, leaf["time"])
-        if hidden and not after and (archive.first or last_time >= manifest.since):
-            report_missing(hidden)
+        if hidden and not after:
+            is_first = line.log == min(archive.checkpoints)  # it can begin with older entries
+            is_early = is_first or str(get_log_year(line.log)) < manifest.since
+            if archive.first or last_time >= manifest.since or not is_early:
+                report_missing(hidden)
+            if not (archive.first or manifest.filters):  # it is cited for where the period begins
+                archive.supports.setdefault(line.log, array("q")).append(line.index)
         if line.open is not None:
             if not is_selected:
                 raise ValueError("a row is outside the period")

@@ -29,7 +29,7 @@ async function loadReferences(file) {
 /** Returns a copy's root at a size, an entry that the file lacks, and the count of later ones. */
 async function scanCopy(archive, { copy, log, size, root, source }, marked, pace) {
   const { manifest } = archive, { head } = getSeriesPosition(manifest), tree = new MerkleFrontier();
-  const found = { root: tree.root, missing: null, later: 0 };
+  const found = { root: tree.root, missing: null, later: 0, seals: [] };
   for (let number = 0; tree.size < size; number++) {
     const digits = String(number).padStart(Math.ceil(String(number).length / 3) * 3, "0");
     const path = `tile/entries/${digits.replace(/(...)(?=.)/g, "x$1/")}`, stop = Math.min(size, tree.size + 256);
@@ -40,7 +40,9 @@ async function scanCopy(archive, { copy, log, size, root, source }, marked, pace
       tree.add(sha256([0], entry));
       if (tree.size === marked) found.root = tree.root;
       if (isFiltered(manifest) || (compare(archive.first ?? head, position) <= 0 && compare(position, archive.last) <= 0)) continue;
-      const time = new TextDecoder().decode(entry).match(/"time":"(.{24})/)?.[1] ?? "";
+      const { time, event, facts } = JSON.parse(toText(entry));
+      check(typeof time === "string", "audit.not-a-reference", { source });
+      if (event.endsWith(":ReadingsRecorded")) found.seals.push(facts);
       if (compare(position, head) >= 0 && (time >= manifest.until || time >= manifest.created_at)) archive.endTime = false;
       if (!selects(manifest, position, time)) continue;
       if (compare(position, head) >= 0 && time >= manifest.created_at) found.later++;
@@ -83,7 +85,7 @@ async function judgeArchive(files, references, pace) {
     const mark = marks.get(`${log}/${size}`) ?? EMPTY_LOG, signed = checkpoints.get(log)?.size ?? 0;
     const mayBeLost = listGaps(manifest).some(({ log: next, facts }) =>
       getSegment(log) < getSegment(next) && compare([log, size], [facts.common_log, facts.common_size]) > 0);
-    const { root, missing, later } = copy ? await scanCopy(archive, reference, mark.size, pace) : { root: mark.size === size && reference.root };
+    const { root, missing, later, seals = [] } = copy ? await scanCopy(archive, reference, mark.size, pace) : { root: mark.size === size && reference.root };
     const isOver = (other && other.created_at < manifest.created_at) || log < Math.max(...checkpoints.keys());
     const differs = (root && root !== mark.root) || (size > signed && isOver);
     check(!differs || mayBeLost, "audit.history-differs", { source, log });
@@ -92,6 +94,7 @@ async function judgeArchive(files, references, pace) {
       continue;
     }
     check(!missing, "audit.rows-missing", { entry: missing?.join("/") });
+    for (const seal of seals) rows.checkSeal(seal);
     confirm(log, mark);
     if (mark.size) verdict.proven.push(["agrees", { source, size: mark.size, log }]);
     if (copy && hasStart && !hasFilter) {
@@ -104,15 +107,17 @@ async function judgeArchive(files, references, pace) {
     const link = readLink(log);
     if (link && confirmed.has(parseCheckpoint(log.note).log)) confirm(link.log, marks.get(`${link.log}/${link.size}`));
   }
-  const steps = rows.totals.get("steps") ?? 0, days = rows.sealedDays, unsealed = (rows.totals.get("access") ?? 0) - rows.sealedRecords;
+  const steps = rows.totals.get("steps") ?? 0, days = [...rows.sealedDays.keys()].sort();
+  const unsealed = [...rows.sealedDays.values()].reduce((rest, count) => rest - count, rows.totals.get("access") ?? 0);
   const uncovered = [...confirmed.values()].reduce((rest, mark) => rest - mark.rows, steps);
-  const unscanned = [...checkpoints.keys()].filter((log) => log >= (archive.first?.[0] ?? 0) && !scanned.has(log));
+  const unscanned = [...checkpoints.keys()].filter((log) => !scanned.has(log)
+    && (log >= (archive.first?.[0] ?? 0) || getLogYear(log) >= Number(manifest.since.slice(0, 4))));
   verdict.proven.unshift(["rows", { count: steps }], !hasFilter && ["unbroken"], days.length && ["sealed", { first: days[0], last: days.at(-1) }]);
   const newer = confirmed.size && archive.supports.filter(([log, index]) => index >= (confirmed.get(log)?.size ?? 0)).length;
   verdict.unproven.unshift(!confirmed.size ? ["no-reference"] : uncovered && ["uncovered", { count: uncovered }], newer && ["newer-proofs", { count: newer }]);
   verdict.unproven.push(hasFilter ? ["filtered"] : !manifest.after && unscanned.length && ["unscanned", { logs: unscanned.join(", ") }],
     archive.endTime && !hasFilter && ["open-end", { time: toLocalTime(archive.endTime) }],
-    (unsealed || !hasFilter) && ["unsealed", { count: unsealed }], ["statement"]);
+    (unsealed || !hasFilter) && ["unsealed", { count: unsealed }], rows.purgedBefore && ["purged", { day: rows.purgedBefore }], ["statement"]);
   if (rows.unprovenChanges) verdict.doubts.push(["unproven-changes", { count: rows.unprovenChanges }]);
   if (manifest.unsigned) verdict.doubts.push(["unsigned", { count: manifest.unsigned }]);
   verdict.state = verdict.doubts.length ? "doubtful" : confirmed.size && !uncovered && !newer ? "confirmed"

@@ -48,8 +48,9 @@ function describeSelection(manifest) {
     ? toLocalTime(new Date(Date.parse(at) - days * DAY_MS).toISOString()).slice(0, 10) : toLocalTime(at));
   const period = { since: since > "1970" ? describeBound(since, 0) : say("start"), until: until < "9998" ? describeBound(until, 1) : say("end") };
   const parts = Object.entries(filters).map(([key, value]) => `${pick(TEXTS[`filter:${key}`] ?? [key, key])}: ${value}`);
+  const stated = after ? ["after", { time: toLocalTime(after.cutoff) }] : ["period", period];
   return [
-    after ? ["after", { time: toLocalTime(after.cutoff) }] : ["period", period],
+    manifest.created_at < until ? ["cut", { period: tell(stated), time: toLocalTime(manifest.created_at) }] : stated,
     parts.length ? ["filters", { filters: parts.join("; ") }] : ["unfiltered"],
     ["created", { time: toLocalTime(manifest.created_at), who, why }],
   ];

@@ -54,8 +54,8 @@ class TableReader {
 /** Takes entries in the order of the proofs. */
 class RowChecker {
   constructor(files, manifest) {
-    Object.assign(this, { files, manifest, totals: new Map(), unprovenChanges: 0, sealedDays: [], sealedRecords: 0 });
-    Object.assign(this, { acceptances: new Map(), older: new Map(), seals: new Map() });
+    Object.assign(this, { files, manifest, totals: new Map(), unprovenChanges: 0, sealedDays: new Map(), days: new Map() });
+    Object.assign(this, { acceptances: new Map(), older: new Map(), seals: [] });
     this.claims = new Map(); // the time of receipt that each delivery's row states, and then the entry that proves it
     this.purgedBefore = "";
     this.tables = Object.fromEntries(Object.keys(SETTINGS.tables).map((name) => [name, new TableReader(files, name, this.totals)]));
@@ -78,10 +78,10 @@ class RowChecker {
       this.acceptances.set(values.package, { position, doc: values.doc ?? "", from: values.from ?? "" });
     } else if (event === "ContentHandover" && this.claims.has(delivery)) {
       const claimed = this.claims.get(delivery), time = toLocalTime(leaf.time);
-      check(Array.isArray(claimed) ? compare(position, claimed) >= 0 : time >= (claimed || "~"), "audit.receipt-mismatch", { delivery });
+      check(Array.isArray(claimed) ? compare(position, claimed) >= 0 : time === claimed, "audit.receipt-mismatch", { delivery }); // the first handover counts
       if (time === claimed) this.claims.set(delivery, position);
     } else if (event === "ReadingsRecorded") {
-      this.seals.set(leaf.facts.day, leaf.facts);
+      this.seals.push(leaf.facts);
     } else if (event === "ReadingsPurge" && leaf.facts.before > this.purgedBefore) {
       this.purgedBefore = leaf.facts.before;
     }
@@ -141,7 +141,7 @@ class RowChecker {
   }
 
   async checkAccess() {
-    const table = this.tables.access, { after, since, until, filters } = this.manifest, days = new Map();
+    const table = this.tables.access, { days } = this;
     for (let last; table.next; ) {
       const row = await table.take(), day = row.local_time.slice(0, 10);
       table.require(row.local_time === toLocalTime(row.time) && (day === last || !days.has(day)), "local_time");
@@ -149,14 +149,18 @@ class RowChecker {
       days.get(day).hash.update(utf8(`${JSON.stringify(table.columns.slice(0, 8).map((name) => row[name]))}\n`));
       days.get(day).count++;
     }
+    for (const found of days.values()) found.sha256 = toHex(found.hash.digest());
+    for (const seal of this.seals) this.checkSeal(seal);
+  }
+
+  /** Compares a day's access records with the facts of its seal, if the file has that day. */
+  checkSeal({ day, count, sha256: digest }) {
+    const { after, since, until, created_at: createdAt } = this.manifest, start = fromLocalTime(`${day} 00:00:00`);
     const first = after ? fromLocalTime(`${toLocalTime(after.cutoff).slice(0, 10)} 00:00:00`) : Date.parse(since);
-    for (const day of Object.keys(filters).length ? [] : [...this.seals.keys()].sort()) {
-      const start = fromLocalTime(`${day} 00:00:00`), seal = this.seals.get(day);
-      if (start < first || start + DAY_MS > Date.parse(until) || day < this.purgedBefore) continue;
-      const { count, hash } = days.get(day) ?? { count: 0, hash: new Sha256() };
-      check(count === seal.count && toHex(hash.digest()) === seal.sha256, "audit.access-mismatch", { day });
-      this.sealedDays.push(day);
-      this.sealedRecords += count;
-    }
+    const isWhole = start >= first && start + DAY_MS <= Math.min(Date.parse(until), Date.parse(createdAt));
+    if (!isWhole || day < this.purgedBefore || isFiltered(this.manifest)) return;
+    const found = this.days.get(day) ?? { count: 0, sha256: hashToHex() };
+    check(found.count === count && found.sha256 === digest, "audit.access-mismatch", { day });
+    this.sealedDays.set(day, count);
   }
 }

@@ -5,6 +5,7 @@ const RECEIPT_FILE = "manifest.tlog-proof";
 /** Compares two positions, each a log and an index. */
 const compare = (a, b) => a[0] - b[0] || a[1] - b[1];
 const getLedgerName = (origin) => origin.replace(/\/\d{4}$/, "");
+const getLogYear = (log) => 2000 + (log % 100);
 const isFiltered = (manifest) => Object.keys(manifest.filters).length > 0;
 
 /** Returns the checkpoint in a signed note, which is not verified. */
@@ -172,7 +173,11 @@ async function checkLines(archive, lines) {
     }
     const isSelected = selects(manifest, position, (lastTime = leaf.time));
     // A hidden entry can only precede an entry from before the period, or follow one from after it.
-    if (hidden && !after && (archive.first || lastTime >= manifest.since)) reportMissing(hidden);
+    if (hidden && !after) {
+      const isEarly = line.log === Math.min(...archive.checkpoints.keys()) || String(getLogYear(line.log)) < manifest.since;
+      if (archive.first || lastTime >= manifest.since || !isEarly) reportMissing(hidden);
+      if (!archive.first && !hasFilter) archive.supports.push(position); // it is cited for where the period begins
+    }
     if (line.open) {
       rows.requireFormat(isSelected);
       await rows.addStep(line, leaf, values);
