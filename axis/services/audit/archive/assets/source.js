@@ -1,7 +1,7 @@
 // Reads the selected files: a ZIP file or its extracted files, as lines and as CSV rows.
 
 const MAX_LINE_LENGTH = 8 * 1024 * 1024, MAX_SMALL_BYTES = 16 * 1024 * 1024, MAX_EXPANSION = 100;
-/** About 600,000 steps, which take a few minutes. */
+/** About 700,000 steps, which take a few minutes. */
 const MAX_UNPACKED_BYTES = 1024 ** 3;
 const LITTER = /\/$|(^|\/)(\.DS_Store|\._[^/]*|Thumbs\.db|desktop\.ini|~\$[^/]*|\.~lock\.[^/]*#)$/;
 let SETTINGS; // the tables and texts that this page shares with the command
