@@ -398,5 +398,5 @@ def test_a_download_shows_its_progress_and_leaves_the_page_usable(visitor: Visit
     expect(status).to_have_text(status.get_attribute("data-ready") or "")
     section.locator("[name=until]").fill("2020-01-01")
     section.locator("[type=submit]").click()
-    expect(section.get_by_role("alert")).to_contain_text("download.period")
+    expect(section.get_by_role("alert")).to_contain_text("selection.period")
     check_page(page, "downloads-refused")

@@ -112,7 +112,9 @@ def read_text(content: bytes) -> str:
     return " ".join(str(cell) for sheet in book for row in sheet.values for cell in row)
 
 
-@pytest.mark.parametrize("hours_later", [0, 8], ids=["open day", "closed day"])
+@pytest.mark.parametrize(
+    "hours_later", [0, pytest.param(8, marks=pytest.mark.slow)], ids=["open day", "closed day"]
+)
 @pytest.mark.system
 def test_every_file_of_a_provincial_account_has_only_its_province(
     console: AdminConsole, time_machine: TimeMachineFixture, hours_later: int

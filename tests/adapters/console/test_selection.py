@@ -129,6 +129,9 @@ def test_a_search_returns_exactly_the_selected_documents_and_recipients(trial, t
     assert found > QUESTIONS // 2
 
 
+@pytest.mark.parametrize(
+    "engine", [pytest.param("sqlite", marks=pytest.mark.slow), "postgresql"], indirect=True
+)
 def test_lists_of_deliveries_and_actions_select_exactly_the_same_rows(trial):
     found = 0
     for _ in range(QUESTIONS):
@@ -166,6 +169,9 @@ def test_lists_of_deliveries_and_actions_select_exactly_the_same_rows(trial):
     assert found > QUESTIONS // 2
 
 
+@pytest.mark.parametrize(
+    "engine", ["sqlite", pytest.param("postgresql", marks=pytest.mark.slow)], indirect=True
+)
 def test_the_status_of_every_document_names_the_recipients_that_lack_it(trial):
     for sent in trial.history:
         delivered = [str(r.delivery_id) for r in sent.recipients if r.delivery_id]
