@@ -9,6 +9,7 @@ from typing import TYPE_CHECKING, Final
 import click
 
 from axis.commands.support.language import get_current_language
+from axis.commands.support.ledger_files import tsa_roots_option, witness_option
 from axis.commands.support.output import (
     format_vietnam_time,
     json_option,
@@ -84,20 +85,11 @@ def make(session: CommandSession, document: str, out: Path) -> None:
 @click.option(
     "--key", required=True, help="Verification key of the ledger, or a file of verification keys."
 )
-@click.option(
-    "--witness",
-    "witnesses",
-    multiple=True,
-    help="Public key of a witness, or a file of witness keys. Can be repeated.",
-)
+@witness_option
 @click.option(
     "--seal", help="Expected SHA-256 fingerprint of the certificate that sealed the container."
 )
-@click.option(
-    "--tsa-roots",
-    type=click.Path(exists=True, dir_okay=False, path_type=Path),
-    help="PEM file with the trust anchors for verifying timestamps.",
-)
+@tsa_roots_option
 @json_option
 @click.pass_obj
 def verify(

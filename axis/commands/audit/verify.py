@@ -16,6 +16,8 @@ from axis.commands.support.ledger_files import (
     load_verifier_keys,
     print_gap,
     show_progress_bar,
+    tsa_roots_option,
+    witness_option,
 )
 from axis.commands.support.output import json_option, print_json_object, print_paragraph
 from axis.formats.bounded import read_file
@@ -47,17 +49,8 @@ if TYPE_CHECKING:
     help="Checkpoint, receipt, earlier export or ledger copy that you got elsewhere. Can be "
     "repeated.",
 )
-@click.option(
-    "--witness",
-    "witnesses",
-    multiple=True,
-    help="Public key of a witness, or a file of witness keys. Can be repeated.",
-)
-@click.option(
-    "--tsa-roots",
-    type=click.Path(exists=True, dir_okay=False, path_type=Path),
-    help="PEM file with the trust anchors for verifying timestamps.",
-)
+@witness_option
+@tsa_roots_option
 @json_option
 @click.pass_context
 def verify(

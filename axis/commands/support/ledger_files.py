@@ -41,6 +41,17 @@ verifier_key_option = click.option(
     help="Verifier key of the ledger, or a file that contains the key; default: this "
     "installation's key.",
 )
+witness_option = click.option(
+    "--witness",
+    "witnesses",
+    multiple=True,
+    help="Public key of a witness, or a file of witness keys. Can be repeated.",
+)
+tsa_roots_option = click.option(
+    "--tsa-roots",
+    type=click.Path(exists=True, dir_okay=False, path_type=Path),
+    help="PEM file with the trust anchors for verifying timestamps.",
+)
 required_reason_option = click.option(
     "--why", required=True, help="Reason for the action, which is recorded in the ledger."
 )

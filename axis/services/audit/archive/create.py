@@ -37,9 +37,7 @@ from axis.services.audit.archive.proofs import ProofWriter
 from axis.services.audit.archive.tables import CsvTables, RowWriter
 from axis.services.audit.archive.workbook import MAX_SHEET_ROWS, write_workbook
 from axis.services.audit.export import log_export_access
-from axis.services.audit.export_source import (
-    ProgressCallback,
-)
+from axis.services.audit.export_source import ProgressCallback
 from axis.services.audit.manifest import (
     MANIFEST_FILE,
     NOTE_FILE,
