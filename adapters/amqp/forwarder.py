@@ -13,17 +13,18 @@ from collections.abc import Iterable
 from datetime import datetime, timedelta
 from typing import TYPE_CHECKING, Final
 
-import aiormq
-from aiormq.channel import Channel
+from aio_pika.abc import AbstractIncomingMessage
 
 from adapters.amqp.context import HubContext
 from adapters.amqp.names import get_deliveries_queue
 from adapters.amqp.outbox import SystemPublisher
 from adapters.amqp.schemas import Delivery, Part
 from adapters.amqp.submissions import API_NAME
+from axis.broker.compatibility import AnyChannel
 from axis.broker.errors import NoticeUnreadableError
 from axis.broker.notices import DeliveryNotice, parse_delivery_notice
 from axis.broker.outage import sleep_unless_stopped
+from axis.broker.queues import read_queue_counts, take_message
 from axis.broker.topology import declare_system_queues, get_system_queue
 from axis.delivery.lanes import PriorityLane
 from axis.delivery.values import ListedDelivery
@@ -48,8 +49,8 @@ class NoticeForwarder:
         system_id: str,
         context: HubContext,
         *,
-        inner: Channel,
-        outer: Channel,
+        inner: AnyChannel,
+        outer: AnyChannel,
         outbox: SystemPublisher,
     ) -> None:
         """Initialize the forwarder with its channels.
@@ -94,10 +95,8 @@ class NoticeForwarder:
 
         This applies even if the system sends and receives no messages.
         """
-        target = await self._outer.queue_declare(
-            get_deliveries_queue(PriorityLane.NORMAL), passive=True
-        )
-        if target.consumer_count:
+        target = await read_queue_counts(self._outer, get_deliveries_queue(PriorityLane.NORMAL))
+        if target.consumers:
             self._context.calls.record_request(self._system_id, API_NAME, now)
 
     async def _forward(self, lane: PriorityLane) -> int:
@@ -106,13 +105,12 @@ class NoticeForwarder:
         Nothing is forwarded unless the system's queue has a consumer.
         """
         source = get_system_queue(self._system_id, lane)
-        queued = await self._inner.queue_declare(source, passive=True)
-        if not queued.message_count:
+        if not (await read_queue_counts(self._inner, source)).messages:
             return 0
-        target = await self._outer.queue_declare(get_deliveries_queue(lane), passive=True)
-        if not target.consumer_count:
+        target = await read_queue_counts(self._outer, get_deliveries_queue(lane))
+        if not target.consumers:
             return 0
-        capacity = self._context.settings.hub.window - (target.message_count or 0)
+        capacity = self._context.settings.hub.window - target.messages
         notices = await self._get_notices(source, min(capacity, BATCH_SIZE))
         if not notices:
             return 0
@@ -130,24 +128,22 @@ class NoticeForwarder:
             )
         )
         # 3. Acknowledge the notices.
-        for tag, _ in notices:
-            await self._inner.basic_ack(tag)
+        for message, _ in notices:
+            await message.ack()
         return len(notices)
 
-    async def _get_notices(self, queue: str, limit: int) -> list[tuple[int, DeliveryNotice]]:
-        found: list[tuple[int, DeliveryNotice]] = []
-        while len(found) < limit:
-            message = await self._inner.basic_get(queue)
-            if not isinstance(message.delivery, aiormq.spec.Basic.GetOk):
-                break
-            tag = message.delivery.delivery_tag or 0
+    async def _get_notices(
+        self, queue: str, limit: int
+    ) -> list[tuple[AbstractIncomingMessage, DeliveryNotice]]:
+        found: list[tuple[AbstractIncomingMessage, DeliveryNotice]] = []
+        while len(found) < limit and (message := await take_message(self._inner, queue)):
             try:
                 notice = parse_delivery_notice(message.body, queue=queue)
             except NoticeUnreadableError as error:
                 log.error("parked", extra={"code": error.code, "facts": dict(error.facts)})
-                await self._inner.basic_reject(tag, requeue=False)
+                await message.reject(requeue=False)
                 continue
-            found.append((tag, notice))
+            found.append((message, notice))
         return found
 
 

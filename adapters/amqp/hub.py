@@ -7,7 +7,7 @@ import logging
 from concurrent.futures import ThreadPoolExecutor
 from dataclasses import dataclass, field
 
-from aiormq.abc import AbstractConnection
+from aio_pika.abc import AbstractConnection
 
 from adapters.amqp.context import THREAD_POOL_SIZE, HubBatchExecutors, HubContext, open_hub_context
 from adapters.amqp.outbox import MessageObserver, SystemPublisher, ignore_message

@@ -7,11 +7,10 @@ from collections.abc import Awaitable, Callable, Mapping
 from dataclasses import dataclass
 from typing import Any, Final
 
-import aiormq
-from aiormq.abc import DeliveredMessage
-from aiormq.channel import Channel
+from aio_pika.abc import AbstractIncomingMessage
 
-from axis.broker.errors import BusUnavailableError
+from axis.broker.compatibility import AnyChannel, adopt_channel
+from axis.broker.queues import QueueSubscription, read_queue_counts
 
 #: How often an idle consumer checks that the broker still has it registered.
 WATCH_INTERVAL_S: Final = 5.0
@@ -45,11 +44,12 @@ class ReceivedMessage:
 class HubQueueConsumer:
     """A queue consumer that handles at most ``prefetch`` messages concurrently."""
 
-    def __init__(self, channel: Channel, queue: str, *, prefetch: int) -> None:
-        self._channel = channel
+    def __init__(self, channel: AnyChannel, queue: str, *, prefetch: int) -> None:
+        self._channel = adopt_channel(channel)
         self._queue = queue
         self._prefetch = prefetch
         self._arrived: asyncio.Queue[ReceivedMessage] = asyncio.Queue()
+        self._unacknowledged: dict[int, AbstractIncomingMessage] = {}  #: by delivery tag
 
     async def serve(
         self, work: Callable[[ReceivedMessage], Awaitable[None]], stop: asyncio.Event
@@ -59,9 +59,9 @@ class HubQueueConsumer:
         Raises:
             BusUnavailableError: the channel is closed; unacknowledged messages are redelivered.
         """
-        await self._channel.basic_qos(prefetch_count=self._prefetch)
-        answer = await self._channel.basic_consume(self._queue, self._receive)
-        tag = answer.consumer_tag or ""
+        await self._channel.set_qos(prefetch_count=self._prefetch)
+        subscription = QueueSubscription(self._channel, self._queue)
+        await subscription.start(self._receive)
         running: set[asyncio.Task[None]] = set()
         stopped = asyncio.ensure_future(stop.wait())
         try:
@@ -79,10 +79,7 @@ class HubQueueConsumer:
                     running.add(asyncio.ensure_future(work(message.result())))
                 else:
                     message.cancel()
-                if self._channel.is_closed or tag not in self._channel.consumers:
-                    raise BusUnavailableError(
-                        reason=f"the consumer of queue {self._queue} has stopped"
-                    )
+                subscription.check_alive()
             if running:
                 await asyncio.gather(*running)
         finally:
@@ -92,36 +89,33 @@ class HubQueueConsumer:
 
     async def acknowledge(self, arrived: ReceivedMessage) -> None:
         """Acknowledge a message after it has been handled."""
-        await self._channel.basic_ack(arrived.delivery_tag)
+        await self._unacknowledged.pop(arrived.delivery_tag).ack()
 
     async def is_empty(self) -> bool:
         """Return whether the queue has no messages."""
-        answer = await self._channel.queue_declare(self._queue, passive=True)
-        return not answer.message_count
+        return not (await read_queue_counts(self._channel, self._queue)).messages
 
     async def requeue(self, arrived: ReceivedMessage) -> None:
         """Requeue a message that cannot be handled now, so that RabbitMQ redelivers it."""
-        await self._channel.basic_nack(arrived.delivery_tag, requeue=True)
+        await self._unacknowledged.pop(arrived.delivery_tag).nack(requeue=True)
 
-    async def _receive(self, message: DeliveredMessage) -> None:
-        deliver, properties = message.delivery, message.header.properties
-        if not isinstance(deliver, aiormq.spec.Basic.Deliver):
-            return
-        headers: dict[str, Any] = dict(properties.headers or {})
+    async def _receive(self, message: AbstractIncomingMessage) -> None:
+        headers, tag = message.headers, message.delivery_tag or 0
+        self._unacknowledged[tag] = message
         # Up to RabbitMQ 4.2 the second header also counts requeued messages.
         count = headers.get("x-acquired-count", headers.get("x-delivery-count", 0))
         self._arrived.put_nowait(
             ReceivedMessage(
                 body=message.body,
-                routing_key=deliver.routing_key or "",
-                delivery_tag=deliver.delivery_tag or 0,
+                routing_key=message.routing_key or "",
+                delivery_tag=tag,
                 tries=count if isinstance(count, int) else 0,
-                user_id=properties.user_id,
-                message_id=properties.message_id,
-                correlation_id=properties.correlation_id,
-                reply_to=properties.reply_to,
-                content_type=properties.content_type,
-                content_encoding=properties.content_encoding,
+                user_id=message.user_id,
+                message_id=message.message_id,
+                correlation_id=message.correlation_id,
+                reply_to=message.reply_to,
+                content_type=message.content_type,
+                content_encoding=message.content_encoding,
                 headers=headers,
             )
         )

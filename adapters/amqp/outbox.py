@@ -7,8 +7,7 @@ from contextlib import suppress
 from typing import Any, Final
 
 import msgspec
-from aiormq.channel import Channel
-from pamqp import commands
+from aio_pika import DeliveryMode
 
 from adapters.amqp.inbox import ReceivedMessage
 from adapters.amqp.names import (
@@ -26,8 +25,10 @@ from adapters.amqp.schemas import (
     Text,
     Why,
 )
+from axis.broker.compatibility import AnyChannel, adopt_channel
 from axis.broker.connection import CONNECTION_ERRORS
 from axis.broker.errors import PublishUnconfirmedError
+from axis.broker.publisher import build_message
 from axis.delivery.lanes import PriorityLane
 from axis.errors import AxisError, Refusal
 
@@ -50,9 +51,9 @@ class SystemPublisher:
     """Publishes AMQP messages to one system, using publisher confirms."""
 
     def __init__(
-        self, channel: Channel, *, timeout_s: float, watch: MessageObserver = ignore_message
+        self, channel: AnyChannel, *, timeout_s: float, watch: MessageObserver = ignore_message
     ) -> None:
-        self._channel = channel
+        self._channel = adopt_channel(channel)
         self._timeout_s = timeout_s
         self._watch = watch
 
@@ -64,7 +65,7 @@ class SystemPublisher:
         """
         kind, body = str(event.__struct_config__.tag), _encoder.encode(event)
         self._watch(None, kind, body)
-        await self._publish(body, EVENT_ROUTING_KEY, message_type=kind, correlation_id=about)
+        await self._publish(body, EVENT_ROUTING_KEY, type=kind, correlation_id=about)
 
     async def publish_delivery(self, delivery: Delivery) -> None:
         """Publish a delivery notice to the system and wait for RabbitMQ's confirmation.
@@ -77,7 +78,7 @@ class SystemPublisher:
             str(delivery.delivery_id),
         )
         body = _encoder.encode(delivery)
-        await self._publish(body, queue, message_type="delivery", message_id=name)
+        await self._publish(body, queue, type="delivery", message_id=name)
 
     async def send_response(self, request: ReceivedMessage, event: AmqpEvent) -> None:
         """Send the response to a request.
@@ -103,35 +104,25 @@ class SystemPublisher:
         headers: Mapping[str, Any],
     ) -> None:
         self._watch(request, str(kind), body)
+        message = build_message(
+            body,
+            content_type=content_type,
+            delivery_mode=DeliveryMode.NOT_PERSISTENT,
+            type=str(kind),
+            correlation_id=request.name,
+            headers=dict(headers),
+        )
         with suppress(*CONNECTION_ERRORS, TimeoutError):
-            await self._channel.basic_publish(
-                body,
-                routing_key=request.reply_to or "",
-                properties=commands.Basic.Properties(
-                    content_type=content_type,
-                    message_type=str(kind),
-                    correlation_id=request.name,
-                    headers=dict(headers),
-                ),
-                timeout=self._timeout_s,
-                wait=False,
+            exchange = await self._channel.get_exchange("", ensure=False)
+            await exchange.publish(
+                message, request.reply_to or "", mandatory=False, timeout=self._timeout_s
             )
 
     async def _publish(self, body: bytes, routing_key: str, **properties: Any) -> None:
+        message = build_message(body, delivery_mode=PERSISTENT_DELIVERY_MODE, **properties)
         try:
-            await self._channel.basic_publish(
-                body,
-                exchange=OUT_EXCHANGE,
-                routing_key=routing_key,
-                properties=commands.Basic.Properties(
-                    content_type=JSON_CONTENT_TYPE,
-                    delivery_mode=PERSISTENT_DELIVERY_MODE,
-                    **properties,
-                ),
-                mandatory=True,
-                timeout=self._timeout_s,
-                wait=False,
-            )
+            exchange = await self._channel.get_exchange(OUT_EXCHANGE, ensure=False)
+            await exchange.publish(message, routing_key, mandatory=True, timeout=self._timeout_s)
         except (*CONNECTION_ERRORS, TimeoutError) as error:
             reason = str(error) or type(error).__name__
             raise PublishUnconfirmedError(routing_key=routing_key, reason=reason) from error

@@ -11,8 +11,8 @@ from typing import Final
 from uuid import UUID
 
 import msgspec
-from aiormq.abc import AbstractChannel
 
+from axis.broker.compatibility import AnyChannel, adopt_channel
 from axis.broker.notices import IntakeNotice
 from axis.broker.publisher import NoticePublisher
 from axis.broker.topology import PARKING_EXCHANGE
@@ -38,9 +38,9 @@ _encoder: Final = msgspec.json.Encoder()
 _decoder: Final = msgspec.json.Decoder(prepare_struct_type(PendingSubmission))
 
 
-async def declare_pending_queue(channel: AbstractChannel) -> None:
+async def declare_pending_queue(channel: AnyChannel) -> None:
     """Declare the pending submissions queue if it does not exist."""
-    await channel.queue_declare(
+    await adopt_channel(channel).declare_queue(
         PENDING_QUEUE,
         durable=True,
         arguments={

@@ -6,8 +6,6 @@ import asyncio
 import logging
 from collections.abc import Awaitable, Callable, Coroutine
 
-from aiormq.abc import AbstractConnection
-
 from adapters.amqp.context import HubBatchExecutors, HubContext
 from adapters.amqp.forwarder import NoticeForwarder
 from adapters.amqp.inbox import HubQueueConsumer, ReceivedMessage
@@ -16,6 +14,7 @@ from adapters.amqp.outbox import SystemPublisher
 from adapters.amqp.requests import AmqpRequestHandler
 from adapters.amqp.submissions import API_NAME, AmqpSubmissionHandler, IntakeResources
 from adapters.amqp.topology import declare_account_topology
+from axis.broker.compatibility import AnyConnection
 from axis.broker.connection import open_channel, open_connection
 from axis.broker.errors import BusUnavailableError
 from axis.broker.outage import add_jitter, sleep_unless_stopped
@@ -41,7 +40,7 @@ class SystemSession:
         context: HubContext,
         intake: IntakeResources,
         executors: HubBatchExecutors,
-        inner: AbstractConnection,
+        inner: AnyConnection,
     ) -> None:
         self.system_id = system_id
         self.outbox: SystemPublisher | None = None  #: None while the system is not served

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import Final
 
-from aiormq.abc import AbstractChannel
+from aio_pika.abc import AbstractChannel, AbstractQueue
 
 from adapters.amqp.names import (
     EVENT_ROUTING_KEY,
@@ -20,6 +20,7 @@ from adapters.amqp.names import (
     get_deliveries_queue,
     get_request_routing_key,
 )
+from axis.broker.compatibility import AnyChannel, adopt_channel
 from axis.broker.connection import open_channel, open_connection
 from axis.delivery.lanes import PriorityLane
 
@@ -31,37 +32,37 @@ MAX_QUEUED_EVENTS: Final = 200_000
 MAX_QUEUED_DELIVERIES: Final = 10_000
 
 
-async def declare_account_topology(channel: AbstractChannel) -> None:
+async def declare_account_topology(channel: AnyChannel) -> None:
     """Declare a system's exchanges and queues if they do not exist.
 
     All queues are bounded and reject publishes when full. A system that sends more than the axis
     accepts sees this in its publisher confirms. A system that consumes nothing fills only its own
     queues.
     """
-    await channel.exchange_declare(IN_EXCHANGE, exchange_type="topic", durable=True)
-    await channel.exchange_declare(OUT_EXCHANGE, exchange_type="direct", durable=True)
-    await channel.exchange_declare(PARKING_EXCHANGE, exchange_type="fanout", durable=True)
-    await channel.queue_declare(
+    channel = adopt_channel(channel)
+    await channel.declare_exchange(IN_EXCHANGE, "topic", durable=True)
+    await channel.declare_exchange(OUT_EXCHANGE, "direct", durable=True)
+    await channel.declare_exchange(PARKING_EXCHANGE, "fanout", durable=True)
+    queue = await channel.declare_queue(
         PARKED_QUEUE,
         durable=True,
         arguments={"x-queue-type": "quorum", **_build_length_arguments(MAX_QUEUED_EVENTS)},
     )
-    await channel.queue_bind(PARKED_QUEUE, PARKING_EXCHANGE)
-    await _declare_queue(
+    await queue.bind(PARKING_EXCHANGE, "")
+    queue = await _declare_queue(
         channel,
         SUBMISSIONS_QUEUE,
         MAX_QUEUED_SUBMISSIONS,
         {"x-max-length-bytes": MAX_SUBMISSIONS_BYTES},
     )
-    await channel.queue_bind(SUBMISSIONS_QUEUE, IN_EXCHANGE, routing_key=SUBMIT_ROUTING_KEY)
-    await _declare_queue(channel, REQUESTS_QUEUE, MAX_QUEUED_SUBMISSIONS)
-    await channel.queue_bind(REQUESTS_QUEUE, IN_EXCHANGE, routing_key=get_request_routing_key("*"))
-    await _declare_queue(channel, EVENTS_QUEUE, MAX_QUEUED_EVENTS)
-    await channel.queue_bind(EVENTS_QUEUE, OUT_EXCHANGE, routing_key=EVENT_ROUTING_KEY)
+    await queue.bind(IN_EXCHANGE, SUBMIT_ROUTING_KEY)
+    queue = await _declare_queue(channel, REQUESTS_QUEUE, MAX_QUEUED_SUBMISSIONS)
+    await queue.bind(IN_EXCHANGE, get_request_routing_key("*"))
+    queue = await _declare_queue(channel, EVENTS_QUEUE, MAX_QUEUED_EVENTS)
+    await queue.bind(OUT_EXCHANGE, EVENT_ROUTING_KEY)
     for lane in PriorityLane:
-        queue = get_deliveries_queue(lane)
-        await _declare_queue(channel, queue, MAX_QUEUED_DELIVERIES)
-        await channel.queue_bind(queue, OUT_EXCHANGE, routing_key=queue)
+        queue = await _declare_queue(channel, get_deliveries_queue(lane), MAX_QUEUED_DELIVERIES)
+        await queue.bind(OUT_EXCHANGE, queue.name)
 
 
 async def declare_queues(amqp_url: str, vhost: str) -> None:
@@ -78,8 +79,8 @@ async def declare_queues(amqp_url: str, vhost: str) -> None:
 
 async def _declare_queue(
     channel: AbstractChannel, name: str, length: int, more: dict[str, int] | None = None
-) -> None:
-    await channel.queue_declare(
+) -> AbstractQueue:
+    return await channel.declare_queue(
         name,
         durable=True,
         arguments={

@@ -11,7 +11,6 @@ from typing import Final
 from uuid import UUID
 
 import msgspec
-from aiormq.channel import Channel
 
 from adapters.amqp.context import HubContext
 from adapters.amqp.inbox import HubQueueConsumer, ReceivedMessage
@@ -25,6 +24,7 @@ from adapters.amqp.pending import (
 )
 from adapters.amqp.schemas import Accepted, AmqpEvent, Refused
 from adapters.amqp.session import run_until_one_ends
+from axis.broker.compatibility import AnyChannel
 from axis.broker.errors import PublishUnconfirmedError
 from axis.broker.publisher import NoticePublisher
 from axis.delivery.values import Package
@@ -71,7 +71,7 @@ class VerdictReporter:
     def __init__(
         self,
         context: HubContext,
-        channel: Channel,
+        channel: AnyChannel,
         publisher: NoticePublisher,
         outbox_of: Callable[[str], SystemPublisher | None],
     ) -> None:

@@ -11,9 +11,7 @@ from collections.abc import Callable
 from contextlib import suppress
 from typing import Final
 
-import aiormq
-from aiormq.abc import DeliveredMessage
-from aiormq.channel import Channel
+from aio_pika.abc import AbstractChannel, AbstractIncomingMessage
 
 from axis.broker.connection import open_channel, open_connection
 from axis.broker.errors import BusUnavailableError, NoticeUnreadableError, UnsafeQueueError
@@ -126,8 +124,8 @@ class BrokerConnection:
             await declare_topology(channel)
             queries = await open_channel(publishing, confirms=False)
             verdicts = await open_channel(listening, confirms=False)
-            queue = await verdicts.queue_declare(exclusive=True, auto_delete=True)
-            await verdicts.basic_consume(queue.queue or "", self._on_message, no_ack=True)
+            queue = await verdicts.declare_queue(exclusive=True, auto_delete=True)
+            await queue.consume(self._on_message, no_ack=True)
             bodies = self._settings.path(self._settings.bodies.path)
             self._backpressure = IntakeBackpressure(
                 queries, bodies, self._settings.intake, ledger=self._ledger
@@ -135,13 +133,11 @@ class BrokerConnection:
             self._publisher = NoticePublisher(
                 channel, window=amqp.publish_window, timeout_s=amqp.publish_timeout_s
             )
-            self._reply_to = queue.queue
+            self._reply_to = queue.name
             self._ready.set()
             await _wait_until_closed(channel, queries, verdicts)
 
-    async def _on_message(self, message: DeliveredMessage) -> None:
-        if not isinstance(message.delivery, aiormq.spec.Basic.Deliver):
-            return
+    async def _on_message(self, message: AbstractIncomingMessage) -> None:
         with suppress(NoticeUnreadableError):
             notice = parse_notice(message.body, queue=self._reply_to or "")
             for each in notice.verdicts if isinstance(notice, VerdictBatchNotice) else [notice]:
@@ -154,6 +150,6 @@ class BrokerConnection:
         )
 
 
-async def _wait_until_closed(*channels: Channel) -> None:
+async def _wait_until_closed(*channels: AbstractChannel) -> None:
     while not any(channel.is_closed for channel in channels):  # noqa: ASYNC110  no event says so
         await asyncio.sleep(CHANNEL_CHECK_INTERVAL_S)

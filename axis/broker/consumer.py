@@ -9,12 +9,11 @@ from contextlib import suppress
 from dataclasses import dataclass
 from weakref import WeakKeyDictionary
 
-import aiormq
-from aiormq.abc import DeliveredMessage
-from aiormq.channel import Channel
+from aio_pika.abc import AbstractIncomingMessage
 
+from axis.broker.compatibility import AnyChannel, adopt_channel
 from axis.broker.connection import CONNECTION_ERRORS
-from axis.broker.errors import BusUnavailableError
+from axis.broker.queues import QueueSubscription
 
 #: How often an idle consumer checks that it is still registered with RabbitMQ.
 WATCH_INTERVAL_S = 5.0
@@ -25,12 +24,8 @@ MAX_BATCHED_REDELIVERIES = 2
 #: How long (s) an acknowledgement may wait for those of later messages.
 MAX_ACK_DELAY_S = 0.1
 
-_prefetch_locks: WeakKeyDictionary[Channel, asyncio.Lock] = WeakKeyDictionary()
-
-
-def _get_prefetch_lock(channel: Channel) -> asyncio.Lock:
-    """Return the lock that serialises changes to a channel's prefetch count."""
-    return _prefetch_locks.setdefault(channel, asyncio.Lock())
+#: The locks that serialise changes to each channel's prefetch count.
+_prefetch_locks: WeakKeyDictionary[object, asyncio.Lock] = WeakKeyDictionary()
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -52,13 +47,15 @@ class BatchConsumer:
     often, and processes suspects alone.
     """
 
-    def __init__(self, channel: Channel, queue: str, *, prefetch: int) -> None:
-        self._channel = channel
+    def __init__(self, channel: AnyChannel, queue: str, *, prefetch: int) -> None:
+        self._channel = adopt_channel(channel)
+        self._prefetch_lock = _prefetch_locks.setdefault(channel, asyncio.Lock())
         self._queue = queue
         self._prefetch = prefetch
         self._inbox: deque[ConsumedMessage] = deque()
         self._wakeup = asyncio.Event()  #: set when a message arrives or the caller stops
-        self._tag: str | None = None
+        self._subscription: QueueSubscription | None = None
+        self._unacknowledged: dict[int, AbstractIncomingMessage] = {}  #: by delivery tag
         self._current_prefetch = 0  #: current prefetch
         #: possible poison messages, processed alone after all others
         self._suspects: deque[ConsumedMessage] = deque()
@@ -74,16 +71,16 @@ class BatchConsumer:
         """Restart the consumer with a new prefetch count, keeping unacknowledged messages."""
         await self._cancel()
         # RabbitMQ applies the channel's latest basic.qos to each new consumer.
-        async with _get_prefetch_lock(self._channel):
-            await self._channel.basic_qos(prefetch_count=prefetch)
-            response = await self._channel.basic_consume(self._queue, self._receive)
-        self._tag, self._current_prefetch = response.consumer_tag, prefetch
+        subscription = QueueSubscription(self._channel, self._queue)
+        async with self._prefetch_lock:
+            await self._channel.set_qos(prefetch_count=prefetch)
+            await subscription.start(self._receive)
+        self._subscription, self._current_prefetch = subscription, prefetch
 
     async def _cancel(self) -> None:
-        if self._tag is not None:
-            self._check_alive()
-            tag, self._tag = self._tag, None
-            await self._channel.basic_cancel(tag)
+        subscription, self._subscription = self._subscription, None
+        if subscription is not None:
+            await subscription.cancel()
 
     async def iter_batches(
         self, *, size: int, gather_s: float, stop: asyncio.Event
@@ -126,7 +123,7 @@ class BatchConsumer:
         clock = asyncio.get_running_loop().time
         requested_at, was_lone = clock(), True
         while not stop.is_set():
-            if self._tag is None and not self._inbox:
+            if self._subscription is None and not self._inbox:
                 while self._suspects and not stop.is_set():
                     yield [self._suspects.popleft()]
                 await self._consume(1)
@@ -140,13 +137,13 @@ class BatchConsumer:
                 else:
                     await self._postpone(first)
                 continue
-            if self._current_prefetch < self._prefetch and self._tag is not None:
+            if self._current_prefetch < self._prefetch and self._subscription is not None:
                 await self._consume(self._prefetch)
             batch = [first]
             until = clock() + (0.0 if is_lone else gather_s)
             while len(batch) < size:
                 left = until - clock()
-                if not self._inbox and (left <= 0 or self._tag is None):
+                if not self._inbox and (left <= 0 or self._subscription is None):
                     break
                 more = await self._get_next_message(max(left, 0), stop)
                 if more is None:
@@ -184,7 +181,7 @@ class BatchConsumer:
 
         Messages may be acknowledged in any order.
         """
-        await self._channel.basic_ack(taken.delivery_tag)
+        await self._unacknowledged.pop(taken.delivery_tag).ack()
 
     async def acknowledge(
         self,
@@ -201,25 +198,29 @@ class BatchConsumer:
         """
         requeued = {message.delivery_tag for message in failed}
         for tag in sorted(requeued):
-            await self._channel.basic_reject(tag, requeue=True)
+            await self._unacknowledged.pop(tag).reject(requeue=True)
         done = [message.delivery_tag for message in batch if message.delivery_tag not in requeued]
         self._postponed_tags.difference_update(requeued, done)
         if done and self._postponed_tags and min(self._postponed_tags) < done[-1]:
             for tag in done:  # multiple=True would acknowledge the postponed suspects too
-                await self._channel.basic_ack(tag)
+                await self._unacknowledged.pop(tag).ack()
         elif may_wait and len(self._delayed_tags) + len(done) < self._current_prefetch // 2:
             self._delayed_tags += done
             self._flusher = self._flusher or asyncio.create_task(self._flush_later())
         elif done:
-            self._delayed_tags.clear()  # this includes them, and RabbitMQ refuses a repetition
-            await self._channel.basic_ack(done[-1], multiple=True)
+            await self._acknowledge_with_delayed(done)
+
+    async def _acknowledge_with_delayed(self, tags: Sequence[int]) -> None:
+        """Acknowledge these messages and the delayed ones with one frame."""
+        tags, self._delayed_tags = [*self._delayed_tags, *tags], []
+        messages = [self._unacknowledged.pop(tag) for tag in tags]
+        await messages[-1].ack(multiple=True)
 
     async def flush(self) -> None:
         """Send the delayed acknowledgements. If that fails, their messages are redelivered."""
-        tags, self._delayed_tags = self._delayed_tags, []
-        if tags:
+        if self._delayed_tags:
             with suppress(*CONNECTION_ERRORS):
-                await self._channel.basic_ack(tags[-1], multiple=True)
+                await self._acknowledge_with_delayed(())
 
     async def _flush_later(self) -> None:
         await asyncio.sleep(MAX_ACK_DELAY_S)
@@ -232,7 +233,7 @@ class BatchConsumer:
         The message is not retried automatically.
         """
         self._postponed_tags.discard(taken.delivery_tag)
-        await self._channel.basic_reject(taken.delivery_tag, requeue=False)
+        await self._unacknowledged.pop(taken.delivery_tag).reject(requeue=False)
 
     async def _get_next_message(
         self, timeout_s: float | None, stop: asyncio.Event
@@ -248,31 +249,19 @@ class BatchConsumer:
                         await self._wakeup.wait()
         if self._inbox:
             return self._inbox.popleft()
-        self._check_alive()
+        if self._subscription is not None:
+            self._subscription.check_alive()
         return None
 
-    def _check_alive(self) -> None:
-        if self._channel.is_closed or self._tag not in self._channel.consumers:
-            raise BusUnavailableError(
-                reason=f"the consumer for queue {self._queue} is no longer active"
-            )
-
-    async def _receive(self, message: DeliveredMessage) -> None:
-        deliver = message.delivery
-        if not isinstance(deliver, aiormq.spec.Basic.Deliver):
-            return
+    async def _receive(self, message: AbstractIncomingMessage) -> None:
+        tag, tries = message.delivery_tag or 0, message.headers.get("x-delivery-count")
+        self._unacknowledged[tag] = message
         self._inbox.append(
             ConsumedMessage(
                 body=message.body,
-                delivery_tag=deliver.delivery_tag or 0,
-                redelivered=bool(deliver.redelivered),
-                tries=_get_delivery_count(message),
+                delivery_tag=tag,
+                redelivered=bool(message.redelivered),
+                tries=tries if isinstance(tries, int) else 0,
             )
         )
         self._wakeup.set()
-
-
-def _get_delivery_count(message: DeliveredMessage) -> int:
-    headers = message.header.properties.headers or {}
-    count = headers.get("x-delivery-count", 0)
-    return count if isinstance(count, int) else 0

@@ -1,12 +1,9 @@
-"""Publish notices to RabbitMQ in bulk, and report which of them were confirmed.
+"""Publish notices to RabbitMQ, and report which of them were confirmed.
 
 Measured on RabbitMQ 3.10: an unroutable notice is confirmed like any other unless it is published
 as ``mandatory``, and a memory or disk alarm makes a publish hang without an error. Confirmed
 publishing therefore always uses ``mandatory`` and a timeout. Confirms are awaited for a window of
-messages instead of one by one.
-
-The library's own publish takes 170–270 µs of processor time for each notice, most of it for tasks,
-timeouts and frames that are built field by field. Here a whole window is one write and one wait.
+messages instead of one by one. aio-pika publishes all but the large windows.
 """
 
 from __future__ import annotations
@@ -14,19 +11,18 @@ from __future__ import annotations
 import asyncio
 from collections.abc import Iterable, Sequence
 from contextlib import suppress
-from random import getrandbits
-from typing import Any, Final, cast
+from typing import Any, Final
 
-from aiormq.abc import ChannelFrame
-from aiormq.channel import Channel
+from aio_pika import DeliveryMode, Message
+from aio_pika.abc import AbstractChannel
 
-from axis.broker.confirms import ConfirmWindow
+from axis.broker.bulk import find_publish_failure, publish_in_bulk
+from axis.broker.compatibility import AnyChannel, adopt_channel
 from axis.broker.connection import CONNECTION_ERRORS
 from axis.broker.errors import PublishUnconfirmedError
-from axis.broker.frames import ID_DIGITS, iter_notice_frames
 
-#: Placeholder id for messages that RabbitMQ never returns, and that need no matching.
-_NO_ID: Final = "0" * ID_DIGITS
+#: A window with at least this many notices is written by :mod:`axis.broker.bulk`.
+MIN_BULK_NOTICES: Final = 16
 
 #: A message to publish: exchange (empty for the default one), routing key, JSON body.
 OutgoingMessage = tuple[str, str, bytes]
@@ -42,11 +38,11 @@ class NoticePublisher:
 
     def __init__(
         self,
-        channel: Channel,
+        channel: AnyChannel,
         *,
         window: int,
         timeout_s: float,
-        telling: Channel | None = None,
+        telling: AnyChannel | None = None,
     ) -> None:
         """Create a publisher.
 
@@ -56,10 +52,11 @@ class NoticePublisher:
             timeout_s: how long RabbitMQ has to confirm a window.
             telling: a channel without publisher confirms, for :meth:`publish_unconfirmed`.
         """
-        self._channel = channel
+        self._channel = adopt_channel(channel)
         self._window = window
         self._timeout_s = timeout_s
-        self._unconfirmed_channel = telling
+        self._unconfirmed_channel = None if telling is None else adopt_channel(telling)
+        self._unconfirmed: set[asyncio.Task[None]] = set()
         self._gathering: dict[tuple[str, str], _GatheredWindow] = {}
 
     @property
@@ -70,8 +67,8 @@ class NoticePublisher:
     async def publish(self, body: bytes, *, routing_key: str, exchange: str = "") -> None:
         """Publish one persistent notice and wait for RabbitMQ to confirm it.
 
-        Concurrent calls for one queue share a write. Otherwise they would queue for the channel's
-        lock, which admits only one of them in each turn of a busy event loop.
+        Concurrent calls for one queue share a window, so that a burst is written at once. aio-pika
+        writes at most one message in each turn of a busy event loop.
 
         Raises:
             PublishUnconfirmedError: refused, returned as unroutable, or not confirmed in time.
@@ -111,80 +108,55 @@ class NoticePublisher:
 
         Their consumers also read the database, so a lost notice only delays them.
         """
-        channel = self._unconfirmed_channel
-        if channel is None or channel.is_closed:
-            return
-        payload = b"".join(
-            frame
-            for exchange, key, body in notices
-            for frame in iter_notice_frames(
-                channel.number,
-                exchange,
-                key,
-                _NO_ID,
-                body,
-                largest=channel.max_content_size,
-                mandatory=False,
-            )
-        )
-        if payload:
-            with suppress(asyncio.QueueFull):
-                channel.write_queue.put_nowait(ChannelFrame(payload, should_close=False))
+        channel, messages = self._unconfirmed_channel, list(notices)
+        if channel is not None and messages and len(self._unconfirmed) < self._window:
+            task = asyncio.create_task(self._publish_without_confirms(channel, messages))
+            self._unconfirmed.add(task)
+            task.add_done_callback(self._unconfirmed.discard)
+
+    async def _publish_without_confirms(
+        self, channel: AbstractChannel, messages: Sequence[OutgoingMessage]
+    ) -> None:
+        with suppress(*CONNECTION_ERRORS, TimeoutError):
+            for message in messages:
+                await self._publish_one(channel, message, mandatory=False)
 
     async def _publish(
         self, messages: Sequence[OutgoingMessage]
     ) -> list[PublishUnconfirmedError | None]:
-        """Publish one batch of notices and wait for RabbitMQ to confirm them all.
-
-        The batch must not exceed the confirm window.
-        """
-        channel = self._channel
-        window = ConfirmWindow(len(messages))
-        ids = [f"{getrandbits(128):0{ID_DIGITS}x}" for _ in messages]
-        try:
-            async with asyncio.timeout(self._timeout_s):
-                # The lock keeps delivery tags and writes in the same order, including the library's
-                # own.
-                async with channel.lock:
-                    window.ends = channel.create_future()
-                    await self._write(messages, ids, window)
-                await window.ends
-        except (*CONNECTION_ERRORS, TimeoutError) as error:
-            window.fail_pending(error)
-        finally:
-            window.fail_pending(asyncio.CancelledError())
-            for message_id in ids:
-                channel.message_id_delivery_tag.pop(message_id, None)
+        """Publish one window of notices and wait for RabbitMQ to confirm them all."""
+        if len(messages) >= MIN_BULK_NOTICES:
+            failures = await publish_in_bulk(self._channel, messages, timeout_s=self._timeout_s)
+        else:
+            # The tasks start in this order, and the channel writes their messages in that order.
+            results = await asyncio.gather(
+                *(self._publish_one(self._channel, each, mandatory=True) for each in messages),
+                return_exceptions=True,
+            )
+            failures = [find_publish_failure(result) for result in results]
         return [
             None if failure is None else _build_unconfirmed_error(message[1], failure)
-            for message, failure in zip(messages, window.failures, strict=True)
+            for message, failure in zip(messages, failures, strict=True)
         ]
 
-    async def _write(
-        self, messages: Sequence[OutgoingMessage], ids: Sequence[str], window: ConfirmWindow
-    ) -> None:
-        channel = self._channel
-        payload = b"".join(
-            frame
-            for (exchange, key, body), message_id in zip(messages, ids, strict=True)
-            for frame in iter_notice_frames(
-                channel.number, exchange, key, message_id, body, largest=channel.max_content_size
-            )
+    async def _publish_one(
+        self, channel: AbstractChannel, message: OutgoingMessage, *, mandatory: bool
+    ) -> object:
+        name, routing_key, body = message
+        exchange = await channel.get_exchange(name, ensure=False)
+        return await exchange.publish(
+            build_message(body), routing_key, mandatory=mandatory, timeout=self._timeout_s
         )
-        confirms = cast("dict[int, Any]", channel.confirmations)
-        first = channel.delivery_tag + 1
-        tags = range(first, first + len(ids))
-        confirms.update(zip(tags, window.slots, strict=True))
-        channel.message_id_delivery_tag.update(zip(ids, tags, strict=True))
-        channel.delivery_tag += len(ids)
-        try:
-            await channel.write_queue.put(ChannelFrame(payload, should_close=False))
-        except BaseException:
-            # Nothing was written, so RabbitMQ's delivery tag did not advance. Roll ours back.
-            channel.delivery_tag -= len(ids)
-            for tag in tags:
-                confirms.pop(tag, None)
-            raise
+
+
+def build_message(body: bytes, **properties: Any) -> Message:
+    """Return a message, which is persistent JSON unless ``properties`` say otherwise."""
+    properties.setdefault("content_type", "application/json")
+    properties.setdefault("delivery_mode", DeliveryMode.PERSISTENT)
+    message = Message(body, **properties)
+    # aio-pika sets 0, which a quorum queue can rank below the messages without a priority.
+    message.priority = None
+    return message
 
 
 def _build_unconfirmed_error(routing_key: str, failure: BaseException) -> PublishUnconfirmedError:

@@ -12,9 +12,10 @@ from collections.abc import Iterable, Iterator, Mapping
 from contextlib import contextmanager
 from typing import Final
 
-from aiormq.abc import AbstractChannel
-from aiormq.exceptions import ChannelPreconditionFailed
+from aio_pika.abc import AbstractQueue
+from aio_pika.exceptions import ChannelPreconditionFailed
 
+from axis.broker.compatibility import AnyChannel, adopt_channel
 from axis.broker.errors import UnsafeQueueError
 from axis.delivery.lanes import PriorityLane
 
@@ -94,7 +95,7 @@ SYSTEM_QUEUE_ARGUMENTS: Final[Mapping[str, str | int]] = {
 PARKING_ARGUMENTS: Final[Mapping[str, str | int]] = {"x-queue-type": "quorum"}
 
 
-async def declare_topology(channel: AbstractChannel) -> None:
+async def declare_topology(channel: AnyChannel) -> None:
     """Declare the exchanges and queues that every installation needs.
 
     This function is idempotent.
@@ -102,12 +103,13 @@ async def declare_topology(channel: AbstractChannel) -> None:
     Raises:
         UnsafeQueueError: a queue or exchange exists with properties that could lose notices.
     """
+    channel = adopt_channel(channel)
     with _translate_declare_error("an exchange"):
-        await channel.exchange_declare(PARKING_EXCHANGE, exchange_type="fanout", durable=True)
-        await channel.exchange_declare(UNROUTED_EXCHANGE, exchange_type="fanout", durable=True)
-        await channel.exchange_declare(
+        await channel.declare_exchange(PARKING_EXCHANGE, "fanout", durable=True)
+        await channel.declare_exchange(UNROUTED_EXCHANGE, "fanout", durable=True)
+        await channel.declare_exchange(
             DELIVERY_EXCHANGE,
-            exchange_type="direct",
+            "direct",
             durable=True,
             arguments={"alternate-exchange": UNROUTED_EXCHANGE},
         )
@@ -115,15 +117,15 @@ async def declare_topology(channel: AbstractChannel) -> None:
         (PARKED_QUEUE, PARKING_EXCHANGE),
         (UNROUTED_QUEUE, UNROUTED_EXCHANGE),
     ):
-        await declare_queue(channel, queue, PARKING_ARGUMENTS)
-        await channel.queue_bind(queue, exchange)
+        declared = await declare_queue(channel, queue, PARKING_ARGUMENTS)
+        await declared.bind(exchange, routing_key="")
     for lane in PriorityLane:
         await declare_queue(channel, get_intake_queue(lane), INTAKE_ARGUMENTS)
     for queue, arguments in DELAY_QUEUES.items():
         await declare_queue(channel, queue, arguments)
 
 
-async def declare_system_queues(channel: AbstractChannel, system_ids: Iterable[str]) -> None:
+async def declare_system_queues(channel: AnyChannel, system_ids: Iterable[str]) -> None:
     """Declare one RabbitMQ delivery queue per priority lane for each given system.
 
     Raises:
@@ -132,20 +134,22 @@ async def declare_system_queues(channel: AbstractChannel, system_ids: Iterable[s
     for system_id in system_ids:
         for lane in PriorityLane:
             queue = get_system_queue(system_id, lane)
-            await declare_queue(channel, queue, SYSTEM_QUEUE_ARGUMENTS)
-            await channel.queue_bind(queue, DELIVERY_EXCHANGE, routing_key=queue)
+            declared = await declare_queue(channel, queue, SYSTEM_QUEUE_ARGUMENTS)
+            await declared.bind(DELIVERY_EXCHANGE, routing_key=queue)
 
 
 async def declare_queue(
-    channel: AbstractChannel, queue: str, arguments: Mapping[str, str | int]
-) -> None:
-    """Declare a durable queue if it does not exist yet.
+    channel: AnyChannel, queue: str, arguments: Mapping[str, str | int]
+) -> AbstractQueue:
+    """Declare a durable queue if it does not exist yet, and return it.
 
     Raises:
         UnsafeQueueError: it exists with other properties; RabbitMQ has then closed the channel.
     """
     with _translate_declare_error(queue):
-        await channel.queue_declare(queue, durable=True, arguments=dict(arguments))
+        return await adopt_channel(channel).declare_queue(
+            queue, durable=True, arguments=dict(arguments)
+        )
 
 
 @contextmanager

@@ -5,14 +5,16 @@ from __future__ import annotations
 import asyncio
 import random
 from collections.abc import AsyncIterator
-from contextlib import asynccontextmanager, suppress
+from contextlib import AsyncExitStack, asynccontextmanager, suppress
 from datetime import UTC, datetime
 from uuid import UUID
 
+import aio_pika
+import aiormq
 import msgspec
 import pytest
+from aio_pika import Channel
 from aiormq.abc import ChannelFrame
-from aiormq.channel import Channel
 
 from axis.broker.connection import open_channel, open_connection
 from axis.broker.consumer import BatchConsumer, ConsumedMessage
@@ -25,7 +27,7 @@ from axis.broker.notices import (
     encode_result,
     parse_notice,
 )
-from axis.broker.publisher import NoticePublisher
+from axis.broker.publisher import MIN_BULK_NOTICES, NoticePublisher
 from axis.broker.topology import (
     DELIVERY_EXCHANGE,
     INTAKE_QUEUE,
@@ -64,8 +66,7 @@ async def take(
 
 
 async def depth(channel: Channel, queue: str) -> int:
-    answer = await channel.queue_declare(queue, passive=True)
-    return answer.message_count or 0
+    return (await channel.declare_queue(queue, passive=True)).declaration_result.message_count
 
 
 async def until_depth(channel: Channel, queue: str, expected: int) -> None:
@@ -76,6 +77,10 @@ async def until_depth(channel: Channel, queue: str, expected: int) -> None:
 
 def publisher(channel: Channel, timeout_s: float = 10.0) -> NoticePublisher:
     return NoticePublisher(channel, window=50, timeout_s=timeout_s)
+
+
+#: Numbers of notices that aio-pika and the bulk writer publish.
+both_writers = pytest.mark.parametrize("count", [MIN_BULK_NOTICES - 2, MIN_BULK_NOTICES + 2])
 
 
 async def test_many_notices_are_confirmed_and_taken_in_order(amqp_url: str) -> None:
@@ -131,7 +136,7 @@ async def test_concurrent_publishes_share_a_write_and_keep_their_own_results(amq
     async with channels(amqp_url) as (publishing, consuming):
         sender, writes, put = publisher(publishing), [], publishing.write_queue.put
         publishing.write_queue.put = lambda frame: writes.append(frame) or put(frame)
-        queues = [INTAKE_QUEUE if number % 3 else "missing" for number in range(30)]
+        queues = [INTAKE_QUEUE if number % 3 else "missing" for number in range(60)]
         calls = [
             asyncio.create_task(sender.publish(b"%d" % number, routing_key=queue))
             for number, queue in enumerate(queues)
@@ -143,9 +148,9 @@ async def test_concurrent_publishes_share_a_write_and_keep_their_own_results(amq
         assert [isinstance(result, PublishUnconfirmedError) for result in results] == [
             queue == "missing" for queue in queues
         ]
-        _, batches = await take(consuming, INTAKE_QUEUE, 20)
+        _, batches = await take(consuming, INTAKE_QUEUE, 40)
         bodies = [int(taken.body) for batch in batches for taken in batch]
-        assert bodies == [number for number in range(30) if number % 3]
+        assert bodies == [number for number in range(60) if number % 3]
 
 
 @pytest.mark.parametrize("seed", range(3))
@@ -403,28 +408,74 @@ def test_what_is_no_notice_is_named_so(body: bytes) -> None:
     assert caught.value.code == "bus.notice-unreadable"
 
 
-async def test_notices_that_were_never_written_do_not_disturb_those_after_them(
-    amqp_url: str,
-) -> None:
+@both_writers
+async def test_unwritten_notices_do_not_disturb_later_ones(amqp_url: str, count: int) -> None:
     async with channels(amqp_url) as (publishing, _):
         while not publishing.write_queue.full():
             publishing.write_queue.put_nowait(ChannelFrame(b"", should_close=False))
         hasty = publisher(publishing, timeout_s=0)
-        kept_back = await hasty.publish_all([("", INTAKE_QUEUE, b"x")] * 3)
-        assert all(kept_back)
-        after = [("", INTAKE_QUEUE, b"after")] * 10
-        assert await publisher(publishing, timeout_s=5).publish_all(after) == [None] * 10
+        assert all(await hasty.publish_all([("", INTAKE_QUEUE, b"x")] * count))
+        after = [("", INTAKE_QUEUE, b"after")] * 60
+        assert await publisher(publishing).publish_all(after) == [None] * 60
 
 
-async def test_of_many_notices_each_has_its_own_answer(amqp_url: str) -> None:
-    async with channels(amqp_url) as (publishing, _):
-        letters = [("", INTAKE_QUEUE, b"x"), ("", "nobody", b"x")] * 70
-        answers = await publisher(publishing).publish_all(letters)
-        assert [answer is None for answer in answers] == [True, False] * 70
+@both_writers
+@pytest.mark.parametrize("library", ["axis", "aio-pika", "aiormq"])
+async def test_each_notice_has_its_own_result(amqp_url: str, count: int, library: str) -> None:
+    async with channels(amqp_url) as (ours, _), AsyncExitStack() as stack:
+        channel = ours
+        if library != "axis":  # aio-pika's own default returns unroutable messages without an error
+            connection = await (aiormq if library == "aiormq" else aio_pika).connect(amqp_url)
+            stack.push_async_callback(connection.close)
+            channel = await connection.channel()
+        letters = [("", INTAKE_QUEUE, b"x"), ("", "nobody", b"x")] * (count // 2)
+        answers = await publisher(channel).publish_all(letters)
+        assert [answer is None for answer in answers] == [True, False] * (count // 2)
 
 
-async def test_a_channel_that_is_gone_answers_for_every_notice(amqp_url: str) -> None:
+@both_writers
+async def test_a_closed_channel_fails_every_notice(amqp_url: str, count: int) -> None:
     async with channels(amqp_url) as (publishing, _):
         await publishing.close()
-        answers = await publisher(publishing).publish_all([("", INTAKE_QUEUE, b"x")] * 120)
-        assert [answer and answer.code for answer in answers] == ["bus.publish-unconfirmed"] * 120
+        answers = await publisher(publishing).publish_all([("", INTAKE_QUEUE, b"x")] * count)
+        assert [answer and answer.code for answer in answers] == ["bus.publish-unconfirmed"] * count
+
+
+async def test_both_writers_share_a_channel_and_send_the_same_properties(amqp_url: str) -> None:
+    async with channels(amqp_url) as (publishing, consuming):
+        sizes = random.Random(1).choices([1, 3, MIN_BULK_NOTICES, 40], k=12)
+        sent = [[b"%d %d" % (call, n) for n in range(size)] for call, size in enumerate(sizes)]
+        calls = [[("", INTAKE_QUEUE, body) for body in bodies] for bodies in sent]
+        results = await asyncio.gather(*map(publisher(publishing).publish_all, calls))
+        assert results == [[None] * size for size in sizes]
+        queue = await consuming.get_queue(INTAKE_QUEUE)
+        got = [await queue.get(timeout=None) for _ in range(sum(sizes))]
+        for bodies in sent:
+            assert [message.body for message in got if message.body in bodies] == bodies
+        assert {(message.content_type, message.delivery_mode) for message in got} == {
+            ("application/json", 2)
+        }
+
+
+async def test_programs_for_aiormq_keep_working(amqp_url: str) -> None:
+    async with aiormq.Connection(amqp_url) as theirs, open_connection(amqp_url, name="t") as ours:
+        channel = await theirs.channel()
+        await declare_topology(channel)
+        await declare_system_queues(channel, ["h41"])
+        await publisher(channel).publish_all([("", INTAKE_QUEUE, b"x")] * 3)
+        for connection in (theirs, ours):
+            opened = await open_channel(connection, confirms=False)
+            message = await opened.basic_get(INTAKE_QUEUE)
+            await opened.basic_ack(message.delivery.delivery_tag)
+            assert connection.server_properties["product"] == "RabbitMQ"
+        consumer, (batch,) = await take(await theirs.channel(), INTAKE_QUEUE, 1)
+        await consumer.park(batch[0])
+        await until_depth(opened, PARKED_QUEUE, 1)
+
+
+async def test_a_lost_connection_is_closed_and_opens_no_channel(amqp_url: str) -> None:
+    with pytest.raises(BusUnavailableError):  # noqa: PT012
+        async with open_connection(amqp_url, name="test") as connection, asyncio.timeout(60):
+            await connection.transport.connection.close(ConnectionError())
+            assert connection.is_closed
+            await open_channel(connection, confirms=False)

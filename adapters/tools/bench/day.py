@@ -26,6 +26,7 @@ from adapters.tools.bench.servers import BenchServers, open_bench_installation
 from adapters.tools.bench.traffic_mix import plan_traffic
 from adapters.tools.bench.validity import find_result_problems
 from axis.broker.connection import open_channel, open_connection
+from axis.broker.queues import read_queue_counts
 from axis.broker.topology import INTAKE_QUEUE
 from axis.settings import RelaySettings, Settings
 from axis.store.engine import transaction
@@ -165,8 +166,7 @@ async def wait_for_consumers(settings: Settings, workers: int) -> None:
         channel = await open_channel(connection, confirms=False)
         until = time.monotonic() + START_TIMEOUT_S
         while time.monotonic() < until:
-            seen = await channel.queue_declare(INTAKE_QUEUE, passive=True)
-            if (seen.consumer_count or 0) >= workers:
+            if (await read_queue_counts(channel, INTAKE_QUEUE)).consumers >= workers:
                 return
             await asyncio.sleep(0.1)
     raise TimeoutError("timed out waiting for the relay processes to consume from the intake queue")

@@ -19,7 +19,7 @@ from typing import Any, Final
 from uuid import UUID
 
 import sqlalchemy as sa
-from aiormq.abc import DeliveredMessage
+from aio_pika.abc import AbstractIncomingMessage
 from msgspec.structs import replace
 
 from adapters.tools.bench.country import (
@@ -231,7 +231,7 @@ class _ExpressTraffic:
             publisher = NoticePublisher(channel, window=400, timeout_s=60)
             took = await open_channel(taking, confirms=False)
             queue = get_system_queue(self._system, PriorityLane.EXPRESS)
-            await took.basic_consume(queue, self._receive, no_ack=True)
+            await (await took.get_queue(queue)).consume(self._receive, no_ack=True)
             await _publish_notices(publisher, backlog, PriorityLane.NORMAL)
             receiving = asyncio.create_task(self._process_notices())
             try:
@@ -279,7 +279,7 @@ class _ExpressTraffic:
             query = sa.text("select count(*) from package where coalesce(priority, 0) <> :urgent")
             return int(connection.scalar(query, {"urgent": _EXPRESS_PRIORITY}) or 0)
 
-    async def _receive(self, message: DeliveredMessage) -> None:
+    async def _receive(self, message: AbstractIncomingMessage) -> None:
         notice = parse_notice(message.body, queue=self._system)
         if isinstance(notice, DeliveryNotice):
             self._inbox.put_nowait(notice)

@@ -16,9 +16,8 @@ from functools import partial
 from typing import Final
 from uuid import UUID
 
-import aiormq
 import sqlalchemy as sa
-from aiormq.abc import DeliveredMessage
+from aio_pika.abc import AbstractIncomingMessage
 
 from adapters.tools.bench.packages import DocumentFlow, StoredBenchPackage
 from adapters.tools.bench.percentiles import compute_percentiles_ms
@@ -90,7 +89,7 @@ class BenchOfficeSimulator:
         self._sealer = open_sealer(settings)
         self._backlog = asyncio.Semaphore(backlog)
         self._burst = max(1, min(_PUBLISH_WINDOW, backlog // 4))
-        self._inbox: deque[tuple[str, DeliveredMessage]] = deque()
+        self._inbox: deque[tuple[str, AbstractIncomingMessage]] = deque()
         self._arrived = asyncio.Event()
         self._sent: dict[UUID, float] = {}
         self._left: dict[UUID, int] = {}  #: deliveries of a document that are not confirmed yet
@@ -123,18 +122,18 @@ class BenchOfficeSimulator:
             await declare_system_queues(channel, self._systems)
             publisher = NoticePublisher(channel, window=_PUBLISH_WINDOW, timeout_s=60)
             took = await open_channel(taking, confirms=False)
-            await took.basic_qos(prefetch_count=_PREFETCH_COUNT)
+            await took.set_qos(prefetch_count=_PREFETCH_COUNT)
             for system in self._systems:
                 for lane in PriorityLane:
-                    receive = partial(self._receive, system)
-                    await took.basic_consume(get_system_queue(system, lane), receive)
+                    queue = await took.get_queue(get_system_queue(system, lane), ensure=False)
+                    await queue.consume(partial(self._receive, system))
             began = time.perf_counter()
             feeding = asyncio.create_task(self._send(flows, publisher))
             try:
                 while self.totals.taken < expected:
                     batch = await self._next_batch()
                     answers = await asyncio.to_thread(self._process_batch, batch)
-                    await took.basic_ack(batch[-1][1].delivery_tag or 0, multiple=True)
+                    await batch[-1][1].ack(multiple=True)
                     await self._publish(publisher, answers)
                     if feeding.done():
                         feeding.result()
@@ -181,12 +180,11 @@ class BenchOfficeSimulator:
             if failure is not None:
                 raise failure
 
-    async def _receive(self, system: str, message: DeliveredMessage) -> None:
-        if isinstance(message.delivery, aiormq.spec.Basic.Deliver):
-            self._inbox.append((system, message))
-            self._arrived.set()
+    async def _receive(self, system: str, message: AbstractIncomingMessage) -> None:
+        self._inbox.append((system, message))
+        self._arrived.set()
 
-    async def _next_batch(self) -> list[tuple[str, DeliveredMessage]]:
+    async def _next_batch(self) -> list[tuple[str, AbstractIncomingMessage]]:
         if not self._inbox:
             self._arrived.clear()
             async with asyncio.timeout(STALL_TIMEOUT_S):
@@ -194,7 +192,7 @@ class BenchOfficeSimulator:
         return [self._inbox.popleft() for _ in range(min(len(self._inbox), _BATCH_SIZE))]
 
     def _process_batch(
-        self, batch: Sequence[tuple[str, DeliveredMessage]]
+        self, batch: Sequence[tuple[str, AbstractIncomingMessage]]
     ) -> list[StoredBenchPackage]:
         """Fetch, check and confirm a batch of deliveries, and return the replies to submit.
 

@@ -17,6 +17,7 @@ import sqlalchemy as sa
 from adapters.tools.bench.resource_usage import find_server_pids
 from adapters.tools.servers.postgresql import PrivatePostgreSQL
 from axis.broker.connection import open_channel, open_connection
+from axis.broker.queues import read_queue_counts
 from axis.broker.topology import (
     INTAKE_EXPRESS_QUEUE,
     INTAKE_QUEUE,
@@ -128,9 +129,9 @@ async def _require_unused_queues(url: str) -> None:
         channel = await open_channel(connection, confirms=False)
         await declare_topology(channel)
         for queue in STANDARD_QUEUES:
-            held = await channel.queue_declare(queue, passive=True)
-            if held.message_count or held.consumer_count:
-                raise AxisError("bench.servers-in-use", queue=queue, count=held.message_count)
+            held = await read_queue_counts(channel, queue)
+            if held.messages or held.consumers:
+                raise AxisError("bench.servers-in-use", queue=queue, count=held.messages)
 
 
 async def _delete_queues(url: str, systems: Iterable[str]) -> None:

@@ -19,6 +19,7 @@ from adapters.tools.bench.servers import BenchServers
 from axis.broker.connection import open_channel, open_connection
 from axis.broker.notices import IntakeNotice, encode_notice
 from axis.broker.publisher import NoticePublisher
+from axis.broker.queues import read_queue_counts
 from axis.broker.topology import (
     INTAKE_QUEUE,
     declare_system_queues,
@@ -200,8 +201,8 @@ async def count_records(settings: Settings, engine: sa.Engine, systems: list[str
         channel = await open_channel(opened, confirms=False)
         for system in systems:
             for lane in PriorityLane:
-                answer = await channel.queue_declare(get_system_queue(system, lane), passive=True)
-                notices += answer.message_count or 0
+                counts = await read_queue_counts(channel, get_system_queue(system, lane))
+                notices += counts.messages
     return RecordCounts(
         accepted=accepted,
         refused=refused,

@@ -28,6 +28,7 @@ from adapters.tools.chaos.offices import ChaosOfficeSimulator
 from adapters.tools.chaos.packages import SYSTEM_BY_CODE
 from adapters.tools.chaos.proxy import ProxyMode
 from axis.broker.connection import open_channel, open_connection
+from axis.broker.queues import read_queue_counts, take_message
 from axis.broker.topology import (
     PARKED_QUEUE,
     UNROUTED_QUEUE,
@@ -248,7 +249,7 @@ async def are_all_queues_available(installation: SoakInstallation) -> bool:
             await declare_topology(channel)
             await declare_system_queues(channel, sorted(RECEIVING_SYSTEMS))
             for queue in queues:
-                await channel.basic_get(queue, no_ack=False)
+                await take_message(channel, queue)
     except (AxisError, TimeoutError):
         return False
     return True
@@ -273,9 +274,9 @@ async def count_parked_and_unrouted(installation: ChaosInstallation) -> tuple[in
     """Count the parked notices and the unrouted notices."""
     async with open_connection(installation.settings.amqp.url, name="soak, counts") as connection:
         channel = await open_channel(connection, confirms=False)
-        parked = await channel.queue_declare(PARKED_QUEUE, passive=True)
-        unrouted = await channel.queue_declare(UNROUTED_QUEUE, passive=True)
-        return parked.message_count or 0, unrouted.message_count or 0
+        parked = await read_queue_counts(channel, PARKED_QUEUE)
+        unrouted = await read_queue_counts(channel, UNROUTED_QUEUE)
+        return parked.messages, unrouted.messages
 
 
 def evaluate_run(

@@ -17,6 +17,7 @@ from adapters.tools.ready.recorder import read_requests_since
 from adapters.tools.ready.stage import is_failed_request
 from axis.broker.connection import open_channel, open_connection
 from axis.broker.management import build_management_url
+from axis.broker.queues import read_queue_counts
 from axis.broker.topology import get_amqp_account_name
 from axis.delivery.lanes import PriorityLane
 from axis.directory.values import ReceiveMethod
@@ -132,5 +133,5 @@ async def _has_consumer(axis: PracticeAxis) -> bool:
     )
     async with open_connection(url, name="axis ready") as connection:
         channel = await open_channel(connection, confirms=False)
-        queue = await channel.queue_declare(get_deliveries_queue(PriorityLane.NORMAL), passive=True)
-        return bool(queue.consumer_count)
+        counts = await read_queue_counts(channel, get_deliveries_queue(PriorityLane.NORMAL))
+        return bool(counts.consumers)

@@ -10,15 +10,17 @@ from contextlib import suppress
 from dataclasses import dataclass, field
 from datetime import datetime
 from email.utils import parsedate_to_datetime
-from typing import Any, Final, NamedTuple
+from typing import Any, Final
 
 import sqlalchemy as sa
-from aiormq.abc import AbstractConnection
-from aiormq.exceptions import ChannelNotFoundEntity
+from aio_pika import Message
+from aio_pika.abc import AbstractConnection
+from aio_pika.exceptions import ChannelNotFoundEntity
 
 from axis.broker.connection import CONNECTION_ERRORS, open_channel, open_connection
 from axis.broker.errors import BusUnavailableError, UnsafeQueueError
 from axis.broker.management import ManagementClient, build_management_url, parse_vhost, redact_url
+from axis.broker.queues import QueueCounts, read_queue_counts
 from axis.broker.topology import (
     DELAY_QUEUES,
     INTAKE_ARGUMENTS,
@@ -39,13 +41,6 @@ from axis.store.systems import list_queued_systems
 #: Time to wait for a publisher confirm. RabbitMQ confirms nothing during a resource alarm.
 _CONFIRM_TIMEOUT_S: Final = 1.5
 _MANAGEMENT_TIMEOUT_S: Final = 2.0
-
-
-class QueueCounts(NamedTuple):
-    """The message and consumer counts of an existing queue."""
-
-    messages: int
-    consumers: int
 
 
 @dataclass(slots=True)
@@ -114,7 +109,9 @@ def read_broker_state(
 
 async def _probe_amqp(url: str, broker: BrokerState) -> None:
     async with open_connection(url, name="axis doctor") as connection:
-        properties: Mapping[str, Any] = getattr(connection, "server_properties", {})
+        properties = (
+            connection.transport.connection.server_properties if connection.transport else {}
+        )
         broker.version = str(properties.get("version", "–"))
         broker.cluster = str(properties.get("cluster_name", "–"))
         for queue, arguments in broker.wanted.items():
@@ -130,10 +127,9 @@ async def _probe_queue(
 ) -> None:
     channel = await open_channel(connection, confirms=False)
     try:
-        declared = await channel.queue_declare(queue, passive=True)
+        broker.queues[queue] = await read_queue_counts(channel, queue)
     except ChannelNotFoundEntity:
         return  # The queue is missing. The processes declare it, not this check.
-    broker.queues[queue] = QueueCounts(declared.message_count or 0, declared.consumer_count or 0)
     try:
         await declare_queue(channel, queue, arguments)
     except UnsafeQueueError as error:
@@ -152,7 +148,9 @@ async def _is_accepting_messages(connection: AbstractConnection) -> bool:
     try:
         async with asyncio.timeout(_CONFIRM_TIMEOUT_S):
             for _ in range(2):
-                await channel.basic_publish(b"", routing_key="axis.doctor.nowhere", mandatory=False)
+                await channel.default_exchange.publish(
+                    Message(b""), "axis.doctor.nowhere", mandatory=False
+                )
     except TimeoutError:
         return False
     except CONNECTION_ERRORS as error:

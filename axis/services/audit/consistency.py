@@ -26,6 +26,7 @@ from uuid import UUID
 import sqlalchemy as sa
 
 from axis.broker.connection import open_channel, open_connection
+from axis.broker.queues import read_queue_counts
 from axis.broker.topology import PARKED_QUEUE, UNROUTED_QUEUE, declare_topology
 from axis.ledger.entry import EntrySealer
 from axis.ledger.events import LedgerEvent
@@ -170,11 +171,9 @@ def count_parked_notices(settings: Settings) -> Mapping[str, int]:
         async with open_connection(settings.amqp.url, name="axis audit") as connection:
             channel = await open_channel(connection, confirms=False)
             await declare_topology(channel)
-            parked = await channel.queue_declare(PARKED_QUEUE, passive=True)
-            unrouted = await channel.queue_declare(UNROUTED_QUEUE, passive=True)
             return {
-                "notice-parked": parked.message_count or 0,
-                "notice-unrouted": unrouted.message_count or 0,
+                "notice-parked": (await read_queue_counts(channel, PARKED_QUEUE)).messages,
+                "notice-unrouted": (await read_queue_counts(channel, UNROUTED_QUEUE)).messages,
             }
 
     return asyncio.run(count())

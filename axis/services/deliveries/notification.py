@@ -14,13 +14,14 @@ from collections.abc import Callable, Collection, Sequence
 from dataclasses import dataclass, replace
 from datetime import datetime, timedelta
 
-import aiormq
 import sqlalchemy as sa
-from aiormq.channel import Channel
+from aio_pika.exceptions import DeliveryError
 
+from axis.broker.compatibility import AnyChannel
 from axis.broker.errors import BusUnavailableError, PublishUnconfirmedError
 from axis.broker.notices import encode_notice
 from axis.broker.publisher import NoticePublisher
+from axis.broker.queues import read_queue_counts
 from axis.broker.topology import DELIVERY_EXCHANGE, get_system_queue
 from axis.delivery.backoff import (
     HEALTHY,
@@ -76,7 +77,7 @@ class DeliveryNotifier:
 
     engine: sa.Engine
     publisher: NoticePublisher
-    channel: Channel  #: for querying the length of a queue
+    channel: AnyChannel  #: for querying the length of a queue
     sealer: EntrySealer
     settings: SchedulerSettings
     clock: Callable[[], datetime]
@@ -158,10 +159,7 @@ class DeliveryNotifier:
         The result is empty while the system's queues still contain notifications.
         """
         for lane in PriorityLane:
-            declared = await self.channel.queue_declare(
-                get_system_queue(system_id, lane), passive=True
-            )
-            if declared.message_count:
+            if (await read_queue_counts(self.channel, get_system_queue(system_id, lane))).messages:
                 return []  # the system is slow or offline; its notices are still in the queue
         return await asyncio.to_thread(self._read_unconfirmed, system_id, limit)
 
@@ -294,4 +292,4 @@ def _apply_event_to_all(
 
 def _is_queue_rejection(error: PublishUnconfirmedError) -> bool:
     """Return whether publishing failed because of a full queue rather than an outage."""
-    return isinstance(error.__cause__, aiormq.exceptions.DeliveryError)
+    return isinstance(error.__cause__, DeliveryError)

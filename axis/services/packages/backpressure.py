@@ -11,10 +11,10 @@ from collections.abc import Callable
 from pathlib import Path
 from typing import Final
 
-from aiormq.channel import Channel
-
 from axis.background import BackgroundCall
+from axis.broker.compatibility import AnyChannel
 from axis.broker.connection import CONNECTION_ERRORS
+from axis.broker.queues import read_queue_counts
 from axis.broker.topology import INTAKE_QUEUE
 from axis.services.packages.errors import IntakeBusyError
 from axis.services.packages.ledger_health import LedgerHealth
@@ -38,7 +38,7 @@ class IntakeBackpressure:
 
     def __init__(
         self,
-        channel: Channel,
+        channel: AnyChannel,
         bodies: Path,
         settings: IntakeSettings,
         *,
@@ -124,5 +124,4 @@ class IntakeBackpressure:
         return counting.result()
 
     async def _fetch_queue_length(self) -> int:
-        response = await self._channel.queue_declare(INTAKE_QUEUE, passive=True)
-        return response.message_count or 0
+        return (await read_queue_counts(self._channel, INTAKE_QUEUE)).messages

@@ -14,14 +14,15 @@ from dataclasses import dataclass
 from datetime import datetime
 from typing import Final
 
-import aiormq
 import sqlalchemy as sa
-from aiormq.channel import Channel
+from aio_pika.abc import AbstractChannel, AbstractIncomingMessage
 
+from axis.broker.compatibility import AnyChannel
 from axis.broker.connection import open_channel, open_connection
 from axis.broker.errors import BusUnavailableError, NoticeUnreadableError
 from axis.broker.notices import DeliveryNotice, IntakeNotice, encode_notice, parse_notice
 from axis.broker.publisher import NoticePublisher
+from axis.broker.queues import read_queue_counts, take_message
 from axis.broker.topology import INTAKE_QUEUE, PARKED_QUEUE, declare_topology
 from axis.services.packages.dossier_calls import build_retry_notices
 from axis.settings import AmqpSettings
@@ -71,14 +72,14 @@ class PackageResubmitter:
         if is_first or is_due or self._rounds % PARKED_CHECK_ROUNDS == 0:
             async with self._open_channel("axis clock: package resubmission") as channel:
                 await self.record_parked(channel)
-                queue = await channel.queue_declare(INTAKE_QUEUE, passive=True)
+                waiting = (await read_queue_counts(channel, INTAKE_QUEUE)).messages
                 packages = await asyncio.to_thread(self._load_pending)
                 published = await self.publish(
                     channel,
                     [
                         package
                         for package in packages
-                        if package.is_due(now) or (is_first and _is_due_at_start(package, queue))
+                        if package.is_due(now) or (is_first and _is_due_at_start(package, waiting))
                     ],
                 )
         self._rounds += 1
@@ -110,13 +111,13 @@ class PackageResubmitter:
             return await self.publish(channel, await asyncio.to_thread(self._load_pending, systems))
 
     @asynccontextmanager
-    async def _open_channel(self, name: str) -> AsyncIterator[Channel]:
+    async def _open_channel(self, name: str) -> AsyncIterator[AbstractChannel]:
         async with open_connection(self.amqp.url, name=name) as connection:
             channel = await open_channel(connection, confirms=True)
             await declare_topology(channel)
             yield channel
 
-    async def publish(self, channel: Channel, packages: Sequence[PendingPackage]) -> int:
+    async def publish(self, channel: AnyChannel, packages: Sequence[PendingPackage]) -> int:
         """Republish packages to the intake queue and return how many RabbitMQ confirmed."""
         publisher = NoticePublisher(
             channel, window=self.amqp.publish_window, timeout_s=self.amqp.publish_timeout_s
@@ -131,23 +132,22 @@ class PackageResubmitter:
         await asyncio.to_thread(self._mark_published, published)
         return len(published)
 
-    async def record_parked(self, channel: Channel) -> None:
+    async def record_parked(self, channel: AnyChannel) -> None:
         """Move packages from the parking queue to the database so that operators can see them.
 
         Delivery notices are dropped, because their deliveries are in the database already. Messages
         that are not notices of the axis stay in the queue.
         """
-        queue = await channel.queue_declare(PARKED_QUEUE, passive=True)
-        if (queue.message_count or 0) <= self._unreadable:
+        parked = (await read_queue_counts(channel, PARKED_QUEUE)).messages
+        if parked <= self._unreadable:
             return
-        tags: list[int] = []
+        last: AbstractIncomingMessage | None = None
         packages: list[IntakeNotice] = []
         unreadable: list[bytes] = []
-        for _ in range(queue.message_count or 0):
-            message = await channel.basic_get(PARKED_QUEUE)
-            if not isinstance(message.delivery, aiormq.spec.Basic.GetOk):
+        for _ in range(parked):
+            if (message := await take_message(channel, PARKED_QUEUE)) is None:
                 break
-            tags.append(message.delivery.delivery_tag or 0)
+            last = message
             try:
                 notice = parse_notice(message.body, queue=PARKED_QUEUE)
             except NoticeUnreadableError:
@@ -166,8 +166,8 @@ class PackageResubmitter:
         results = await publisher.publish_all(("", PARKED_QUEUE, body) for body in unreadable)
         if any(results):
             raise BusUnavailableError(reason="the parking queue is not accepting messages")
-        if tags:
-            await channel.basic_ack(tags[-1], multiple=True)
+        if last is not None:
+            await last.ack(multiple=True)
         self._unreadable = len(unreadable)
 
     def _load_pending(self, systems: Collection[str] | None = None) -> list[PendingPackage]:
@@ -186,7 +186,7 @@ class PackageResubmitter:
             )
 
 
-def _is_due_at_start(package: PendingPackage, intake: aiormq.spec.Queue.DeclareOk) -> bool:
+def _is_due_at_start(package: PendingPackage, waiting: int) -> bool:
     if package.cause is not None:
         return package.times_set_aside < MAX_AUTOMATIC_RETRIES
-    return not intake.message_count
+    return not waiting

@@ -11,7 +11,7 @@ from dataclasses import dataclass
 from datetime import datetime
 
 import sqlalchemy as sa
-from aiormq.abc import AbstractConnection
+from aio_pika.abc import AbstractConnection
 
 from axis.broker.connection import open_channel, open_connection
 from axis.broker.consumer import MAX_BATCHED_REDELIVERIES, BatchConsumer

@@ -7,8 +7,7 @@ from collections.abc import Iterable, Sequence
 from dataclasses import replace
 from types import SimpleNamespace
 
-import aiormq
-from aiormq.exceptions import DeliveryError
+from aio_pika.exceptions import DeliveryError
 
 from adapters.tools.chaos.model.fault_injection import FaultInjector, InjectionPoint, ModelFaultKind
 from axis.broker.consumer import ConsumedMessage
@@ -129,5 +128,5 @@ class InMemoryBroker:
 def _build_unconfirmed_error(key: str, fault: ModelFaultKind) -> PublishUnconfirmedError:
     error = PublishUnconfirmedError(routing_key=key, reason=fault.value)
     if fault is ModelFaultKind.REFUSES:
-        error.__cause__ = DeliveryError(None, aiormq.spec.Basic.Nack())
+        error.__cause__ = DeliveryError(None, None)  # type: ignore[arg-type]
     return error
