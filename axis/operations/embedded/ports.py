@@ -48,3 +48,12 @@ def reserve_port(port: int) -> bool:
         with socket.create_connection(address):
             listener.accept()[0].close()  # The side that closes first enters TIME_WAIT.
     return True
+
+
+def is_port_unused(port: int) -> bool:
+    """Return whether a server that sets ``SO_REUSEADDR`` can listen on a port."""
+    try:
+        socket.create_server(("127.0.0.1", port)).close()
+    except OSError:
+        return False
+    return True

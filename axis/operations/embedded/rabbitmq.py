@@ -29,7 +29,7 @@ from urllib.parse import quote
 from axis.errors import AxisError
 from axis.operations.embedded.errors import NoRabbitMQError, ServerCommandError
 from axis.operations.embedded.lease import ProgramSpec, ServerLease
-from axis.operations.embedded.ports import find_free_ports
+from axis.operations.embedded.ports import find_free_ports, is_port_unused
 from axis.operations.embedded.server import PrivateServer, list_programs
 from axis.trust.file_modes import restrict_to_owner
 
@@ -256,6 +256,9 @@ class PrivateRabbitMQ(PrivateServer):
             cookie.touch(mode=0o600)
             cookie.write_text(secrets.token_hex(20))
         amqp, management, dist, epmd, tls = find_free_ports(5)
+        former = self._state.get("amqp")
+        if former and former not in (management, dist, epmd, tls) and is_port_unused(former):
+            amqp = former  # systems that use the AMQP API keep their address
         self._state = {
             "amqp": amqp,
             "management": management if self._has_management else None,

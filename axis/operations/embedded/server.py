@@ -163,7 +163,7 @@ class PrivateServer(ABC):
     def restart(self) -> None:
         """Restart the server with its existing data.
 
-        The ports may change.
+        The ports may change, but RabbitMQ keeps its AMQP port if that is still free.
         """
         self.stop()
         self.start()

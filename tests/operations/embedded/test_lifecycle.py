@@ -136,7 +136,7 @@ def test_a_virtual_host_survives_a_power_cut_and_a_restart_and_a_stop_leaves_not
 ):
     folder = tmp_path / "rabbitmq"
     with PrivateRabbitMQ(folder) as server:
-        server.add_vhost("kept")
+        url = server.add_vhost("kept")
         server.kill()
         server.start()
         assert server.is_running
@@ -145,7 +145,7 @@ def test_a_virtual_host_survives_a_power_cut_and_a_restart_and_a_stop_leaves_not
         assert not server.is_running
         assert _processes_of(folder) == []
         server.start()
-        asyncio.run(_enter(f"{server.url}kept"))
+        asyncio.run(_enter(url))  # at the same port
 
 
 @pytest.mark.slow
