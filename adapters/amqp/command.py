@@ -93,6 +93,7 @@ def provision(
     import asyncio
 
     from adapters.amqp.management import RabbitManagementClient
+    from adapters.amqp.names import build_account_url
     from adapters.amqp.provision import (
         BrokerAccountSpec,
         apply_steps,
@@ -135,13 +136,14 @@ def provision(
             if not remove:
                 asyncio.run(declare_queues(settings.amqp.url, name))
     shown = password if yes and password_file is None else None
-    _print_plan(steps, name, settings, password=shown, done=yes, as_json=as_json)
+    address = None if remove else build_account_url(settings.amqp.url, name)
+    _print_plan(steps, name, address, password=shown, done=yes, as_json=as_json)
 
 
 def _print_plan(
     steps: Sequence[ProvisioningStep],
     name: str,
-    settings: Settings,
+    address: str | None,
     *,
     password: str | None,
     done: bool,
@@ -151,7 +153,14 @@ def _print_plan(
     changes = sum(step.action != "keep" for step in steps)
     if as_json:
         print_json_object(
-            {"account": name, "done": done, "changes": changes, "steps": rows, "password": password}
+            {
+                "account": name,
+                "done": done,
+                "changes": changes,
+                "steps": rows,
+                "password": password,
+                "address": address,
+            }
         )
         return
     print_rows(rows, as_json=False, columns=("action", "what", "was", "will"))
@@ -161,6 +170,12 @@ def _print_plan(
     print_message(
         "{changes} changes applied to the user and virtual host {name}", changes=changes, name=name
     )
+    if address is not None:
+        print_message(
+            "the system connects to this address; from another machine, use the server's name and "
+            "TLS port:"
+        )
+        click.echo(address)
     if password is not None:
         print_message("save this password now; it will not be shown again:")
         click.echo(password)

@@ -10,6 +10,7 @@ from __future__ import annotations
 from typing import Final
 from urllib.parse import quote, urlsplit, urlunsplit
 
+from axis.broker.connection import split_node_urls
 from axis.delivery.lanes import PriorityLane
 
 IN_EXCHANGE: Final = "axis.in"  #: where a system publishes
@@ -45,3 +46,13 @@ def build_vhost_url(amqp_url: str, vhost: str) -> str:
     """Return a copy of an AMQP URL that points to the given virtual host."""
     parts = urlsplit(amqp_url)
     return urlunsplit(parts._replace(path=f"/{quote(vhost, safe='')}"))
+
+
+def build_account_url(amqp_url: str, account: str) -> str:
+    """Return the URL with which an account connects to the axis's broker, without a password.
+
+    Of a cluster, it names the first node.
+    """
+    parts, name = urlsplit(split_node_urls(amqp_url)[0]), quote(account, safe="")
+    port = "" if parts.port else f":{5671 if parts.scheme == 'amqps' else 5672}"
+    return f"{parts.scheme}://{name}@{parts.netloc.rpartition('@')[2]}{port}/{name}"

@@ -6,26 +6,24 @@ import asyncio
 import time
 from datetime import UTC, datetime
 from typing import Final
-from urllib.parse import unquote, urlsplit
+from urllib.parse import quote, unquote, urlsplit
 
+from adapters.amqp import names
 from adapters.amqp.management import RabbitManagementClient
-from adapters.amqp.names import build_vhost_url, get_deliveries_queue
 from adapters.amqp.provision import BrokerAccountSpec, apply_steps, generate_password, plan_account
 from adapters.amqp.topology import declare_queues
 from adapters.tools.ready.practice import PRACTICE_ACTOR, VENDOR_SYSTEM, PracticeAxis, VendorApi
 from adapters.tools.ready.recorder import read_requests_since
 from adapters.tools.ready.stage import is_failed_request
-from axis.broker.connection import open_channel, open_connection
 from axis.broker.management import build_management_url
-from axis.broker.queues import read_queue_counts
 from axis.broker.topology import get_amqp_account_name
-from axis.delivery.lanes import PriorityLane
 from axis.directory.values import ReceiveMethod
 from axis.errors import AxisError
 from axis.services.installation.key_files import write_key_file
 from axis.services.systems.registry import update_system
 from axis.services.systems.webhooks.endpoints import find_webhook, remove_webhook, set_webhook
 from axis.services.systems.webhooks.keys import encode_public_key_pem, read_webhook_key
+from axis.settings import Settings
 from axis.workers.webhooks.process import send_test_notification
 
 _POLL_INTERVAL_S: Final = 0.2
@@ -88,7 +86,7 @@ async def _check_connection(axis: PracticeAxis, since: float) -> None:
         webhook = await asyncio.to_thread(find_webhook, axis.engine, VENDOR_SYSTEM)
         await send_test_notification(axis.engine, axis.settings, webhook)
     elif axis.api is VendorApi.AMQP:
-        if not await _has_consumer(axis):
+        if not await asyncio.to_thread(_is_connected, axis):
             raise AxisError("ready.no-call", url=build_account_url(axis), last="–")
     else:
         calls = read_requests_since(axis.settings, since)
@@ -100,8 +98,7 @@ async def _check_connection(axis: PracticeAxis, since: float) -> None:
 def build_account_url(axis: PracticeAxis) -> str:
     """Return the AMQP URL for the vendor's system, without the password."""
     name = get_amqp_account_name(VENDOR_SYSTEM, axis.settings.hub.prefix)
-    parts = urlsplit(axis.settings.amqp.url)
-    return f"{parts.scheme}://{name}@{parts.hostname}:{parts.port or 5672}/{name}"
+    return names.build_account_url(axis.settings.amqp.url, name)
 
 
 def _create_account(axis: PracticeAxis) -> None:
@@ -118,20 +115,20 @@ def _create_account(axis: PracticeAxis) -> None:
         axis_user=unquote(urlsplit(settings.amqp.url).username or "guest"),
         password=file.read_text(encoding="ascii"),
     )
-    with RabbitManagementClient(
-        settings.hub.management or build_management_url(settings.amqp.url)
-    ) as management:
+    with _open_management(settings) as management:
         apply_steps(management, plan_account(management, account))
     asyncio.run(declare_queues(settings.amqp.url, account.name))
 
 
-async def _has_consumer(axis: PracticeAxis) -> bool:
-    """Return whether the vendor's system is consuming from its delivery queue."""
-    settings = axis.settings
-    url = build_vhost_url(
-        settings.amqp.url, get_amqp_account_name(VENDOR_SYSTEM, settings.hub.prefix)
+def _is_connected(axis: PracticeAxis) -> bool:
+    """Return whether the vendor's system has a connection, on which it may consume or poll."""
+    name = get_amqp_account_name(VENDOR_SYSTEM, axis.settings.hub.prefix)
+    with _open_management(axis.settings) as management:
+        connections = management.get(f"/vhosts/{quote(name, safe='')}/connections") or ()
+    return any(connection.get("user") == name for connection in connections)
+
+
+def _open_management(settings: Settings) -> RabbitManagementClient:
+    return RabbitManagementClient(
+        settings.hub.management or build_management_url(settings.amqp.url)
     )
-    async with open_connection(url, name="axis ready") as connection:
-        channel = await open_channel(connection, confirms=False)
-        counts = await read_queue_counts(channel, get_deliveries_queue(PriorityLane.NORMAL))
-        return bool(counts.consumers)

@@ -14,7 +14,7 @@ import pytest
 from click.testing import CliRunner, Result
 
 from adapters.amqp.management import RabbitManagementClient
-from adapters.amqp.names import IN_EXCHANGE
+from adapters.amqp.names import IN_EXCHANGE, build_account_url
 from adapters.amqp.provision import SYSTEM_PERMISSIONS, BrokerAccountSpec, apply_steps, plan_account
 from axis.broker.management import build_management_url
 from axis.errors import AxisError
@@ -72,6 +72,8 @@ def test_with_yes_the_system_can_enter_and_the_second_time_nothing_changes(bare:
     said = json.loads(call(bare, "khac", "--yes", "--json").stdout)
     assert said["done"]
     assert enters(bare, said["password"])
+    assert said["address"].replace("@", f":{said['password']}@") == bare.url("khac")
+    assert said["address"] in call(bare, "khac", "--yes").stdout.splitlines()
     again = json.loads(call(bare, "khac", "--yes", "--json").stdout)
     assert (again["changes"], again["password"]) == (0, None)
     assert enters(bare, said["password"])
@@ -183,3 +185,14 @@ def test_a_management_api_that_does_not_answer_is_named():
 
 def test_the_management_api_stands_beside_the_broker_where_nothing_is_said():
     assert build_management_url("amqp://a:b%40@broker:5672/v") == "http://a:b%40@broker:15672"
+
+
+@pytest.mark.parametrize(
+    ("url", "address"),
+    [
+        ("amqp://axis:secret@mq/axis", "amqp://system.a@mq:5672/system.a"),
+        ("amqps://axis:p%40@a,b:1/?certfile=axis.pem", "amqps://system.a@a:5671/system.a"),
+    ],
+)
+def test_the_address_has_nothing_of_the_axiss_own_account(url: str, address: str):
+    assert build_account_url(url, "system.a") == address

@@ -96,7 +96,7 @@ def test_what_the_pages_say_to_operators_can_be_typed_as_it_stands(office: Path)
                 digits = found[0]
     shown = [json.loads(line) for line in run("axis system list --json").stdout.splitlines()]
     systems = {row["system_id"]: row for row in shown}
-    assert {"vpubnd-h49", "vxp.hni.01", "truc-tinh", "vpcp"} <= systems.keys()
+    assert {"vpubnd-h49", "vxp.hni.01", "truc-tinh", "g22"} <= systems.keys()
 
 
 def test_the_notice_of_the_page_is_the_one_that_is_pushed() -> None:
