@@ -8,7 +8,7 @@ trusted.
 from __future__ import annotations
 
 import hashlib
-from typing import TypeVar
+from typing import Final, TypeVar
 
 import msgspec
 
@@ -21,10 +21,17 @@ from adapters.amqp.schemas import (
     AmqpRequest,
     Reference,
 )
+from axis.broker.headers import list_undecodable
 from axis.errors import AxisError
 from axis.structs import describe_json_error, prepare_struct_type
 
 T = TypeVar("T")
+
+#: The values that the axis reads. Others are ignored, even if they cannot be decoded.
+_USED_VALUES: Final = frozenset(
+    {"content_encoding", "content_type", "correlation_id", "message_id", "reply_to"}
+    | {"headers", "headers.sha256"}
+)
 
 
 def require_publisher(message: ReceivedMessage, account: str) -> None:
@@ -46,6 +53,7 @@ def read_submission(message: ReceivedMessage, *, inline_bytes: int) -> bytes | R
     Raises:
         AxisError: it is not a valid submission.
     """
+    _require_decodable(message)
     if message.routing_key != SUBMIT_ROUTING_KEY:
         raise AxisError("amqp.operation-unknown", got=message.routing_key)
     kind = _require_content_type(message, PACKAGE_CONTENT_TYPES | {JSON_CONTENT_TYPE})
@@ -69,11 +77,17 @@ def read_request(message: ReceivedMessage) -> AmqpRequest:
     Raises:
         AxisError: it is not a valid request.
     """
+    _require_decodable(message)
     for name, kind in REQUEST_TYPES.items():
         if message.routing_key == get_request_routing_key(name):
             _require_content_type(message, frozenset({JSON_CONTENT_TYPE}))
             return _decode_json(message.body, kind)
     raise AxisError("amqp.operation-unknown", got=message.routing_key)
+
+
+def _require_decodable(message: ReceivedMessage) -> None:
+    if names := list_undecodable(message.headers) & _USED_VALUES:
+        raise AxisError("amqp.header-undecodable", names=", ".join(sorted(names)))
 
 
 def _require_content_type(message: ReceivedMessage, expected: frozenset[str]) -> str:

@@ -1,17 +1,20 @@
 """Forward delivery notices to a system's queues at the rate at which it consumes them.
 
-Notices stay in the axis's queue until the system consumes them, up to a limit. The scheduler sees
-that this queue is not empty and therefore publishes no duplicates. Delivery is at least once; use
-the delivery's id to recognise duplicates.
+A system's queue holds up to ``[hub] window`` notices, whether the system consumes or polls it. The
+others stay in the axis's queue. Delivery is at least once; use the delivery's id to recognise
+duplicates.
 """
 
 from __future__ import annotations
 
 import asyncio
 import logging
+from collections import deque
 from collections.abc import Iterable
 from datetime import datetime, timedelta
+from itertools import islice
 from typing import TYPE_CHECKING, Final
+from uuid import UUID
 
 from aio_pika.abc import AbstractIncomingMessage
 
@@ -67,6 +70,10 @@ class NoticeForwarder:
         self._inner = inner
         self._outer = outer
         self._outbox = outbox
+        #: the latest deliveries in each of the system's queues, newest first
+        self._forwarded: dict[PriorityLane, deque[UUID]] = {
+            lane: deque(maxlen=context.settings.hub.window) for lane in PriorityLane
+        }
 
     async def serve(self, stop: asyncio.Event) -> None:
         """Forward delivery notices until ``stop`` is set, polling less often while idle.
@@ -100,33 +107,31 @@ class NoticeForwarder:
             self._context.calls.record_request(self._system_id, API_NAME, now)
 
     async def _forward(self, lane: PriorityLane) -> int:
-        """Forward the next delivery notices in a priority lane and return their number.
-
-        Nothing is forwarded unless the system's queue has a consumer.
-        """
+        """Forward the next delivery notices in a priority lane and return their number."""
         source = get_system_queue(self._system_id, lane)
         if not (await read_queue_counts(self._inner, source)).messages:
             return 0
         target = await read_queue_counts(self._outer, get_deliveries_queue(lane))
-        if not target.consumers:
-            return 0
         capacity = self._context.settings.hub.window - target.messages
         notices = await self._get_notices(source, min(capacity, BATCH_SIZE))
         if not notices:
             return 0
-        # 1. Drop notices of deliveries that have ended meanwhile.
-        delivery_ids = [notice.delivery_id for _, notice in notices]
+        # 1. Drop notices of deliveries that have ended meanwhile, and the scheduler's repetitions
+        #    of notices that still wait in the system's queue.
+        unread = set(islice(self._forwarded[lane], target.messages))
+        delivery_ids = [each.delivery_id for _, each in notices if each.delivery_id not in unread]
         waiting = await asyncio.to_thread(
             filter_pending_deliveries, self._context.engine, self._system_id, delivery_ids
         )
         # 2. Publish to the system's queue. After a crash here, the notices are published again.
+        delivery_ids = [delivery_id for delivery_id in delivery_ids if delivery_id in waiting]
         await asyncio.gather(
             *(
                 self._outbox.publish_delivery(_build_delivery_message(*waiting[delivery_id]))
                 for delivery_id in delivery_ids
-                if delivery_id in waiting
             )
         )
+        self._forwarded[lane].extendleft(delivery_ids)
         # 3. Acknowledge the notices.
         for message, _ in notices:
             await message.ack()

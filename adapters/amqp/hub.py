@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import asyncio
 import logging
+from collections.abc import Collection
 from concurrent.futures import ThreadPoolExecutor
 from dataclasses import dataclass, field
 
@@ -12,7 +13,7 @@ from aio_pika.abc import AbstractConnection
 from adapters.amqp.context import THREAD_POOL_SIZE, HubBatchExecutors, HubContext, open_hub_context
 from adapters.amqp.outbox import MessageObserver, SystemPublisher, ignore_message
 from adapters.amqp.pending import declare_pending_queue
-from adapters.amqp.session import SystemSession
+from adapters.amqp.session import SESSION_ALARM, SystemSession
 from adapters.amqp.submissions import IntakeResources
 from adapters.amqp.verdicts import VerdictReporter
 from axis.broker.connection import open_channel, open_connection
@@ -22,6 +23,7 @@ from axis.broker.publisher import NoticePublisher
 from axis.broker.topology import declare_topology
 from axis.directory.values import ReceiveMethod
 from axis.services.deliveries.notices import DatabaseUnavailableError, list_systems_by_method
+from axis.services.installation.alarms import clear_other_alarms
 from axis.services.packages.backpressure import IntakeBackpressure
 from axis.services.packages.ledger_health import LedgerHealth
 from axis.settings import Settings
@@ -46,6 +48,7 @@ class AmqpHub:
 
     context: HubContext
     _served: dict[str, _RunningSession] = field(default_factory=dict)
+    _listed: Collection[str] | None = None  #: the systems at the last refresh
 
     def get_outbox(self, system_id: str) -> SystemPublisher | None:
         """Return the message publisher for a system, or None if it has no active session."""
@@ -118,11 +121,15 @@ class AmqpHub:
             wanted = await asyncio.to_thread(
                 list_systems_by_method, self.context.engine, ReceiveMethod.AMQP
             )
+            for system_id in self._served.keys() - wanted:
+                await self._stop_session(system_id)
+            if wanted != self._listed:  # a system that has left has no session to end its alarm
+                engine, now = self.context.engine, self.context.clock()
+                await asyncio.to_thread(clear_other_alarms, engine, SESSION_ALARM, wanted, now=now)
+                self._listed = wanted
         except DatabaseUnavailableError as error:
             log.warning("could not refresh the list of systems", extra={"code": error.code})
             return
-        for system_id in self._served.keys() - wanted:
-            await self._stop_session(system_id)
         for system_id, served in list(self._served.items()):
             if served.task.done():
                 served.task.result()

@@ -12,14 +12,14 @@ from uuid import UUID
 
 from msgspec import Meta, Struct
 
+from adapters.gateway.response import PACKAGE_MEDIA_TYPES
+
 HexDigest = Annotated[
     str, Meta(pattern="^[0-9a-f]{64}$", description="SHA-256 digest in lower-case hexadecimal")
 ]
 
 #: Content types of a submission.
-PACKAGE_CONTENT_TYPES: Final = frozenset(
-    {"application/xml", "text/xml", "application/octet-stream"}
-)
+PACKAGE_CONTENT_TYPES: Final = frozenset(PACKAGE_MEDIA_TYPES)
 JSON_CONTENT_TYPE: Final = "application/json"
 PACKAGE_CONTENT_TYPE: Final = "application/xml"
 

@@ -12,6 +12,7 @@ from adapters.amqp.checks import read_submission, require_publisher
 from adapters.amqp.context import HubContext
 from adapters.amqp.errors import RedeliveryLimitError
 from adapters.amqp.inbox import HubQueueConsumer, ReceivedMessage
+from adapters.amqp.names import SUBMIT_ROUTING_KEY
 from adapters.amqp.outbox import SystemPublisher, to_amqp_error
 from adapters.amqp.pending import PendingSubmission, add_pending_submission
 from adapters.amqp.schemas import Reference, Refused
@@ -90,6 +91,21 @@ class AmqpSubmissionHandler:
         )
         await add_pending_submission(self._intake.publisher, pending)
         await self._inbox.acknowledge(message)
+
+    async def report_parked(self, message: ReceivedMessage) -> None:
+        """Tell the sender if RabbitMQ has removed a submission before the axis could process it.
+
+        Other parked messages are only logged. They are requests, which the system repeats, or
+        events and delivery notices that it has rejected.
+        """
+        reason = str(message.headers.get("x-first-death-reason", "–"))
+        log.warning(
+            "RabbitMQ has removed a message from a system's queue",
+            extra={"system": self._system_id, "key": message.routing_key, "reason": reason},
+        )
+        if message.routing_key == SUBMIT_ROUTING_KEY:
+            why = to_amqp_error(AxisError("amqp.removed", reason=reason[:32]).refusal)
+            await self._outbox.publish_event(Refused(why=why), about=message.name)
 
     async def _refuse(self, message: ReceivedMessage, error: AxisError) -> None:
         if error.fault is FaultCategory.AXIS:

@@ -16,6 +16,8 @@ from axis.errors import AxisError
 _encoder = msgspec.json.Encoder()
 
 EDXML_MEDIA_TYPE = "application/vnd.edxml+xml"
+#: The types under which the HTTP API and the AMQP API accept a package.
+PACKAGE_MEDIA_TYPES = ("application/xml", EDXML_MEDIA_TYPE, "application/octet-stream", "text/xml")
 
 
 @dataclass(slots=True, kw_only=True)

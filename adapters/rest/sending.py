@@ -14,7 +14,13 @@ from adapters.gateway.admission import get_ticket
 from adapters.gateway.downloads import has_matching_etag, make_body_response
 from adapters.gateway.refusals import encode_problem, iter_refusal_headers, refusal_to_dict
 from adapters.gateway.request import RestRequest, parse_sha256_parameter
-from adapters.gateway.response import EDXML_MEDIA_TYPE, ApiResponse, format_etag, make_json_response
+from adapters.gateway.response import (
+    EDXML_MEDIA_TYPE,
+    PACKAGE_MEDIA_TYPES,
+    ApiResponse,
+    format_etag,
+    make_json_response,
+)
 from adapters.rest.cursor import decode_list_cursor, encode_list_cursor
 from adapters.rest.headers import (
     ContentDigestVerifier,
@@ -22,7 +28,6 @@ from adapters.rest.headers import (
     get_relayed_entry,
     get_verdict_wait_s,
 )
-from adapters.rest.operation import BINARY_MEDIA_TYPE, XML_MEDIA_TYPE
 from adapters.rest.schemas import (
     Document,
     Fault,
@@ -67,7 +72,7 @@ class RestSubmissionHandler:
     async def submit(self, call: RestRequest) -> ApiResponse:
         """Submit a package and respond with its verdict if one is ready in time."""
         installation, caller = call.installation, call.caller
-        call.require_media_type(XML_MEDIA_TYPE, EDXML_MEDIA_TYPE, BINARY_MEDIA_TYPE, "text/xml")
+        call.require_media_type(*PACKAGE_MEDIA_TYPES)
         max_bytes = installation.settings.limits.package_bytes
         if call.length is not None and call.length > max_bytes:
             raise AxisError("http.body-too-large", limit=max_bytes)

@@ -34,7 +34,8 @@ def install_header_hook() -> None:
 def list_undecodable(headers: Mapping[str, Any]) -> frozenset[str]:
     """Return the names of a received message's properties and headers that were not decoded.
 
-    ``headers`` stands for all headers. Undecodable bytes in a text property read as ``?``.
+    A header is named ``headers.NAME``, and ``headers`` stands for all of them. Undecodable bytes
+    in a text property read as ``?``.
     """
     names = headers.get(_OMITTED_HEADER)
     return names if isinstance(names, frozenset) else frozenset()

@@ -44,7 +44,8 @@ CONSEQUENCES: Final[Mapping[str, frozenset[str]]] = {
     "doctor.commits-blocked": _LEDGER_STOPPED
     | {"doctor.backup-disk", "doctor.backup-overdue", "doctor.slot-behind", "doctor.notary-behind"}
     | {"doctor.backlog", "doctor.packages-unjudged", "doctor.untold"},
-    "doctor.broker-alarm": _INTAKE_STOPPED,
+    "doctor.broker-alarm": _INTAKE_STOPPED | {"amqp.session-failing"},
+    "doctor.system-without-account": frozenset({"amqp.session-failing"}),
     "doctor.peer-down": frozenset({"doctor.peer-offices", "doctor.system-quiet"}),
     "doctor.list-ended": frozenset({"doctor.path-invalid", "doctor.packages-unjudged"}),
     "doctor.witness-late": frozenset({"notary.cosigners-overdue"}),
@@ -154,7 +155,8 @@ def _get_stage(alarm: AlarmRecord) -> tuple[AlarmKey, tuple[int, int]]:
 def _is_cause(cause: AlarmRecord, alarm: AlarmRecord) -> bool:
     if alarm.code == "doctor.path-invalid" and "certificate.revocation-" not in alarm.subject:
         return False
-    is_other_system = cause.code == "doctor.peer-down" and cause.subject != alarm.subject
+    is_about_system = cause.code in ("doctor.peer-down", "doctor.system-without-account")
+    is_other_system = is_about_system and cause.subject != alarm.subject
     return alarm.code in CONSEQUENCES[cause.code] and not is_other_system
 
 

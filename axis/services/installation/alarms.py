@@ -5,7 +5,7 @@ Every function raises ``DatabaseUnavailableError`` if the database cannot be rea
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Mapping
+from collections.abc import Collection, Iterable, Mapping
 from dataclasses import replace
 from datetime import datetime
 from uuid import UUID, uuid4
@@ -28,6 +28,15 @@ def clear_alarm(engine: sa.Engine, code: str, subject: str, *, now: datetime) ->
     """End an alarm whose cause is gone. Nothing happens if it is not active."""
     with transaction(engine) as connection:
         alarms.mark_alarms_ended(connection, code, [subject], at=now)
+
+
+def clear_other_alarms(
+    engine: sa.Engine, code: str, subjects: Collection[str], *, now: datetime
+) -> None:
+    """End the active alarms with a code, except those about the given subjects."""
+    with transaction(engine) as connection:
+        active = {alarm.subject for alarm in alarms.select_alarms(connection) if alarm.code == code}
+        alarms.mark_alarms_ended(connection, code, active.difference(subjects), at=now)
 
 
 def list_alarms(

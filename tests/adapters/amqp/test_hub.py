@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import asyncio
 import json
+import struct
 import threading
 from collections.abc import AsyncIterator
 from datetime import UTC, datetime, timedelta
@@ -16,26 +17,41 @@ import aio_pika
 import pytest
 from msgspec import structs
 
-from adapters.amqp.names import IN_EXCHANGE, REQUESTS_QUEUE, SUBMISSIONS_QUEUE, build_vhost_url
+from adapters.amqp.names import (
+    IN_EXCHANGE,
+    PARKED_QUEUE,
+    REQUESTS_QUEUE,
+    SUBMISSIONS_QUEUE,
+    build_vhost_url,
+    get_deliveries_queue,
+)
 from adapters.amqp.pending import PENDING_QUEUE
+from adapters.amqp.provision import BrokerAccountSpec, apply_steps, plan_account
 from adapters.amqp.schemas import Reference
 from adapters.amqp.submissions import MAX_REDELIVERIES, AmqpSubmissionHandler
 from adapters.gateway.calls import SystemActivityRecorder
 from axis.broker.connection import open_channel, open_connection
-from axis.broker.topology import INTAKE_QUEUE, get_system_queue
+from axis.broker.publisher import NoticePublisher
+from axis.broker.topology import INTAKE_QUEUE
 from axis.delivery.lanes import PriorityLane
+from axis.directory.values import ReceiveMethod
 from axis.envelope.values import StatusCode
 from axis.ledger.receipt import verify_receipt, verify_receipt_body
 from axis.services.attachments.storage import store_attachment
+from axis.services.deliveries.notification import publish_notices
+from axis.services.installation.alarms import list_alarms
 from axis.services.installation.key_files import create_notary_key
 from axis.services.ledger.signing import load_log_signer
 from axis.services.packages.pending import PackageResubmitter
+from axis.services.systems.registry import update_system
 from axis.store.engine import transaction
+from axis.store.notifications import list_pending_notifications
 from axis.store.packages import find_package
 from axis.store.systems import list_last_requests
 from axis.workers.notary.process import run_notary
 from tests.adapters.amqp.returning import return_until
 from tests.support.amqp import Door, add_account, remove_account, serving
+from tests.support.amqp_properties import ODD_VALUES, encode_table, encoding_as
 from tests.support.detached_attachments import apart, bring
 from tests.support.documents import G22, H14, H41, document, package, status
 
@@ -281,20 +297,29 @@ async def test_a_piece_beyond_the_end_is_refused(door: Door):
         assert json.loads(answer.body)["why"]["code"] == "amqp.offset"
 
 
-async def test_what_a_system_does_not_consume_waits_with_the_axis(door: Door):
-    signed = door.axis.sign(G22, package(document()))
-    async with door.serving(), door.system("vpcp") as sender:
-        await sender.submit(signed)
-        await sender.event()
-        queue = get_system_queue("nghean", PriorityLane.NORMAL)
-        async with open_connection(door.axis.settings.amqp.url, name="test") as connection:
-            channel = await open_channel(connection, confirms=False)
-            async with asyncio.timeout(120):
-                while not (await channel.queue_declare(queue, passive=True)).message_count:
-                    await asyncio.sleep(0.05)
-        async with door.system("nghean") as receiver:
-            delivery, _ = await receiver.delivery()
-            assert await receiver.fetch(delivery) == signed
+async def test_a_system_that_polls_gets_each_notice_once(door: Door):
+    lane, url = PriorityLane.NORMAL, door.axis.settings.amqp.url
+    async with (
+        door.serving(),
+        door.system("vpcp") as sender,
+        await aio_pika.connect(door.url("nghean")) as receiver,
+        await aio_pika.connect(url) as inside,
+        asyncio.timeout(120),
+    ):
+        queue = await (await receiver.channel()).get_queue(get_deliveries_queue(lane), ensure=False)
+        packages = []
+        for count in (1, 2, 3):
+            await sender.submit(door.axis.sign(G22, package(document(count))))
+            packages.append((await sender.event())[0]["package_id"])
+            while (await queue.declare()).message_count < count:
+                await asyncio.sleep(0.05)
+            # The scheduler repeats the notices of a system that has not answered for hours.
+            with transaction(door.axis.engine) as connection:
+                due = list_pending_notifications(connection, packages=list(map(UUID, packages)))
+            publisher = NoticePublisher(await inside.channel(), window=9, timeout_s=60)
+            assert await publish_notices(publisher, "nghean", due) == [None] * count
+        polled = [json.loads((await queue.get(timeout=None)).body) for _ in packages]
+    assert [notice["package_id"] for notice in polled] == packages
 
 
 async def test_a_message_that_came_back_too_often_is_given_up(door: Door):
@@ -308,7 +333,7 @@ async def test_a_message_that_came_back_too_often_is_given_up(door: Door):
         await until_empty(door, "vpcp")
 
 
-async def test_a_bug_that_a_message_meets_stops_no_other_system(
+async def test_a_bug_that_a_message_meets_affects_no_other_message(
     door: Door, monkeypatch: pytest.MonkeyPatch
 ):
     signed = door.axis.sign(G22, package(document()))
@@ -319,11 +344,72 @@ async def test_a_bug_that_a_message_meets_stops_no_other_system(
     monkeypatch.setattr(AmqpSubmissionHandler, "_resolve_reference", broken)
     monkeypatch.setattr("adapters.amqp.submissions.MAX_REDELIVERIES", 2)
     said = json.dumps({"sha256": "00" * 32, "size_bytes": 1}).encode()
-    async with door.serving(), door.system("khac") as odd, door.system("vpcp") as sender:
+    async with door.serving() as hub, door.system("khac") as odd, door.system("vpcp") as sender:
+        await odd.submit(b"")
+        await odd.event()
+        outbox = hub.get_outbox("khac")
         await odd.submit(said, content_type="application/json")
         await sender.submit(signed)
         assert (await sender.event())[0]["type"] == "accepted"
         assert (await odd.event())[0]["why"]["code"] == "amqp.given-up"
+        assert hub.get_outbox("khac") is outbox  # the session has not been restarted
+
+
+async def test_odd_properties_affect_only_their_own_message(door: Door):
+    before_1970 = struct.pack(">q", -150_000_000)
+    born = encode_table({b"born": b"T" + before_1970, b"\xff": b"t\x01"})
+    cases = [
+        ({"headers": born}, None),
+        ({"timestamp": before_1970, "app_id": b"\x02\xd0\xe0"}, None),
+        ({"delivery_mode": b"\x02", "priority": b"\xff"}, None),
+        ({"content_type": b"\x19application/vnd.edxml+xml"}, None),
+        ({"headers": encode_table({b"sha256": b"T" + before_1970})}, "amqp.header-undecodable"),
+        ({"correlation_id": b"\xff" + b"\xd0" * 255}, "amqp.header-undecodable"),
+        ({}, None),
+    ]
+    signed = door.axis.sign(G22, package(document()))
+    async with door.serving(), door.system("vpcp") as sender:
+        for number, (encoded, code) in enumerate(cases):
+            with encoding_as(encoded):
+                names = {name: ODD_VALUES[name] for name in encoded.keys() & ODD_VALUES}
+                await sender.submit(signed, message_id=str(number), **names)
+            event, message = await sender.event()
+            assert event.get("why", {}).get("code") == code
+            assert message.correlation_id == (
+                "?" * 255 if "correlation_id" in encoded else str(number)
+            )
+
+
+async def test_the_sender_of_an_expired_submission_is_told(door: Door):
+    async with door.system("vpcp") as sender, asyncio.timeout(120):
+        name = await sender.submit(b"<x/>", expiration=0.001)
+        parked = await sender.channel.get_queue(PARKED_QUEUE, ensure=False)
+        while not (await parked.declare()).message_count:
+            await asyncio.sleep(0.05)
+        async with door.serving():
+            event, message = await sender.event()
+    assert (event["why"]["code"], message.correlation_id) == ("amqp.removed", name)
+
+
+@pytest.mark.parametrize("remedy", ["repair", "leave"])
+async def test_a_failing_session_is_an_alarm_until_it_is_over(door: Door, monkeypatch, remedy):
+    monkeypatch.setattr("adapters.amqp.session._INITIAL_BACKOFF_S", 0.01)
+    monkeypatch.setattr("adapters.amqp.session.RECOVERED_AFTER_S", 0.2)
+    engine, now = door.axis.engine, datetime.now(UTC)
+
+    async def until_alarms(*expected: tuple[str, str]) -> None:
+        while [(a.code, a.subject) for a, _ in list_alarms(engine, now=now)[0]] != list(expected):
+            await asyncio.sleep(0.05)
+
+    door.management.delete(f"/permissions/{door.account('khac')}/{door.management.user}")
+    async with serving(door.axis), asyncio.timeout(120):
+        await until_alarms(("amqp.session-failing", "khac"))
+        if remedy == "repair":
+            spec = BrokerAccountSpec(name=door.account("khac"), axis_user=door.management.user)
+            apply_steps(door.management, plan_account(door.management, spec))
+        else:
+            update_system(engine, "khac", receives_by=ReceiveMethod.POLL, by="test", now=now)
+        await until_alarms()
 
 
 async def test_a_hub_that_was_stopped_in_between_still_answers(door: Door):

@@ -92,8 +92,8 @@ async def test_a_certificate_opens_its_own_virtual_host_and_no_other(
 ):
     own_name, other = door.account("vpcp"), door.account("khac")
     files = authority.issue(own_name)
-    connection = await aiormq.connect(url(broker, own_name, authority, files))
-    await connection.close()
+    async with open_connection(url(broker, own_name, authority, files), name="test"):
+        pass
     for vhost in (other, "/"):
         with pytest.raises(GONE):
             await aiormq.connect(url(broker, vhost, authority, files))
