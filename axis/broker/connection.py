@@ -67,6 +67,11 @@ async def open_connection(
         yield connection
     except CONNECTION_ERRORS as error:
         raise BusUnavailableError(reason=_describe_error(error)) from error
+    except asyncio.CancelledError as error:
+        # The library cancels the pending calls of a connection whose heartbeats have stopped.
+        if connection.is_closed and not ((task := asyncio.current_task()) and task.cancelling()):
+            raise BusUnavailableError(reason="the server stopped responding") from error
+        raise
     finally:
         await _close(connection)
 

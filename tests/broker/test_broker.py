@@ -479,3 +479,12 @@ async def test_a_lost_connection_is_closed_and_opens_no_channel(amqp_url: str) -
             await connection.transport.connection.close(ConnectionError())
             assert connection.is_closed
             await open_channel(connection, confirms=False)
+
+
+async def test_missing_heartbeats_are_an_outage_not_a_cancellation(amqp_url: str) -> None:
+    with pytest.raises(BusUnavailableError):  # noqa: PT012
+        async with open_connection(amqp_url, name="test") as connection:
+            channel = await open_channel(connection, confirms=False)
+            waiting = channel.create_future()  # like a call that awaits its response
+            await connection.transport.connection.close()  # as the library does
+            await waiting

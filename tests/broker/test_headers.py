@@ -7,6 +7,8 @@ from decimal import Decimal
 
 import pamqp.frame
 import pytest
+from aio_pika import Message
+from pamqp.header import ContentHeader
 
 from axis.broker.headers import install_header_hook, list_undecodable
 from tests.support.amqp_properties import encode_table
@@ -76,3 +78,11 @@ def test_a_field_of_an_unknown_type_costs_only_the_headers():
 def test_a_sender_cannot_name_values_as_undecodable():
     claim = encode_table({b"x-axis-undecodable": b"S\x00\x00\x00\x07headers"})
     assert list_undecodable(decode(claim)) == set()
+
+
+def test_aio_pika_can_read_a_message_with_an_unknown_delivery_mode():
+    """RabbitMQ 4 passes such a message on."""
+    install_header_hook()
+    header = ContentHeader()
+    header.unmarshal(struct.pack(">HHQHB", 60, 0, 0, 0x1000, 3))
+    assert Message(b"", delivery_mode=header.properties.delivery_mode).delivery_mode == 1
