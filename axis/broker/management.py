@@ -13,6 +13,7 @@ import httpx
 
 from axis.broker.connection import split_node_urls
 from axis.broker.errors import BusUnavailableError
+from axis.trust.tls import get_system_context
 
 MANAGEMENT_PORT: Final = 15672
 
@@ -41,7 +42,7 @@ def get_tls_verify_option(scheme: str) -> ssl.SSLContext | bool:
 
     Without TLS, the CA certificates are not loaded, because loading them is slow.
     """
-    return scheme == "https" or ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
+    return get_system_context() if scheme == "https" else ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
 
 
 def parse_vhost(amqp_url: str) -> str:

@@ -10,7 +10,6 @@ from __future__ import annotations
 
 import json
 import shutil
-import ssl
 from collections.abc import Iterator
 from contextlib import ExitStack, contextmanager
 from dataclasses import dataclass
@@ -57,6 +56,7 @@ from axis.settings import (
 )
 from axis.store.engine import open_engine
 from axis.structs import prepare_struct_type
+from axis.trust.tls import create_client_context
 from axis.workers.serve.initialization import initialize_installation
 
 MACHINE_NAMES: Final = ("m1", "m2", "m3")
@@ -370,7 +370,7 @@ def _start_haproxy(stack: ExitStack, machine: SimulatedMachine, folder: Path, co
 
 def _is_balancer_ready(certificates: Path) -> bool:
     """Return whether a gateway responds through the load balancer and TLS."""
-    context = ssl.create_default_context(cafile=certificates)
+    context = create_client_context(certificates)
     try:
         with httpx.Client(verify=context, trust_env=False) as client:
             return client.get(f"https://{EXTERNAL_ADDRESS}/ready").is_success
