@@ -5,7 +5,7 @@ from __future__ import annotations
 import ipaddress
 import os
 import re
-from collections.abc import Mapping
+from collections.abc import Iterable, Mapping
 from contextlib import suppress
 from dataclasses import dataclass, field
 from typing import Final
@@ -42,14 +42,13 @@ def choose_proxy(
         AxisError: ``client.proxy-invalid``: the proxy that applies is not an HTTP proxy's URL.
     """
     try:
-        target = urlsplit(url)
-        host, port = target.hostname or "", target.port or _DEFAULT_PORTS.get(target.scheme, 0)
+        scheme, host, port = _split_url(url)
     except ValueError:
         return None  # the request itself reports the invalid URL
     if setting.strip():
         proxy = parse_proxy_setting(setting)
     else:
-        proxy = _read_variables(variables, target.scheme, host, port)
+        proxy = _read_variables(variables, scheme, host, port)
     # For a proxy on another machine, a loopback address would mean that machine.
     if proxy and is_loopback_host(host) and not is_loopback_host(urlsplit(proxy.url).hostname):
         return None
@@ -79,6 +78,20 @@ def is_loopback_host(host: str | None) -> bool:
         return ipaddress.ip_address(host or "").is_loopback
     except ValueError:
         return host == "localhost"
+
+
+def is_listed(url: str, entries: Iterable[str]) -> bool:
+    """Return whether a list with the entries of ``NO_PROXY`` covers the server of a URL."""
+    try:
+        _, host, port = _split_url(url)
+    except ValueError:
+        return False
+    return any(_is_exception(entry, host, port) for entry in entries)
+
+
+def _split_url(url: str) -> tuple[str, str, int]:
+    parts = urlsplit(url)
+    return parts.scheme, parts.hostname or "", parts.port or _DEFAULT_PORTS.get(parts.scheme, 0)
 
 
 def _build_proxy(parts: SplitResult) -> OutgoingProxy | None:

@@ -7,6 +7,8 @@ from typing import Literal
 
 import msgspec
 
+from axis.proxy import DIRECT, is_listed, parse_proxy_setting
+
 
 class SettingsSection(msgspec.Struct, frozen=True, forbid_unknown_fields=True, kw_only=True):
     """The base class for settings sections.
@@ -76,6 +78,20 @@ class DoctorSettings(SettingsSection, frozen=True):
     disk_days: float = 30.0  #: days that free disk space must last at the past week's growth rate
     quiet_factor: float = 3.0  #: a system is quiet after this multiple of its usual silence
     quiet_least_h: float = 8.0  #: minimum silence of a quiet system, in hours of working days
+
+
+class ProxySettings(SettingsSection, frozen=True):
+    """Settings for the proxy of outgoing HTTP connections."""
+
+    url: str = ""  #: outgoing proxy's URL, or ``none``; empty: as in ``HTTPS_PROXY``
+    direct: tuple[str, ...] = ()  #: domains, addresses and networks to reach without the proxy
+
+    def __post_init__(self) -> None:
+        parse_proxy_setting(self.url, source="[proxy] url")
+
+    def select(self, url: str) -> str:
+        """Return the proxy setting that applies to requests to a URL."""
+        return DIRECT if is_listed(url, self.direct) else self.url
 
 
 class AlertSettings(SettingsSection, frozen=True):

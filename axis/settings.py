@@ -33,6 +33,7 @@ from axis.sections import (
     LogSettings,
     MetricSettings,
     PolicySettings,
+    ProxySettings,
     ReportSettings,
     SettingsSection,
     TelemetrySettings,
@@ -237,7 +238,7 @@ class PortalSettings(SettingsSection, frozen=True):
     forward_user: str = ""  #: the user name with which the axis logs in to the Portal
     forward_password_file: str = ""  #: path of the file with that user's password
     forward_ca: str = ""  #: PEM file of additional CAs trusted for the Portal's certificate
-    forward_proxy: str = ""  #: outgoing proxy's URL, or ``none``; empty: as in ``HTTPS_PROXY``
+    forward_proxy: str = ""  #: outgoing proxy's URL, or ``none``; empty: as in ``[proxy]``
     forward_timeout_s: float = 30.0  #: timeout for the Portal's response
     retry_first_s: float = 2.0  #: initial retry delay after a failed attempt; doubles each time
     retry_most_s: float = 60.0  #: maximum retry delay
@@ -303,7 +304,7 @@ class PeerSettings(SettingsSection, frozen=True):
     poll_s: float = 10.0  #: how often a VXP link asks for incoming packages
     offices_every_h: float = 24.0  #: how often a VXP link synchronises the office list
     moved_on: str = ""  #: deprecated; statuses about unknown documents up to this date are relayed
-    proxy: str = ""  #: outgoing proxy's URL, or ``none``; empty: as in ``HTTPS_PROXY``
+    proxy: str = ""  #: outgoing proxy's URL, or ``none``; empty: as in ``[proxy]``
 
     def __post_init__(self) -> None:
         _ = self.move_date
@@ -346,6 +347,7 @@ class Settings(SettingsSection, frozen=True):
     portal: PortalSettings = PortalSettings()
     courier: WebhookSenderSettings = WebhookSenderSettings()
     peer: PeerSettings = PeerSettings()
+    proxy: ProxySettings = ProxySettings()
     clock: SchedulerSettings = SchedulerSettings()
     retention: RetentionSettings = RetentionSettings()
     backup: BackupSettings = BackupSettings()

@@ -40,11 +40,11 @@ from adapters.client.errors import ProblemError, UnreachableError
 from adapters.client.exchange import ClientRequest
 from adapters.client.problem import parse_problem
 from adapters.client.setup import ClientConfig, build_retry_options
-from adapters.client.transport import describe_connection_error
 from axis.durable import create_folder
 from axis.errors import AxisError, Lang
 from axis.formats.bounded import read_file
 from axis.formats.forms import read_form, read_form_bytes
+from axis.http_transport import describe_connection_error
 from axis.proxy import parse_proxy_setting
 from axis.services.installation.key_files import replace_private_file
 from axis.services.systems.enrollment.request import build_proof_payload, compute_key_fingerprint

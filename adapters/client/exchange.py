@@ -18,8 +18,8 @@ import msgspec
 
 from adapters.client.errors import ProblemError, UnreachableError
 from adapters.client.problem import parse_problem
-from adapters.client.transport import ProxyFailedError, describe_connection_error
 from axis.errors import AxisError
+from axis.http_transport import ProxyFailedError, describe_connection_error
 from axis.structs import describe_json_error, prepare_struct_type
 
 T = TypeVar("T")

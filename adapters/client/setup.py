@@ -26,13 +26,13 @@ from adapters.client.errors import ReceiptPendingError
 from adapters.client.exchange import ClientRequest, ServerBusyError, can_retry_request
 from adapters.client.ledger import LogKey
 from adapters.client.state import ClientStateStore, FolderStateStore, InMemoryStateStore
-from adapters.client.transport import build_connection_options
 from adapters.client.trust import Trust
 from axis import __version__
 from axis.errors import AxisError
+from axis.http_transport import build_connection_options
 from axis.proxy import choose_proxy, is_loopback_host
 from axis.trust.sign import Signer
-from axis.trust.tls import create_client_context
+from axis.trust.tls import create_client_context, create_context_from
 
 #: Timeouts in seconds, for connecting and between two chunks of a response.
 CONNECT_TIMEOUT_S: Final = 10.0
@@ -75,9 +75,7 @@ class ClientConfig:
         verify = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
         if url.scheme == "https":
             verify = (
-                ssl.create_default_context(cadata=ca_text)
-                if ca_text
-                else create_client_context(self.ca)
+                create_context_from(data=ca_text) if ca_text else create_client_context(self.ca)
             )
             if self.certificate is not None:
                 verify.load_cert_chain(*map(str, self.certificate))

@@ -69,4 +69,5 @@ def _build_provider(request: ConsoleRequest) -> openid.OpenIDProvider:
         claim=console.openid_claim,
         callback=f"{get_console_url(settings)}/openid/callback",
         scopes=console.openid_scopes,
+        proxy=settings.proxy,
     )

@@ -229,7 +229,7 @@ class PeerLinkManager:
         """
         token = _read_credential(self._settings, peer)
         options: ClientOptions = {"token": token, "patience_s": self._settings.peer.patience_s}
-        options["proxy"] = self._settings.peer.proxy
+        options["proxy"] = _select_proxy(self._settings, peer)
         if peer.ca_file:
             options["ca"] = Path(peer.ca_file)
         return AsyncClient(peer.url, **options)
@@ -259,7 +259,11 @@ def create_vxp_client(settings: Settings, peer: PeerRecord) -> VxpClient:
     """
     secret = _read_credential(settings, peer).strip().encode()
     return VxpClient(
-        peer.url, peer.vxp_system_id or "", secret, ca=peer.ca_file, proxy=settings.peer.proxy
+        peer.url,
+        peer.vxp_system_id or "",
+        secret,
+        ca=peer.ca_file,
+        proxy=_select_proxy(settings, peer),
     )
 
 
@@ -282,6 +286,10 @@ def refuse_held_item(
     except VxpRefusedError as error:
         raise AxisError("peer.report-refused", reason=str(error)) from error
     record_refusal(engine, item, datetime.now(UTC))
+
+
+def _select_proxy(settings: Settings, peer: PeerRecord) -> str:
+    return settings.peer.proxy or settings.proxy.select(peer.url)
 
 
 def _read_credential(settings: Settings, peer: PeerRecord) -> str:

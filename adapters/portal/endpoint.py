@@ -20,11 +20,6 @@ from typing import Any, Final, NamedTuple
 import httpx
 import msgspec
 
-from adapters.client.transport import (
-    ProxyFailedError,
-    build_connection_options,
-    describe_connection_error,
-)
 from adapters.portal.packages import UnwrappedCall
 from adapters.portal.requests import MAX_REQUEST_BYTES, replace_fields
 from adapters.portal.responses import (
@@ -36,6 +31,11 @@ from adapters.portal.responses import (
 from axis.delivery.dossiers import DossierStep
 from axis.errors import AxisError
 from axis.formats.decoding import read_text
+from axis.http_transport import (
+    ProxyFailedError,
+    build_connection_options,
+    describe_connection_error,
+)
 from axis.proxy import choose_proxy
 from axis.settings import Settings
 from axis.structs import prepare_struct_type
@@ -92,7 +92,8 @@ class PortalEndpoint:
             context = create_client_context(ca, with_system=True)
         except AxisError as error:
             raise AxisError("portal.forwarding-settings", setting="forward_ca") from error
-        proxy = choose_proxy(portal.forward_url, portal.forward_proxy)
+        setting = portal.forward_proxy or settings.proxy.select(portal.forward_url)
+        proxy = choose_proxy(portal.forward_url, setting)
         options = build_connection_options(proxy, context, limits=_POOL)
         self._http = httpx.AsyncClient(timeout=None, **options)  # noqa: S113
         self._sessions: dict[str, tuple[str, float]] = {}  #: by dstcode, with the time of login

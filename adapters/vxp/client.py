@@ -16,16 +16,16 @@ from typing import IO, Any, Final, Self
 import httpx
 import msgspec
 
-from adapters.client.transport import (
-    ProxyFailedError,
-    build_connection_options,
-    describe_connection_error,
-)
 from adapters.vxp.codes import ERROR_AUTHENTICATION
 from adapters.vxp.hashfile import format_short_hex
 from adapters.vxp.signature import HEADER_PREFIX, compute_header_hmac
 from axis import VIETNAM_TIMEZONE
 from axis.errors import AxisError, describe_io_error
+from axis.http_transport import (
+    ProxyFailedError,
+    build_connection_options,
+    describe_connection_error,
+)
 from axis.proxy import choose_proxy
 from axis.structs import prepare_struct_type
 from axis.trust.tls import create_client_context

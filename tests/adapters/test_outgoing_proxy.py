@@ -3,6 +3,7 @@
 import asyncio
 import io
 import json
+import ssl
 import threading
 import traceback
 from datetime import UTC, datetime
@@ -18,6 +19,7 @@ from adapters.portal.endpoint import EndpointUnavailableError, PortalEndpoint
 from adapters.vxp.client import VxpClient, VxpUnreachableError
 from adapters.web.uploads import UploadedFile
 from axis.errors import AxisError
+from axis.sections import ProxySettings
 from axis.services.certificates.crl_download import download_url
 from axis.services.peers.links import PeerRecord
 from axis.settings import PeerSettings, PortalSettings, Settings
@@ -87,6 +89,84 @@ async def test_a_tunnel_carries_a_private_ca_and_a_client_certificate(proxy, tmp
     ] * 2
 
 
+def count_connections(client):
+    transport = client._http._transport
+    pools = (transport._synchronous._pool, transport._asynchronous._pool)
+    return sum(len(pool.connections) for pool in pools)
+
+
+async def test_failed_handshakes_leave_nothing_in_a_pool(proxy, server, tmp_path):
+    server.body, proxy.tunnel = ME, b"This is not TLS.\r\n"
+    options = {"ca": server.ca, "proxy": proxy.login_url, "patience_s": 0}
+    link = VxpClient(server.url, SYSTEM, b"secret", ca=str(server.ca), proxy=proxy.login_url)
+    portal = open_portal(tmp_path, server, proxy.login_url)
+    with Client(server.url, **options) as client:
+        async with AsyncClient(server.url, **options) as async_client, link:
+            for _ in range(105):  # httpx allows 100 connections
+                with pytest.raises(UnreachableError):
+                    client.me()
+                with pytest.raises(UnreachableError):
+                    await async_client.me()
+            with pytest.raises(VxpUnreachableError):
+                await link.list_offices()
+            with pytest.raises(EndpointUnavailableError):
+                await portal.log_in("portal")
+            assert len(proxy.requests) == 212
+            assert list(map(count_connections, (client, async_client, link, portal))) == [0] * 4
+            proxy.tunnel = None
+            assert client.me().system_id == (await async_client.me()).system_id == "vpcp"
+    await portal.close()
+
+
+async def test_a_cancelled_handshake_leaves_nothing_in_the_pool(proxy, server):
+    proxy.tunnel = b""
+    async with AsyncClient(server.url, ca=server.ca, proxy=proxy.login_url) as client:
+        request = asyncio.create_task(client.me())
+        while b"\r\n\r\n\x16\x03" not in proxy.seen:  # the start of a TLS handshake
+            await asyncio.sleep(0.01)
+        request.cancel()
+        with pytest.raises(asyncio.CancelledError):
+            await request
+        assert count_connections(client) == 0
+
+
+def test_a_ca_without_key_usage_is_accepted(proxy, tmp_path, monkeypatch):
+    """Python 3.13 refuses such a CA by default, so its flag is also set on older versions."""
+    create = ssl.create_default_context
+
+    def create_strict_context(*arguments, **options):
+        context = create(*arguments, **options)
+        context.verify_flags |= ssl.VERIFY_X509_STRICT
+        return context
+
+    with run_https_server(tmp_path, has_key_usage=False) as server:
+        monkeypatch.setattr(ssl, "create_default_context", create_strict_context)
+        server.body = ME
+        with Client(server.url, ca=server.ca, proxy=proxy.login_url, patience_s=0) as client:
+            assert client.me().system_id == "vpcp"
+        server.body = b'{"state": "approved"}'
+        status = enrollment.send_enrollment_request(
+            server.url, {}, ca=server.ca.read_text(), lang="vi", patience_s=0, proxy=proxy.login_url
+        )
+        assert status.state == "approved"
+        monkeypatch.setenv("SSL_CERT_FILE", str(server.ca))
+        body = download_url(server.url, (), max_bytes=99, timeout_s=10, proxy=proxy.login_url)
+        assert body == server.body
+
+
+async def test_the_link_and_the_portal_fall_back_to_the_general_setting(proxy, server, tmp_path):
+    server.body = b'{"system_id": "vpcp", "scopes": [], "error_code": "0", "session": "s1"}'
+    general = ProxySettings(url=proxy.login_url)
+    peer = describe_peer(tmp_path, server.url, ca_file=str(server.ca))
+    manager = PeerLinkManager(None, Settings(home=str(tmp_path), proxy=general), None)
+    async with manager.create_client(peer) as client:
+        assert (await client.me()).system_id == "vpcp"
+    portal = open_portal(tmp_path, server, "", proxy=general)
+    assert await portal.log_in("portal") == "s1"
+    await portal.close()
+    assert len(proxy.requests) == 2
+
+
 def test_an_untrusted_server_is_not_blamed_on_the_proxy(proxy, server):
     client = Client(server.url, proxy=proxy.login_url, patience_s=0)
     with client, pytest.raises(UnreachableError) as caught:
@@ -127,7 +207,7 @@ async def test_every_caller_names_the_failure_of_the_proxy(
     assert server.requests == []
 
 
-def open_portal(folder, server, proxy):
+def open_portal(folder, server, setting, **sections):
     (folder / "password").write_text("password")
     settings = PortalSettings(
         forward_url=f"{server.url}/mapi",
@@ -135,9 +215,9 @@ def open_portal(folder, server, proxy):
         forward_user="truc",
         forward_password_file="password",
         forward_ca=str(server.ca),
-        forward_proxy=proxy,
+        forward_proxy=setting,
     )
-    return PortalEndpoint(Settings(home=str(folder), portal=settings))
+    return PortalEndpoint(Settings(home=str(folder), portal=settings, **sections))
 
 
 async def test_a_write_to_the_portal_that_the_proxy_stops_has_a_known_outcome(

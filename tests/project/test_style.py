@@ -4,6 +4,8 @@ from __future__ import annotations
 
 import re
 
+import pytest
+
 from tests.support.paths import CHECKOUT
 from tests.support.project import committed
 
@@ -46,6 +48,41 @@ def test_commands_print_text_from_outside_by_the_functions_for_it():
     """The functions of ``support.output`` remove terminal control characters."""
     names = [name for name in _code() if name not in ("cli.py", "axis/commands/support/output.py")]
     assert [name for name in names if 'click.echo(f"' in (CHECKOUT / name).read_text()] == []
+
+
+@pytest.mark.parametrize(
+    ("pattern", "allowed"),
+    [
+        (r"urlopen|build_opener|\n *(import|from) (requests|aiohttp|urllib3)\b", []),
+        (r"ssl\.create_default_context|from ssl import", ["axis/trust/tls.py"]),
+        # These call only processes of the same installation, on the loopback address.
+        (
+            r"http\.client|from http import client",
+            ["adapters/agent/web/sessions.py", "axis/operations/embedded/rabbitmq.py"],
+        ),
+        (r"(import|from) httpcore", ["axis/services/systems/webhooks/transport.py"]),
+        # All but the clients of RabbitMQ's management API take build_connection_options.
+        (
+            r"httpx\.(\w*Client|\w*HTTPTransport|get|post|put|request|stream)\(|from httpx import",
+            [
+                "adapters/agent/doctor.py",
+                "adapters/agent/enrollment.py",
+                "adapters/amqp/management.py",
+                "adapters/client/asynchronous.py",
+                "adapters/client/synchronous.py",
+                "adapters/portal/endpoint.py",
+                "adapters/vxp/client.py",
+                "axis/broker/management.py",
+                "axis/http_transport.py",
+            ],
+        ),
+    ],
+)
+def test_outgoing_connections_use_the_shared_code(pattern, allowed):
+    """New code calls ``send_request``, which applies the proxy, the limits and the TLS rules."""
+    names = [name for name in _code() if not name.startswith("adapters/tools/")]
+    found = [name for name in names if re.search(pattern, (CHECKOUT / name).read_text())]
+    assert sorted(found) == allowed
 
 
 def test_no_file_mentions_the_machine_that_it_was_written_on():

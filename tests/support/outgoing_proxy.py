@@ -34,6 +34,7 @@ class Proxy:
     address: str = ""
     needs_password: bool = False
     status: int | None = None  #: its answer to every request; 0: it closes the connection
+    tunnel: bytes | None = None  #: what it sends in a tunnel, instead of connecting to the server
     headers: str = ""  #: additional lines of that answer
     requests: list[str] = field(default_factory=list)  #: the first request of each connection
     seen: bytearray = field(default_factory=bytearray)  #: everything that clients have sent
@@ -70,6 +71,12 @@ class Proxy:
                 client.shutdown(socket.SHUT_WR)
                 while client.recv(65536):  # unread data would turn the close into a reset
                     pass
+            return
+        if self.tunnel is not None:
+            client.sendall(b"HTTP/1.1 200 Connection established\r\n\r\n")
+            while piece := client.recv(65536):
+                self.seen += piece
+                client.sendall(self.tunnel)
             return
         url = urlsplit(f"//{target}" if method == "CONNECT" else target)
         with socket.create_connection(("127.0.0.1", url.port)) as server:
@@ -121,8 +128,10 @@ class HttpsServer:
 
 
 @contextmanager
-def run_https_server(folder: Path, *, needs_certificate: bool = False) -> Iterator[HttpsServer]:
-    ca = _write_identity(folder / "ca.pem", "ca")
+def run_https_server(
+    folder: Path, *, needs_certificate: bool = False, has_key_usage: bool = True
+) -> Iterator[HttpsServer]:
+    ca = _write_identity(folder / "ca.pem", "ca", has_key_usage=has_key_usage)
     _write_identity(folder / "server.pem", HOST, ca)
     _write_identity(folder / "client.pem", "client", ca)
     site = HttpsServer(folder / "ca.pem", folder / "client.pem")
@@ -170,7 +179,9 @@ def _serve(server: TCPServer) -> Iterator[None]:
         server.server_close()
 
 
-def _write_identity(path: Path, name: str, issuer: tuple | None = None) -> tuple:
+def _write_identity(
+    path: Path, name: str, issuer: tuple | None = None, *, has_key_usage: bool = True
+) -> tuple:
     """Write a CA's certificate, or a certificate with its key. Return the subject and the key."""
     key, now = ec.generate_private_key(ec.SECP256R1()), datetime.now(UTC)
     subject = x509.Name.from_rfc4514_string(f"CN={name}")
@@ -184,7 +195,7 @@ def _write_identity(path: Path, name: str, issuer: tuple | None = None) -> tuple
         x509.SubjectAlternativeName([x509.DNSName(name)]),
         x509.SubjectKeyIdentifier.from_public_key(key.public_key()),
         x509.AuthorityKeyIdentifier.from_issuer_public_key(issuer_key.public_key()),
-    ):
+    )[not has_key_usage :]:
         builder = builder.add_extension(extension, critical=False)
     builder = builder.add_extension(x509.BasicConstraints(not issuer, None), critical=True)
     pem = serialization.Encoding.PEM

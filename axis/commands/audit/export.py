@@ -195,17 +195,20 @@ def _write_archive(
     from axis.ledger.note import parse_verifier_key
     from axis.services.audit.archive.create import create_audit_file
     from axis.services.audit.archive.plan import AuditOrder
-    from axis.services.audit.archive.references import load_references
+    from axis.services.audit.archive.references import Reference, load_references
     from axis.services.audit.texts import say
 
-    earlier = load_references(words["after"]) if words["after"] else []
+    def load(name: str) -> list[Reference]:
+        return load_references(name, session.find_proxy(name))
+
+    earlier = load(words["after"]) if words["after"] else []
     order = AuditOrder(
         choice=choice,
         why=words["why"],
         lang=session.lang,
         log=words["log"],
         after=earlier[-1] if earlier else None,
-        references=[*earlier, *(one for name in words["others"] for one in load_references(name))],
+        references=[*earlier, *(one for name in words["others"] for one in load(name))],
         part_rows=min(words["part_rows"], 1_000_000),
     )
     with show_progress_bar(translate("export")) as progress:

@@ -83,7 +83,8 @@ def verify(
 
     digits = re.sub(r"[\s:-]", "", key).upper()
     trusted = digits if re.fullmatch("[0-9A-F]{64}", digits) else load_verifier_key(key)
-    references = [each for name in others for each in load_references(name)]
+    find_proxy = context.obj.find_proxy
+    references = [each for name in others for each in load_references(name, find_proxy(name))]
     roots = parse_certificates(read_file(tsa_roots), source=str(tsa_roots)) if tsa_roots else ()
     keys = [each for name in witnesses for each in load_verifier_keys(name)]
     with ExitStack() as stack:

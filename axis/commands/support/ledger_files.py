@@ -88,7 +88,9 @@ def open_ledger_log(
     if tiles is None:
         year = resolve_log_year(session.engine, log)
     source: TileSource = (
-        open_tile_source(tiles) if tiles is not None else get_tile_folder(session.settings, year)
+        open_tile_source(tiles, session.find_proxy(tiles))
+        if tiles is not None
+        else get_tile_folder(session.settings, year)
     )
     vkey = load_verifier_key(key) if key is not None else get_local_verifier_key(session, year)
     note = source.read_checkpoint()

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import os
 from datetime import UTC, datetime
 from functools import cached_property
 from pathlib import Path
@@ -12,6 +13,7 @@ if TYPE_CHECKING:
 
     from axis.errors import Lang
     from axis.ledger.entry import EntrySealer
+    from axis.sections import ProxySettings
     from axis.services.accounts.access_log import DocumentAccess
     from axis.services.search.selection import SelectionResolver
     from axis.settings import Settings
@@ -50,6 +52,20 @@ class CommandSession:
 
         path = self._config or find_settings_file()
         return path and path.absolute()
+
+    def find_proxy(self, source: str) -> ProxySettings | str:
+        """Return the proxy settings for reading a file or a URL, which needs no installation.
+
+        Raises:
+            AxisError: ``settings.invalid``: a key is unknown or a value has the wrong type.
+        """
+        if not source.startswith(("http://", "https://")):
+            return ""
+        from axis.settings import load_settings
+
+        file = self.find_settings_file()
+        is_readable = file is None or os.access(file, os.R_OK)
+        return load_settings(self._config, anew=True).proxy if is_readable else ""
 
     def _load_settings(self, *, ignore_running: bool) -> Settings:
         from axis.services.accounts.os_account import assume_service_account

@@ -4,10 +4,12 @@ from __future__ import annotations
 
 import smtplib
 import socket
+import ssl
 from collections.abc import Iterable, Mapping, Sequence
 from datetime import UTC, datetime
 from email.message import EmailMessage
 from email.utils import getaddresses
+from functools import cached_property
 from typing import Final
 
 from axis.errors import AxisError, Lang, describe_io_error
@@ -21,10 +23,10 @@ from axis.sections import AlertSettings
 from axis.services.installation.key_files import read_key_file
 from axis.services.systems.webhooks.keys import read_webhook_key
 from axis.services.systems.webhooks.notice import sign_webhook_request
-from axis.services.systems.webhooks.transport import WebhookClient, validate_webhook_url
+from axis.services.systems.webhooks.transport import push_alert, validate_webhook_url
 from axis.settings import Settings
 from axis.store.alarms import AlertMessage
-from axis.trust.tls import create_client_context
+from axis.trust.tls import create_client_context, get_system_context
 
 _SMTP_SECURITY_MODES: Final = ("starttls", "tls", "none")
 
@@ -87,21 +89,20 @@ def _shorten_reply(text: str) -> str:
 
 
 class AlertSender:
-    """A client that sends alert messages by email and webhook.
-
-    Call :meth:`close` after use.
-    """
+    """A client that sends alert messages by email and webhook."""
 
     def __init__(self, settings: Settings) -> None:
-        alerts, courier = settings.alerts, settings.courier
+        alerts = settings.alerts
         self._settings = settings
         self._alerts = alerts
         self.name: Final = alerts.name or socket.gethostname()
-        self._reach = WebhookClient(
-            allow=courier.allow,
-            timeout_s=courier.timeout_s,
-            ca=settings.path(courier.ca) if courier.ca else None,
-        )
+
+    @cached_property
+    def _webhook_tls(self) -> ssl.SSLContext:
+        ca = self._settings.courier.ca
+        if not ca:
+            return get_system_context()
+        return create_client_context(self._settings.path(ca), with_system=True)
 
     async def send_webhook(self, message: AlertMessage) -> str:
         """Post an alert message to its webhook and return the HTTP status as text.
@@ -116,7 +117,7 @@ class AlertSender:
         signed = sign_webhook_request(
             body, message.target, key, now=now, nonce=message.id, tag=ALERT_SIGNATURE_TAG
         )
-        return f"HTTP {await self._reach.push(signed)}"
+        return f"HTTP {await push_alert(signed, self._settings, self._webhook_tls)}"
 
     def send_mail(self, message: AlertMessage) -> str:
         """Send an alert message by email and return a description of the result.
@@ -182,5 +183,4 @@ class AlertSender:
             return server.send_message(mail, to_addrs=recipients)
 
     async def close(self) -> None:
-        """Close the webhook connections."""
-        await self._reach.close()
+        """Do nothing, because no connection outlives its message. Earlier releases required it."""

@@ -209,10 +209,7 @@ class HealthMonitor:
         The messages must already be claimed. Each result is the error, or None on success.
         """
         sender = AlertSender(self._settings)
-        try:
-            return [await self._send_one(sender, message) for message in due]
-        finally:
-            await sender.close()
+        return [await self._send_one(sender, message) for message in due]
 
     async def _send_one(self, sender: AlertSender, message: AlertMessage) -> AxisError | None:
         try:

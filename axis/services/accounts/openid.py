@@ -10,16 +10,17 @@ from __future__ import annotations
 
 import base64
 import hashlib
+import json
 import secrets
 from collections.abc import Mapping
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from datetime import datetime
 from typing import Any, Final
 from urllib.parse import quote_plus, urlencode, urlsplit
 
-import httpx
-
 from axis.errors import AxisError
+from axis.sections import ProxySettings
+from axis.services.installation.http import RequestFailedError, send_request
 
 #: Accepted signature algorithms of ID tokens; never ``none``, never a shared secret.
 ALGORITHMS: Final = ("RS256", "PS256", "ES256", "EdDSA", "Ed25519")
@@ -41,6 +42,7 @@ class OpenIDProvider:
     claim: str  #: the claim that holds the account's name
     callback: str  #: the URL to which the provider redirects users
     scopes: tuple[str, ...] = ()  #: additional scopes to request
+    proxy: ProxySettings | str = field(default="", repr=False)
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -115,14 +117,8 @@ def complete_openid_signin(
         "client_id": provider.client_id,
         "code_verifier": verifier,
     }
-    # Each part is form-encoded before Basic joins them (RFC 6749 §2.3.1).
-    client_id, secret = quote_plus(provider.client_id), quote_plus(provider.secret)
-    with _create_http_client() as client:
-        basic = httpx.BasicAuth(client_id, secret) if secret else None
-        response = _request_json(
-            client, "POST", _get_endpoint_url(endpoints, "token_endpoint"), data=form, auth=basic
-        )
-        keys = _request_json(client, "GET", _get_endpoint_url(endpoints, "jwks_uri"))
+    response = _request_json(provider, _get_endpoint_url(endpoints, "token_endpoint"), form=form)
+    keys = _request_json(provider, _get_endpoint_url(endpoints, "jwks_uri"))
     claims = _verify_id_token(
         provider, str(response.get("id_token", "")), keys, nonce=nonce, now=now
     )
@@ -131,7 +127,8 @@ def complete_openid_signin(
         raise AxisError("signin.openid-refused", reason="the ID token is missing the claim sub")
     _check_claim_verified(claims, provider.claim)
     if not _get_text_claim(claims, provider.claim) and endpoints.get("userinfo_endpoint"):
-        claims = _fetch_userinfo(endpoints, _get_text_claim(response, "access_token"), subject)
+        access_token = _get_text_claim(response, "access_token")
+        claims = _fetch_userinfo(provider, endpoints, access_token, subject)
         _check_claim_verified(claims, provider.claim)
     name = _get_text_claim(claims, provider.claim)
     if not name:
@@ -164,14 +161,13 @@ def _check_claim_verified(claims: Mapping[str, Any], name: str) -> None:
 
 
 def _fetch_userinfo(
-    endpoints: Mapping[str, Any], access_token: str, subject: str
+    provider: OpenIDProvider, endpoints: Mapping[str, Any], access_token: str, subject: str
 ) -> dict[str, Any]:
     """Return the claims that the UserInfo endpoint has for the ID token's subject (§5.3)."""
     if not access_token:
         raise AxisError("signin.openid-refused", reason="access_token")
     url = _get_endpoint_url(endpoints, "userinfo_endpoint")
-    with _create_http_client() as client:
-        claims = _request_json(client, "GET", url, access_token=access_token)
+    claims = _request_json(provider, url, access_token=access_token)
     if claims.get("sub") != subject:
         raise AxisError("signin.openid-refused", reason="sub")
     return dict(claims)
@@ -208,8 +204,7 @@ def _verify_id_token(
 
 def _fetch_discovery_document(provider: OpenIDProvider) -> Mapping[str, Any]:
     url = f"{provider.issuer.rstrip('/')}/.well-known/openid-configuration"
-    with _create_http_client() as client:
-        found = _request_json(client, "GET", url)
+    found = _request_json(provider, url)
     if found.get("issuer") != provider.issuer:
         raise AxisError("signin.openid-unavailable", issuer=provider.issuer, reason="issuer")
     return found
@@ -226,29 +221,43 @@ def _get_endpoint_url(endpoints: Mapping[str, Any], name: str) -> str:
     return url
 
 
-def _create_http_client() -> httpx.Client:
-    return httpx.Client(timeout=_TIMEOUT_S, follow_redirects=False)
-
-
 def _request_json(
-    client: httpx.Client, method: str, url: str, *, access_token: str = "", **options: Any
+    provider: OpenIDProvider,
+    url: str,
+    *,
+    access_token: str = "",
+    form: Mapping[str, str] | None = None,
 ) -> Mapping[str, Any]:
     headers = {"accept": "application/json"}
     if access_token:
         headers["authorization"] = f"Bearer {access_token}"
+    if form:
+        headers["content-type"] = "application/x-www-form-urlencoded"
+    if form and provider.secret:
+        # Each part is form-encoded before Basic joins them (RFC 6749 §2.3.1).
+        login = f"{quote_plus(provider.client_id)}:{quote_plus(provider.secret)}"
+        headers["authorization"] = f"Basic {base64.b64encode(login.encode()).decode()}"
     host = urlsplit(url).hostname or "–"
     try:
-        response = client.request(method, url, headers=headers, **options)
-        if response.status_code in (400, 401):
+        response = send_request(
+            url,
+            proxy=provider.proxy,
+            max_bytes=_MAX_RESPONSE_BYTES,
+            timeout_s=_TIMEOUT_S,
+            body=urlencode(form).encode() if form else None,
+            headers=headers,
+        )
+        if response.status in (400, 401):
             raise AxisError(
                 "signin.openid-refused", reason="access_token" if access_token else "code"
             )
-        response.raise_for_status()
-        found = response.json() if len(response.content) <= _MAX_RESPONSE_BYTES else None
-    except (httpx.HTTPError, httpx.InvalidURL, ValueError) as error:
-        raise AxisError(
-            "signin.openid-unavailable", issuer=host, reason=type(error).__name__
-        ) from error
+        if not response.is_success:
+            raise RequestFailedError(f"the server returned HTTP status {response.status}")
+        found = None if response.is_truncated else json.loads(response.body)
+    except RequestFailedError as error:
+        raise AxisError("signin.openid-unavailable", issuer=host, reason=str(error)) from error
+    except ValueError:
+        found = None
     if not isinstance(found, dict):
         raise AxisError(
             "signin.openid-unavailable", issuer=host, reason="the response is not a JSON object"

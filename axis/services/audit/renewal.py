@@ -107,7 +107,7 @@ def _renew(
     urls, crls = settings.notary.tsa_crl_urls, []
     for url in urls:
         with suppress(AxisError):  # it may belong to an authority that is no longer used
-            crls.append(download_crl(url, collect_hosts(urls), now=now))
+            crls.append(download_crl(url, collect_hosts(urls), now=now, proxy=settings.proxy))
     roots = load_timestamp_roots(settings)
     tokens = parse_evidence_record(record.content) if record else []
     if record:

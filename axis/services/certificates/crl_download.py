@@ -7,20 +7,14 @@ path is validated.
 
 from __future__ import annotations
 
-import base64
 import hashlib
-import http.client
-import time
-import urllib.error
-import urllib.request
 from collections.abc import Collection, Iterable, Iterator
 from contextlib import suppress
 from dataclasses import dataclass
 from datetime import datetime
-from email.message import Message
 from pathlib import Path
-from typing import IO, Any, Final, Literal
-from urllib.parse import urljoin, urlsplit
+from typing import Any, Final, Literal
+from urllib.parse import urlsplit
 
 from cryptography import x509
 from cryptography.hazmat.primitives.serialization import Encoding
@@ -28,14 +22,13 @@ from cryptography.hazmat.primitives.serialization import Encoding
 from axis.durable import write_durably
 from axis.errors import AxisError, Refusal, describe_io_error
 from axis.formats.file_types import is_web_page
-from axis.proxy import choose_proxy
-from axis.services.installation.http import close_on_http_error
+from axis.sections import ProxySettings
+from axis.services.installation.http import RedirectRefusedError, RequestFailedError, send_request
 from axis.trust.material import read_crl
 
 MAX_CRL_BYTES: Final = 64 * 1024 * 1024  #: the maximum size of a CRL
 TIMEOUT_S: Final = 30.0
 _MAX_REDIRECTS: Final = 5
-_REDIRECT_STATUSES: Final = frozenset({301, 302, 303, 307, 308})
 _TOTAL_TIMEOUT_FACTOR: Final = 10  #: a whole response may take this many times the read timeout
 
 
@@ -78,7 +71,7 @@ class CrlDownloadResult:
 
 
 def download_crls(
-    urls: Iterable[str], folder: Path, *, now: datetime, proxy: str = ""
+    urls: Iterable[str], folder: Path, *, now: datetime, proxy: ProxySettings | str = ""
 ) -> Iterator[CrlDownloadResult]:
     """Download each CRL into a folder, keeping the current file if a download fails."""
     folder.mkdir(parents=True, exist_ok=True)
@@ -101,7 +94,7 @@ def get_crl_filename(url: str) -> str:
 
 
 def download_crl(
-    url: str, hosts: Collection[str], *, now: datetime, proxy: str = ""
+    url: str, hosts: Collection[str], *, now: datetime, proxy: ProxySettings | str = ""
 ) -> x509.CertificateRevocationList:
     """Download and parse the CRL at a URL, without verifying its signature.
 
@@ -174,7 +167,7 @@ def download_url(
     max_bytes: int,
     timeout_s: float,
     post: tuple[str, bytes] | None = None,
-    proxy: str = "",
+    proxy: ProxySettings | str = "",
 ) -> bytes:
     """Download the content at a URL, following redirects only to the allowed hosts.
 
@@ -184,100 +177,33 @@ def download_url(
         max_bytes: the maximum size of the body.
         timeout_s: the maximum time for connecting and for each read.
         post: the media type and the body of a POST request, which is repeated after a redirect.
-        proxy: the URL of an outgoing proxy, ``none``, or empty to use the environment.
+        proxy: the ``[proxy]`` settings, or a proxy's URL, ``none``, or empty for the variables.
 
     Raises:
         WebPageError: the response is a web page.
         DownloadFailedError: there is no successful response within the limits.
     """
-    # Without a setting or a variable, urllib uses the proxy of the Windows Internet options.
-    is_chosen = proxy or urllib.request.getproxies_environment()
-    system_proxy = urllib.request.ProxyHandler({} if is_chosen else None)
-    opener = urllib.request.build_opener(NoRedirectHandler, system_proxy)
-    headers, body = ({"Content-Type": post[0]}, post[1]) if post else ({}, None)
-    if not url.startswith(("http://", "https://")):
-        raise DownloadFailedError("only http and https URLs are allowed")
     try:
-        for _ in range(_MAX_REDIRECTS + 1):
-            request = urllib.request.Request(url, body, headers)  # noqa: S310  the scheme was checked
-            _set_proxy(request, proxy)
-            try:
-                with close_on_http_error(), opener.open(request, timeout=timeout_s) as response:
-                    return _read_body(response, max_bytes, timeout_s * _TOTAL_TIMEOUT_FACTOR)
-            except urllib.error.HTTPError as error:
-                url = _follow_redirect(url, error, hosts)
-    except (OSError, ValueError, http.client.HTTPException) as error:
-        raise HostUnreachableError(describe_io_error(error)) from error
-    raise DownloadFailedError(f"the server redirected more than {_MAX_REDIRECTS} times")
-
-
-def _set_proxy(request: urllib.request.Request, setting: str) -> None:
-    try:
-        proxy = choose_proxy(request.full_url, setting)
-    except AxisError as error:
-        raise DownloadFailedError(error.refusal.text()) from error
-    if proxy is None:
-        return
-    scheme, _, address = proxy.url.partition("://")
-    if scheme == request.type == "https":  # urllib would send the password unencrypted
-        raise DownloadFailedError("an https URL cannot be downloaded through an https proxy")
-    if proxy.credentials:
-        encoded = base64.b64encode(":".join(proxy.credentials).encode()).decode()
-        request.add_header("Proxy-Authorization", f"Basic {encoded}")
-    request.set_proxy(address, scheme)
-
-
-def _follow_redirect(url: str, response: urllib.error.HTTPError, hosts: Collection[str]) -> str:
-    """Return the target URL of an HTTP redirect.
-
-    Any other response raises DownloadFailedError.
-    """
-    location = response.headers.get("Location")
-    if response.code not in _REDIRECT_STATUSES or not location:
-        raise DownloadFailedError(f"{url} returned HTTP status {response.code}")
-    target = urljoin(url, location)
-    parts = urlsplit(target)
-    if parts.scheme not in ("http", "https") or parts.hostname not in hosts or "@" in parts.netloc:
-        raise DownloadFailedError(
-            f"the server redirected to {target[:200]}, which is not on a configured host"
+        response = send_request(
+            url,
+            proxy=proxy,
+            max_bytes=max_bytes,
+            timeout_s=timeout_s,
+            total_s=timeout_s * _TOTAL_TIMEOUT_FACTOR,
+            body=post[1] if post else None,
+            headers={"Content-Type": post[0]} if post else None,
+            redirects=_MAX_REDIRECTS,
+            hosts=hosts,
         )
-    return target
-
-
-def _read_body(response: http.client.HTTPResponse, max_bytes: int, total_s: float) -> bytes:
-    """Read an HTTP response body with a size limit and an overall timeout.
-
-    The timeout prevents a slow server from delaying the other downloads.
-    """
-    deadline = time.monotonic() + total_s
-    data = bytearray()
-    while piece := response.read1(64 * 1024):
-        data += piece
-        if len(data) > max_bytes:
-            break
-        if time.monotonic() > deadline:
-            raise HostUnreachableError(f"the download took more than {total_s:.0f} s")
-    body = bytes(data)
-    if is_web_page(body) and b"BEGIN X509 CRL" not in body:  # a page may quote a usable list
+    except RedirectRefusedError as error:
+        raise DownloadFailedError(str(error)) from error
+    except RequestFailedError as error:
+        raise HostUnreachableError(str(error)) from error
+    if not response.is_success:
+        raise DownloadFailedError(f"{response.url} returned HTTP status {response.status}")
+    # A page may quote a usable list.
+    if is_web_page(response.body) and b"BEGIN X509 CRL" not in response.body:
         raise WebPageError
-    if len(body) > max_bytes:
+    if response.is_truncated:
         raise DownloadFailedError(f"the response is larger than {max_bytes} bytes")
-    return body
-
-
-class NoRedirectHandler(urllib.request.HTTPRedirectHandler):
-    """A urllib handler that disables automatic redirects.
-
-    A redirect raises an error, so that the caller can check its target.
-    """
-
-    def redirect_request(
-        self,
-        req: urllib.request.Request,
-        fp: IO[bytes],
-        code: int,
-        msg: str,
-        headers: Message,
-        newurl: str,
-    ) -> None:
-        return None
+    return response.body

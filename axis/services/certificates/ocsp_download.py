@@ -24,6 +24,7 @@ from cryptography.x509 import ocsp
 
 from axis.durable import write_durably
 from axis.errors import AxisError, Refusal
+from axis.sections import ProxySettings
 from axis.services.certificates.crl_download import (
     DownloadFailedError,
     HostUnreachableError,
@@ -70,7 +71,12 @@ class OcspClient:
     """
 
     def __init__(
-        self, urls: Iterable[str], authorities: AuthorityIndex, other_hosts: Collection[str] = ()
+        self,
+        urls: Iterable[str],
+        authorities: AuthorityIndex,
+        other_hosts: Collection[str] = (),
+        *,
+        proxy: ProxySettings | str = "",
     ) -> None:
         """Initialise the client with the responder URLs.
 
@@ -78,7 +84,7 @@ class OcspClient:
         """
         self._urls = tuple(urls)
         self._hosts = collect_hosts(self._urls).union(other_hosts)
-        self._authorities = authorities
+        self._authorities, self._proxy = authorities, proxy
         self._failures: Counter[str] = Counter()
         self._last_failure: dict[str, str] = {}
 
@@ -178,6 +184,7 @@ class OcspClient:
                 max_bytes=MAX_RESPONSE_BYTES,
                 timeout_s=TIMEOUT_S,
                 post=(_MEDIA_TYPE, request),
+                proxy=self._proxy,
             )
         except HostUnreachableError as error:
             self._failures[url] += 1
@@ -194,6 +201,7 @@ def download_ocsp_responses(
     folder: Path,
     *,
     clock: Callable[[], datetime],
+    proxy: ProxySettings | str = "",
 ) -> Iterator[OcspQueryResult]:
     """Download OCSP responses for the given certificates into a folder, as needed.
 
@@ -201,7 +209,9 @@ def download_ocsp_responses(
     ``clock`` is read for each certificate, because querying thousands takes a long time.
     """
     folder.mkdir(parents=True, exist_ok=True)
-    client = OcspClient(urls, AuthorityIndex(TrustMaterial(intermediates=tuple(issuers))))
+    client = OcspClient(
+        urls, AuthorityIndex(TrustMaterial(intermediates=tuple(issuers))), proxy=proxy
+    )
 
     def save(response: VerifiedOcspResponse) -> None:
         target = folder / get_response_filename(response.link.fingerprint)

@@ -67,7 +67,7 @@ def fetch_crls(
         with suppress(AxisError):  # a missing or damaged list is replaced
             old = read_crl(stored or b"", source=url)
         try:
-            crl = download_crl(url, _list_allowed_hosts(settings), now=now)
+            crl = download_crl(url, _list_allowed_hosts(settings), now=now, proxy=settings.proxy)
             _check_crl(url, crl, old, authorities, now)
         except AxisError as error:
             yield CrlDownloadResult(url=url, outcome="failed", refusal=error.refusal)
@@ -115,7 +115,10 @@ def fetch_ocsp_responses(
         replace(material, carried=tuple(carried), answers=(), stored_answers={})
     )
     client = OcspClient(
-        settings.trust.ocsp_urls, by_crls.authorities, _list_allowed_hosts(settings)
+        settings.trust.ocsp_urls,
+        by_crls.authorities,
+        _list_allowed_hosts(settings),
+        proxy=settings.proxy,
     )
 
     def save(response: VerifiedOcspResponse) -> None:

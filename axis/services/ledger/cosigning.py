@@ -3,24 +3,23 @@
 from __future__ import annotations
 
 import hashlib
-import http.client
 import logging
-import urllib.error
-import urllib.request
 from collections.abc import Callable, Sequence
 from contextlib import suppress
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from datetime import datetime
 from typing import Final
 
 import sqlalchemy as sa
 
-from axis.errors import AxisError, describe_io_error
+from axis.errors import AxisError
 from axis.ledger.checkpoint import verify_checkpoint
 from axis.ledger.logs import get_log_year, get_segment, make_log_number
 from axis.ledger.merkle import build_consistency_proof
 from axis.ledger.note import SignedNote, VerifierKey, parse_exact_note, parse_verifier_key
 from axis.ledger.tiles import TileNodes
+from axis.sections import ProxySettings
+from axis.services.installation.http import RequestFailedError, send_request
 from axis.services.ledger.rollback import record_contradiction, record_objection
 from axis.services.ledger.signing import get_log_origin, get_tile_folder, load_ledger_key
 from axis.services.ledger.tilefolder import TileFolder
@@ -41,6 +40,7 @@ _LOG: Final = logging.getLogger(__name__)
 _TIMEOUT_S: Final = 10.0
 _QUERY_TIMEOUT_S: Final = 3.0  #: the notary waits for this query before it signs
 _MAX_RESPONSE_BYTES: Final = 100_000
+_MAX_REDIRECTS: Final = 10
 _SIZE_MEDIA_TYPE: Final = "text/x.tlog.size"
 
 
@@ -50,16 +50,17 @@ class WitnessAddress:
 
     url: str  #: submission prefix
     key: VerifierKey  #: type 0x04
+    proxy: ProxySettings | str = field(default="", repr=False)
 
 
-def parse_witness(text: str) -> WitnessAddress:
+def parse_witness(text: str, proxy: ProxySettings | str = "") -> WitnessAddress:
     """Parse a ``[notary] witnesses`` setting of the form ``URL VERIFIER-KEY``.
 
     Raises:
         VerifierKeyError: the key is invalid.
     """
     url, _, key = text.strip().partition(" ")
-    return WitnessAddress(url=url.rstrip("/"), key=parse_verifier_key(key))
+    return WitnessAddress(url=url.rstrip("/"), key=parse_verifier_key(key), proxy=proxy)
 
 
 def collect_cosignatures(
@@ -124,7 +125,7 @@ def record_witness_objections(engine: sa.Engine, settings: Settings, now: dateti
     with transaction(engine) as connection:
         latest = max(list_logs(connection), default=now.year)
     years = range(min(get_log_year(latest), now.year), now.year + 1)
-    for witness in map(parse_witness, settings.notary.witnesses):
+    for witness in (parse_witness(text, settings.proxy) for text in settings.notary.witnesses):
         with suppress(WitnessUnusableError):
             notes, segment = dict[int, str](), get_segment(latest)
             while segment <= get_segment(max([latest, *notes])) + 1:
@@ -220,15 +221,16 @@ def _request_cosignature(
 def _call_witness(
     witness: WitnessAddress, path: str, body: bytes | None, timeout_s: float = _TIMEOUT_S
 ) -> tuple[int, str, str]:
-    request = urllib.request.Request(f"{witness.url}/{path}", data=body)  # noqa: S310  configured
     try:
-        with urllib.request.urlopen(request, timeout=timeout_s) as response:  # noqa: S310
-            return response.status, "", response.read(_MAX_RESPONSE_BYTES).decode(errors="replace")
-    except urllib.error.HTTPError as error:
-        kind = error.headers.get_content_type()
-        with error:
-            return error.code, kind, error.read(_MAX_RESPONSE_BYTES).decode(errors="replace")
-    except (OSError, http.client.HTTPException) as error:
-        raise WitnessUnusableError(
-            name=witness.key.name, reason=describe_io_error(error)
-        ) from error
+        response = send_request(
+            f"{witness.url}/{path}",
+            proxy=witness.proxy,
+            max_bytes=_MAX_RESPONSE_BYTES,
+            timeout_s=timeout_s,
+            body=body,
+            redirects=_MAX_REDIRECTS if body is None else 0,
+        )
+    except RequestFailedError as error:
+        raise WitnessUnusableError(name=witness.key.name, reason=str(error)) from error
+    kind = response.headers.get("Content-Type", "").partition(";")[0].strip().lower()
+    return response.status, kind, response.body.decode(errors="replace")

@@ -4,8 +4,6 @@ from __future__ import annotations
 
 import re
 import sys
-import urllib.error
-import urllib.request
 import weakref
 from collections.abc import Callable, Iterator
 from pathlib import Path
@@ -13,14 +11,18 @@ from typing import Final, Protocol
 
 from axis.envelope.errors import EnvelopeError
 from axis.envelope.unzip import BoundedZipArchive, ZipLimits
-from axis.errors import AxisError, describe_io_error
+from axis.errors import AxisError
 from axis.formats.bounded import read_file
 from axis.ledger.note import parse_exact_note
 from axis.ledger.saved_text import restore_saved_text
 from axis.ledger.tiles import LedgerTile
+from axis.sections import ProxySettings
+from axis.services.installation.http import RequestFailedError, send_request
 from axis.services.ledger.tilefolder import TileFolder, derive_partial_tile
 
 _TIMEOUT_S: Final = 30.0
+_TOTAL_TIMEOUT_S: Final = 300.0
+_MAX_REDIRECTS: Final = 10
 _MAX_TILE_BYTES: Final = 256 * (65_535 + 2)
 #: Two million files hold 255 million entries. Only the files that a signed checkpoint needs are
 #: unpacked, one at a time and in memory, so their total size needs no limit.
@@ -42,9 +44,9 @@ class TileSource(Protocol):
 class HttpTileSource:
     """A client that reads a log's tiles and checkpoint over HTTP."""
 
-    def __init__(self, prefix: str) -> None:
+    def __init__(self, prefix: str, proxy: ProxySettings | str = "") -> None:
         """Initialise the client with the log's HTTP or HTTPS base URL."""
-        self._prefix = prefix.rstrip("/")
+        self._prefix, self._proxy = prefix.rstrip("/"), proxy
 
     def read(self, tile: LedgerTile) -> bytes:
         """Download a tile, deriving a partial tile from the full one if necessary.
@@ -68,22 +70,22 @@ class HttpTileSource:
     def _get(self, path: str) -> bytes | None:
         url = f"{self._prefix}/{path}"
         try:
-            with urllib.request.urlopen(url, timeout=_TIMEOUT_S) as response:  # noqa: S310
-                content: bytes = response.read(_MAX_TILE_BYTES + 1)
-                return content
-        except urllib.error.HTTPError as error:
-            with error:  # the error is also the response; this closes its connection
-                if error.code in (404, 410):
-                    return None
-                raise AxisError(
-                    "ledger.source-unavailable",
-                    url=url,
-                    reason=f"the server returned HTTP status {error.code}",
-                ) from error
-        except OSError as error:
-            raise AxisError(
-                "ledger.source-unavailable", url=url, reason=describe_io_error(error)
-            ) from error
+            response = send_request(
+                url,
+                proxy=self._proxy,
+                max_bytes=_MAX_TILE_BYTES + 1,  # the reader refuses an oversized tile
+                timeout_s=_TIMEOUT_S,
+                total_s=_TOTAL_TIMEOUT_S,
+                redirects=_MAX_REDIRECTS,
+            )
+        except RequestFailedError as error:
+            raise AxisError("ledger.source-unavailable", url=url, reason=str(error)) from error
+        if response.status in (404, 410):
+            return None
+        if not response.is_success:
+            reason = f"the server returned HTTP status {response.status}"
+            raise AxisError("ledger.source-unavailable", url=url, reason=reason)
+        return response.body
 
 
 class CopiedTileFolder(TileFolder):
@@ -142,13 +144,13 @@ def _read_tile(read: Callable[[str], bytes | None], tile: LedgerTile) -> bytes:
     return derive_partial_tile(tile, full)
 
 
-def open_tile_source(name: str) -> TileSource:
+def open_tile_source(name: str, proxy: ProxySettings | str = "") -> TileSource:
     """Return a tile source for a URL, a ZIP file or a folder.
 
     Raises:
         AxisError: ``ledger.copy-damaged``: a file is not a readable ZIP file.
     """
     if name.startswith(("http://", "https://")):
-        return HttpTileSource(name)
+        return HttpTileSource(name, proxy)
     path = Path(name)
     return ZipTileSource(path) if path.is_file() else CopiedTileFolder(path)

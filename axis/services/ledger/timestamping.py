@@ -7,8 +7,6 @@ checkpoint, covers all earlier entries.
 from __future__ import annotations
 
 import logging
-import urllib.error
-import urllib.request
 from collections.abc import Callable
 from datetime import datetime, timedelta
 from typing import Final
@@ -18,7 +16,7 @@ from cryptography import x509
 
 from axis.errors import AxisError, describe_io_error
 from axis.ledger.timestamp import build_timestamp_request, verify_timestamp_response
-from axis.services.installation.http import close_on_http_error
+from axis.services.installation.http import RequestFailedError, send_request
 from axis.settings import Settings
 from axis.store.checkpoints import (
     TimestampRecord,
@@ -85,7 +83,7 @@ def request_timestamp(settings: Settings, content: bytes) -> bytes:
         AxisError: ``ledger.timestamp``: its response is invalid.
     """
     request = build_timestamp_request(content)
-    response = _post_timestamp_query(settings.notary.tsa_url, request.body)
+    response = _post_timestamp_query(settings, request.body)
     verify_timestamp_response(
         response,
         content,
@@ -105,13 +103,15 @@ def load_timestamp_roots(settings: Settings) -> list[x509.Certificate]:
     return x509.load_pem_x509_certificates(settings.path(settings.notary.tsa_roots).read_bytes())
 
 
-def _post_timestamp_query(url: str, body: bytes) -> bytes:
-    request = urllib.request.Request(  # noqa: S310  the address is configured
-        url, data=body, headers={"Content-Type": "application/timestamp-query"}, method="POST"
+def _post_timestamp_query(settings: Settings, body: bytes) -> bytes:
+    response = send_request(
+        settings.notary.tsa_url,
+        proxy=settings.proxy,
+        max_bytes=_MAX_RESPONSE_BYTES,
+        timeout_s=_TIMEOUT_S,
+        body=body,
+        headers={"Content-Type": "application/timestamp-query"},
     )
-    with (
-        close_on_http_error(),
-        urllib.request.urlopen(request, timeout=_TIMEOUT_S) as response,  # noqa: S310
-    ):
-        content: bytes = response.read(_MAX_RESPONSE_BYTES)
-        return content
+    if not response.is_success:
+        raise RequestFailedError(f"the server returned HTTP status {response.status}")
+    return response.body

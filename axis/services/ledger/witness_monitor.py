@@ -89,7 +89,7 @@ def run_witness_round(engine: sa.Engine, settings: Settings, now: Callable[[], d
         return
     collect_cosignatures(
         engine,
-        [parse_witness(text) for text in settings.notary.witnesses],
+        [parse_witness(text, settings.proxy) for text in settings.notary.witnesses],
         log=log,
         folder=get_tile_folder(settings, log),
         log_key=load_ledger_key(engine, settings, log),

@@ -15,6 +15,7 @@ from axis.ledger.logs import parse_log_number
 from axis.ledger.note import parse_note
 from axis.ledger.proof import PROOF_HEADER, parse_proof
 from axis.ledger.saved_text import restore_saved_text
+from axis.sections import ProxySettings
 from axis.services.audit.archive.layout import ARCHIVE_KIND, AuditManifest, Position
 from axis.services.audit.export_files import open_export
 from axis.services.audit.manifest import MANIFEST_FILE, ExportManifest
@@ -42,21 +43,21 @@ class Reference:
         return parse_log_number(self.checkpoint.origin), self.checkpoint.size
 
 
-def load_references(name: str) -> list[Reference]:
+def load_references(name: str, proxy: ProxySettings | str = "") -> list[Reference]:
     """Return the checkpoints in a file, a folder or a published ledger.
 
     Raises:
         AxisError: ``audit.not-a-reference``: it has none.
     """
     try:
-        return _load_references(name, Path(name))
+        return _load_references(name, Path(name), proxy)
     except (AxisError, FileNotFoundError) as error:
         if isinstance(error, AxisError) and error.fault is not FaultCategory.INPUT:
             raise
         raise AxisError("audit.not-a-reference", source=name) from error
 
 
-def _load_references(name: str, path: Path) -> list[Reference]:
+def _load_references(name: str, path: Path, proxy: ProxySettings | str) -> list[Reference]:
     if not name.startswith(("http://", "https://")) and not (path / "checkpoint").is_file():
         if not path.is_dir():
             with path.open("rb") as file:
@@ -66,7 +67,7 @@ def _load_references(name: str, path: Path) -> list[Reference]:
             if "checkpoint" not in files.sizes:
                 found = (each.read(MANIFEST_FILE) for each in files.split(MANIFEST_FILE))
                 return [one for content in found for one in parse_references(name, content)]
-    copy = open_tile_source(name)
+    copy = open_tile_source(name, proxy)
     own = parse_references(name, (copy.read_checkpoint() or "").encode())[0]
     return [Reference(name, own.checkpoint, copy)]
 

@@ -1,7 +1,8 @@
 """Send HTTPS requests to allowed addresses only, with time and size limits and no redirects.
 
 The host name is resolved once, each address is checked, and the connection goes to a checked
-address, so a later DNS answer cannot change the target. TLS is verified for the host name.
+address, so a later DNS answer cannot change the target. TLS is verified for the host name. A proxy
+would resolve the name again, so the webhooks of systems never use one. Only alerts do.
 """
 
 from __future__ import annotations
@@ -11,6 +12,8 @@ import ipaddress
 import socket
 import ssl
 from collections.abc import Iterable, Sequence
+from contextlib import suppress
+from functools import partial
 from pathlib import Path
 from typing import Any, Final
 from urllib.parse import urlsplit
@@ -18,7 +21,9 @@ from urllib.parse import urlsplit
 import httpcore
 
 from axis.errors import AxisError
+from axis.services.installation.http import RequestFailedError, send_request
 from axis.services.systems.webhooks.notice import SignedWebhookRequest
+from axis.settings import Settings
 from axis.trust.tls import create_client_context
 
 IPNetwork = ipaddress.IPv4Network | ipaddress.IPv6Network
@@ -84,6 +89,56 @@ def parse_networks(words: Iterable[str]) -> Sequence[IPNetwork]:
     return [ipaddress.ip_network(word, strict=False) for word in words]
 
 
+def _check_address(host: str, allow: Sequence[IPNetwork], address: str) -> None:
+    if not is_address_allowed(address, allow):
+        raise AxisError("webhook.address", host=host, got=address)
+
+
+async def _resolve_allowed_addresses(
+    host: str, allow: Sequence[IPNetwork], timeout_s: float | None
+) -> list[str]:
+    """Return a host's addresses. Raise ``webhook.address``, or ``OSError`` if it has none."""
+    async with asyncio.timeout(timeout_s):
+        infos = await asyncio.get_running_loop().getaddrinfo(host, 443, type=socket.SOCK_STREAM)
+    addresses = list(dict.fromkeys(str(info[4][0]) for info in infos))
+    for address in addresses:
+        _check_address(host, allow, address)
+    return addresses
+
+
+async def push_alert(request: SignedWebhookRequest, settings: Settings, tls: ssl.SSLContext) -> int:
+    """Send a request to an operator's webhook, through the proxy if there is one.
+
+    The result, the errors and the address rules are those of :meth:`WebhookClient.push`. However, a
+    proxy may know a name that this machine cannot resolve, and its own resolution is not checked.
+    """
+    host, timeout_s = urlsplit(request.url).hostname or "", settings.courier.timeout_s
+    allow = parse_networks(settings.courier.allow)
+    with suppress(OSError, UnicodeError):
+        await _resolve_allowed_addresses(host, allow, min(CONNECT_TIMEOUT_S, timeout_s))
+    try:
+        response = await asyncio.to_thread(
+            send_request,
+            request.url,
+            proxy=settings.proxy,
+            max_bytes=MAX_RESPONSE_BYTES,
+            timeout_s=timeout_s,
+            body=request.body,
+            headers=request.headers,
+            tls=tls,
+            check_address=partial(_check_address, host, allow),
+        )
+    except RequestFailedError as error:
+        raise _build_failure(request, str(error), timeout_s) from error
+    if not response.is_success:
+        raise _build_failure(request, f"HTTP {response.status}", timeout_s)
+    return response.status
+
+
+def _build_failure(request: SignedWebhookRequest, reason: str, timeout_s: float) -> AxisError:
+    return AxisError("webhook.failed", url=request.url, reason=reason, timeout_s=int(timeout_s))
+
+
 class _RestrictedNetworkBackend(httpcore.AsyncNetworkBackend):
     """A network backend that connects only to allowed IP addresses."""
 
@@ -105,16 +160,10 @@ class _RestrictedNetworkBackend(httpcore.AsyncNetworkBackend):
             AxisError: ``webhook.address``: the host name resolves to an address that is not
                 allowed.
         """
-        loop = asyncio.get_running_loop()
         try:
-            async with asyncio.timeout(timeout):
-                infos = await loop.getaddrinfo(host, port, type=socket.SOCK_STREAM)
-        except (OSError, TimeoutError) as error:
+            addresses = await _resolve_allowed_addresses(host, self._allow, timeout)
+        except OSError as error:
             raise httpcore.ConnectError(f"could not resolve host name {host}") from error
-        addresses = list(dict.fromkeys(str(info[4][0]) for info in infos))
-        for address in addresses:
-            if not is_address_allowed(address, self._allow):
-                raise AxisError("webhook.address", host=host, got=address)
         failure: Exception = httpcore.ConnectError(f"could not resolve host name {host}")
         for address in addresses:
             try:
@@ -192,17 +241,14 @@ class WebhookClient:
                     if read > MAX_RESPONSE_BYTES:
                         break
         except TimeoutError as error:
-            raise self._build_failure(request, "timed out waiting for a response") from error
+            raise _build_failure(
+                request, "timed out waiting for a response", self._timeout_s
+            ) from error
         except (httpcore.NetworkError, httpcore.TimeoutException, httpcore.ProtocolError) as error:
             reason = f"{type(error).__name__} {error}".strip()[:200]
-            raise self._build_failure(request, reason) from error
+            raise _build_failure(request, reason, self._timeout_s) from error
         except (OSError, ssl.SSLError) as error:
-            raise self._build_failure(request, str(error)[:200]) from error
+            raise _build_failure(request, str(error)[:200], self._timeout_s) from error
         if not 200 <= status < 300:
-            raise self._build_failure(request, f"HTTP {status}")
+            raise _build_failure(request, f"HTTP {status}", self._timeout_s)
         return status
-
-    def _build_failure(self, request: SignedWebhookRequest, reason: str) -> AxisError:
-        return AxisError(
-            "webhook.failed", url=request.url, reason=reason, timeout_s=int(self._timeout_s)
-        )

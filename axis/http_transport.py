@@ -3,14 +3,16 @@
 from __future__ import annotations
 
 import ssl
-from collections.abc import Iterator, Mapping
+from collections.abc import Callable, Iterator, Mapping
 from contextlib import contextmanager
+from functools import partial
 from typing import Any
 
 import httpx
 
 from axis.errors import describe_io_error
 from axis.proxy import OutgoingProxy
+from axis.trust.tls import get_system_context
 
 
 class ProxyFailedError(httpx.ProxyError):
@@ -19,6 +21,14 @@ class ProxyFailedError(httpx.ProxyError):
     def __init__(self, proxy: OutgoingProxy, *, status: int = 0, reason: str = "") -> None:
         self.proxy_url, self.status, self.reason = proxy.url, status, reason or f"HTTP {status}"
         super().__init__(f"proxy {proxy.url}: {self.reason}")
+
+    def describe(self) -> str:
+        """Return the ``reason`` for an error that keeps its own message and next step."""
+        if not self.status:
+            return f"the proxy {self.proxy_url} cannot be reached"
+        if self.status == httpx.codes.PROXY_AUTHENTICATION_REQUIRED:
+            return f"the proxy {self.proxy_url} requires a valid user name and password"
+        return f"the proxy {self.proxy_url} answered with HTTP status {self.status}"
 
 
 def describe_connection_error(error: BaseException) -> dict[str, Any]:
@@ -41,19 +51,28 @@ def build_connection_options(
     return options if proxy is None else options | {"transport": _ProxyTransport(proxy, options)}
 
 
+def create_transport(proxy: OutgoingProxy | None, verify: ssl.SSLContext) -> httpx.BaseTransport:
+    """Return a synchronous transport, for requests that need no client."""
+    options = build_connection_options(proxy, verify)
+    return options.get("transport") or httpx.HTTPTransport(**options)
+
+
 class _ProxyTransport(httpx.BaseTransport, httpx.AsyncBaseTransport):
     """A transport that raises :class:`ProxyFailedError`. It serves one client of either kind."""
 
     def __init__(self, proxy: OutgoingProxy, options: Mapping[str, Any]) -> None:
         self._proxy = proxy
         # The server's private CA and our client certificate do not apply to the proxy.
-        context = ssl.create_default_context() if proxy.url.startswith("https:") else None
+        context = get_system_context() if proxy.url.startswith("https:") else None
         through = httpx.Proxy(proxy.url, auth=proxy.credentials, ssl_context=context)
         self._synchronous = httpx.HTTPTransport(proxy=through, **options)
         self._asynchronous = httpx.AsyncHTTPTransport(proxy=through, **options)
+        for transport in (self._synchronous, self._asynchronous):
+            pool: Any = transport._pool  # noqa: SLF001  httpx has no public access to it
+            pool.create_connection = partial(_ProxyConnection, pool.create_connection)
 
     def handle_request(self, request: httpx.Request) -> httpx.Response:
-        attempt = _Attempt(self._proxy)
+        attempt = _Attempt(self._proxy, request.extensions.get("trace"))
         request.extensions["trace"] = attempt.record
         with attempt.attribute_errors():
             response = self._synchronous.handle_request(request)
@@ -79,14 +98,50 @@ class _ProxyTransport(httpx.BaseTransport, httpx.AsyncBaseTransport):
         await self._asynchronous.aclose()
 
 
+class _ProxyConnection:
+    """A connection of httpcore's pool that closes itself if its first request fails.
+
+    If the TLS handshake in a tunnel fails or is cancelled, httpcore 1.0.9 keeps the connection as
+    active for ever, until the pool is full. The pool drops a closed one. Only the first request can
+    shake hands, and no other request shares the connection with it.
+    """
+
+    def __init__(self, create: Callable[[Any], Any], origin: Any) -> None:
+        self._connection = create(origin)
+        self._is_new = True
+
+    def __getattr__(self, name: str) -> Any:
+        return getattr(self._connection, name)
+
+    def handle_request(self, request: Any) -> Any:
+        is_first, self._is_new = self._is_new, False
+        try:
+            return self._connection.handle_request(request)
+        except BaseException:
+            if is_first:
+                self._connection.close()
+            raise
+
+    async def handle_async_request(self, request: Any) -> Any:
+        is_first, self._is_new = self._is_new, False
+        try:
+            return await self._connection.handle_async_request(request)
+        except BaseException:
+            if is_first:
+                await self._connection.aclose()
+            raise
+
+
 class _Attempt:
     """The progress of one request, which httpcore reports in trace events."""
 
-    def __init__(self, proxy: OutgoingProxy) -> None:
-        self._proxy = proxy
+    def __init__(self, proxy: OutgoingProxy, trace: Callable[..., None] | None = None) -> None:
+        self._proxy, self._trace = proxy, trace
         self._has_passed_proxy = False
 
     def record(self, event: str, details: Mapping[str, Any]) -> None:
+        if self._trace:
+            self._trace(event, details)
         is_sending = event.endswith(".send_request_headers.started")
         if event == "proxy.start_tls.started" or (
             is_sending and details["request"].method != b"CONNECT"
