@@ -1,4 +1,4 @@
-"""The asynchronous client, which has the same methods as the synchronous client."""
+"""The asynchronous client, from which ``python -m tests.project.pages`` generates the other."""
 
 from __future__ import annotations
 

@@ -21,7 +21,7 @@ from axis.formats.json_schema import build_schemas
 from axis.ledger.entry import LedgerLeaf
 from axis.services.audit.archive.page import render_verifier_page
 from cli import SUMMARIES
-from tests.project import catalogue
+from tests.project import catalogue, synchronous_client
 from tests.project.limits import limits_page
 from tests.project.operations import (
     causes_page_vi,
@@ -161,6 +161,7 @@ def entry_schema_page() -> str:
 
 #: Committed files.
 PAGES: Final[Mapping[str, Callable[[], str]]] = {
+    synchronous_client.TARGET: synchronous_client.generate_synchronous_client,
     "docs/entry.v1.schema.json": entry_schema_page,
     "docs/verify_audit.html": lambda: render_verifier_page().decode() + "\n",
     "docs/images/delivery-states.svg": draw_state_diagram,
