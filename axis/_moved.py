@@ -19,6 +19,9 @@ from typing import TYPE_CHECKING, Any, cast
 if TYPE_CHECKING:
     from importlib.abc import Loader
 
+#: The beginnings of our modules' names. Beside the client's wheel, ``adapters`` is a vendor's.
+_PREFIXES = {"axis."}
+
 
 @cache
 def load_alias_table() -> dict[str, dict[str, Any]]:
@@ -89,7 +92,7 @@ class MovedModuleFinder:
         self, fullname: str, path: Sequence[str] | None, target: ModuleType | None = None
     ) -> ModuleSpec | None:
         """Return the module spec for an axis module, or None for any other module."""
-        if not fullname.startswith(("axis.", "adapters.")):
+        if not fullname.startswith(tuple(_PREFIXES)):
             return None
         parent = fullname.rpartition(".")[0]
         # Below a former path, the file would be found and loaded a second time.
@@ -124,7 +127,18 @@ class MovedModuleFinder:
             module.__spec__ = module.__spec__.loader_state
 
 
-def install_aliases() -> None:
-    """Install the import hook for moved modules ahead of Python's standard finders."""
+def alias_package(alias: str, name: str) -> None:
+    """Make a package and its modules available under a second name, without a warning."""
+    import pkgutil
+
+    package = sys.modules[alias] = importlib.import_module(name)
+    for module in pkgutil.iter_modules(package.__path__):
+        sys.modules[f"{alias}.{module.name}"] = importlib.import_module(f"{name}.{module.name}")
+    install_aliases(alias)
+
+
+def install_aliases(package: str = "axis") -> None:
+    """Install the import hook for a package's moved modules ahead of Python's standard finders."""
+    _PREFIXES.add(f"{package}.")
     if not any(isinstance(finder, MovedModuleFinder) for finder in sys.meta_path):
         sys.meta_path.insert(0, MovedModuleFinder())

@@ -10,10 +10,11 @@ from dataclasses import dataclass
 from pathlib import Path
 from xml.sax.saxutils import escape
 
-from adapters.client import Client, ProblemError, Trust
-from adapters.client.values import Delivery, Received
+from axis_client.values import Delivery, Received
+
 from axis.envelope.types.compose import MessageAttachmentFile, wrap_payload
 from axis.trust.sign import Signer, sign_package
+from axis_client import Client, ProblemError, Trust
 
 #: Seconds that a program waits for further deliveries before it ends.
 IDLE_S = 1.0

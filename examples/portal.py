@@ -9,9 +9,9 @@ import json
 import sys
 from typing import Any
 
+from axis_client.values import Received
 from office import Office, opened
 
-from adapters.client.values import Received
 from axis.envelope.values import CustomMessage
 
 

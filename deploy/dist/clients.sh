@@ -42,7 +42,7 @@ mkdir -p "$output"
 work=$(mktemp -d)
 trap 'rm -rf "$work"' EXIT
 trap 'exit 130' HUP INT TERM
-(CDPATH='' cd "$(dirname "$0")/../.." && cp -R LICENSE package.json composer.json clients axis adapters xsd "$work")
+(CDPATH='' cd "$(dirname "$0")/../.." && cp -R LICENSE package.json composer.json clients axis axis_client.py adapters xsd "$work")
 version=$(sed -n 's/^__version__ = "\(.*\)"$/\1/p' "$work/axis/__init__.py")
 out=$work/packages
 mkdir "$out"

@@ -4,7 +4,7 @@
 set -eu
 copy=$(mktemp -d)
 trap 'rm -rf "$copy"' EXIT
-sources="LICENSE README.md adapters axis cli.py deploy/cluster migrations pyproject.toml setup.cfg xsd"
+sources="LICENSE README.md adapters axis axis_client.py cli.py clients/python deploy/cluster migrations pyproject.toml setup.cfg xsd"
 if [ -e .git ]; then git ls-files -z $sources; else find $sources ! -type d ! -name '*.pyc' -print0; fi >"$copy/files"
 xargs -0 -a "$copy/files" cp -P --parents -t "$copy"
 "${PYTHON:-.venv/bin/python}" -m pip wheel -q --no-index --no-deps --no-build-isolation -w "$1" "$copy"

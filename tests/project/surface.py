@@ -125,7 +125,7 @@ def describe_module(name: str) -> Iterator[str]:
     """Yield a line for each public function, class and member, with its parameters."""
     module = importlib.import_module(name)
     for attribute, value in vars(module).items():
-        is_own = getattr(value, "__module__", None) == name
+        is_own = getattr(value, "__module__", None) == module.__name__
         if attribute.startswith("_") or not callable(value):
             continue
         if not (is_own or attribute in vars(module).get("__all__", ())):

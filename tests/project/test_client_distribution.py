@@ -1,10 +1,14 @@
 """The clients' packages are complete, and have the version of the axis."""
 
+import os
 import re
+import runpy
 import subprocess
 import sys
+import sysconfig
 import tomllib
-from pathlib import Path
+
+import pytest
 
 from axis import __version__
 from tests.support.paths import CHECKOUT
@@ -16,25 +20,73 @@ CLIENT_VERSION = re.compile(
     r"|(?i:axis[-_./]client)(?:-[a-z]+)?(?:[-./:]| --version ))(\d+\.\d+\.\d+)"
 )
 
-LIST_LOADED_FILES = """
-import sys, adapters.client
-for name, module in sys.modules.items():
-    if name.partition(".")[0] in ("axis", "adapters"):
-        print(module.__file__)
+BOTH_NAMES = """
+import importlib, pickle, sys, warnings
+importlib.import_module(sys.argv[1])
+import adapters.client, axis_client
+assert adapters.client is axis_client
+for name in ("errors", "state", "trust", "values"):
+    module = importlib.import_module(f"axis_client.{name}")
+    assert module is importlib.import_module(f"adapters.client.{name}")
+    assert module is getattr(axis_client, name)
+assert pickle.loads(b"cadapters.client.values\\nDelivery\\n.") is axis_client.Delivery
+warnings.simplefilter("ignore")
+assert importlib.import_module("adapters.client.memory") is axis_client.state
+from adapters.client.state import FolderMemory
+assert FolderMemory is axis_client.state.FolderStateStore
+"""
+OWN_ADAPTERS = """
+from axis_client import Client
+from axis.errors import AxisError, load_error_catalogue
+try:
+    Client("http://truc.example.vn")
+except AxisError as error:
+    print(error.code in load_error_catalogue())
+import {module} as own
+print(own.OWNER, type(own.__loader__).__name__)
 """
 
 
-def test_the_client_imports_only_modules_of_its_distribution():
-    folder = CHECKOUT / "clients/python"
+@pytest.fixture(scope="module")
+def client_site(tmp_path_factory):
+    """The files of the client's wheel, as its build collects them."""
+    site, folder = tmp_path_factory.mktemp("site"), CHECKOUT / "clients/python"
     project = tomllib.loads((folder / "pyproject.toml").read_text())
+    runpy.run_path(str(folder / "aliases.py"))["write_client_packages"](site)
     sources = project["tool"]["hatch"]["build"]["targets"]["wheel"]["force-include"]
-    included = {(folder / source).resolve() for source in sources}
-    output = subprocess.check_output(
-        [sys.executable, "-c", LIST_LOADED_FILES], cwd=CHECKOUT, text=True
-    )
-    loaded = [Path(line).resolve() for line in output.splitlines()]
-    assert CHECKOUT.resolve() / "adapters/client/flows.py" in loaded
-    assert [file for file in loaded if included.isdisjoint({file, *file.parents})] == []
+    for source, target in sources.items():
+        (site / target).parent.mkdir(exist_ok=True)
+        (site / target).symlink_to((folder / source).resolve())
+    return site
+
+
+def run_program(code, folders, *arguments):
+    """Run a program with these folders and the libraries, but without the installed axis."""
+    path = os.pathsep.join(map(str, [*folders, sysconfig.get_path("purelib")]))
+    argv = [sys.executable, "-S", "-P", "-W", "error", "-c", code, *arguments]
+    return subprocess.check_output(argv, env={"PYTHONPATH": path}, text=True).split()
+
+
+@pytest.mark.parametrize("first", ["axis_client.errors", "adapters.client.errors"])
+@pytest.mark.parametrize("is_wheel", [False, True])
+def test_both_names_of_the_client_give_the_same_objects(client_site, is_wheel, first):
+    assert run_program(BOTH_NAMES, [client_site if is_wheel else CHECKOUT], first) == []
+
+
+@pytest.mark.parametrize(
+    ("module", "files"),
+    [
+        ("adapters", ["adapters.py"]),
+        ("adapters.client", ["adapters/__init__.py", "adapters/client.py"]),
+        ("adapters.mail", ["adapters/mail.py"]),
+    ],
+)
+def test_the_client_works_beside_a_vendors_own_adapters(client_site, tmp_path, module, files):
+    for name in files:
+        (tmp_path / name).parent.mkdir(exist_ok=True)
+        (tmp_path / name).write_text("OWNER = 'vendor'")
+    output = run_program(OWN_ADAPTERS.format(module=module), [client_site, tmp_path])
+    assert output == ["True", "vendor", "SourceFileLoader"]
 
 
 def test_the_clients_and_their_guides_name_the_version_of_the_axis():

@@ -25,8 +25,8 @@ PACKAGES = {
     "python": (
         f"axis_client-{__version__}-py3-none-any.whl",
         (
-            r"(adapters/client|axis/(delivery|directory|envelope|formats|ledger|trust)|xsd)/.*(?<!\.pyc)"
-            r"|(adapters|axis|axis_client-.*\.dist-info)/[^/]+"
+            r"(adapters/client|axis_client|axis/(delivery|directory|envelope|formats|ledger|trust)|xsd)/.*(?<!\.pyc)"
+            r"|(axis|axis_client-.*\.dist-info)/[^/]+"
         ),
     ),
     "java": (f"axis-client-{__version__}.jar", r"axis/client/.*\.class|META-INF/.*"),
