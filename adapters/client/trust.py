@@ -108,7 +108,7 @@ class Trust:
             AxisError: the package, its signature or its certificate is invalid; with the fault
                 OUTAGE it cannot be decided now, such as without a fresh revocation list.
         """
-        # 1. Repeat the axis's checks of the package itself.
+        # 1. Repeat the axis's checks of the package itself, and let signxml confirm them.
         found = self._inspect(body)
         signature = self._select_signature(found)
         # 2. Check the signer.
@@ -188,7 +188,7 @@ class Trust:
 
     def _inspect(self, body: bytes) -> PackageInspection:
         return inspect_package(
-            body, limits=CLIENT_PARSE_LIMITS, second_opinion=True, types=self._types
+            body, limits=CLIENT_PARSE_LIMITS, second_opinion=True, types=self._types, signxml=True
         )
 
     def _select_signature(self, found: PackageInspection) -> VerifiedSignature:

@@ -140,6 +140,7 @@ def verify(
         "key_retired": evidence.is_key_retired,
         "key_fingerprints": fingerprints,
         "packages": dict(evidence.packages),
+        "signxml": dict(evidence.signxml),
         "receipts": [
             {"file": name, "event": receipt.leaf.event, "time": receipt.leaf.time}
             for name, receipt in evidence.receipts.items()
@@ -201,6 +202,16 @@ def _print_verdict(
         packages=len(evidence.packages),
         timestamps=len(evidence.stamped),
     )
+    if outcomes := list(map(str, evidence.signxml.values())):
+        print_result(
+            "package signatures confirmed by signxml: {count}", count=outcomes.count("agreed")
+        )
+    if reasons := [outcome for outcome in outcomes if outcome != "agreed"]:
+        print_result(
+            "packages that signxml cannot check: {count} ({reasons})",
+            count=len(reasons),
+            reasons=", ".join(sorted(set(reasons))),
+        )
     if evidence.stamped:
         print_result("latest timestamp: {at}", at=max(evidence.stamped.values()))
     if statement is not None and statement.unsigned_entries:

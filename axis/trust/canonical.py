@@ -47,12 +47,8 @@ def split_around_signature(
     Raises:
         AxisError: ``signature.more-than-one``: another element has the same prefixed name.
     """
+    require_unique_name(element, signature)
     name = etree.QName(signature).localname
-    same_prefix_count = sum(
-        candidate.prefix == signature.prefix for candidate in element.iter(f"{{*}}{name}")
-    )
-    if same_prefix_count != 1:
-        raise AxisError("signature.more-than-one", got=same_prefix_count - 1)
     tag = (f"{signature.prefix}:{name}" if signature.prefix else name).encode()
     # The declaration of its namespace follows the name, unless an ancestor uses that namespace.
     start = whole.find(b"<" + tag + b" ")
@@ -61,3 +57,13 @@ def split_around_signature(
     close = b"</" + tag + b">"
     end = whole.index(close, start) + len(close)
     return memoryview(whole)[:start], memoryview(whole)[end:]
+
+
+def require_unique_name(element: etree._Element, signature: etree._Element) -> None:
+    """Raise ``signature.more-than-one`` if another element has the signature's prefixed name."""
+    name = etree.QName(signature).localname
+    same_prefix_count = sum(
+        candidate.prefix == signature.prefix for candidate in element.iter(f"{{*}}{name}")
+    )
+    if same_prefix_count != 1:
+        raise AxisError("signature.more-than-one", got=same_prefix_count - 1)

@@ -33,7 +33,7 @@ from axis.trust.canonical import canonicalize_element, split_around_signature
 from axis.trust.certificates import parse_der_certificate
 from axis.trust.errors import UnsignedPackageError
 from axis.trust.profile import ENVELOPE_TAG, HEADER_TAG, QCVN_NAMESPACE, refuse_foreign_nodes
-from axis.trust.values import SignatureShape, SignatureWeakness, VerifiedSignature
+from axis.trust.values import SignatureShape, SignatureWeakness, SignxmlOutcome, VerifiedSignature
 
 RSA_SHA1: Final = f"{XMLDSIG_NAMESPACE}rsa-sha1"
 INCLUSIVE_C14N: Final = "http://www.w3.org/TR/2001/REC-xml-c14n-20010315"
@@ -135,6 +135,7 @@ def verify_legacy_signature(root: etree._Element) -> VerifiedSignature:
         certificate_sha256=certificate.sha256,
         spki_sha256=certificate.spki_sha256,
         weak=SignatureWeakness.SHA1,
+        signxml=SignxmlOutcome.WEAK,
     )
 
 
@@ -181,6 +182,7 @@ def build_unsigned_result() -> VerifiedSignature:
         certificate_sha256=b"",
         spki_sha256=b"",
         weak=SignatureWeakness.UNSIGNED,
+        signxml=SignxmlOutcome.UNSIGNED,
     )
 
 

@@ -2,6 +2,8 @@
 
 A placeholder or old signature is removed. So are comments, which the axis refuses and which are not
 signed. Nothing else in the document changes.
+
+signxml makes the signature. :func:`_sign_without_signxml` covers the cases in which it cannot.
 """
 
 from __future__ import annotations
@@ -24,7 +26,7 @@ from axis.envelope.prescan import prescan_package
 from axis.envelope.tree import parse_tree
 from axis.errors import AxisError, Fact
 from axis.trust import algorithms
-from axis.trust.canonical import canonicalize_element, canonicalize_unsigned
+from axis.trust.canonical import canonicalize_element, canonicalize_unsigned, require_unique_name
 from axis.trust.certificates import Certificate, load_certificate
 from axis.trust.keys import PrivateKey, load_key
 from axis.trust.profile import (
@@ -35,7 +37,7 @@ from axis.trust.profile import (
     SIGNATURE_TAG,
     list_id_attributes,
 )
-from axis.trust.values import SignatureShape
+from axis.trust.values import MAX_SIGNXML_BYTES, SignatureShape
 from axis.trust.verify import compute_attachment_digests
 
 _PLACEHOLDER_TAGS: Final = (
@@ -168,28 +170,19 @@ def sign_package(
         raise AxisError(
             "signature.not-signable", reason="the package has a signature outside edXMLHeader"
         )
-    references: list[tuple[str, bytes | None]] = [("", None)]
+    uri, digests = "", {}
     if shape is SignatureShape.MANIFEST:
-        references = [(f"#{_ensure_envelope_id(root, envelope)}", None)]
-        references += [
-            (f"cid:{name}", digest)
-            for name, digest in compute_attachment_digests(root, apart).items()
-        ]
-    signature = _build_signature_template(signer, references)
-    header.append(signature)
-    content = root if shape is SignatureShape.WHOLE else envelope
-    value = algorithms.compute_digest("sha256", canonicalize_unsigned(content, signature))
-    next(signature.iter(f"{{{algorithms.XMLDSIG_NAMESPACE}}}DigestValue")).text = b64encode(
-        value
-    ).decode()
-    signed_bytes = canonicalize_element(
-        next(signature.iter(f"{{{algorithms.XMLDSIG_NAMESPACE}}}SignedInfo"))
-    )
-    signed_value = signer.sign_bytes(signed_bytes)
-    next(signature.iter(f"{{{algorithms.XMLDSIG_NAMESPACE}}}SignatureValue")).text = b64encode(
-        signed_value
-    ).decode()
-    return etree.tostring(root.getroottree(), xml_declaration=True, encoding="UTF-8")
+        uri, digests = (
+            f"#{_ensure_envelope_id(root, envelope)}",
+            compute_attachment_digests(root, apart),
+        )
+    signed = None
+    if signer.algorithm != algorithms.ED25519 and len(unsigned) <= MAX_SIGNXML_BYTES:
+        signed = _sign_with_signxml(root, header, signer, uri, digests)
+    if signed is None:
+        signed = root
+        _sign_without_signxml(envelope if uri else root, header, signer, uri, digests)
+    return etree.tostring(signed.getroottree(), xml_declaration=True, encoding="UTF-8")
 
 
 def sign_modified_package(package: bytes, signer: Signer) -> bytes:
@@ -304,30 +297,81 @@ def _ensure_envelope_id(root: etree._Element, envelope: etree._Element) -> str:
     return ids[0]
 
 
-def _build_signature_template(
-    signer: Signer, references: list[tuple[str, bytes | None]]
+def _sign_with_signxml(
+    root: etree._Element,
+    header: etree._Element,
+    signer: Signer,
+    uri: str,
+    digests: Mapping[str, bytes],
+) -> etree._Element | None:
+    """Return a signed copy of the tree, or None if signxml cannot process it."""
+    # A process that only handles signers does not load signxml.
+    from axis.trust.signxml_signer import ExternalKey, sign_tree
+
+    def complete_references(signature: etree._Element, **_settings: object) -> None:
+        # signxml prefers the root's Id to the empty URI, and cannot refer to attachments.
+        signature[0][-1].set("URI", uri)
+        _add_attachment_references(signature[0], digests)
+
+    placeholder = _add_signature(header, Id="placeholder")
+    try:
+        # This refuses an element that verifiers could mistake for the signature.
+        require_unique_name(root, placeholder)
+        key = ExternalKey(signer.certificate.key, signer.sign_bytes)
+        return sign_tree(
+            root, key, signer.algorithm, signer.certificate.der, uri, complete_references
+        )
+    finally:
+        header.remove(placeholder)
+
+
+def _sign_without_signxml(
+    content: etree._Element,
+    header: etree._Element,
+    signer: Signer,
+    uri: str,
+    digests: Mapping[str, bytes],
+) -> None:
+    """Add the signature that signxml would make, in the cases where it cannot.
+
+    signxml lacks Ed25519, needs too much memory above :data:`MAX_SIGNXML_BYTES`, and cannot copy an
+    envelope that is followed by an escaped carriage return.
+    """
+    signature = _add_signature(header)
+    info = _add_child(signature, "SignedInfo")
+    _add_child(info, "CanonicalizationMethod", Algorithm=algorithms.EXCLUSIVE_C14N)
+    _add_child(info, "SignatureMethod", Algorithm=signer.algorithm)
+    reference = _add_child(info, "Reference", URI=uri)
+    transforms = _add_child(reference, "Transforms")
+    _add_child(transforms, "Transform", Algorithm=algorithms.ENVELOPED_TRANSFORM)
+    _add_child(transforms, "Transform", Algorithm=algorithms.EXCLUSIVE_C14N)
+    covered = canonicalize_unsigned(content, signature)
+    _add_digest(reference, algorithms.compute_digest("sha256", covered))
+    _add_attachment_references(info, digests)
+    _add_child(signature, "SignatureValue", signer.sign_bytes(canonicalize_element(info)))
+    data = _add_child(_add_child(signature, "KeyInfo"), "X509Data")
+    _add_child(data, "X509Certificate", signer.certificate.der)
+
+
+def _add_signature(header: etree._Element, **attributes: str) -> etree._Element:
+    signature = etree.Element(SIGNATURE_TAG, attributes, {"ds": algorithms.XMLDSIG_NAMESPACE})
+    header.append(signature)
+    return signature
+
+
+def _add_attachment_references(info: etree._Element, digests: Mapping[str, bytes]) -> None:
+    for name, digest in digests.items():
+        _add_digest(_add_child(info, "Reference", URI=f"cid:{name}"), digest)
+
+
+def _add_digest(reference: etree._Element, digest: bytes) -> None:
+    _add_child(reference, "DigestMethod", Algorithm=algorithms.SHA256)
+    _add_child(reference, "DigestValue", digest)
+
+
+def _add_child(
+    parent: etree._Element, name: str, value: bytes | None = None, **attributes: str
 ) -> etree._Element:
-    ds = etree.Element(SIGNATURE_TAG, nsmap={"ds": algorithms.XMLDSIG_NAMESPACE})
-
-    def add(
-        parent: etree._Element, name: str, text: str | None = None, **attributes: str
-    ) -> etree._Element:
-        child = etree.SubElement(parent, f"{{{algorithms.XMLDSIG_NAMESPACE}}}{name}", attributes)
-        child.text = text
-        return child
-
-    signed_info = add(ds, "SignedInfo")
-    add(signed_info, "CanonicalizationMethod", Algorithm=algorithms.EXCLUSIVE_C14N)
-    add(signed_info, "SignatureMethod", Algorithm=signer.algorithm)
-    for uri, value in references:
-        reference = add(signed_info, "Reference", URI=uri)
-        if not uri.startswith("cid:"):
-            transforms = add(reference, "Transforms")
-            add(transforms, "Transform", Algorithm=algorithms.ENVELOPED_TRANSFORM)
-            add(transforms, "Transform", Algorithm=algorithms.EXCLUSIVE_C14N)
-        add(reference, "DigestMethod", Algorithm=algorithms.SHA256)
-        add(reference, "DigestValue", b64encode(value or b"").decode())
-    add(ds, "SignatureValue")
-    data = add(add(ds, "KeyInfo"), "X509Data")
-    add(data, "X509Certificate", b64encode(signer.certificate.der).decode())
-    return ds
+    child = etree.SubElement(parent, f"{{{algorithms.XMLDSIG_NAMESPACE}}}{name}", attributes)
+    child.text = None if value is None else b64encode(value).decode()
+    return child

@@ -1,122 +1,148 @@
-"""Verify a signature a second time, with the library signxml, which must agree.
+"""Verify a package's signature with the library signxml.
 
-signxml parses the same bytes independently, follows the references itself and canonicalizes its own
-copies of the tree. It runs after the profile check and the first verification, so it never sees
-input that it would interpret too liberally (transforms, key information, external files).
+signxml parses the same bytes again, follows the references itself and canonicalizes its own copies
+of the tree. It runs after the profile check, so it never sees input that it would interpret too
+liberally (transforms, key information, external files).
 """
 
 from __future__ import annotations
 
-import binascii
 import hashlib
+import logging
+import re
+from base64 import b64decode
+from functools import partial
 from typing import Final
 
-from cryptography.exceptions import InvalidSignature, UnsupportedAlgorithm
 from lxml import etree
-from signxml.algorithms import DigestAlgorithm, SignatureMethod
-from signxml.exceptions import SignXMLException
+from signxml.exceptions import InvalidCertificate, InvalidSignature
 from signxml.verifier import SignatureConfiguration, XMLVerifier
 
 from axis.errors import AxisError
-from axis.trust.algorithms import SIGNATURE_METHODS, KeyFamily
-from axis.trust.certificates import parse_der_certificate
-from axis.trust.profile import ENVELOPE_TAG, HEADER_TAG, QCVN_NAMESPACE
-from axis.trust.values import SignatureShape, VerifiedSignature
-
-_PARSER: Final = etree.XMLParser(
-    resolve_entities=False, no_network=True, load_dtd=False, huge_tree=True
+from axis.trust.algorithms import KeyFamily
+from axis.trust.certificates import Certificate, parse_der_certificate
+from axis.trust.errors import UnsignedPackageError
+from axis.trust.profile import (
+    ENVELOPE_TAG,
+    HEADER_TAG,
+    QCVN_NAMESPACE,
+    ParsedSignature,
+    check_signature_profile,
 )
-_ALLOWED_METHODS: Final = frozenset(
-    method for method in SignatureMethod if method.value in SIGNATURE_METHODS
-)
-_ALLOWED_DIGESTS: Final = frozenset(
-    {DigestAlgorithm.SHA256, DigestAlgorithm.SHA384, DigestAlgorithm.SHA512}
-)
-_SIGNATURE_LOCATION: Final = f"./{ENVELOPE_TAG}/{HEADER_TAG}/"
+from axis.trust.values import MAX_SIGNXML_BYTES, SignxmlOutcome, VerifiedSignature
+
+# At the debug level, signxml would write whole documents to the log.
+logging.getLogger("signxml.processor").setLevel(logging.INFO)
+
+#: The start of an XML document in UTF-8, UTF-16, UTF-32 or EBCDIC.
+_XML_START: Final = re.compile(rb"[\s\x00\xef\xbb\xbf\xfe\xff]*<|\x4c\x6f\xa7\x94")
 
 
-def check_with_signxml(body: bytes, verified: VerifiedSignature) -> None:
-    """Cross-check a verified signature using the signxml library.
+class _UncheckableError(Exception):
+    """signxml has reached an attachment that it cannot be given."""
 
-    Ed25519 signatures and packages with detached attachments are not checked, because signxml does
-    not support them.
+
+def create_signxml_parser() -> etree.XMLParser:
+    """Return a parser that accepts attachments over 10 MB, unlike signxml's own."""
+    return etree.XMLParser(
+        resolve_entities=False, no_network=True, load_dtd=False, huge_tree=True, collect_ids=False
+    )
+
+
+def check_with_signxml(body: bytes, verified: VerifiedSignature | None = None) -> SignxmlOutcome:
+    """Check a signature against the profile, and then verify it with signxml.
+
+    This only confirms a package that :mod:`axis.trust.verify` has accepted. It checks neither the
+    certificate nor that the signature covers all of the package.
 
     Args:
         body: the exact bytes received.
-        verified: the result of the first verification.
+        verified: the result of the first verification, whose certificate is then used.
+
+    Returns:
+        ``AGREED``, or the reason why signxml cannot check the package.
 
     Raises:
-        AxisError: ``signature.verifiers-disagree``: signxml refuses the signature.
+        AxisError: ``signature.verifiers-disagree``: signxml finds the signature invalid.
     """
-    if SIGNATURE_METHODS[verified.algorithm].family is KeyFamily.ED25519:
-        return
-    certificate = parse_der_certificate(verified.certificate_der)
-    attachments: dict[str, bytes] = {}
-    if verified.attachments:
-        try:
-            attachments = _decode_attachments(body)
-        except (ValueError, etree.LxmlError) as error:
-            raise AxisError(
-                "signature.verifiers-disagree",
-                reason=str(error)[:120],
-                got=hashlib.sha256(body).hexdigest(),
-            ) from error
-        if any(
-            f"cid:{attachment.content_id}" not in attachments for attachment in verified.attachments
-        ):
-            return
-
-    def resolve(uri: str) -> bytes | None:
-        return attachments.get(uri)
-
-    count = 1 if verified.shape is SignatureShape.WHOLE else 1 + len(verified.attachments)
-    configuration = SignatureConfiguration(
-        location=_SIGNATURE_LOCATION,
-        expect_references=count,
-        signature_methods=_ALLOWED_METHODS,
-        digest_algorithms=_ALLOWED_DIGESTS,
-        # The certificate's validity is checked elsewhere, for the time of acceptance.
-        verification_time=certificate.not_before,
-    )
+    if len(body) > MAX_SIGNXML_BYTES:
+        return SignxmlOutcome.TOO_LARGE
     try:
-        results = XMLVerifier().verify(
-            body,
-            x509_cert=certificate.x509,
-            parser=_PARSER,
-            uri_resolver=resolve,
-            id_attribute="Id",
-            expect_config=configuration,
-        )
-    except (
-        SignXMLException,
-        InvalidSignature,
-        UnsupportedAlgorithm,
-        etree.LxmlError,
-        ValueError,  # also raised for invalid Base64 and unknown algorithms
-        TypeError,
-        KeyError,
-        NotImplementedError,
-        AssertionError,
-    ) as error:
-        reason = f"{type(error).__name__}: {str(error)[:120]}"
-        raise AxisError(
-            "signature.verifiers-disagree", reason=reason, got=hashlib.sha256(body).hexdigest()
-        ) from error
-    if (len(results) if isinstance(results, list) else 1) != count:
-        raise AxisError(
-            "signature.verifiers-disagree", reason="the number of references differs", got=count
-        )
+        root = etree.fromstring(body, create_signxml_parser())
+        claim = check_signature_profile(root)
+        certificate = parse_der_certificate((verified or claim).certificate_der)
+    except UnsignedPackageError:
+        return SignxmlOutcome.UNSIGNED
+    except AxisError:
+        return SignxmlOutcome.WEAK
+    except etree.XMLSyntaxError as error:
+        raise _build_disagreement(body, error) from error
+    if claim.method.family is KeyFamily.ED25519:
+        return SignxmlOutcome.ED25519
+    # signxml copies the whole tree for each reference, so the attachments are taken out of it.
+    contents = _take_attachments(root) if claim.attachments else {}
+    copied_bytes = (len(body) - sum(map(len, contents.values()))) * (1 + len(claim.attachments))
+    if copied_bytes > MAX_SIGNXML_BYTES:
+        return SignxmlOutcome.TOO_LARGE
+    try:
+        _verify_references(root, claim, certificate, contents)
+    except _UncheckableError as error:
+        return SignxmlOutcome(error.args[0])
+    except InvalidCertificate:  # it expires before it begins, which the path check reports
+        return SignxmlOutcome.UNSUPPORTED
+    except InvalidSignature as error:
+        raise _build_disagreement(body, error) from error
+    except Exception:  # a limitation of the library must not keep a document from its recipient
+        # For example, it cannot copy an element that is followed by an escaped carriage return.
+        return SignxmlOutcome.UNSUPPORTED
+    return SignxmlOutcome.AGREED
 
 
-def _decode_attachments(body: bytes) -> dict[str, bytes]:
-    """Parse a package and return its decoded attachments, keyed by ``cid:`` URI."""
-    contents: dict[str, bytes] = {}
-    for attachment in etree.fromstring(body, parser=_PARSER).iterfind(
-        f"{{{QCVN_NAMESPACE}}}AttachmentEncoded/*"
-    ):
-        content_id = (
-            attachment.findtext(f"{{{QCVN_NAMESPACE}}}ContentId", "").strip().removeprefix("cid:")
-        )
+def _verify_references(
+    root: etree._Element, claim: ParsedSignature, certificate: Certificate, texts: dict[str, str]
+) -> None:
+    XMLVerifier().verify(
+        root,
+        x509_cert=certificate.x509,
+        # The profile defines the structure. libxml2's validator refuses long serial numbers.
+        validate_schema=False,
+        parser=create_signxml_parser(),
+        uri_resolver=partial(_decode_attachment, texts),
+        id_attribute="Id",
+        expect_config=SignatureConfiguration(
+            location=f"./{ENVELOPE_TAG}/{HEADER_TAG}/",
+            expect_references=1 + len(claim.attachments),
+            # The certificate's validity is checked elsewhere, for the time of acceptance.
+            verification_time=certificate.not_before,
+        ),
+    )
+
+
+def _take_attachments(root: etree._Element) -> dict[str, str]:
+    """Empty the inline attachments, and return their Base64 texts by ContentId."""
+    texts = {}
+    for attachment in root.findall(f"{{{QCVN_NAMESPACE}}}AttachmentEncoded/*"):
+        name = attachment.findtext(f"{{{QCVN_NAMESPACE}}}ContentId", "").strip()
         text = attachment.findtext(f"{{{QCVN_NAMESPACE}}}ContentTransferEncoded", "")
-        contents[f"cid:{content_id}"] = binascii.a2b_base64("".join(text.split()), strict_mode=True)
-    return contents
+        texts[name.removeprefix("cid:")] = text
+        attachment.clear()
+    return texts
+
+
+def _decode_attachment(texts: dict[str, str], uri: str) -> bytes:
+    text = texts.get(uri.removeprefix("cid:"))
+    if text is None:
+        raise _UncheckableError(SignxmlOutcome.DETACHED)
+    content = b64decode(text)
+    # signxml would parse an attachment that is XML, without our limits, and refuse its DOCTYPE.
+    if _XML_START.match(content):
+        raise _UncheckableError(SignxmlOutcome.UNSUPPORTED)
+    return content
+
+
+def _build_disagreement(body: bytes, error: Exception) -> AxisError:
+    return AxisError(
+        "signature.verifiers-disagree",
+        reason=f"signxml: {type(error).__name__}: {str(error)[:120]}",
+        got=hashlib.sha256(body).hexdigest(),
+    )

@@ -4,8 +4,12 @@ from __future__ import annotations
 
 from collections.abc import Mapping
 from enum import StrEnum
+from typing import Final
 
 import msgspec
+
+#: signxml neither signs nor verifies a larger package, because it holds several copies in memory.
+MAX_SIGNXML_BYTES: Final = 16 * 1024 * 1024
 
 
 class SignatureShape(StrEnum):
@@ -32,6 +36,27 @@ class SignaturePolicy(StrEnum):
     LEGACY_UNSIGNED = "legacy-unsigned"  #: also accepts unsigned packages
 
 
+class SignxmlOutcome(StrEnum):
+    """Whether signxml has confirmed a signature, or else why it could not check it."""
+
+    AGREED = "agreed"
+    UNSIGNED = "unsigned"
+    WEAK = "weak"  #: the signature is outside the strict profile
+    ED25519 = "ed25519"
+    TOO_LARGE = "too-large"
+    DETACHED = "detached"  #: a signed attachment is not in the package
+    UNSUPPORTED = "unsupported"  #: the package is valid, but signxml cannot process it
+
+
+def find_signxml_obstacle(size_bytes: int, weak: str | None) -> SignxmlOutcome | None:
+    """Return why signxml cannot check an accepted package, if that is known without reading it."""
+    if weak == SignatureWeakness.UNSIGNED:  # it may have a broken signature that was discarded
+        return SignxmlOutcome.UNSIGNED
+    if weak == SignatureWeakness.SHA1:
+        return SignxmlOutcome.WEAK
+    return SignxmlOutcome.TOO_LARGE if size_bytes > MAX_SIGNXML_BYTES else None
+
+
 class SignedAttachment(msgspec.Struct, frozen=True, kw_only=True, gc=False):
     """An attachment that is covered by a manifest signature.
 
@@ -56,6 +81,7 @@ class VerifiedSignature(msgspec.Struct, frozen=True, kw_only=True, gc=False):
     attachments: tuple[
         SignedAttachment, ...
     ] = ()  #: empty in the whole shape, which covers the attachments directly
+    signxml: SignxmlOutcome | None = None  #: None if signxml was not asked
 
     @property
     def apart(self) -> tuple[SignedAttachment, ...]:

@@ -116,6 +116,7 @@ BY_VARIABLE: Final = (
     *(name.replace("_", " ") for name in (*OFFICE_COLUMNS, *PLAN_COLUMNS)),
     *("founded", "closed", "successions", "acts", "served by"),  # of a plan
     *("none", "there", "runs", "held", "unjudged", "set aside", "silent offices"),
+    *("agreed", "disagreed", "unchecked"),
     *("pending", "in transit", "overdue", "failed", "received", "package"),
     *("without system", "express untold s", "normal untold s"),
 )

@@ -87,6 +87,7 @@ DEMANDING = (
     "services/certificates/test_ocsp_download.py",
     "test_metrics.py::test_promtool",
     "trust/test_interop.py",
+    "trust/test_java.py",
     "trust/test_pdf.py",
     "trust/test_pdf_rendering.py",
     "trust/test_pdf_structure.py",

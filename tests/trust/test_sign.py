@@ -3,9 +3,11 @@
 from __future__ import annotations
 
 import base64
+from unittest.mock import patch
 
 import pytest
 from lxml import etree
+from signxml import XMLSigner
 
 from axis.errors import AxisError
 from axis.trust.keys import load_key, write_key
@@ -14,7 +16,7 @@ from axis.trust.sign import create_signer, sign_package
 from axis.trust.signxml_check import check_with_signxml
 from axis.trust.values import SignatureShape
 from axis.trust.verify import verify_package_signature
-from tests.support.signing import CONTENT, DS, NOW, Office, Q, package, read_fields, tree
+from tests.support.signing import CONTENT, DS, NOW, Office, Q, package, read_fields, tree, verdict
 
 
 @pytest.mark.parametrize("kind", list(KeyKind))
@@ -36,6 +38,54 @@ def test_an_rsa_key_signs_with_pss_too(authority, shape: SignatureShape) -> None
     verified = verify_package_signature(tree(signed))
     assert verified.algorithm.endswith("sha256-rsa-MGF1")
     check_with_signxml(signed, verified)
+
+
+@pytest.mark.parametrize("kind", list(KeyKind))
+def test_signxml_signs_with_every_key_but_ed25519(
+    offices: dict[KeyKind, Office], kind: KeyKind, shape: SignatureShape
+) -> None:
+    made, sign = [], XMLSigner.sign
+
+    def record(*arguments, **options):
+        made.append(sign(*arguments, **options))
+        return made[-1]
+
+    with patch.object(XMLSigner, "sign", record):
+        signed = sign_package(package(), offices[kind].signer, shape)
+    expected = [] if kind is KeyKind.ED25519 else [etree.tostring(tree(signed))]
+    assert list(map(etree.tostring, made)) == expected
+
+
+@pytest.mark.parametrize(
+    ("old", "new"),
+    [
+        (b"", b""),
+        (b"\n", b"\r\n"),
+        (b"</edXML:edXMLEnvelope>", b"</edXML:edXMLEnvelope>&#13;"),
+        (b"<edXML xmlns", b'<edXML xmlns:ds="urn:other" xmlns'),
+        (b"<edXML:edXMLEnvelope", b'<edXML:edXMLEnvelope Id="other"'),
+        (b"V/v tri", b"<![CDATA[<&>]]>&#13;&#x1F600;"),
+    ],
+)
+def test_a_package_too_large_for_signxml_gets_the_same_signature(
+    office: Office, shape: SignatureShape, monkeypatch, old: bytes, new: bytes
+) -> None:
+    unsigned = package().replace(old, new)
+    signed = sign_package(unsigned, office.signer, shape)
+    verify_package_signature(tree(signed))
+    monkeypatch.setattr("axis.trust.sign.MAX_SIGNXML_BYTES", 100)
+    monkeypatch.delattr(XMLSigner, "sign")
+    assert sign_package(unsigned, office.signer, shape) == signed
+
+
+def test_the_root_may_declare_another_prefix_for_signatures(office: Office, shape) -> None:
+    unsigned = package().replace(b"<edXML xmlns", f'<edXML xmlns:dsig="{DS}" xmlns'.encode())
+    assert verdict(sign_package(unsigned, office.signer, shape)) == "passed"
+
+
+def test_a_root_with_an_id_is_signed_as_a_whole(office: Office) -> None:
+    signed = sign_package(package().replace(b"<edXML x", b'<edXML Id="r" x'), office.signer)
+    assert verify_package_signature(tree(signed)).shape is SignatureShape.WHOLE
 
 
 def test_signing_changes_no_field(office: Office, shape: SignatureShape) -> None:

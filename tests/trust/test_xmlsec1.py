@@ -12,8 +12,9 @@ from cryptography.hazmat.primitives.serialization import Encoding
 from axis.trust.keys import write_key
 from axis.trust.pki import KeyKind, issue_certificate
 from axis.trust.sign import sign_package
+from axis.trust.signxml_check import check_with_signxml
 from axis.trust.values import SignatureShape
-from tests.support.signing import DS, NOW, Office, package, verdict
+from tests.support.signing import CONTENT, DS, NOW, Office, package, verdict
 from tests.trust.forge import BOTH, EXC, RSA_SHA256, SHA256
 
 ECDSA_SHA256 = "http://www.w3.org/2001/04/xmldsig-more#ecdsa-sha256"
@@ -67,20 +68,27 @@ def test_what_xmlsec1_signs_is_accepted(
         check=True, capture_output=True,
     ).stdout  # fmt: skip
     assert verdict(signed) == "passed"
+    assert check_with_signxml(signed) == "agreed"
     assert verdict(signed.replace(b">7816<", b">7817<")) == "signature.digest-mismatch"
 
 
 @pytest.mark.parametrize("kind", [KeyKind.RSA2048, KeyKind.P256, KeyKind.P384])
 def test_what_we_sign_xmlsec1_accepts(
-    xmlsec1: str, offices: dict[KeyKind, Office], tmp_path: Path, kind: KeyKind
+    xmlsec1: str,
+    offices: dict[KeyKind, Office],
+    tmp_path: Path,
+    kind: KeyKind,
+    shape: SignatureShape,
 ) -> None:
     office = offices[kind]
     (tmp_path / "office.pem").write_bytes(office.certificate.x509.public_bytes(Encoding.PEM))
-    body = sign_package(package(), office.signer, SignatureShape.WHOLE)
+    (tmp_path / "a").write_bytes(CONTENT)
+    body = sign_package(package({"a": CONTENT}), office.signer, shape)
     for content, expected in ((body, 0), (body.replace(b">7816<", b">7817<"), 1)):
         (tmp_path / "signed.xml").write_bytes(content)
         done = subprocess.run(
             [xmlsec1, "--verify", "--pubkey-cert-pem", str(tmp_path / "office.pem"),
+             "--id-attr:Id", "edXMLEnvelope", "--url-map:cid:a", str(tmp_path / "a"),
              str(tmp_path / "signed.xml")],
             check=False, capture_output=True,
         )  # fmt: skip

@@ -358,8 +358,8 @@ _STEP_DESCRIPTIONS = {
         "vi": "dạng chuẩn hóa: phân tích độc lập dữ liệu gốc cho cùng kết quả",
     },
     "signxml": {
-        "en": "cross-check: the signxml library confirms the signature (not available for Ed25519)",
-        "vi": "kiểm tra chéo: thư viện signxml xác nhận chữ ký số (không áp dụng cho Ed25519)",
+        "en": "cross-check: the signxml library confirms the signature, unless it is unsupported",
+        "vi": "kiểm tra chéo: thư viện signxml xác nhận chữ ký số (bỏ qua nếu không hỗ trợ)",
     },
     "certificate": {
         "en": "certificate: valid at the given time, chains to a trust anchor and is not revoked "

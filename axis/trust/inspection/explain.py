@@ -30,7 +30,7 @@ from axis.trust.material import TrustMaterial
 from axis.trust.path import check_pinned_certificate, get_path_validator
 from axis.trust.second_verifier import compare_verifiers
 from axis.trust.signxml_check import check_with_signxml
-from axis.trust.values import VerifiedSignature
+from axis.trust.values import SignxmlOutcome, VerifiedSignature
 from axis.trust.verify import verify_with_canonical_data
 
 _T = TypeVar("_T")
@@ -42,7 +42,7 @@ class InspectionOutcome(StrEnum):
     PASSED = "passed"
     FAILED = "failed"  #: the package can never be accepted
     INDETERMINATE = "indeterminate"  #: the result cannot be determined now
-    SKIPPED = "skipped"  #: an earlier step failed, or the step was not requested
+    SKIPPED = "skipped"  #: an earlier step failed, or the step does not apply
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -112,7 +112,7 @@ def explain_inspection(
             that makes it unusable.
         apart: the digests of detached attachments, by ContentId and digest name.
         types: the reader for message types other than those of edXML.
-        signxml: whether to verify the signature with the library signxml too, unlike the relay.
+        signxml: whether to verify the signature with the library signxml too.
     """
     run = _StepRunner()
     scan = run.run_step("limits", lambda: prescan_package(body, limits))
@@ -130,7 +130,9 @@ def explain_inspection(
         verified, forms = verification
         run.run_step("second-reading", lambda: compare_verifiers(skeleton, verified, forms))
         if signxml:
-            run.run_step("signxml", lambda: check_with_signxml(body, verified))
+            outcome = run.run_step("signxml", lambda: check_with_signxml(body, verified))
+            if outcome not in (None, SignxmlOutcome.AGREED):
+                run.mark_skipped("signxml")
         run.run_step("certificate", lambda: _validate_certificate(verified, at, material, pinned))
         run.run_step("attachments", lambda: _require_compared_attachments(verified))
     return run.build_report(verified)
@@ -175,6 +177,9 @@ class _StepRunner:
             return None
         self._steps[name] = InspectionStep(name=name, outcome=InspectionOutcome.PASSED)
         return result
+
+    def mark_skipped(self, name: str) -> None:
+        del self._steps[name]
 
     def build_report(self, signature: VerifiedSignature | None = None) -> InspectionReport:
         steps = (

@@ -95,15 +95,17 @@ def inspect_package(
     limits: PackageLimits,
     second_opinion: bool,
     types: MessageTypeReader = EDXML_ONLY_READER,
+    signxml: bool = False,
 ) -> PackageInspection:
     """Parse a package and verify its signature.
 
-    ``types`` reads messages of other types than those of edXML.
+    ``types`` reads messages of other types than those of edXML. With ``signxml``, that library
+    must not find the signature invalid either.
 
     Raises:
         AxisError: the envelope is invalid (fault INPUT), with the position.
     """
-    return run_steps(_run_inspection_steps(body, limits, second_opinion, types))
+    return run_steps(_run_inspection_steps(body, limits, second_opinion, types, signxml))
 
 
 def inspect_packages(
@@ -112,6 +114,7 @@ def inspect_packages(
     limits: PackageLimits,
     second_opinion: bool,
     types: MessageTypeReader = EDXML_ONLY_READER,
+    signxml: bool = False,
 ) -> list[PackageInspection | AxisError]:
     """Inspect a batch of packages and return a result or an error for each.
 
@@ -120,7 +123,7 @@ def inspect_packages(
     """
     results: list[PackageInspection | AxisError] = [AxisError()] * len(bodies)
     working = [
-        (place, _run_inspection_steps(body, limits, second_opinion, types))
+        (place, _run_inspection_steps(body, limits, second_opinion, types, signxml))
         for place, body in enumerate(bodies)
     ]
     while working:
@@ -139,7 +142,11 @@ def inspect_packages(
 
 
 def _run_inspection_steps(
-    body: bytes, limits: PackageLimits, second_opinion: bool, types: MessageTypeReader
+    body: bytes,
+    limits: PackageLimits,
+    second_opinion: bool,
+    types: MessageTypeReader,
+    signxml: bool,
 ) -> StepGenerator[PackageInspection]:
     # 1. The envelope: limits, tree, schema, fields, rules. Errors that the sender can fix are
     #    reported before the signature is checked.
@@ -173,10 +180,13 @@ def _run_inspection_steps(
             weak = _verify_weak_signature(body, package)
         except AxisError as error:
             signature = _choose_cause(signature, error)
+    # 4. signxml. It comes after the legacy rules, so that they cannot overrule it.
+    if signxml and isinstance(signature, VerifiedSignature):
+        signature = _confirm_with_signxml(body, signature)
     if isinstance(signature, AxisError):
         signature = copy(signature)  # without the traceback, which keeps the package in memory
     yield
-    # 4. The attachments, for executable content.
+    # 5. The attachments, for executable content.
     return PackageInspection(
         envelope=package.envelope,
         signature=signature,
@@ -184,6 +194,17 @@ def _run_inspection_steps(
         attachments=screen_package(package),
         damaged_by_library=tuple(find_damaged_attachments(package).values()),
     )
+
+
+def _confirm_with_signxml(
+    body: bytes, signature: VerifiedSignature
+) -> VerifiedSignature | AxisError:
+    from axis.trust.signxml_check import check_with_signxml  # by default, the relay never loads it
+
+    try:
+        return msgspec.structs.replace(signature, signxml=check_with_signxml(body, signature))
+    except AxisError as error:
+        return error
 
 
 def _verify_weak_signature(body: bytes, package: ParsedPackage) -> VerifiedSignature:

@@ -63,6 +63,19 @@ def test_what_is_for_another_is_set_aside_and_not_confirmed(
     assert not receiver.names("suspect")
 
 
+def test_a_package_that_signxml_refuses_is_suspect(
+    sender: Office, receiver: Office, monkeypatch
+) -> None:
+    sender.drop("a.pdf", b"%PDF")
+    sender.drop("a.toml", FORM)
+    sender.send(until=lambda: bool(sender.names("sent")))
+    monkeypatch.setattr("signxml.XMLVerifier._get_digest", lambda *_: b"another digest")
+    receiver.take(until=lambda: states(receiver) == ["suspect"])
+    told = (receiver.only("suspect") / "ly-do.txt").read_text(encoding="utf-8-sig")
+    assert "signature.verifiers-disagree" in told
+    assert not receiver.names("inbox")
+
+
 @pytest.mark.parametrize(("due_in_s", "longest_s"), [(-1, 0), (20, 20), (float("inf"), 600)])
 def test_a_long_poll_ends_when_a_retry_is_due(receiver: Office, monkeypatch, due_in_s, longest_s):
     waits, agent = [], receiver.agent

@@ -7,6 +7,7 @@ import tracemalloc
 from collections.abc import Iterator
 from datetime import UTC, datetime
 from pathlib import Path
+from unittest.mock import patch
 from uuid import UUID
 
 import pytest
@@ -122,6 +123,11 @@ def test_the_console_and_the_commands_show_the_same_fingerprint(
     assert key["fingerprint"] in summary
     assert "UBND tỉnh Nghệ An" in summary
     assert len(summary.splitlines()) < 25
+    assert result["signxml"] == dict.fromkeys(result["packages"], "agreed")
+    with patch("signxml.XMLVerifier._get_digest", return_value=b"another digest"):
+        refused = call(console.axis, *verify, "--json")
+    assert refused.exit_code == 1
+    assert refused.exception.code == "signature.verifiers-disagree"
 
 
 @pytest.mark.system
@@ -141,4 +147,5 @@ def test_a_large_package_is_never_held_in_memory(
     finally:
         tracemalloc.stop()
     assert list(json.loads(result.stdout)["packages"]) == [f"packages/{package_id}.edxml"]
+    assert list(json.loads(result.stdout)["signxml"].values()) == ["too-large"]
     assert peak < size / 4

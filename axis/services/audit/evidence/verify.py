@@ -5,7 +5,7 @@ from __future__ import annotations
 import io
 from collections.abc import Iterable, Mapping, Sequence
 from contextlib import ExitStack
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from datetime import datetime
 from functools import partial
 from pathlib import Path
@@ -45,6 +45,8 @@ from axis.services.audit.evidence.xades import verify_digests
 from axis.structs import prepare_struct_type
 from axis.trust.extensions import strip_malformed_extensions
 from axis.trust.pdf.values import SignatureReport
+from axis.trust.signxml_check import check_with_signxml
+from axis.trust.values import MAX_SIGNXML_BYTES, SignxmlOutcome, find_signxml_obstacle
 
 #: The maximum size of the page and of the seal, which are verified in memory.
 MAX_SIGNED_FILE_BYTES: Final = 128 * 1024 * 1024
@@ -67,6 +69,8 @@ class EvidenceVerification:
     #: None for a file without a page, whose seal the ledger key has not signed either
     statement: EvidenceStatement | None
     is_key_retired: bool = False  #: the page was signed with a key that has been replaced since
+    #: signxml's outcome for each accepted package, by file name
+    signxml: Mapping[str, SignxmlOutcome] = field(default_factory=dict)
 
 
 def verify_evidence(
@@ -92,6 +96,7 @@ def verify_evidence(
         AxisError: ``evidence.signature``: a file was changed, added or removed.
         AxisError: ``evidence.content-mismatch``: a reason or an attachment is not the sender's.
         AxisError: ``evidence.foreign``: another certificate made the seal.
+        AxisError: ``signature.verifiers-disagree``: signxml refuses an accepted package.
         AxisError: a receipt or timestamp in it is invalid.
         OSError: the file cannot be opened.
     """
@@ -144,7 +149,30 @@ def verify_evidence(
             reports=_read_reports(container, receipts.values()),
             statement=statement,
             is_key_retired=statement is not None and not _is_signed_by(keys, signatures),
+            signxml=_check_package_signatures(container, receipts.values()),
         )
+
+
+def _check_package_signatures(
+    container: ContainerReader, receipts: Iterable[VerifiedReceipt]
+) -> dict[str, SignxmlOutcome]:
+    """Verify the accepted packages with signxml. A refused package may have any signature."""
+    accepted = {
+        receipt.values.get("body"): receipt.leaf.weak or None
+        for receipt in receipts
+        if receipt.leaf.event == LedgerEvent.SUBMISSION_ACCEPTANCE
+    }
+    outcomes = {}
+    for name, digest in container.digests.items():
+        if name.startswith("packages/") and (key := f"sha256:{digest.hex()}") in accepted:
+            try:
+                outcomes[name] = find_signxml_obstacle(
+                    container.get_size(name), accepted[key]
+                ) or check_with_signxml(container.read(name, MAX_SIGNXML_BYTES))
+            except AxisError as error:
+                error.facts["reason"] = f"{name}: {error.facts.get('reason')}"
+                raise
+    return outcomes
 
 
 def _is_signed_by(keys: Sequence[VerifierKey], signatures: bytes) -> bool:
