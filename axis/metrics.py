@@ -275,6 +275,19 @@ SCRAPE_TIME_METRICS: Final = (
         en="age of the oldest unsigned ledger entry, or 0 if there is none",
     ),
     MetricDefinition(
+        name="axis_signxml_packages",
+        kind=MetricType.GAUGE,
+        labels=("outcome",),
+        unit="packages",
+        en="accepted packages by the outcome of signxml's background check",
+    ),
+    MetricDefinition(
+        name="axis_signxml_backlog_seconds",
+        kind=MetricType.GAUGE,
+        unit="seconds",
+        en="age of the oldest accepted package that waits for signxml, or 0 if there is none",
+    ),
+    MetricDefinition(
         name="axis_alarms",
         kind=MetricType.GAUGE,
         labels=("code",),

@@ -29,7 +29,7 @@ from axis.store.bulk import (
 )
 from axis.store.deliveries import UNFINISHED_STATE_VALUES
 from axis.store.refused_claims import ClaimKind, find_claims
-from axis.store.tables.delivery import DELIVERY, PACKAGE
+from axis.store.tables.delivery import DELIVERY, PACKAGE, SIGNXML_PENDING
 from axis.store.tables.delivery_tracking import BODY_PURGE
 from axis.store.tables.reports import DOCUMENT_ANSWER
 from axis.store.visibility import build_id_filter, build_visible_package_filter
@@ -87,7 +87,7 @@ def insert_packages(connection: sa.Connection, packages: Sequence[Package]) -> N
 
 def build_package_rows(packages: Sequence[Package]) -> InsertBatch:
     """Build the rows for bulk-inserting validated packages into PostgreSQL."""
-    types = {**get_postgres_types(PACKAGE, _INSERT_COLUMNS), "refusal": "json"}
+    types = {**get_postgres_types(PACKAGE, (*_INSERT_COLUMNS, "signxml")), "refusal": "json"}
     return InsertBatch(PACKAGE.name, types, [_to_insert_values(package) for package in packages])
 
 
@@ -370,12 +370,18 @@ def _to_insert_values(package: Package) -> tuple[Any, ...]:
     The refusal is the last value.
     """
     refusal = refusal_to_json(package.refusal)
-    return (*_INSERT_VALUES_GETTER(package), None if refusal is None else json.dumps(refusal))
+    signxml = SIGNXML_PENDING if package.accepted else None
+    return (
+        *_INSERT_VALUES_GETTER(package),
+        signxml,
+        None if refusal is None else json.dumps(refusal),
+    )
 
 
 def _package_to_row(package: Package) -> dict[str, Any]:
     row = {name: getattr(package, name) for name in Package.__slots__}
     row["refusal"] = refusal_to_json(package.refusal)
+    row["signxml"] = SIGNXML_PENDING if package.accepted else None
     return row
 
 

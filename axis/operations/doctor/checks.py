@@ -186,6 +186,15 @@ ALL_CHECKS: Final = (
         needs=_NEEDS_DATABASE,
     ),
     HealthCheck(
+        name="signxml",
+        look=traffic.check_signxml_backlog,
+        en="signxml verifies the accepted packages in the background",
+        vi="thư viện signxml kiểm tra lại chữ ký số của các gói tin đã tiếp nhận",
+        why_en="a second library can reveal an error in the axis's own signature verification",
+        why_vi="thư viện thứ hai giúp phát hiện sai sót trong việc kiểm tra chữ ký số của Trục",
+        needs=_NEEDS_DATABASE,
+    ),
+    HealthCheck(
         name="scanner",
         look=traffic.check_scanner_formats,
         en="the virus scanner looks into ZIP, 7z and RAR archives, and reports what it cannot scan",

@@ -37,6 +37,7 @@ from axis.store.lock import is_role_lock_held
 from axis.store.notifications import select_systems_by_method
 from axis.store.peers import select_vxp_link_ids
 from axis.store.pending_packages import list_pending_packages
+from axis.store.signxml_checks import select_backlog_seconds, select_outcome_totals
 from axis.store.systems import (
     count_system_offices,
     find_systems,
@@ -58,6 +59,8 @@ _MAX_VALIDATION_DELAY: Final = timedelta(minutes=10)
 #: A PDF file that waits longer than this for its signature check is reported.
 _SCANNER_SETTINGS: Final = {"encrypted": "AlertEncryptedArchive", "oversized": "AlertExceedsMax"}
 _MAX_PDF_CHECK_DELAY: Final = timedelta(hours=1)
+#: signxml's check pauses while the intake is busy, so it may fall behind for a while.
+_MAX_SIGNXML_DELAY_H: Final = 6
 
 
 def check_scheduler(context: CheckContext, findings: CheckFindings) -> None:
@@ -114,6 +117,18 @@ def check_attachments(context: CheckContext, findings: CheckFindings) -> None:
             scanner.scan([b"A daemon can answer and still be unable to scan."])
         except AxisError as error:
             findings.add(error)
+
+
+def check_signxml_backlog(context: CheckContext, findings: CheckFindings) -> None:
+    """Count signxml's outcomes, and check that it keeps up with the accepted packages."""
+    with transaction(context.engine) as connection:
+        totals = select_outcome_totals(connection)
+        hours = int(select_backlog_seconds(connection, context.now()) // 3600)
+    findings.note(agreed=totals.pop("agreed", 0), disagreed=totals.pop("disagreed", 0))
+    if totals:
+        findings.note(unchecked=", ".join(f"{count} {reason}" for reason, count in totals.items()))
+    if hours >= _MAX_SIGNXML_DELAY_H:
+        findings.add(AxisError("doctor.signxml-backlog", hours=hours))
 
 
 def check_scanner_formats(context: CheckContext, findings: CheckFindings) -> None:

@@ -34,6 +34,7 @@ class PackageInspectors:
         limits: size and shape limits of a package.
         second_opinion: verify each signature with two implementations.
         budget: time and memory for inspecting one package; applies to separate processes only.
+        signxml: verify each signature with signxml too.
     """
 
     def __init__(
@@ -43,9 +44,11 @@ class PackageInspectors:
         limits: PackageLimits,
         second_opinion: bool,
         budget: InspectionBudget | None = None,
+        signxml: bool = False,
     ) -> None:
         self._limits = limits
         self._second_opinion = second_opinion
+        self._signxml = signxml
         self._pool: InspectionProcessPool | None = None
         self._threads: dict[bool, ThreadPoolExecutor] = {}
         if processes:
@@ -55,6 +58,7 @@ class PackageInspectors:
                 second_opinion=second_opinion,
                 budget=budget,
                 kept=1,
+                signxml=signxml,
             )
             # One extra thread reads the next bodies while all processes are busy.
             self._threads = {
@@ -128,7 +132,11 @@ class PackageInspectors:
     ) -> list[PackageInspection | Refusal]:
         try:
             results = inspect_packages(
-                bodies, limits=self._limits, second_opinion=self._second_opinion, types=types
+                bodies,
+                limits=self._limits,
+                second_opinion=self._second_opinion,
+                types=types,
+                signxml=self._signxml,
             )
         except Exception:
             # A bug that one package triggers must not stop the others.

@@ -16,8 +16,9 @@ import socket
 import struct
 import threading
 import time
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
 from dataclasses import dataclass
+from functools import partial
 from multiprocessing import forkserver
 from multiprocessing.connection import Connection
 from multiprocessing.context import ForkServerProcess
@@ -56,6 +57,11 @@ class InspectionBudget:
     packages: int = 20_000  #: packages after which a process is replaced
 
 
+#: signxml takes up to four times as long as the rest of the inspection.
+_SIGNXML_BUDGET: Final = InspectionBudget(cpu_s=10, wall_s=60.0)
+_BatchInspection = Callable[..., list[PackageInspection | AxisError]]
+
+
 class InspectionProcessPool:
     """A thread-safe, fixed-size pool of processes that inspect packages."""
 
@@ -67,6 +73,7 @@ class InspectionProcessPool:
         second_opinion: bool = True,
         budget: InspectionBudget | None = None,
         kept: int = 0,
+        signxml: bool = False,
     ) -> None:
         """Create a pool whose processes are started on demand.
 
@@ -76,10 +83,12 @@ class InspectionProcessPool:
             second_opinion: verify each signature with two implementations.
             budget: resource limits for one package.
             kept: number of processes reserved for urgent packages.
+            signxml: verify each signature with signxml too.
         """
-        self._limits = limits
-        self._second_opinion = second_opinion
-        self._budget = budget or InspectionBudget()
+        self._inspect_batch = partial(
+            inspect_packages, limits=limits, second_opinion=second_opinion, signxml=signxml
+        )
+        self._budget = budget or (_SIGNXML_BUDGET if signxml else InspectionBudget())
         self._idle: PrioritySlotPool[_InspectionProcess] = PrioritySlotPool(workers, kept=kept)
         self._all: set[_InspectionProcess] = set()
         self._lock = threading.Lock()
@@ -195,7 +204,7 @@ class InspectionProcessPool:
 
     def _start(self, types: MessageTypeReader) -> _InspectionProcess:
         try:
-            inspector = _InspectionProcess(self._limits, self._second_opinion, self._budget, types)
+            inspector = _InspectionProcess(self._inspect_batch, self._budget, types)
         except (OSError, EOFError) as error:
             raise AxisError(
                 "examine.unavailable", reason=str(error) or type(error).__name__
@@ -245,8 +254,7 @@ class _InspectionProcess:
 
     def __init__(
         self,
-        limits: PackageLimits,
-        second_opinion: bool,
+        inspect: _BatchInspection,
         budget: InspectionBudget,
         types: MessageTypeReader,
     ) -> None:
@@ -259,7 +267,7 @@ class _InspectionProcess:
             end.setsockopt(socket.SOL_SOCKET, socket.SO_SNDTIMEO, longest)
         self._process: ForkServerProcess = _FORKSERVER_CONTEXT.Process(
             target=_run_inspection_loop,
-            args=(other, limits, second_opinion, budget, types),
+            args=(other, inspect, budget, types),
             daemon=True,
         )
         _start_fork_server()
@@ -366,8 +374,7 @@ def _describe_exit_code(exitcode: int | None) -> str:
 
 def _run_inspection_loop(
     pipe: Connection,
-    limits: PackageLimits,
-    second_opinion: bool,
+    inspect: _BatchInspection,
     budget: InspectionBudget,
     types: MessageTypeReader,
 ) -> None:
@@ -390,9 +397,7 @@ def _run_inspection_loop(
         count, size_bytes = len(bodies), sum(map(len, intact))
         allowance.give(budget.cpu_s + size_bytes // (32 * 1024 * 1024))
         try:
-            found = inspect_packages(
-                intact, limits=limits, second_opinion=second_opinion, types=types
-            )
+            found = inspect(intact, types=types)
         except MemoryError:
             pipe.send_bytes(encode_inspection_results([]))
             return

@@ -52,6 +52,7 @@ def create_relay_worker(
             processes=settings.relay.examiners,
             limits=limits,
             second_opinion=settings.trust.second_opinion,
+            signxml=settings.trust.require_signxml,
         ),
         sealer=open_sealer(settings),
         clock=lambda: datetime.now(UTC),

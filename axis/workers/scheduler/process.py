@@ -35,6 +35,7 @@ from axis.services.deliveries.due import DeliveryScheduler
 from axis.services.deliveries.notification import DeliveryNotifier, list_systems_to_notify
 from axis.services.installation.resources import open_body_store, open_sealer
 from axis.services.packages.pending import PARKED_CHECK_ROUNDS, PackageResubmitter
+from axis.services.packages.signxml_checks import SignxmlChecker
 from axis.services.systems.connection_checks import send_due_checks
 from axis.settings import Settings
 from axis.store.engine import open_engine, transaction, use_local_commits
@@ -110,10 +111,12 @@ class SchedulerProcess:
         follower = IndexingJob(engine=self._engine, clock=self._clock)
         reports = ReportScheduler(engine=self._engine, settings=settings, clock=self._clock)
 
+        bodies = open_body_store(settings)
+        signxml = SignxmlChecker(engine=self._engine, bodies=bodies, clock=self._clock)
         checker = SignatureChecker(
             engine=self._engine,
             settings=settings,
-            bodies=open_body_store(settings),
+            bodies=bodies,
             trust=open_trust_source(self._engine, settings),
             clock=self._clock,
         )
@@ -123,6 +126,10 @@ class SchedulerProcess:
                 apply_recent_blocks, self._engine, self._sealer, now=self._clock()
             )
             while await asyncio.to_thread(checker.check_next, self._sealer):
+                pass
+
+        async def check_packages() -> None:
+            while await asyncio.to_thread(signxml.check_batch):
                 pass
 
         async def maintain() -> None:
@@ -145,6 +152,7 @@ class SchedulerProcess:
         async def renew_records() -> None:
             await asyncio.to_thread(renew_evidence_records, self._engine, settings, self._clock())
 
+        signxml_s = settings.trust.signxml_every_s
         works = [
             _run_periodically("evidence records", renew_records, every_s=3600),
             _run_periodically("upkeep", maintain, every_s=settings.trust.fetch_every_s),
@@ -157,6 +165,7 @@ class SchedulerProcess:
             _run_periodically(
                 "attachments", check_attachments, every_s=settings.attachments.every_s
             ),
+            _run_periodically("signxml", check_packages, every_s=signxml_s, first_s=signxml_s),
             _run_periodically("Portal calls", self._resubmission.retry_refused_calls, every_s=300),
             _run_periodically("reports", write_reports, every_s=settings.reports.every_s),
         ]
@@ -176,6 +185,7 @@ class SchedulerProcess:
                 task.cancel()
             await asyncio.gather(*tasks, return_exceptions=True)
             await asyncio.to_thread(checker.close)
+            await asyncio.to_thread(signxml.close)
 
     async def run_round(self) -> None:
         """Run all scheduled tasks that are currently due.
