@@ -101,9 +101,7 @@ class ParserProcess:
             _receive_message(self._child.stdout)
         except (OSError, EOFError) as error:
             self._stop()
-            raise AxisError(
-                self._unavailable, reason=str(error) or "the process has ended"
-            ) from error
+            raise AxisError(self._unavailable, reason=str(error) or type(error).__name__) from error
         return self._child
 
     def _stop(self) -> None:

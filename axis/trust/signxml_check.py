@@ -14,8 +14,9 @@ from base64 import b64decode
 from functools import partial
 from typing import Final
 
+from cryptography.exceptions import UnsupportedAlgorithm
 from lxml import etree
-from signxml.exceptions import InvalidCertificate, InvalidSignature
+from signxml.exceptions import InvalidCertificate, InvalidSignature, SignXMLException
 from signxml.verifier import SignatureConfiguration, XMLVerifier
 
 from axis.errors import AxisError
@@ -92,7 +93,7 @@ def check_with_signxml(body: bytes, verified: VerifiedSignature | None = None) -
         return SignxmlOutcome.UNSUPPORTED
     except InvalidSignature as error:
         raise _build_disagreement(body, error) from error
-    except Exception:  # a limitation of the library must not keep a document from its recipient
+    except (SignXMLException, UnsupportedAlgorithm, etree.LxmlError, ValueError):
         # For example, it cannot copy an element that is followed by an escaped carriage return.
         return SignxmlOutcome.UNSUPPORTED
     return SignxmlOutcome.AGREED
@@ -143,6 +144,6 @@ def _decode_attachment(texts: dict[str, str], uri: str) -> bytes:
 def _build_disagreement(body: bytes, error: Exception) -> AxisError:
     return AxisError(
         "signature.verifiers-disagree",
-        reason=f"signxml: {type(error).__name__}: {str(error)[:120]}",
+        reason=f"signxml: {str(error)[:120]}",
         got=hashlib.sha256(body).hexdigest(),
     )

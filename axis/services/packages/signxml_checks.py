@@ -107,6 +107,6 @@ class SignxmlChecker:
             for key, result in results.items():
                 if result.outcome == DISAGREED:
                     error = AxisError(
-                        "signature.signxml-disagrees", package=str(key), reason=result.reason
+                        "signxml.disagreement", package=str(key), reason=result.reason
                     )
                     save_alarm(connection, error.refusal, str(key), at=self.clock())

@@ -103,7 +103,7 @@ def test_a_disagreement_raises_an_alarm_that_can_be_ended(world: World, checker)
     assert run_round(checker) == {"disagreed": 1}
     with transaction(world.engine) as connection:
         (alarm,) = select_alarms(connection)
-    assert (alarm.code, alarm.subject) == ("signature.signxml-disagrees", str(wrong))
+    assert (alarm.code, alarm.subject) == ("signxml.disagreement", str(wrong))
     resolve_alarm(world.engine, alarm.code, alarm.subject, now=world.now)
     run_round(checker)
     assert world.axis.count("alarm", "ended_at is null") == 0

@@ -12,6 +12,7 @@ import threading
 import time
 from collections.abc import Iterator, Sequence
 from concurrent.futures import ThreadPoolExecutor
+from functools import partial
 from pathlib import Path
 
 import msgspec
@@ -63,12 +64,15 @@ def explode(
     limits: PackageLimits,
     second_opinion: bool,
     types: MessageTypeReader,
+    signxml: bool,
 ) -> list[PackageInspection | AxisError]:
     """Simulate an examination with an unknown fault."""
     for body in bodies:
         if body in BOMBS:
             BOMBS[body]()
-    return inspect_packages(bodies, limits=limits, second_opinion=second_opinion, types=types)
+    return inspect_packages(
+        bodies, limits=limits, second_opinion=second_opinion, types=types, signxml=signxml
+    )
 
 
 @pytest.fixture(scope="module")
@@ -96,9 +100,8 @@ def armed(monkeypatch: pytest.MonkeyPatch) -> Iterator[InspectionProcessPool]:
         yield pool
 
 
-def _armed_serve(pipe, limits, second_opinion, budget, types) -> None:
-    isolation.inspect_packages = explode  # type: ignore[assignment]
-    _SERVE(pipe, limits, second_opinion, budget, types)
+def _armed_serve(pipe, inspect, budget, types) -> None:
+    _SERVE(pipe, partial(explode, **inspect.keywords), budget, types)
 
 
 _SERVE = isolation._run_inspection_loop
