@@ -6,6 +6,7 @@ forbid the call. The process then continues without that limit.
 
 from __future__ import annotations
 
+import os
 import sys
 from contextlib import suppress
 
@@ -21,6 +22,13 @@ def limit_parser_process(*, memory_bytes: int, cpu_s: int | None = None) -> None
 def set_cpu_deadline(total_s: int) -> None:
     """End the process when its total CPU time reaches ``total_s``. A later call may raise it."""
     _set_limit("RLIMIT_CPU", total_s, is_final=False)
+
+
+def lower_priority() -> None:
+    """Let other processes use the CPU first."""
+    if sys.platform != "win32":
+        with suppress(OSError):
+            os.nice(10)
 
 
 def raise_open_file_limit() -> None:

@@ -7,7 +7,6 @@ MessagePack. A file that exceeds a limit ends the child, and the next file gets 
 from __future__ import annotations
 
 import logging
-import os
 import signal
 import struct
 import subprocess
@@ -21,7 +20,7 @@ from typing import IO, Final, Self, TypeVar
 import msgspec
 
 from axis.errors import AxisError
-from axis.resource_limits import limit_parser_process
+from axis.resource_limits import limit_parser_process, lower_priority
 from axis.structs import prepare_struct_type
 
 T = TypeVar("T")
@@ -139,9 +138,7 @@ def serve_requests(parse: Callable[[bytes], object], *, memory_bytes: int) -> No
     signal.signal(signal.SIGINT, signal.SIG_IGN)  # only the parent ends this process
     warnings.simplefilter("ignore")
     logging.disable()
-    if sys.platform != "win32":
-        with suppress(OSError):
-            os.nice(10)  # deliveries come first
+    lower_priority()  # deliveries come first
     limit_parser_process(memory_bytes=memory_bytes)
     with suppress(BrokenPipeError, EOFError, MemoryError):
         _send_message(sys.stdout.buffer, b"")
