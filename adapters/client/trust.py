@@ -7,6 +7,7 @@ certificate registry knows that. Pin the senders for whom this matters.
 
 from __future__ import annotations
 
+import logging
 from collections.abc import Callable, Collection, Iterable, Mapping
 from datetime import datetime
 from pathlib import Path
@@ -30,6 +31,9 @@ from axis.trust.material import TrustFolder, TrustMaterial, load_trust_material
 from axis.trust.path import check_validity, get_path_validator
 from axis.trust.policies import PathRules
 from axis.trust.values import SignatureWeakness, VerifiedSignature
+
+# At the debug level, signxml would write whole documents to the log.
+logging.getLogger("signxml.processor").setLevel(logging.INFO)
 
 #: Parsing limits of the client, independent of the axis's. No attachment exceeds the package size.
 CLIENT_PARSE_LIMITS: Final = PackageLimits(package_bytes=256 * 1024 * 1024)

@@ -6,7 +6,6 @@ MessagePack. A file that exceeds a limit ends the child, and the next file gets 
 
 from __future__ import annotations
 
-import logging
 import signal
 import struct
 import subprocess
@@ -137,7 +136,6 @@ def serve_requests(parse: Callable[[bytes], object], *, memory_bytes: int) -> No
     """
     signal.signal(signal.SIGINT, signal.SIG_IGN)  # only the parent ends this process
     warnings.simplefilter("ignore")
-    logging.disable()
     lower_priority()  # deliveries come first
     limit_parser_process(memory_bytes=memory_bytes)
     with suppress(BrokenPipeError, EOFError, MemoryError):

@@ -8,7 +8,6 @@ liberally (transforms, key information, external files).
 from __future__ import annotations
 
 import hashlib
-import logging
 import re
 from base64 import b64decode
 from functools import partial
@@ -31,9 +30,6 @@ from axis.trust.profile import (
     check_signature_profile,
 )
 from axis.trust.values import MAX_SIGNXML_BYTES, SignxmlOutcome, VerifiedSignature
-
-# At the debug level, signxml would write whole documents to the log.
-logging.getLogger("signxml.processor").setLevel(logging.INFO)
 
 #: The start of an XML document in UTF-8, UTF-16, UTF-32 or EBCDIC.
 _XML_START: Final = re.compile(rb"[\s\x00\xef\xbb\xbf\xfe\xff]*<|\x4c\x6f\xa7\x94")

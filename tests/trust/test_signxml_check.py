@@ -119,7 +119,7 @@ def test_the_client_reports_the_outcome_and_no_weakness_excuses_a_disagreement(
         trust.open(body, at=NOW)
 
 
-def test_no_document_reaches_the_debug_log(office: Office, caplog) -> None:
+def test_the_client_writes_no_document_to_the_debug_log(office: Office, authority, caplog) -> None:
     with caplog.at_level(logging.DEBUG):
-        check_with_signxml(sign_package(package(), office.signer))
+        Trust(anchors=authority).open(sign_package(package(), office.signer), at=NOW)
     assert DS not in caplog.text

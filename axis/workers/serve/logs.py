@@ -33,6 +33,7 @@ _RECONNECT_ERROR_PREFIX: Final = "error when creating transport"
 #: Libraries for which only the last line of a traceback is useful.
 _BRIEF_TRACEBACK_LOGGERS: Final = (
     "aiormq",
+    "signxml",  # its debug messages contain whole documents
     "aio_pika",
     "asyncio",
     "psycopg",

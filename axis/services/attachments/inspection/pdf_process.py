@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import io
+import logging
 import warnings
 from typing import Final
 
@@ -40,6 +41,7 @@ class PdfReaderProcess(ParserProcess):
 
 def _main() -> None:
     warnings.simplefilter("ignore")
+    logging.disable()
     from axis.trust.pdf.reading import read_pdf_signatures
 
     def read(data: bytes) -> PdfFacts:
