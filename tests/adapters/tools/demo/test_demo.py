@@ -3,12 +3,18 @@
 from __future__ import annotations
 
 import os
+import re
 import shutil
+import sqlite3
+from contextlib import closing
 from datetime import datetime
+from hashlib import sha256
+from itertools import product
 from pathlib import Path
 
 import pytest
 from click.testing import CliRunner
+from lxml import etree
 
 from adapters.tools.demo.axes.run import run_two_axes_demo
 from adapters.tools.demo.evidence import get_evidence_page
@@ -20,7 +26,10 @@ from axis.envelope.reader import iter_attachment_bytes
 from axis.envelope.tree import parse_tree
 from axis.envelope.values import DocumentEnvelope
 from axis.services.audit.evidence.page import parse_statement
+from axis.services.installation.resources import open_body_store
+from axis.settings import Settings
 from cli import axis
+from tests.support.library_calls import record_library_calls
 from tests.support.processes import processes_below
 
 
@@ -31,7 +40,19 @@ def _list_evidence_numbers(home: Path) -> list[str | None]:
     return [document.number for document in statement.documents]
 
 
-def test_every_step_of_the_demo_is_as_it_should_be(tmp_path: Path) -> None:
+def _read_directive(home: Path) -> bytes:
+    with closing(sqlite3.connect(home / "axis.db")) as database:
+        (digest,) = database.execute(
+            "select digest from package where sign = '7816/VPCP-TTĐT' and accepted "
+            "order by decided_at"
+        ).fetchone()
+    return open_body_store(Settings(home=str(home))).read(digest)
+
+
+def test_the_demo_succeeds_and_its_directive_passes_through_aio_pika_and_signxml(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    record_library_calls(monkeypatch, tmp_path / "calls")
     # Uses the real samples if available; the tests by protocol below use generated packages.
     samples = Path(os.environ["TEST_SHARED"]) / "data" / "edxml"
     lines: list[str] = []
@@ -40,6 +61,15 @@ def test_every_step_of_the_demo_is_as_it_should_be(tmp_path: Path) -> None:
     )
     assert wrong == [], "\n".join(lines)
     told = "\n".join(lines)
+    directive, calls = _read_directive(tmp_path / "demo"), (tmp_path / "calls").read_text()
+    signature = etree.fromstring(directive).findtext(".//{*}SignatureValue")
+    assert f"signed b'{signature}'" in calls
+    assert f"verified b'{signature}'" in calls
+    # The sender and the relay publish these notices, and the relay and the recipients consume them.
+    for call, notice in product(("published", "consumed"), ("intake", "delivery")):
+        assert re.search(
+            f'^{call} b.."type":"{notice}".*{sha256(directive).hexdigest()}', calls, re.MULTILINE
+        )
     assert _list_evidence_numbers(tmp_path / "demo") == ["7816/VPCP-TTĐT"]
     for code in ("envelope.truncated", "recipient.unknown", "signature.digest-mismatch"):
         assert code in told
