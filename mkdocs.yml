@@ -148,6 +148,7 @@ nav:
           - reference/benchmarks.md
           - reference/reliability.md
       - Project:
+          - reference/dependencies.md
           - project/changelog.md
           - project/contributing.md
           - project/security.md
