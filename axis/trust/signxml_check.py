@@ -13,9 +13,8 @@ from base64 import b64decode
 from functools import partial
 from typing import Final
 
-from cryptography.exceptions import UnsupportedAlgorithm
 from lxml import etree
-from signxml.exceptions import InvalidCertificate, InvalidSignature, SignXMLException
+from signxml.exceptions import InvalidCertificate, InvalidSignature
 from signxml.verifier import SignatureConfiguration, XMLVerifier
 
 from axis.errors import AxisError
@@ -89,7 +88,7 @@ def check_with_signxml(body: bytes, verified: VerifiedSignature | None = None) -
         return SignxmlOutcome.UNSUPPORTED
     except InvalidSignature as error:
         raise _build_disagreement(body, error) from error
-    except (SignXMLException, UnsupportedAlgorithm, etree.LxmlError, ValueError):
+    except Exception:
         # For example, it cannot copy an element that is followed by an escaped carriage return.
         return SignxmlOutcome.UNSUPPORTED
     return SignxmlOutcome.AGREED

@@ -24,6 +24,12 @@ MANIFEST = SignatureShape.MANIFEST
 MORE = "http://www.w3.org/2001/04/xmldsig-more#"
 
 
+def test_a_failure_of_the_library_refuses_nothing(office: Office, monkeypatch) -> None:
+    body = sign_package(package(), office.signer)
+    monkeypatch.setattr("signxml.verifier.XMLVerifier.verify", lambda *_, **__: {}["key"])
+    assert check_with_signxml(body) == "unsupported"
+
+
 def check_valid(body: bytes) -> str:
     assert verdict(body) == "passed"
     return check_with_signxml(body)
