@@ -325,7 +325,9 @@ def _find_network_reason(error: BaseException) -> str | None:
         return "the server does not use TLS on this port"
     if getattr(error, "errno", None) in (errno.ENETUNREACH, errno.EHOSTUNREACH):
         return "there is no network route to the server"
-    if type(error).__name__ == "RemoteProtocolError":  # of httpx, with one class for both causes
+    if type(error).__name__ == "RemoteProtocolError":  # of httpx, with one class for all causes
+        if "illegal header line" in str(error):
+            return "the server sent a header that is not valid HTTP"
         is_closed = re.search("closed connection|disconnected", str(error))
         return _CLOSED if is_closed else _NETWORK_REASONS["BadStatusLine"]
     return next(filter(None, (_NETWORK_REASONS.get(c.__name__) for c in type(error).__mro__)), None)

@@ -5,14 +5,15 @@ from __future__ import annotations
 import ssl
 from collections.abc import Callable, Iterator, Mapping
 from contextlib import contextmanager
-from functools import partial
-from typing import Any
+from typing import Any, TypeVar
 
 import httpx
 
 from axis.errors import describe_io_error
 from axis.proxy import OutgoingProxy
 from axis.trust.tls import get_system_context
+
+T = TypeVar("T")
 
 
 class ProxyFailedError(httpx.ProxyError):
@@ -28,7 +29,7 @@ class ProxyFailedError(httpx.ProxyError):
             return f"the proxy {self.proxy_url} cannot be reached"
         if self.status == httpx.codes.PROXY_AUTHENTICATION_REQUIRED:
             return f"the proxy {self.proxy_url} requires a valid user name and password"
-        return f"the proxy {self.proxy_url} answered with HTTP status {self.status}"
+        return f"the request through the proxy {self.proxy_url} got the HTTP status {self.status}"
 
 
 def describe_connection_error(error: BaseException) -> dict[str, Any]:
@@ -57,6 +58,29 @@ def create_transport(proxy: OutgoingProxy | None, verify: ssl.SSLContext) -> htt
     return options.get("transport") or httpx.HTTPTransport(**options)
 
 
+def guard_pool(owner: T) -> T:
+    """Make the pool of an httpx client or transport, or httpcore's own, drop abandoned connections.
+
+    httpcore 1.0.9 keeps a connection as busy for ever if its handshake in a tunnel fails, or if its
+    request is cancelled before it starts. The pool is then full in the end.
+    """
+    transport = getattr(owner, "_transport", owner)
+    if isinstance(transport, _ProxyTransport):
+        return owner  # its pools are guarded
+    pool: Any = getattr(transport, "_pool", transport)
+    assign = pool._assign_requests_to_connections  # noqa: SLF001  it returns those to close
+
+    def drop_abandoned_and_assign() -> list[Any]:
+        used = {request.connection for request in pool._requests}  # noqa: SLF001
+        abandoned = [each for each in pool.connections if each not in used and not each.is_idle()]
+        for connection in abandoned:
+            pool._connections.remove(connection)  # noqa: SLF001
+        return [*abandoned, *assign()]
+
+    pool._assign_requests_to_connections = drop_abandoned_and_assign  # noqa: SLF001
+    return owner
+
+
 class _ProxyTransport(httpx.BaseTransport, httpx.AsyncBaseTransport):
     """A transport that raises :class:`ProxyFailedError`. It serves one client of either kind."""
 
@@ -65,11 +89,8 @@ class _ProxyTransport(httpx.BaseTransport, httpx.AsyncBaseTransport):
         # The server's private CA and our client certificate do not apply to the proxy.
         context = get_system_context() if proxy.url.startswith("https:") else None
         through = httpx.Proxy(proxy.url, auth=proxy.credentials, ssl_context=context)
-        self._synchronous = httpx.HTTPTransport(proxy=through, **options)
-        self._asynchronous = httpx.AsyncHTTPTransport(proxy=through, **options)
-        for transport in (self._synchronous, self._asynchronous):
-            pool: Any = transport._pool  # noqa: SLF001  httpx has no public access to it
-            pool.create_connection = partial(_ProxyConnection, pool.create_connection)
+        self._synchronous = guard_pool(httpx.HTTPTransport(proxy=through, **options))
+        self._asynchronous = guard_pool(httpx.AsyncHTTPTransport(proxy=through, **options))
 
     def handle_request(self, request: httpx.Request) -> httpx.Response:
         attempt = _Attempt(self._proxy, request.extensions.get("trace"))
@@ -96,40 +117,6 @@ class _ProxyTransport(httpx.BaseTransport, httpx.AsyncBaseTransport):
 
     async def aclose(self) -> None:
         await self._asynchronous.aclose()
-
-
-class _ProxyConnection:
-    """A connection of httpcore's pool that closes itself if its first request fails.
-
-    If the TLS handshake in a tunnel fails or is cancelled, httpcore 1.0.9 keeps the connection as
-    active for ever, until the pool is full. The pool drops a closed one. Only the first request can
-    shake hands, and no other request shares the connection with it.
-    """
-
-    def __init__(self, create: Callable[[Any], Any], origin: Any) -> None:
-        self._connection = create(origin)
-        self._is_new = True
-
-    def __getattr__(self, name: str) -> Any:
-        return getattr(self._connection, name)
-
-    def handle_request(self, request: Any) -> Any:
-        is_first, self._is_new = self._is_new, False
-        try:
-            return self._connection.handle_request(request)
-        except BaseException:
-            if is_first:
-                self._connection.close()
-            raise
-
-    async def handle_async_request(self, request: Any) -> Any:
-        is_first, self._is_new = self._is_new, False
-        try:
-            return await self._connection.handle_async_request(request)
-        except BaseException:
-            if is_first:
-                await self._connection.aclose()
-            raise
 
 
 class _Attempt:

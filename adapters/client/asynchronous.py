@@ -61,6 +61,7 @@ from adapters.client.values import (
 from axis.directory.values import GroupEntry
 from axis.envelope.values import StatusCode, StatusEnvelope
 from axis.errors import AxisError
+from axis.http_transport import guard_pool
 from axis.ledger.checkpoint import Checkpoint
 from axis.trust.attachments import AttachmentReport
 from axis.trust.sign import Signer
@@ -86,7 +87,7 @@ class AsyncClient:
             VerifierKeyError: the log's key is invalid.
         """
         self.setup: ClientConfig = build_client_config(url, words)
-        self._http = httpx.AsyncClient(**self.setup.options())
+        self._http = guard_pool(httpx.AsyncClient(**self.setup.options()))
 
     async def __aenter__(self) -> Self:
         return self

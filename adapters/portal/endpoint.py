@@ -35,6 +35,7 @@ from axis.http_transport import (
     ProxyFailedError,
     build_connection_options,
     describe_connection_error,
+    guard_pool,
 )
 from axis.proxy import choose_proxy
 from axis.settings import Settings
@@ -95,7 +96,7 @@ class PortalEndpoint:
         setting = portal.forward_proxy or settings.proxy.select(portal.forward_url)
         proxy = choose_proxy(portal.forward_url, setting)
         options = build_connection_options(proxy, context, limits=_POOL)
-        self._http = httpx.AsyncClient(timeout=None, **options)  # noqa: S113
+        self._http = guard_pool(httpx.AsyncClient(timeout=None, **options))  # noqa: S113
         self._sessions: dict[str, tuple[str, float]] = {}  #: by dstcode, with the time of login
         self._logins: dict[str, asyncio.Lock] = defaultdict(asyncio.Lock)
 

@@ -25,6 +25,7 @@ from axis.http_transport import (
     ProxyFailedError,
     build_connection_options,
     describe_connection_error,
+    guard_pool,
 )
 from axis.proxy import choose_proxy
 from axis.structs import prepare_struct_type
@@ -86,7 +87,8 @@ class VxpClient:
         """The connections. Loading the CA certificates is too slow to do for an idle round."""
         is_tls = self._url.lower().startswith("https:")
         verify = create_client_context(self._ca) if is_tls else False
-        return httpx.AsyncClient(timeout=_TIMEOUT, **build_connection_options(self._proxy, verify))
+        options = build_connection_options(self._proxy, verify)
+        return guard_pool(httpx.AsyncClient(timeout=_TIMEOUT, **options))
 
     async def __aenter__(self) -> Self:
         return self

@@ -130,6 +130,23 @@ async def test_a_cancelled_handshake_leaves_nothing_in_the_pool(proxy, server):
         assert count_connections(client) == 0
 
 
+@pytest.mark.parametrize("is_proxied", [False, True])
+async def test_cancelled_waiters_leave_nothing_in_the_pool(proxy, server, is_proxied):
+    setting = proxy.login_url if is_proxied else "none"
+    async with AsyncClient(server.url, ca=server.ca, proxy=setting) as client:
+        pool = getattr(client._http._transport, "_asynchronous", client._http._transport)._pool
+        pool._max_connections = 2
+        # Connecting hangs, as behind a firewall that drops packets.
+        pool._network_backend.connect_tcp = lambda **_: asyncio.Event().wait()
+        requests = [asyncio.create_task(client.me()) for _ in range(6)]
+        while len(pool._requests) < 6:
+            await asyncio.sleep(0.01)
+        for request in requests:  # each passes its place to a waiter, which never uses it
+            request.cancel()
+        await asyncio.wait(requests)
+        assert pool.connections == []
+
+
 def test_a_ca_without_key_usage_is_accepted(proxy, tmp_path, monkeypatch):
     """Python 3.13 refuses such a CA by default, so its flag is also set on older versions."""
     create = ssl.create_default_context

@@ -203,3 +203,10 @@ async def test_an_alert_is_not_sent_to_a_private_address(proxy, site, monkeypatc
     with pytest.raises(AxisError, match=r"^webhook\.address") as caught:
         await push_alert(request, settings, get_system_context())
     assert (caught.value.facts["got"], answers) == ("127.0.0.1", [])
+
+
+def test_an_invalid_header_is_named_in_both_languages():
+    response = b"HTTP/1.1 200 OK\r\nCache-Control : no-cache\r\n\r\n"
+    with run_raw_server(response) as address, pytest.raises(RequestFailedError) as caught:
+        send_request(f"http://{address}", proxy="none", **LIMITS)
+    assert "header" in str(caught.value) != translate_detail("", "reason", str(caught.value))

@@ -200,6 +200,8 @@ class WebhookClient:
             timeout_s: time-out for a whole request, in seconds.
             ca: PEM file with certificate authorities, in addition to the system's.
         """
+        from axis.http_transport import guard_pool  # it loads httpx, which most commands do not
+
         context = create_client_context(ca, with_system=True)
         self._timeout_s = timeout_s
         self._pool = httpcore.AsyncConnectionPool(
@@ -209,6 +211,7 @@ class WebhookClient:
             keepalive_expiry=30.0,
             network_backend=_RestrictedNetworkBackend(parse_networks(allow)),
         )
+        guard_pool(self._pool)
 
     async def close(self) -> None:
         """Close all connections."""
