@@ -64,6 +64,8 @@ def read_submission(message: ReceivedMessage, *, inline_bytes: int) -> bytes | R
     if len(message.body) > inline_bytes:
         raise AxisError("amqp.inline-too-large", got=len(message.body), limit=inline_bytes)
     expected = message.headers.get("sha256")
+    if isinstance(expected, bytes | bytearray):
+        expected = expected.decode(errors="replace")
     if expected is not None:
         digest = hashlib.sha256(message.body).hexdigest()
         if str(expected).lower() != digest:
@@ -94,7 +96,7 @@ def _require_content_type(message: ReceivedMessage, expected: frozenset[str]) ->
     kind = (message.content_type or "").partition(";")[0].strip().lower()
     if kind not in expected:
         raise AxisError("amqp.content-type", got=kind or "–", expected=", ".join(sorted(expected)))
-    if message.content_encoding not in (None, "", "identity", "utf-8", "UTF-8"):
+    if (message.content_encoding or "").lower() not in ("", "identity", "utf-8", "utf8"):
         raise AxisError(
             "amqp.content-type", got=f"encoded by {message.content_encoding}", expected=kind
         )

@@ -64,6 +64,7 @@ class HubQueueConsumer:
         await subscription.start(self._receive)
         running: set[asyncio.Task[None]] = set()
         stopped = asyncio.ensure_future(stop.wait())
+        message: asyncio.Future[ReceivedMessage] | None = None
         try:
             while not stop.is_set():
                 message = asyncio.ensure_future(self._arrived.get())
@@ -84,6 +85,8 @@ class HubQueueConsumer:
                 await asyncio.gather(*running)
         finally:
             stopped.cancel()
+            if message is not None:
+                message.cancel()
             for task in running:
                 task.cancel()
 
@@ -102,14 +105,15 @@ class HubQueueConsumer:
     async def _receive(self, message: AbstractIncomingMessage) -> None:
         headers, tag = message.headers, message.delivery_tag or 0
         self._unacknowledged[tag] = message
-        # Up to RabbitMQ 4.2 the second header also counts requeued messages.
+        # Up to RabbitMQ 4.2 the second header also counts requeued messages. A first delivery
+        # has only the sender's own headers.
         count = headers.get("x-acquired-count", headers.get("x-delivery-count", 0))
         self._arrived.put_nowait(
             ReceivedMessage(
                 body=message.body,
                 routing_key=message.routing_key or "",
                 delivery_tag=tag,
-                tries=count if isinstance(count, int) else 0,
+                tries=count if message.redelivered and isinstance(count, int) else 0,
                 user_id=message.user_id,
                 message_id=message.message_id,
                 correlation_id=message.correlation_id,

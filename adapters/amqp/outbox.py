@@ -8,6 +8,7 @@ from typing import Any, Final
 
 import msgspec
 from aio_pika import DeliveryMode
+from aio_pika.exceptions import DeliveryError, PublishError
 
 from adapters.amqp.inbox import ReceivedMessage
 from adapters.amqp.names import (
@@ -25,6 +26,7 @@ from adapters.amqp.schemas import (
     Text,
     Why,
 )
+from adapters.amqp.topology import declare_account_topology
 from axis.broker.compatibility import AnyChannel, adopt_channel
 from axis.broker.connection import CONNECTION_ERRORS
 from axis.broker.errors import PublishUnconfirmedError
@@ -56,6 +58,7 @@ class SystemPublisher:
         self._channel = adopt_channel(channel)
         self._timeout_s = timeout_s
         self._watch = watch
+        self.rejection: str | None = None  #: why a queue last rejected a message
 
     async def publish_event(self, event: AmqpEvent, *, about: str | None) -> None:
         """Publish an event to the system's queue and wait for RabbitMQ's confirmation.
@@ -120,11 +123,18 @@ class SystemPublisher:
 
     async def _publish(self, body: bytes, routing_key: str, **properties: Any) -> None:
         message = build_message(body, delivery_mode=PERSISTENT_DELIVERY_MODE, **properties)
+        timeout_s = self._timeout_s
         try:
             exchange = await self._channel.get_exchange(OUT_EXCHANGE, ensure=False)
-            await exchange.publish(message, routing_key, mandatory=True, timeout=self._timeout_s)
+            try:
+                await exchange.publish(message, routing_key, mandatory=True, timeout=timeout_s)
+            except PublishError:  # its queue has been deleted
+                await declare_account_topology(self._channel)
+                await exchange.publish(message, routing_key, mandatory=True, timeout=timeout_s)
         except (*CONNECTION_ERRORS, TimeoutError) as error:
             reason = str(error) or type(error).__name__
+            if isinstance(error, DeliveryError):
+                self.rejection = reason = f"the queue for {routing_key} messages is full"
             raise PublishUnconfirmedError(routing_key=routing_key, reason=reason) from error
 
 

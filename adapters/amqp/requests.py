@@ -16,7 +16,16 @@ from adapters.amqp.outbox import (
     require_reply_address,
     to_amqp_error,
 )
-from adapters.amqp.schemas import Confirm, Done, Fetch, Proof, Receipt, Refuse, RequestRefused
+from adapters.amqp.schemas import (
+    AmqpEvent,
+    Confirm,
+    Done,
+    Fetch,
+    Proof,
+    Receipt,
+    Refuse,
+    RequestRefused,
+)
 from adapters.amqp.submissions import MAX_REDELIVERIES
 from axis.broker.errors import PublishUnconfirmedError
 from axis.delivery.states import DeliveryEvent, DeliveryState
@@ -30,6 +39,9 @@ from axis.services.packages.submissions import read_acceptance_receipt
 log = logging.getLogger(__name__)
 
 _PAUSE_S = 1.0
+
+#: A piece of content and the headers of its response.
+_Chunk = tuple[bytes, dict[str, object]]
 
 
 class AmqpRequestHandler:
@@ -51,41 +63,46 @@ class AmqpRequestHandler:
         self._outbox = outbox
 
     async def handle(self, message: ReceivedMessage) -> None:
-        """Handle one AMQP request idempotently."""
+        """Handle one AMQP request idempotently.
+
+        The request is acknowledged before its direct reply is sent. RabbitMQ 3 closes the hub's
+        connection over some malformed reply addresses, and must not deliver such a request again.
+        """
         try:
             if message.tries >= MAX_REDELIVERIES:
                 raise RedeliveryLimitError(tries=message.tries)
             require_publisher(message, self._account)
-            await self._dispatch(message)
+            response = await self._dispatch(message)
         except AxisError as error:
             if error.fault is FaultCategory.OUTAGE and not isinstance(error, RedeliveryLimitError):
                 log.warning("could not handle a request; will retry", extra={"code": error.code})
                 await asyncio.sleep(_PAUSE_S)
                 await self._inbox.requeue(message)
                 return
-            await self._refuse(message, error)
+            response = await self._refuse(message, error)
         await self._inbox.acknowledge(message)
+        if isinstance(response, tuple):
+            await self._outbox.send_chunk(message, *response)
+        elif has_reply_address(message):
+            await self._outbox.send_response(message, response)
 
-    async def _dispatch(self, message: ReceivedMessage) -> None:
+    async def _dispatch(self, message: ReceivedMessage) -> AmqpEvent | _Chunk:
         match read_request(message):
             case Fetch() as fetch:
-                await self._fetch(message, fetch)
+                return await self._fetch(message, fetch)
             case Confirm(delivery_id=delivery_id):
-                await self._apply_step_and_respond(message, delivery_id, DeliveryEvent.CONFIRM)
+                delivery = await self._apply_step(delivery_id, DeliveryEvent.CONFIRM)
             case Refuse(delivery_id=delivery_id, reason=reason):
-                await self._apply_step_and_respond(
-                    message, delivery_id, DeliveryEvent.REFUSE, why=reason
-                )
+                delivery = await self._apply_step(delivery_id, DeliveryEvent.REFUSE, why=reason)
             case Receipt(package_id=package_id):
                 require_reply_address(message)
                 text = await asyncio.to_thread(
                     read_acceptance_receipt, self._context.receipts, package_id, self._system_id
                 )
-                await self._outbox.send_response(
-                    message, Proof(package_id=package_id, receipt=text)
-                )
+                return Proof(package_id=package_id, receipt=text)
+        return Done(delivery_id=delivery.id, state=delivery.state.value)
 
-    async def _fetch(self, message: ReceivedMessage, fetch: Fetch) -> None:
+    async def _fetch(self, message: ReceivedMessage, fetch: Fetch) -> _Chunk:
         require_reply_address(message)
         # 1. Check that the delivery may be fetched, and find its bytes.
         request = DeliveryBodyRequest(delivery_id=fetch.delivery_id, system_id=self._system_id)
@@ -103,14 +120,14 @@ class AmqpRequestHandler:
         # 3. Record the fetch. If the response is lost after this, the system fetches again.
         if found.delivery.state not in (DeliveryState.FETCHED, DeliveryState.CONFIRMED):
             await self._apply_step(fetch.delivery_id, DeliveryEvent.FETCH)
-        headers = {
+        headers: dict[str, object] = {
             "delivery_id": str(fetch.delivery_id),
             "package_id": str(found.delivery.package_id),
             "sha256": digest.hex(),
             "size_bytes": size,
             "offset": fetch.offset,
         }
-        await self._outbox.send_chunk(message, piece, headers)
+        return piece, headers
 
     async def _read_chunk(self, digest: bytes, size: int, offset: int) -> bytes:
         content = self._executors.content
@@ -132,26 +149,13 @@ class AmqpRequestHandler:
         self._context.calls.record_step(self._system_id, step, self._context.clock())
         return delivery
 
-    async def _apply_step_and_respond(
-        self,
-        message: ReceivedMessage,
-        delivery_id: UUID,
-        step: DeliveryEvent,
-        *,
-        why: str | None = None,
-    ) -> None:
-        delivery = await self._apply_step(delivery_id, step, why=why)
-        if has_reply_address(message):
-            done = Done(delivery_id=delivery.id, state=delivery.state.value)
-            await self._outbox.send_response(message, done)
-
-    async def _refuse(self, message: ReceivedMessage, error: AxisError) -> None:
+    async def _refuse(self, message: ReceivedMessage, error: AxisError) -> RequestRefused:
+        """Return the refusal of a request, and publish it as an event if no reply is possible."""
         if error.fault is FaultCategory.AXIS:
             log.error("a request failed", extra={"code": error.code, "system": self._system_id})
         event = RequestRefused(request=message.routing_key[:64], why=to_amqp_error(error.refusal))
         if has_reply_address(message):
-            await self._outbox.send_response(message, event)
-            return
+            return event
         try:
             await self._outbox.publish_event(event, about=message.name)
         except PublishUnconfirmedError as full:
@@ -159,3 +163,4 @@ class AmqpRequestHandler:
             log.warning(
                 "could not publish an event to a system's queue", extra={"facts": dict(full.facts)}
             )
+        return event

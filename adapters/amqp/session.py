@@ -91,28 +91,30 @@ class SystemSession:
         if self._failures < MAX_QUIET_FAILURES:
             return
         context, system = self._context, self.system_id
-        alarm = AxisError(SESSION_ALARM, system=system, failures=self._failures, reason=reason)
+        alarm = AxisError(SESSION_ALARM, system=system, reason=reason)
         with suppress(DatabaseUnavailableError):  # the next failure raises it
             await asyncio.to_thread(
                 raise_alarm, context.engine, alarm.refusal, system, now=context.clock()
             )
 
-    async def _record_recovery(self, stop: asyncio.Event) -> None:
-        """End the alarm once the session has recovered, and then wait for ``stop``."""
-        context = self._context
-        while not stop.is_set():
+    async def _watch_health(self, outbox: SystemPublisher, stop: asyncio.Event) -> None:
+        """End the alarm when the session has recovered, or raise it while a queue is full."""
+        context, may_be_raised = self._context, True  # an earlier hub may have raised it
+        while True:
             await sleep_unless_stopped(stop, RECOVERED_AFTER_S)
-            if not stop.is_set():
-                self._failures = 0
+            if stop.is_set():
+                return
+            rejection, outbox.rejection = outbox.rejection, None
+            if rejection is not None:
+                self._failures, may_be_raised = max(self._failures, MAX_QUIET_FAILURES), True
+                await self._record_failure(rejection)
+            elif may_be_raised:
+                self._failures, now = 0, context.clock()
                 with suppress(DatabaseUnavailableError):
                     await asyncio.to_thread(
-                        clear_alarm,
-                        context.engine,
-                        SESSION_ALARM,
-                        self.system_id,
-                        now=context.clock(),
+                        clear_alarm, context.engine, SESSION_ALARM, self.system_id, now=now
                     )
-                    await stop.wait()
+                    may_be_raised = False
 
     async def _serve_connection(self, stop: asyncio.Event) -> None:
         context, prefetch = self._context, self._context.settings.hub.prefetch
@@ -160,7 +162,7 @@ class SystemSession:
                     requested.serve(self._guard(requests.handle, requested), stop),
                     parked.serve(report_parked, stop),
                     forwarder.serve(stop),
-                    self._record_recovery(stop),
+                    self._watch_health(outbox, stop),
                 )
         except BusUnavailableError as error:
             if is_connected:

@@ -40,6 +40,7 @@ log = logging.getLogger(__name__)
 
 PREFETCH: Final = 2000
 POLL_INTERVAL_S: Final = 0.05
+_RETRY_DELAY_S: Final = 5.0
 
 #: How long (s) an entry is held before it is moved to the end of the queue.
 MAX_HOLD_S: Final = 300.0
@@ -60,6 +61,7 @@ class _AwaitedVerdict:
     verdict_at: float = 0.0
     receipt: str | None = None
     is_recorded: bool = False
+    retry_at: float = 0.0  #: when to publish again after a failure
 
 
 class VerdictReporter:
@@ -143,10 +145,11 @@ class VerdictReporter:
         now = asyncio.get_running_loop().time()
         event = self._build_event(answer, now)
         outbox = self._outbox_of(answer.pending.system_id)
-        if event is not None and outbox is not None:
+        if event is not None and outbox is not None and now >= answer.retry_at:
             try:
                 await outbox.publish_event(event, about=answer.pending.about)
             except PublishUnconfirmedError as error:
+                answer.retry_at = now + _RETRY_DELAY_S
                 log.warning(
                     "could not publish an event to a system's queue",
                     extra={"facts": dict(error.facts)},

@@ -168,6 +168,8 @@ def _describe_error(error: BaseException) -> str:
         if "Connection.OpenOk" in str(error):
             return "the virtual host does not exist or this user cannot access it"
         return "the server did not respond with AMQP 0-9-1"
+    if isinstance(error, exceptions.ChannelInvalidStateError):
+        return "RabbitMQ has closed the channel"
     if isinstance(error, exceptions.ProbableAuthenticationError):
         return "the user name or password was refused"
     cause = error.__cause__ or error

@@ -18,6 +18,7 @@ import pytest
 from msgspec import structs
 
 from adapters.amqp.names import (
+    EVENTS_QUEUE,
     IN_EXCHANGE,
     PARKED_QUEUE,
     REQUESTS_QUEUE,
@@ -27,10 +28,11 @@ from adapters.amqp.names import (
 )
 from adapters.amqp.pending import PENDING_QUEUE
 from adapters.amqp.provision import BrokerAccountSpec, apply_steps, plan_account
-from adapters.amqp.schemas import Reference
+from adapters.amqp.schemas import Done, Reference
 from adapters.amqp.submissions import MAX_REDELIVERIES, AmqpSubmissionHandler
 from adapters.gateway.calls import SystemActivityRecorder
 from axis.broker.connection import open_channel, open_connection
+from axis.broker.errors import PublishUnconfirmedError
 from axis.broker.publisher import NoticePublisher
 from axis.broker.topology import INTAKE_QUEUE
 from axis.delivery.lanes import PriorityLane
@@ -356,6 +358,8 @@ async def test_a_bug_that_a_message_meets_affects_no_other_message(
 
 
 async def test_odd_properties_affect_only_their_own_message(door: Door):
+    signed = door.axis.sign(G22, package(document()))
+    digest = sha256(signed).hexdigest().encode()
     before_1970 = struct.pack(">q", -150_000_000)
     born = encode_table({b"born": b"T" + before_1970, b"\xff": b"t\x01"})
     cases = [
@@ -365,9 +369,10 @@ async def test_odd_properties_affect_only_their_own_message(door: Door):
         ({"content_type": b"\x19application/vnd.edxml+xml"}, None),
         ({"headers": encode_table({b"sha256": b"T" + before_1970})}, "amqp.header-undecodable"),
         ({"correlation_id": b"\xff" + b"\xd0" * 255}, "amqp.header-undecodable"),
+        ({"headers": encode_table({b"x-delivery-count": b"B\x63"})}, None),
+        ({"headers": encode_table({b"sha256": b"x\0\0\0\x40" + digest})}, None),
         ({}, None),
     ]
-    signed = door.axis.sign(G22, package(document()))
     async with door.serving(), door.system("vpcp") as sender:
         for number, (encoded, code) in enumerate(cases):
             with encoding_as(encoded):
@@ -378,6 +383,40 @@ async def test_odd_properties_affect_only_their_own_message(door: Door):
             assert message.correlation_id == (
                 "?" * 255 if "correlation_id" in encoded else str(number)
             )
+
+
+async def test_a_malformed_reply_address_is_tried_only_once(door: Door):
+    """RabbitMQ 3 closes the connection that publishes to this address."""
+    async with door.system("vpcp") as sender:
+        options = {"content_type": "application/json", "reply_to": "amq.rabbitmq.reply-to.g2d.abc"}
+        await sender.publish("request.fetch", b"{}", **options)
+        async with serving(door.axis):
+            await until_empty(door, "vpcp")
+            await sender.submit(b"")
+            assert (await sender.event())[0]["why"]["code"] == "amqp.empty"
+        requests = await sender.channel.get_queue(REQUESTS_QUEUE, ensure=False)
+        assert (await requests.declare()).message_count == 0
+
+
+async def test_a_deleted_event_queue_returns_and_a_full_one_is_an_alarm(door: Door, monkeypatch):
+    monkeypatch.setattr("adapters.amqp.session.RECOVERED_AFTER_S", 0.2)
+    url = build_vhost_url(door.axis.settings.amqp.url, door.account("vpcp"))
+    async with serving(door.axis) as hub, await aio_pika.connect(url) as admin:
+        channel, event = await admin.channel(), Done(delivery_id=uuid4(), state="confirmed")
+        async with asyncio.timeout(120):
+            while (outbox := hub.get_outbox("vpcp")) is None:
+                await asyncio.sleep(0.05)
+            await channel.queue_delete(EVENTS_QUEUE)
+            await outbox.publish_event(event, about="kept")
+            queue = await channel.get_queue(EVENTS_QUEUE)
+            assert (await queue.get(timeout=None)).correlation_id == "kept"
+            full = {"x-max-length": 0, "x-overflow": "reject-publish"}
+            queue = await channel.declare_queue(exclusive=True, arguments=full)
+            await queue.bind("axis.out", "event")
+            with pytest.raises(PublishUnconfirmedError):
+                await outbox.publish_event(event, about="rejected")
+            while not list_alarms(door.axis.engine, now=datetime.now(UTC), over=True)[0]:
+                await asyncio.sleep(0.05)
 
 
 async def test_the_sender_of_an_expired_submission_is_told(door: Door):
