@@ -13,8 +13,9 @@ from base64 import b64decode
 from functools import partial
 from typing import Final
 
+from cryptography.exceptions import UnsupportedAlgorithm
 from lxml import etree
-from signxml.exceptions import InvalidCertificate, InvalidSignature
+from signxml.exceptions import InvalidCertificate, InvalidSignature, SignXMLException
 from signxml.verifier import SignatureConfiguration, XMLVerifier
 
 from axis.errors import AxisError
@@ -32,6 +33,11 @@ from axis.trust.values import MAX_SIGNXML_BYTES, SignxmlOutcome, VerifiedSignatu
 
 #: The start of an XML document in UTF-8, UTF-16, UTF-32 or EBCDIC.
 _XML_START: Final = re.compile(rb"[\s\x00\xef\xbb\xbf\xfe\xff]*<|\x4c\x6f\xa7\x94")
+#: What signxml raises if it cannot process a package. That says nothing about the signature.
+_LIBRARY_FAILURES: Final = (
+    *(SignXMLException, UnsupportedAlgorithm, etree.LxmlError, ValueError, TypeError),
+    *(LookupError, AttributeError, AssertionError, ArithmeticError, RuntimeError),
+)
 
 
 class _UncheckableError(Exception):
@@ -88,7 +94,7 @@ def check_with_signxml(body: bytes, verified: VerifiedSignature | None = None) -
         return SignxmlOutcome.UNSUPPORTED
     except InvalidSignature as error:
         raise _build_disagreement(body, error) from error
-    except Exception:
+    except _LIBRARY_FAILURES:
         # For example, it cannot copy an element that is followed by an escaped carriage return.
         return SignxmlOutcome.UNSUPPORTED
     return SignxmlOutcome.AGREED
