@@ -13,7 +13,7 @@ from aio_pika.abc import AbstractIncomingMessage
 
 from axis.broker.compatibility import AnyChannel, adopt_channel
 from axis.broker.connection import CONNECTION_ERRORS
-from axis.broker.queues import QueueSubscription
+from axis.broker.queues import QueueSubscription, read_queue_counts
 
 #: How often an idle consumer checks that it is still registered with RabbitMQ.
 WATCH_INTERVAL_S = 5.0
@@ -76,11 +76,21 @@ class BatchConsumer:
             await self._channel.set_qos(prefetch_count=prefetch)
             await subscription.start(self._receive)
         self._subscription, self._current_prefetch = subscription, prefetch
+        if prefetch > 1:
+            await self._await_sent_messages()
+
+    async def _await_sent_messages(self) -> None:
+        """Let the messages that RabbitMQ has sent reach the inbox, by making one more request.
+
+        aio-pika passes each message through a task, so a response can overtake earlier messages.
+        """
+        await read_queue_counts(self._channel, self._queue)
 
     async def _cancel(self) -> None:
         subscription, self._subscription = self._subscription, None
         if subscription is not None:
             await subscription.cancel()
+            await self._await_sent_messages()
 
     async def iter_batches(
         self, *, size: int, gather_s: float, stop: asyncio.Event

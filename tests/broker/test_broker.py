@@ -230,6 +230,18 @@ async def test_a_message_that_came_back_often_is_worked_on_alone(amqp_url: str) 
         assert [size for tries, size in sizes if tries > 2] == [1, 1]
 
 
+async def test_messages_that_waited_for_the_consumer_share_a_batch(amqp_url: str) -> None:
+    sizes = []
+    for _ in range(3):  # RabbitMQ does not promise to send them together every time
+        async with channels(amqp_url) as (publishing, consuming):
+            await publisher(publishing).publish_all([("", INTAKE_QUEUE, b"x")] * 3)
+            consumer, batches = await take(consuming, INTAKE_QUEUE, 3)
+            await consumer.acknowledge([taken for batch in batches for taken in batch])
+            await depth(consuming, INTAKE_QUEUE)
+            sizes.append(len(batches[0]))
+    assert 3 in sizes
+
+
 async def test_messages_that_come_one_by_one_do_not_wait_for_more(amqp_url: str) -> None:
     async with channels(amqp_url) as (publishing, consuming):
         consumer = BatchConsumer(consuming, INTAKE_QUEUE, prefetch=50)
