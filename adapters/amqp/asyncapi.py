@@ -178,7 +178,7 @@ def _build_common_fields() -> dict[str, Any]:
             "user_id": {"required": True, "description": _USER_ID_DESCRIPTION},
             "delivery_mode": {"required": True, "const": 2},
             "content_encoding": {
-                "description": "Must be empty. Compressed content is not supported."
+                "description": "Empty or UTF-8. Compressed content is not supported."
             },
         },
     }

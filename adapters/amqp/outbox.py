@@ -2,12 +2,14 @@
 
 from __future__ import annotations
 
+import asyncio
 from collections.abc import Callable, Mapping
-from contextlib import suppress
+from contextlib import AsyncExitStack, suppress
 from typing import Any, Final
 
 import msgspec
 from aio_pika import DeliveryMode
+from aio_pika.abc import AbstractChannel
 from aio_pika.exceptions import DeliveryError, PublishError
 
 from adapters.amqp.inbox import ReceivedMessage
@@ -28,8 +30,8 @@ from adapters.amqp.schemas import (
 )
 from adapters.amqp.topology import declare_account_topology
 from axis.broker.compatibility import AnyChannel, adopt_channel
-from axis.broker.connection import CONNECTION_ERRORS
-from axis.broker.errors import PublishUnconfirmedError
+from axis.broker.connection import CONNECTION_ERRORS, open_channel, open_connection
+from axis.broker.errors import BusUnavailableError, PublishUnconfirmedError
 from axis.broker.publisher import build_message
 from axis.delivery.lanes import PriorityLane
 from axis.errors import AxisError, Refusal
@@ -49,12 +51,45 @@ def ignore_message(_request: ReceivedMessage | None, _kind: str, _body: bytes) -
     """
 
 
+class ReplyConnection:
+    """A connection for direct replies, which is opened on demand.
+
+    RabbitMQ 3 closes a connection that publishes to a malformed reply address. On the session's
+    connection, that would count as a failure of every message in progress.
+    """
+
+    def __init__(self, url: str, *, name: str) -> None:
+        self._url, self._name = url, name
+        self._stack, self._lock = AsyncExitStack(), asyncio.Lock()
+        self._channel: AbstractChannel | None = None
+
+    async def get_channel(self) -> AbstractChannel:
+        """Return an open channel, after reconnecting if necessary."""
+        async with self._lock:
+            if self._channel is None or self._channel.is_closed:
+                await self.aclose()
+                opening = open_connection(self._url, name=self._name)
+                connection = await self._stack.enter_async_context(opening)
+                self._channel = await open_channel(connection, confirms=True)
+            return self._channel
+
+    async def aclose(self) -> None:
+        """Close the connection if it is open."""
+        await self._stack.aclose()
+
+
 class SystemPublisher:
     """Publishes AMQP messages to one system, using publisher confirms."""
 
     def __init__(
-        self, channel: AnyChannel, *, timeout_s: float, watch: MessageObserver = ignore_message
+        self,
+        channel: AnyChannel,
+        *,
+        timeout_s: float,
+        watch: MessageObserver = ignore_message,
+        replies: ReplyConnection | None = None,
     ) -> None:
+        self._replies = replies
         self._channel = adopt_channel(channel)
         self._timeout_s = timeout_s
         self._watch = watch
@@ -115,8 +150,9 @@ class SystemPublisher:
             correlation_id=request.name,
             headers=dict(headers),
         )
-        with suppress(*CONNECTION_ERRORS, TimeoutError):
-            exchange = await self._channel.get_exchange("", ensure=False)
+        with suppress(*CONNECTION_ERRORS, BusUnavailableError, TimeoutError):
+            channel = await self._replies.get_channel() if self._replies else self._channel
+            exchange = await channel.get_exchange("", ensure=False)
             await exchange.publish(
                 message, request.reply_to or "", mandatory=False, timeout=self._timeout_s
             )

@@ -63,11 +63,7 @@ class AmqpRequestHandler:
         self._outbox = outbox
 
     async def handle(self, message: ReceivedMessage) -> None:
-        """Handle one AMQP request idempotently.
-
-        The request is acknowledged before its direct reply is sent. RabbitMQ 3 closes the hub's
-        connection over some malformed reply addresses, and must not deliver such a request again.
-        """
+        """Handle one AMQP request idempotently."""
         try:
             if message.tries >= MAX_REDELIVERIES:
                 raise RedeliveryLimitError(tries=message.tries)
@@ -80,11 +76,11 @@ class AmqpRequestHandler:
                 await self._inbox.requeue(message)
                 return
             response = await self._refuse(message, error)
-        await self._inbox.acknowledge(message)
         if isinstance(response, tuple):
             await self._outbox.send_chunk(message, *response)
         elif has_reply_address(message):
             await self._outbox.send_response(message, response)
+        await self._inbox.acknowledge(message)
 
     async def _dispatch(self, message: ReceivedMessage) -> AmqpEvent | _Chunk:
         match read_request(message):

@@ -5,14 +5,14 @@ from __future__ import annotations
 import asyncio
 import logging
 from collections.abc import Awaitable, Callable, Coroutine
-from contextlib import suppress
+from contextlib import aclosing, suppress
 from typing import Final
 
 from adapters.amqp.context import HubBatchExecutors, HubContext
 from adapters.amqp.forwarder import NoticeForwarder
 from adapters.amqp.inbox import HubQueueConsumer, ReceivedMessage
 from adapters.amqp.names import PARKED_QUEUE, REQUESTS_QUEUE, SUBMISSIONS_QUEUE, build_vhost_url
-from adapters.amqp.outbox import SystemPublisher
+from adapters.amqp.outbox import ReplyConnection, SystemPublisher
 from adapters.amqp.requests import AmqpRequestHandler
 from adapters.amqp.submissions import API_NAME, AmqpSubmissionHandler, IntakeResources
 from adapters.amqp.topology import declare_account_topology
@@ -119,17 +119,21 @@ class SystemSession:
     async def _serve_connection(self, stop: asyncio.Event) -> None:
         context, prefetch = self._context, self._context.settings.hub.prefetch
         vhost = context.get_account_name(self.system_id)
+        url = build_vhost_url(context.settings.amqp.url, vhost)
+        name = f"axis hub for {self.system_id}"
         is_connected, inner = False, None
         try:
-            async with open_connection(
-                build_vhost_url(context.settings.amqp.url, vhost),
-                name=f"axis hub for {self.system_id}",
-            ) as connection:
+            async with (
+                open_connection(url, name=name) as connection,
+                aclosing(ReplyConnection(url, name=f"{name}: replies")) as replies,
+            ):
                 is_connected = True
                 channel = await open_channel(connection, confirms=True)
                 await declare_account_topology(channel)
                 timeout_s = context.settings.amqp.publish_timeout_s
-                outbox = SystemPublisher(channel, timeout_s=timeout_s, watch=context.watch)
+                outbox = SystemPublisher(
+                    channel, timeout_s=timeout_s, watch=context.watch, replies=replies
+                )
                 submitted, requested, parked = [
                     HubQueueConsumer(
                         await open_channel(connection, confirms=False), queue, prefetch=prefetch

@@ -262,7 +262,7 @@ components:
           required: true
           const: 2
         content_encoding:
-          description: Must be empty. Compressed content is not supported.
+          description: Empty or UTF-8. Compressed content is not supported.
     Piece:
       summary: A chunk of a delivery's content. Request further chunks until you have received size_bytes
         bytes.
@@ -315,7 +315,7 @@ components:
           required: true
           const: 2
         content_encoding:
-          description: Must be empty. Compressed content is not supported.
+          description: Empty or UTF-8. Compressed content is not supported.
     Fetch:
       summary: 'A request for a delivery''s content.
 
@@ -336,7 +336,7 @@ components:
           required: true
           const: 2
         content_encoding:
-          description: Must be empty. Compressed content is not supported.
+          description: Empty or UTF-8. Compressed content is not supported.
     Confirm:
       summary: A confirmation that the receiving system has stored a fetched delivery.
       contentType: application/json
@@ -354,7 +354,7 @@ components:
           required: true
           const: 2
         content_encoding:
-          description: Must be empty. Compressed content is not supported.
+          description: Empty or UTF-8. Compressed content is not supported.
     Refuse:
       summary: 'A report that the receiving system cannot accept a delivery.
 
@@ -375,7 +375,7 @@ components:
           required: true
           const: 2
         content_encoding:
-          description: Must be empty. Compressed content is not supported.
+          description: Empty or UTF-8. Compressed content is not supported.
     Receipt:
       summary: A request for the receipt of a sent package.
       contentType: application/json
@@ -393,7 +393,7 @@ components:
           required: true
           const: 2
         content_encoding:
-          description: Must be empty. Compressed content is not supported.
+          description: Empty or UTF-8. Compressed content is not supported.
     Delivery:
       summary: 'A notice that a package is waiting for one of the receiving system''s offices.
 

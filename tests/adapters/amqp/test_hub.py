@@ -385,17 +385,19 @@ async def test_odd_properties_affect_only_their_own_message(door: Door):
             )
 
 
-async def test_a_malformed_reply_address_is_tried_only_once(door: Door):
+async def test_a_malformed_reply_address_does_not_end_the_session(door: Door):
     """RabbitMQ 3 closes the connection that publishes to this address."""
-    async with door.system("vpcp") as sender:
-        options = {"content_type": "application/json", "reply_to": "amq.rabbitmq.reply-to.g2d.abc"}
-        await sender.publish("request.fetch", b"{}", **options)
-        async with serving(door.axis):
-            await until_empty(door, "vpcp")
-            await sender.submit(b"")
-            assert (await sender.event())[0]["why"]["code"] == "amqp.empty"
-        requests = await sender.channel.get_queue(REQUESTS_QUEUE, ensure=False)
-        assert (await requests.declare()).message_count == 0
+    options = {"content_type": "application/json", "reply_to": "amq.rabbitmq.reply-to.g2d.abc"}
+    door.axis.settings = structs.replace(
+        door.axis.settings, hub=structs.replace(door.axis.settings.hub, prefetch=1)
+    )  # so that no other reply shares that connection at the time
+    async with serving(door.axis) as hub, door.system("vpcp") as sender:
+        await sender.ask("receipt", package_id=NOBODY)
+        outbox = hub.get_outbox("vpcp")
+        for _ in range(3):
+            await sender.publish("request.fetch", b"{}", **options)
+        assert (await sender.ask("receipt", package_id=NOBODY)).type == "request-refused"
+        assert hub.get_outbox("vpcp") is outbox
 
 
 async def test_a_deleted_event_queue_returns_and_a_full_one_is_an_alarm(door: Door, monkeypatch):
