@@ -124,8 +124,7 @@ def _is_connected(axis: PracticeAxis) -> bool:
     """Return whether the vendor's system has a connection, on which it may consume or poll."""
     name = get_amqp_account_name(VENDOR_SYSTEM, axis.settings.hub.prefix)
     with _open_management(axis.settings) as management:
-        connections = management.get(f"/vhosts/{quote(name, safe='')}/connections") or ()
-    return any(connection.get("user") == name for connection in connections)
+        return bool(management.get(f"/connections/username/{quote(name, safe='')}"))
 
 
 def _open_management(settings: Settings) -> RabbitManagementClient:
