@@ -18,7 +18,7 @@ from aiormq.abc import ChannelFrame, DeliveredMessage
 from aiormq.channel import Channel
 from aiormq.exceptions import PublishError
 
-from axis.broker.connection import CONNECTION_ERRORS
+from axis.broker.connection import is_connection_error
 from axis.broker.frames import ID_DIGITS, iter_notice_frames
 
 
@@ -39,7 +39,9 @@ async def publish_in_bulk(
                 window.ends = underlay.create_future()
                 await _write(underlay, messages, ids, window)
             await window.ends
-    except (*CONNECTION_ERRORS, TimeoutError) as error:
+    except Exception as error:
+        if not (is_connection_error(error) or isinstance(error, TimeoutError)):
+            raise
         window.fail_pending(error)
     finally:
         window.fail_pending(asyncio.CancelledError())

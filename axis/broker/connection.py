@@ -48,6 +48,14 @@ CONNECTION_ERRORS: Final = (
 )
 
 
+def is_connection_error(error: BaseException) -> bool:
+    """Return whether an error means that a connection or a channel is closed.
+
+    If the server ends the stream between two frames, pending calls get a plain ``Exception``.
+    """
+    return isinstance(error, CONNECTION_ERRORS) or (type(error) is Exception and not error.args)
+
+
 @asynccontextmanager
 async def open_connection(
     url: str, *, name: str, timeout_s: float = CONNECT_TIMEOUT_S
@@ -65,7 +73,9 @@ async def open_connection(
     end_outage("RabbitMQ")
     try:
         yield connection
-    except CONNECTION_ERRORS as error:
+    except Exception as error:
+        if not is_connection_error(error):
+            raise
         raise BusUnavailableError(reason=_describe_error(error)) from error
     except asyncio.CancelledError as error:
         # The library cancels the pending calls of a connection whose heartbeats have stopped.
@@ -168,6 +178,8 @@ def _describe_error(error: BaseException) -> str:
         if "Connection.OpenOk" in str(error):
             return "the virtual host does not exist or this user cannot access it"
         return "the server did not respond with AMQP 0-9-1"
+    if type(error) is Exception:
+        return "the connection is closed"
     if isinstance(error, exceptions.ChannelInvalidStateError):
         return "RabbitMQ has closed the channel"
     if isinstance(error, exceptions.ProbableAuthenticationError):

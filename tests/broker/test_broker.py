@@ -493,10 +493,11 @@ async def test_a_lost_connection_is_closed_and_opens_no_channel(amqp_url: str) -
             await open_channel(connection, confirms=False)
 
 
-async def test_missing_heartbeats_are_an_outage_not_a_cancellation(amqp_url: str) -> None:
+@pytest.mark.parametrize("cause", [asyncio.CancelledError, None], ids=["no heartbeats", "end"])
+async def test_every_end_of_a_connection_is_an_outage(amqp_url: str, cause) -> None:
     with pytest.raises(BusUnavailableError):  # noqa: PT012
         async with open_connection(amqp_url, name="test") as connection:
             channel = await open_channel(connection, confirms=False)
             waiting = channel.create_future()  # like a call that awaits its response
-            await connection.transport.connection.close()  # as the library does
+            await connection.transport.connection.close(cause)  # as the library does
             await waiting

@@ -13,7 +13,7 @@ from typing import Final
 
 from axis.background import BackgroundCall
 from axis.broker.compatibility import AnyChannel
-from axis.broker.connection import CONNECTION_ERRORS
+from axis.broker.connection import is_connection_error
 from axis.broker.queues import read_queue_counts
 from axis.broker.topology import INTAKE_QUEUE
 from axis.services.packages.errors import IntakeBusyError
@@ -93,7 +93,9 @@ class IntakeBackpressure:
             return "disk"
         try:
             waiting = await self._count_waiting()
-        except CONNECTION_ERRORS:
+        except Exception as error:
+            if not is_connection_error(error):
+                raise
             return "broker-away"
         if waiting is None:
             return "broker-blocks"
