@@ -46,7 +46,7 @@ class QueueSubscription:
 
     async def start(self, receive: Callable[[AbstractIncomingMessage], Awaitable[None]]) -> None:
         """Pass each message to ``receive``, which must acknowledge it in the end."""
-        # aio-pika reports a cancellation only on a connection that reconnects by itself.
+        # aio-pika handles cancellations only on robust connections, so we register with aiormq.
         (await self._channel.get_underlay_channel()).on_consumer_cancel_callbacks.add(self._note)
         queue = await self._channel.get_queue(self._queue, ensure=False)
         await queue.consume(receive, consumer_tag=self._tag)

@@ -183,4 +183,4 @@ class AlertSender:
             return server.send_message(mail, to_addrs=recipients)
 
     async def close(self) -> None:
-        """Do nothing, because no connection outlives its message. Earlier releases required it."""
+        """Do nothing, because each message closes its own connection."""
