@@ -32,8 +32,7 @@ from adapters.vxp.client import (
 )
 from adapters.vxp.inlining import check_inlined_size, iter_inlined_file
 from adapters.vxp.kinds import VXP_MESSAGE_TYPES, to_vxp_message_type
-from axis.delivery.admission.admit import VXP_LINK_DOOR
-from axis.delivery.causes import FAILED_LINK_CAUSES, LinkCause
+from axis.delivery.causes import FAILED_LINK_CAUSES, VXP_LINK_DOOR, LinkCause
 from axis.delivery.link_outcomes import begin_upload
 from axis.delivery.refusals import is_permanent_refusal_code
 from axis.errors import AxisError

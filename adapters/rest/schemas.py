@@ -99,7 +99,7 @@ class DocumentRequest(ApiSchema, frozen=True):
     kind: str  #: ``recall``, ``take-back``, ``removal``, ``update`` or ``replace``
     outcome: str  #: ``pending``, ``stopped``, ``agreed``, ``refused`` or ``moot``
     concerns_update: bool  #: it recalls an update, and not the document
-    overridden: bool  #: the document was sent again afterwards
+    overridden: bool  #: the sender has cancelled this recall or removal
     delivered: bool  #: the change has reached the office's mailbox
     withdrawn: bool  #: the sender has recalled the update or replacement
 

@@ -8,6 +8,8 @@ from __future__ import annotations
 from collections.abc import Iterable, Mapping
 from uuid import UUID
 
+from msgspec import structs
+
 from axis.delivery.document import (
     Document,
     RecipientAddress,
@@ -20,7 +22,7 @@ from axis.delivery.document import (
 from axis.delivery.document_set import DocumentSet
 from axis.delivery.originals import place_document
 from axis.delivery.status_rules import STOPPING_CHANGE_KINDS, ChangeKind
-from axis.delivery.values import Package
+from axis.delivery.values import Delivery, Package
 
 
 def adopt_in_memory(documents: DocumentSet, orphans: Iterable[Package]) -> None:
@@ -61,13 +63,19 @@ def adopt_change(
         reached = {delivery.office_id for delivery in documents.list_deliveries([package])}
         for delivery in documents.list_deliveries(documents.list_packages(owner)):
             if delivery.office_id in reached:
-                documents.update_address(delivery, removed_by=None)
+                _update_address(documents, delivery, removed_by=None)
     for request in requests:
         delivery = documents.get_delivery(request.delivery_id)
         if request.kind is ChangeKind.REMOVAL:
-            documents.update_address(delivery, removed_by=package.id)
+            _update_address(documents, delivery, removed_by=package.id)
         elif request.kind in STOPPING_CHANGE_KINDS and delivery.routed_at <= request.asked_at:
-            documents.update_address(delivery, recalled_by=package.id)
+            _update_address(documents, delivery, recalled_by=package.id)
+
+
+def _update_address(documents: DocumentSet, delivery: Delivery, **result: UUID | None) -> None:
+    if document := documents.get_owner(delivery.package_id):
+        address = structs.replace(documents.get_address(delivery), **result)
+        documents.put_address(document, delivery.office_id, address)
 
 
 def _get_stub(documents: DocumentSet, change: Package, name: str) -> Document:

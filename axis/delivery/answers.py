@@ -2,11 +2,14 @@
 
 from __future__ import annotations
 
+from collections import defaultdict
 from collections.abc import Collection, Sequence
 from dataclasses import replace
 from datetime import datetime
 from typing import Final
+from uuid import UUID
 
+from axis.delivery.document import is_change, is_recall, is_update
 from axis.delivery.document_set import DocumentSet
 from axis.delivery.references import DocumentMatch, build_ambiguity_error, narrow_matches
 from axis.delivery.status_rules import (
@@ -48,12 +51,65 @@ def match_answer(
         raise build_ambiguity_error("status.ambiguous", name, candidates)
     known = [request for m in candidates or matches for request in requests[m.document.id]]
     known.sort(key=lambda request: (request.asked_at, request.package_id, request.delivery_id))
-    if not candidates:
-        known += _list_implied_requests(documents, matches, offices, known)
-    known = [request for request in known if str(request.package_id) == name] or known
+    implied = _list_implied_requests(documents, candidates or matches, offices)
+    # A successor answers for its own copy, rather than for that of a closed office.
+    reporter = status.sender.organ_id
+    implied.sort(
+        key=lambda r: (r.asked_at, documents.get_delivery(r.delivery_id).address == reporter)
+    )
+    if candidates:  # they count only if the office names them, or has fetched nothing that asks it
+        asking = {request.package_id for request in known}
+        known[:0] = [
+            r for r in implied if r.package_id not in asking and _has_fetched_change(documents, r)
+        ]
+    else:
+        known += [r for r in implied if all(other.asked_at < r.asked_at for other in known)]
+    known = [request for request in known if str(request.package_id) == name] or _select_meant(
+        documents, known, [p for m in candidates or matches for p in m.named], status
+    )
     return evaluate_change_answer(
         known, comes=status.status_code.value, document_id=name, reporter=status.sender.organ_id
     )
+
+
+def _select_meant(
+    documents: DocumentSet,
+    requests: Sequence[ChangeRequestRecord],
+    named: Sequence[Package],
+    status: StatusEnvelope,
+) -> list[ChangeRequestRecord]:
+    """Return the requests that an answer can mean.
+
+    An answer that names a recall or update is about it, or about a recall of just that update.
+    Changes that the office has not fetched count only if it has fetched none.
+    """
+    named = [package for package in named if package.sign == status.response_for.code] or named
+    if named and all(is_update(package) or is_recall(package) for package in named):
+        ids = {package.id for package in named}
+        own = [request for request in requests if request.package_id in ids]
+        wider = {
+            request.package_id
+            for request in documents.iter_requests()
+            if not is_change(documents.packages[request.target_package_id])
+        }
+        recalls = [
+            r for r in requests if r.kind in STOPPING_CHANGE_KINDS and r.package_id not in wider
+        ]
+        # Status 13 has no name of its own, so an office that has fetched it names the update.
+        is_taken_back = any(
+            r.kind is ChangeKind.TAKE_BACK and _is_pending(r) and _has_fetched_change(documents, r)
+            for r in recalls
+        )
+        if own and not is_taken_back and (any(map(_is_pending, own)) or not recalls):
+            return own
+        requests = [r for r in requests if r in own or r in recalls] if own else requests
+    return [r for r in requests if _has_fetched_change(documents, r)] or list(requests)
+
+
+def _has_fetched_change(documents: DocumentSet, request: ChangeRequestRecord) -> bool:
+    notices = documents.list_deliveries([documents.packages[request.package_id]])
+    own = [notice for notice in notices if notice.office_id == request.office_id]
+    return not own or any(documents.get_carrier(notice).fetched_at for notice in own)
 
 
 def apply_answer(
@@ -66,18 +122,24 @@ def apply_answer(
     """Settle a request, and the other requests to the offices that the same answer covers."""
     is_agreed = answer.status_code == StatusCode.CHANGE_AGREED
     outcome = ChangeOutcome.AGREED if is_agreed else ChangeOutcome.REFUSED
-    document = documents.get_owner(request.target_package_id)
-    others = [
-        other
-        for other in documents.iter_requests()
-        if _is_pending(other)
-        and (other.office_id in offices or other.office_id == request.office_id)
-        and other.is_answered_with(request)
-        and (
-            other.package_id == request.package_id
-            or documents.get_owner(other.target_package_id) is document
-        )
-    ]
+    by_change: dict[UUID, list[ChangeRequestRecord]] = defaultdict(list)
+    for other in documents.iter_requests():
+        if _is_pending(other) and (
+            other.office_id in offices or other.office_id == request.office_id
+        ):
+            by_change[other.package_id].append(other)
+    others = by_change.pop(request.package_id, [])
+    answered = {r.delivery_id for r in others if r.kind in STOPPING_CHANGE_KINDS}
+    for requests in by_change.values():  # further recalls of the same packages
+        recalls = [
+            r for r in requests if r.kind in STOPPING_CHANGE_KINDS and r.delivery_id in answered
+        ]
+        document = documents.get_owner(request.target_package_id)
+        asked = {
+            r.delivery_id for r in requests if documents.get_owner(r.target_package_id) is document
+        }
+        if asked == answered or (is_agreed and asked < answered):
+            others = [*others, *recalls]
     for settled in (request, *others):
         documents.put_request(
             replace(settled, outcome=outcome, answered_at=now, answer_package_id=answer.id)
@@ -129,9 +191,8 @@ def _list_implied_requests(
     documents: DocumentSet,
     matches: Sequence[DocumentMatch],
     offices: Collection[str],
-    known: Sequence[ChangeRequestRecord],
 ) -> list[ChangeRequestRecord]:
-    """Return a request for each later change that the offices have received without one.
+    """Return a request for each change that the offices have received, in case it has made none.
 
     The axis records no request if it has not carried the document to the office. The office can
     still answer, and the request then refers to the delivery of the change itself.
@@ -144,7 +205,6 @@ def _list_implied_requests(
             *(documents.packages[key] for key in match.document.change_ids if match.is_whole),
         )
         if package.business_type in _KIND_BY_BUSINESS_TYPE
-        and all(request.asked_at < package.decided_at for request in known)
     ]
     return [
         ChangeRequestRecord(

@@ -339,6 +339,13 @@ DELIVERY_CAUSES: Final[Mapping[str, DeliveryCause]] = {
         next_vi="nơi gửi cần tải lại tệp đính kèm hoặc ký lại bằng chứng thư số còn hiệu lực, sau "
         "đó gửi lại văn bản",
     ),
+    "content-deleted": DeliveryCause(
+        owner=ResponsibleParty.SENDER,
+        en="the office needs this package again, but its content has been deleted",
+        vi="nơi nhận cần nhận lại gói tin này nhưng nội dung gói tin đã bị xóa",
+        next_en="the sender should send the same file again, or a new update",
+        next_vi="nơi gửi cần gửi lại chính tệp đó hoặc gửi một văn bản cập nhật mới",
+    ),
     "redirected": DeliveryCause(
         owner=ResponsibleParty.NOBODY,
         en="redirected to another office",
@@ -349,10 +356,17 @@ DELIVERY_CAUSES: Final[Mapping[str, DeliveryCause]] = {
     **LINK_CAUSES,
 }
 
+#: The API of the packages that a VXP link has downloaded. No request can claim it.
+VXP_LINK_DOOR: Final = "vxp-link"
+
 QUARANTINED_CAUSE: Final = "quarantined"
 EARLIER_VERSION_CAUSE: Final = "earlier-version"
 SUPERSEDED_CAUSE: Final = "superseded"
 EXPIRED_PARKED_CAUSE: Final = "expired-parked"
+CONTENT_DELETED_CAUSE: Final = "content-deleted"
+
+#: Causes of deliveries that are parked until their system's queue works again.
+QUEUE_CAUSES: Final = ("not-taken", "not-confirmed")
 
 #: The cause of a failure that has not been reported to the sender beyond a VXP link.
 UNREPORTED_FAILURE_CAUSE: Final = "national-unreported-failure"
@@ -361,7 +375,7 @@ UNREPORTED_FAILURE_CAUSE: Final = "national-unreported-failure"
 FAILURE_CAUSES: Final = frozenset(
     {"expired", "unconfirmed", "given-up", "refused-by-system", "resubmission-refused"}
     | {EXPIRED_PARKED_CAUSE, UNREPORTED_FAILURE_CAUSE, LinkCause.UNCONFIRMED, LinkCause.RETURNED}
-    | FAILED_LINK_CAUSES
+    | {CONTENT_DELETED_CAUSE, *FAILED_LINK_CAUSES}
 )
 
 #: The cause of deliveries whose system's queue rejects notices.

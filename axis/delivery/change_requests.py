@@ -5,26 +5,32 @@ from __future__ import annotations
 from collections.abc import Iterable, Mapping
 from dataclasses import replace
 from datetime import datetime
-from typing import TYPE_CHECKING, NamedTuple
+from typing import TYPE_CHECKING, Final, NamedTuple
 from uuid import UUID
 
 from axis.delivery.admission.routes import DeliveryRoute
+from axis.delivery.document import is_recall, is_update
 from axis.delivery.document_set import DocumentSet
 from axis.delivery.reconciliation import build_route_to_holder
 from axis.delivery.states import DeliveryEvent, DeliveryState
 from axis.delivery.status_rules import (
+    STOPPING_CHANGE_KINDS,
     ChangeKind,
     ChangeOutcome,
     ChangeRequestRecord,
     get_initial_outcome,
 )
 from axis.delivery.transitions import apply_event
-from axis.delivery.values import Delivery
+from axis.delivery.values import Delivery, Package
+from axis.envelope.values import OrganId
 from axis.ledger.entry import LedgerEntry
 from axis.ledger.events import LedgerEvent
 
 if TYPE_CHECKING:
     from axis.delivery.submission import PackageSubmission
+
+
+_FAILED_STATES: Final = {DeliveryState.REFUSED, DeliveryState.EXPIRED, DeliveryState.UNDELIVERABLE}
 
 
 class RequestedChange(NamedTuple):
@@ -92,6 +98,13 @@ def request_change(
     return request
 
 
+def get_withdrawal_kind(change: Package) -> ChangeKind:
+    """Return the kind of the requests by which a package withdraws a document."""
+    if is_update(change):
+        return ChangeKind.REMOVAL
+    return ChangeKind.RECALL if is_recall(change) else ChangeKind.TAKE_BACK
+
+
 def route_requests(
     submission: PackageSubmission, requested: Iterable[RequestedChange]
 ) -> RequestRoutes:
@@ -110,27 +123,52 @@ def route_requests(
     answering |= {route.office_id: route.office_id for route in addressed}
     unlisted = {route.office_id for route in submission.admission.unlisted}
     added = {(str(route.address), route.office_id): route for route in submission.admission.added}
-    for change in requested:
-        target = change.target
-        if (
-            target.office_id not in answering
-            and target.office_id not in unlisted
-            and _get_initial_outcome(change) is ChangeOutcome.PENDING
-        ):
+    holders: dict[str, str] = {}  #: by office, the address whose delivery follows its copy
+    asked = list(filter(_needs_notice, requested))
+    # An address keeps its route if the office there has a copy too.
+    copies = {(change.target.address, change.target.office_id) for change in asked}
+    kept = {route.address for route in addressed if (route.address, route.office_id) in copies}
+    for kind, target in asked:
+        if kind in STOPPING_CHANGE_KINDS and target.address not in routes:
+            # The successor's delivery carries this one, which is needed if the merger is revoked.
+            office_id = answering.get(target.office_id, target.office_id)
+            for route in () if submission.admission.from_peer else addressed:
+                if target.office_id != office_id == route.office_id and not route.to_peer:
+                    address = OrganId(target.address)
+                    routes[address] = replace(
+                        route,
+                        address=address,
+                        served=route.served or route.address,
+                        group=None,
+                        is_holder=True,
+                    )
+        if target.office_id not in answering and target.office_id not in unlisted:
             # A held delivery has no system to follow, but an update may add its office anyway.
             known = None if target.system_id else added.get((target.address, target.office_id))
-            routes[target.address] = known or build_route_to_holder(target)
-            answering[target.office_id] = target.office_id
+            if target.address not in kept:
+                routes[target.address] = known or build_route_to_holder(target)
+            answering[target.office_id], holders[target.office_id] = (
+                target.office_id,
+                target.address,
+            )
     # Each address has one delivery. If that delivery follows a document, the office that holds the
     # document answers instead of the office that the address resolves to.
     reached = {route.office_id for route in routes.values()}
+    addresses = holders | {route.office_id: route.address for route in addressed}
     substitutes = {
-        route.office_id: routes[route.address].office_id
-        for route in addressed
-        if route.office_id not in reached
+        key: routes[code].office_id for key, code in addresses.items() if key not in reached
     }
     answering = {office: substitutes.get(other, other) for office, other in answering.items()}
     return RequestRoutes(tuple(routes.values()), answering)
+
+
+def _needs_notice(change: RequestedChange) -> bool:
+    """Return whether an office must answer, or stands in for an addressee and needs the change."""
+    kind, target = change
+    is_substitute = target.redirect_of is not None and target.state in _FAILED_STATES
+    return _get_initial_outcome(change) is ChangeOutcome.PENDING or (
+        is_substitute and kind not in STOPPING_CHANGE_KINDS
+    )
 
 
 def omit_outside_requests(

@@ -74,6 +74,7 @@ def find_change_targets(
 
     Raises:
         AxisError: ``change.not-sender``: another office sent the document.
+        AxisError: ``change.of-recall``: it names a recall.
         AxisError: ``change.ambiguous``: the change fits several different documents.
         AxisError: ``change.not-addressed``: a recall is addressed to no receiver of the document.
     """
@@ -185,6 +186,13 @@ class _TargetFinder:
         reference = DocumentReference(name)
         matches = self._find(reference)
         others = find_documents(self.documents, reference, before=self.submission.received_at)
+        if not matches and any(
+            m.document.sender_office in self.submission.senders
+            and m.packages
+            and all(map(is_recall, m.packages))
+            for m in others
+        ):
+            raise AxisError("change.of-recall", document_id=name)
         if not matches and any(self._has_original(match) for match in others):
             raise self._build_not_sender_error(name)
         return matches

@@ -6,7 +6,7 @@ decides everything and changes nothing, and :func:`apply_change` carries out the
 
 from __future__ import annotations
 
-from collections.abc import Collection, Mapping, Sequence
+from collections.abc import Collection, Iterable, Mapping, Sequence
 from dataclasses import dataclass, field
 from datetime import datetime
 
@@ -19,10 +19,14 @@ from axis.delivery.change_requests import (
     route_requests,
 )
 from axis.delivery.change_targets import ChangeTargets, find_change_targets, list_added_deliveries
+from axis.delivery.decisions import record_decision, record_decisions
 from axis.delivery.document import (
+    DecisionKind,
     Document,
     RecipientAddress,
+    SenderDecision,
     build_stub,
+    get_due_date,
     is_change,
     is_recall,
     is_update,
@@ -30,12 +34,19 @@ from axis.delivery.document import (
 )
 from axis.delivery.document_set import DocumentSet
 from axis.delivery.document_state import find_due_date
-from axis.delivery.originals import add_addresses, list_awaiting_routes, place_document
-from axis.delivery.reconciliation import build_route_to_holder, ensure_delivery
+from axis.delivery.originals import (
+    add_addresses,
+    build_pending_route,
+    lacks_update,
+    list_awaiting_routes,
+    place_document,
+)
+from axis.delivery.reconciliation import add_address, build_route_to_holder, ensure_delivery
 from axis.delivery.references import (
     DocumentMatch,
     DocumentReference,
     find_documents,
+    list_changeable_deliveries,
     list_request_targets,
     select_deliveries,
 )
@@ -52,9 +63,8 @@ class RecipientAddition:
     """An office that an update adds, and the packages that it needs."""
 
     route: DeliveryRoute
-    version: Package | None  #: the earlier package with the document's content
     gets_update: bool
-    others: Sequence[Package] = ()  #: further earlier packages that the office needs
+    earlier: Sequence[Package] = ()  #: the earlier packages that give it the document, in order
 
 
 @dataclass(slots=True, kw_only=True)
@@ -65,7 +75,9 @@ class ChangePlan:
     requests: list[RequestedChange] = field(default_factory=list)
     recalled: list[Delivery] = field(default_factory=list)  #: their addresses are recalled
     removed: list[Delivery] = field(default_factory=list)  #: their addresses are removed
+    restored: list[Delivery] = field(default_factory=list)  #: their removal is recalled
     additions: list[RecipientAddition] = field(default_factory=list)
+    kept: list[DeliveryRoute] = field(default_factory=list)  #: added, but recipients already
     routes: tuple[DeliveryRoute, ...] = ()  #: the routes of the change itself
     further_routes: Sequence[DeliveryRoute] = ()  #: to offices that the change does not address
     #: addresses for which a peer expects a delivery, although their offices need not be asked
@@ -102,8 +114,7 @@ def plan_change(
             plan.ask(documents, ChangeKind.REPLACE, match.deliveries)
     if kind is BusinessType.UPDATE and not plan.targets.known:
         plan.additions = [
-            RecipientAddition(route=route, version=None, gets_update=True)
-            for route in submission.admission.added
+            RecipientAddition(route=route, gets_update=True) for route in submission.admission.added
         ]
     if kind is BusinessType.UPDATE and not submission.admission.from_peer:
         _plan_earlier_receivers(plan, documents, submission, envelope)
@@ -123,14 +134,37 @@ def _plan_recall(
         return
     added = list_added_deliveries(documents, match, submission.received_at)
     selected = {delivery.id for delivery in match.deliveries}
-    is_complete = all(
-        delivery.id in selected or documents.get_address(delivery).added_by
+    others = [
+        delivery
         for delivery in documents.list_deliveries(match.named)
-    )
+        if delivery.id not in selected and documents.get_address(delivery).is_wanted
+    ]
+    # Offices that were given the document later have the update although it did not address them.
+    since = match.named[0].received_at
+    copies = [d for d in list_changeable_deliveries(documents, match) if d.id not in selected]
+    codes = {d.address for d in copies if _is_given_after(documents.get_address(d), since)}
+    is_complete = all(d.address in codes or documents.get_address(d).added_by for d in others)
+    if is_complete and selected and codes:
+        plan.ask(documents, ChangeKind.RECALL, [d for d in copies if d.address in codes])
     addressed = submission.resolve(submission.admission.envelope.addresses)
     removed = added if is_complete and selected else select_deliveries(documents, added, addressed)
+    updates = {package.id for package in match.packages}
+    sent = documents.list_deliveries(documents.list_packages(match.document))
+    plan.restored += [
+        delivery
+        for delivery in select_deliveries(documents, sent, addressed)
+        if (address := documents.get_address(delivery)).removed_by in updates
+        if address.added_by not in updates
+        and address.recalled_by is None
+        and delivery.address in addressed
+    ]
     plan.removed += removed
     plan.ask(documents, ChangeKind.RECALL, removed)
+
+
+def _is_given_after(address: RecipientAddress, at: datetime) -> bool:
+    """Return whether the sender's last decision gave an address the document after a time."""
+    return address.is_wanted and bool(address.decisions) and address.decisions[-1].at > at
 
 
 def _plan_update(
@@ -148,14 +182,11 @@ def _plan_update(
     ]
     late = _find_late_original(documents, match.document, submission.received_at)
     deliveries = documents.list_deliveries(earlier)
-    # Some systems resend the whole list, and list remaining receivers as both removed and added.
-    listed = envelope.business.receivers
-    removed = {r.organ_id for r in listed if r.receiver_type is ReceiverType.REMOVED}
     current = [d for d in deliveries if documents.get_address(d).removed_by is None]
     late_copies = documents.list_deliveries([late] if late else [])
     removable = [*current, *filter(documents.is_added_copy, late_copies)]
     plan.removed = select_deliveries(
-        documents, removable, submission.resolve(removed - set(envelope.added))
+        documents, removable, submission.resolve(_list_removed_addresses(envelope))
     )
     removed_ids = {delivery.id for delivery in plan.removed}
     remaining = [delivery for delivery in current if delivery.id not in removed_ids]
@@ -164,10 +195,12 @@ def _plan_update(
     plan.ask(documents, ChangeKind.REMOVAL, plan.removed)
     plan.ask(documents, ChangeKind.UPDATE, select_deliveries(documents, remaining, staying))
     if admission.added:
-        _plan_additions(plan, documents, submission, match.document, remaining, deliveries)
+        _plan_additions(
+            plan, documents, submission, envelope, match.document, remaining, deliveries
+        )
     if late is not None and late.id not in documents.purged:
         plan.additions += [
-            RecipientAddition(route=route, version=late, gets_update=False)
+            RecipientAddition(route=route, earlier=[late], gets_update=False)
             for route in admission.added
         ]
     asked = {request.target.address for request in plan.requests}
@@ -194,10 +227,8 @@ def _plan_earlier_receivers(
     issued_on = parse_issue_date(envelope.business.document_id or envelope.document_id)
     if envelope.attachments or admission.parts or not (issued_on and moved_at):
         return
-    kept = {
-        r.organ_id for r in envelope.business.receivers if r.receiver_type is ReceiverType.REMOVED
-    }
-    served = {addition.route.address for addition in plan.additions if addition.version}
+    kept = _list_receivers(envelope, ReceiverType.REMOVED)
+    served = {addition.route.address for addition in plan.additions if addition.earlier}
     for route in (addition.route for addition in plan.additions):
         is_earlier = issued_on <= moved_at.astimezone(VIETNAM_TIMEZONE).date()
         if is_earlier and route.address not in served | kept:
@@ -214,6 +245,7 @@ def _plan_additions(
     plan: ChangePlan,
     documents: DocumentSet,
     submission: PackageSubmission,
+    envelope: DocumentEnvelope,
     document: Document,
     remaining: Sequence[Delivery],
     deliveries: Sequence[Delivery],
@@ -225,38 +257,40 @@ def _plan_additions(
         delivery
         for delivery in remaining
         if delivery.package_id in version_ids
+        and documents.get_address(delivery).is_wanted
         and documents.may_reach_office(delivery)
         and not _is_returned(documents, delivery)
     ]
-    served = {key for delivery in having for key in (delivery.address, delivery.office_id)}
+    served = {delivery.address for delivery in having}
+    offices = {delivery.office_id for delivery in having}
     former = {delivery.address for delivery in deliveries if delivery.package_id in version_ids}
     has_content = bool(admission.envelope.attachments or admission.parts)
     due_on = admission.envelope.due_on
     current = list_current_packages(documents, document, before=before, sets_due_date=bool(due_on))
     version = next((package for package in reversed(current) if package.id in version_ids), None)
-    others = [p for p in current if p is not version and p.id not in documents.purged]
+    dated = [package for package in current if get_due_date(package) and not due_on][-1:]
+    # The sender sees a failure if the due date is needed, and its package has been deleted.
+    dated = [p for p in dated if p.id not in documents.purged or not admission.from_peer]
+    available = [p for p in current if p.id not in documents.purged or p in dated]
     moves_due_date = due_on not in {None, find_due_date(current)}
     is_purged = version is not None and version.id in documents.purged
+    relisted = _list_receivers(envelope, ReceiverType.REMOVED)
     for route in admission.added:
-        is_former = route.address in former
-        if route.address in served or (route.office_id in served and not is_former):
+        if route.address in served:
+            plan.kept += [] if route.address in relisted else [route]
             continue
-        if is_purged and not (has_content or admission.from_peer):
+        # An office that has the document under another address needs nothing, until it loses that.
+        is_former, is_served = route.address in former, route.office_id in offices
+        if is_purged and not (has_content or admission.from_peer or is_served):
             raise AxisError("change.content-purged", address=route.address)
         # A peer needs the signed update before it can give the document to an added office.
         is_relayed = route.to_peer or admission.from_peer
-        needs_update = has_content or moves_due_date or version is None
-        needs_earlier = not (is_purged or (is_former and has_content))
-        earlier = [p for p in (version, *others) if p is not None and needs_earlier]
+        needs_update = has_content or moves_due_date or version is None or is_relayed
+        earlier = dated if is_purged or (is_former and has_content) else available
         if route.to_peer and has_content:  # the peer would take an earlier update for the latest
             earlier = [p for p in earlier if not (is_update(p) and p.id in version_ids)]
         plan.additions.append(
-            RecipientAddition(
-                route=route,
-                version=version if version in earlier else None,
-                gets_update=needs_update or is_former or is_relayed,
-                others=[package for package in earlier if package is not version],
-            )
+            RecipientAddition(route=route, earlier=earlier, gets_update=needs_update or is_former)
         )
 
 
@@ -313,25 +347,97 @@ def apply_change(
     targets = [*(match.document for match in plan.targets.known), *stubs]
     owner = link_change(documents, own, targets)
     for delivery in plan.recalled:
-        documents.withdraw_address(delivery, package, "recalled_by")
+        record_decision(documents, delivery, DecisionKind.RECALL, package)
     for delivery in plan.removed:
-        documents.withdraw_address(delivery, package, "removed_by")
-    for stub in stubs if is_recall(package) else ():
-        _recall_from_stub(documents, stub, package, plan.routes, submission)
+        record_decision(documents, delivery, DecisionKind.REMOVE, package)
+    for delivery in plan.restored:
+        record_decision(documents, delivery, DecisionKind.SEND, package)
+    for stub in stubs:
+        _withdraw_from_stub(documents, stub, package, plan.routes, submission)
+    same = [
+        p.id for p in documents.list_packages(owner) if p.digest == package.digest and p != package
+    ]
     withheld = [d for d in documents.list_deliveries([package]) if d.address in plan.withheld]
     for kind, target in (*plan.requests, *((ChangeKind.REMOVAL, d) for d in withheld)):
+        if kind is ChangeKind.UPDATE and any(
+            documents.find_delivery_to(k, target.address) for k in same
+        ):
+            continue  # the sender's former system has sent the office the same update
         office_id = plan.answering_offices.get(target.office_id)
         request_change(
             documents, target.id, kind=kind, by_package=package.id, now=now, office_id=office_id
         )
+    for route in plan.kept:  # an earlier recall may still await its validation
+        decision = SenderDecision(DecisionKind.SEND, package.id, package.received_at)
+        record_decisions(documents, owner, route.office_id, route.address, [decision])
     for addition in plan.additions:
-        add_recipient(documents, owner, package, addition.route, addition.version, now)
-        for other in addition.others:
-            ensure_delivery(documents, other, addition.route, now)
+        add_recipient(documents, owner, package, addition.route, addition.earlier, now)
     for route in plan.further_routes:
         delivery = ensure_delivery(documents, package, route, now)
         if route in submission.admission.removed:
-            documents.update_address(delivery, removed_by=package.id)
+            record_decision(documents, delivery, DecisionKind.REMOVE, package)
+    if not is_recall(package):
+        _apply_overtaking_recalls(documents, owner, package, submission.admission.routes, now)
+    if not submission.admission.from_peer:
+        for match in plan.targets.known if is_recall(package) else ():
+            if not match.is_whole:  # an earlier update is in force again
+                _deliver_to_later_recipients(documents, match.document, now)
+        if is_update(package):
+            _deliver_to_later_recipients(documents, owner, now, since=package.received_at)
+
+
+def _apply_overtaking_recalls(
+    documents: DocumentSet,
+    document: Document,
+    change: Package,
+    routes: Sequence[DeliveryRoute],
+    now: datetime,
+) -> None:
+    """Stop an update or replacement whose recall arrived after it, but was validated first."""
+    stubs = (d for d in documents.documents.values() if d.is_stub and d is not document)
+    for stub in [
+        d for d in stubs if (d.name, d.sender_office) == (change.document_id, change.sender_office)
+    ]:
+        recalls = {
+            name: address.recalled_by
+            for office_id, recipient in stub.recipients.items()
+            for address in recipient.addresses
+            for name in (office_id, address.code)
+        }
+        # The recall from all addressees also applies wherever else the change goes.
+        keys = [recalls.get(route.address) or recalls.get(route.office_id) for route in routes]
+        general = keys[0] if keys and all(keys) else None
+        for delivery in documents.list_deliveries([change]):
+            key = recalls.get(delivery.address) or recalls.get(delivery.office_id) or general
+            if key is not None and documents.packages[key].received_at >= change.received_at:
+                documents.link(document, key, is_part=False)
+                if not is_update(change):
+                    record_decision(
+                        documents, delivery, DecisionKind.RECALL, documents.packages[key]
+                    )
+                request_change(
+                    documents, delivery.id, kind=ChangeKind.RECALL, by_package=key, now=now
+                )
+
+
+def _deliver_to_later_recipients(
+    documents: DocumentSet, document: Document, now: datetime, *, since: datetime | None = None
+) -> None:
+    """Complete the updates in force at the offices that were given the document after them."""
+    addresses = [
+        address
+        for recipient in document.recipients.values()
+        for address in recipient.addresses
+        if _is_given_after(address, since or documents.list_packages(document)[0].received_at)
+    ]
+    if not addresses:
+        return
+    sent = {d.address: d for d in documents.list_deliveries(documents.list_packages(document))}
+    for update in filter(is_update, list_current_packages(documents, document, before=now)):
+        for address in addresses:
+            last = sent.get(address.code) if _is_given_after(address, update.received_at) else None
+            if last and lacks_update(documents, document, update, last.office_id, address.code):
+                ensure_delivery(documents, update, build_pending_route(last), now)
 
 
 def link_change(documents: DocumentSet, own: Document, targets: Sequence[Document]) -> Document:
@@ -357,20 +463,17 @@ def add_recipient(
     document: Document,
     update: Package,
     route: DeliveryRoute,
-    version: Package | None,
+    packages: Iterable[Package],
     now: datetime,
 ) -> None:
-    """Record that an update adds an office, and deliver a version of the document to it."""
-    known = document.get_address(route.office_id, route.address)
-    former = (*known.former_changes, *filter(None, (known.added_by, known.removed_by)))
-    address = RecipientAddress(
-        route.address, route.group, added_by=update.id, former_changes=former, subunit=known.subunit
+    """Record that an update adds an office, and deliver those of some packages that it lacks."""
+    decision = SenderDecision(DecisionKind.ADD, update.id, update.received_at)
+    add_address(documents, document, route.office_id, route.address, route.group)
+    record_decisions(
+        documents, document, route.office_id, route.address, [decision], group=route.group
     )
-    earlier = (documents.find_delivery_to(key, route.address) for key in document.package_ids)
-    for office_id in {route.office_id, *(delivery.office_id for delivery in earlier if delivery)}:
-        documents.put_address(document, office_id, address)
-    if version is not None:
-        ensure_delivery(documents, version, route, now)
+    for package in packages:
+        ensure_delivery(documents, package, route, now)
 
 
 def _get_stub(
@@ -387,16 +490,33 @@ def _get_stub(
     return stub
 
 
-def _recall_from_stub(
+def _withdraw_from_stub(
     documents: DocumentSet,
     stub: Document,
-    recall: Package,
+    change: Package,
     routes: Sequence[DeliveryRoute],
     submission: PackageSubmission,
 ) -> None:
-    """Record a recall of an unknown document, which may still be waiting for validation."""
-    for route in routes:
-        address = RecipientAddress(route.address, route.group, recalled_by=recall.id)
+    """Record a recall or removal for an unknown document, which may still await its validation."""
+    envelope, withdrawn = submission.admission.envelope, dict[str, DeliveryRoute | None]()
+    if is_recall(change):
+        withdrawn |= {route.address: route for route in routes}
+    elif isinstance(envelope, DocumentEnvelope) and is_update(change):
+        withdrawn |= dict.fromkeys(sorted(_list_removed_addresses(envelope)))
+    kind = DecisionKind.RECALL if is_recall(change) else DecisionKind.REMOVE
+    decisions = [SenderDecision(kind, change.id, change.received_at)]
+    for code, route in withdrawn.items():
         # The code of a closed office stands for that office, and not for its successor.
-        for office_id in submission.offices.get(route.address) or (route.office_id,):
-            documents.put_address(stub, office_id, address)
+        for office_id in submission.offices.get(code) or ((route.office_id,) if route else ()):
+            record_decisions(
+                documents, stub, office_id, code, decisions, group=route.group if route else None
+            )
+
+
+def _list_removed_addresses(envelope: DocumentEnvelope) -> set[str]:
+    """Return the addresses that an update removes. Some systems list the others as added, too."""
+    return _list_receivers(envelope, ReceiverType.REMOVED) - set(envelope.added)
+
+
+def _list_receivers(envelope: DocumentEnvelope, kind: ReceiverType) -> set[str]:
+    return {item.organ_id for item in envelope.business.receivers if item.receiver_type is kind}

@@ -4,13 +4,15 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Mapping
 from dataclasses import dataclass, field
-from datetime import date
+from datetime import date, datetime
+from enum import StrEnum
 from hashlib import blake2b
 from types import MappingProxyType
 from typing import Final
 from uuid import UUID, uuid5
 
 import msgspec
+from msgspec import structs
 
 from axis.delivery.values import Delivery, Package
 from axis.envelope.dates import discard_early_due_date, parse_date
@@ -22,22 +24,82 @@ MAX_NAME_LENGTH: Final = 255
 _FINGERPRINT_BYTES: Final = 16
 
 
+class DecisionKind(StrEnum):
+    """What the sender has decided about an address."""
+
+    SEND = "send"  #: a regenerated file, a needless addition, or the recall of its removal
+    ADD = "add"  #: an update adds it while it is not a recipient, or lacks the document
+    RESEND = "resend"  #: a version is submitted again, which cancels a recall but no removal
+    RECALL = "recall"  #: a recall or status 13
+    REMOVE = "remove"  #: an update removes it, or the update that added it is recalled
+
+
+WITHDRAWING_DECISIONS: Final = frozenset({DecisionKind.RECALL, DecisionKind.REMOVE})
+
+
+class SenderDecision(msgspec.Struct, frozen=True, array_like=True, gc=False):
+    """One decision of the sender about an address."""
+
+    kind: DecisionKind
+    package_id: UUID
+    at: datetime  #: when the submission reached the axis, which may be long before its validation
+
+
 class RecipientAddress(msgspec.Struct, frozen=True, omit_defaults=True, gc=False):
-    """An address that leads to a recipient, and the sender's last decisions about it."""
+    """An address that leads to a recipient, and the sender's decisions about it.
+
+    The three fields that end in ``_by`` are the result of ``decisions``. Rows of earlier releases
+    have only that result.
+    """
 
     code: str  #: the OrganId as the sender wrote it
     group: str | None = None  #: the group through which the office was addressed
     added_by: UUID | None = None  #: the update that added the address
     removed_by: UUID | None = None  #: the update that removed it, or the recall of its addition
-    recalled_by: UUID | None = None  #: the recall or status 13; a resubmission cancels it
-    #: the updates that added or removed the address before it was last added
+    recalled_by: UUID | None = None  #: the recall or status 13
+    #: from earlier releases: the updates that added or removed the address before it was last added
     former_changes: tuple[UUID, ...] = ()
     subunit: str | None = None  #: the sender's description of the addressee, for routing rules
+    decisions: tuple[SenderDecision, ...] = ()  #: all after the first package, by arrival
 
     @property
     def is_wanted(self) -> bool:
         """Whether the sender wants the document delivered to this address."""
         return self.removed_by is None and self.recalled_by is None
+
+    def was_recipient(self, at: datetime) -> bool:
+        """Return whether the decisions show that the sender wanted the address at a time."""
+        if earlier := [decision for decision in self.decisions if decision.at <= at]:
+            return self.replay(earlier).is_wanted
+        return bool(self.decisions) and self.decisions[0].kind in WITHDRAWING_DECISIONS
+
+    def list_changes(self) -> set[UUID | None]:
+        """Return the ids of the packages that have added or removed the address."""
+        kinds = DecisionKind.ADD, DecisionKind.REMOVE
+        recorded = (decision.package_id for decision in self.decisions if decision.kind in kinds)
+        return {self.added_by, self.removed_by, *self.former_changes, *recorded}
+
+    def replay(self, decisions: Iterable[SenderDecision]) -> RecipientAddress:
+        """Return the address after some decisions, in whichever order they were validated."""
+        ordered = sorted(decisions, key=lambda item: (item.at, item.kind in WITHDRAWING_DECISIONS))
+        added_by = removed_by = recalled_by = None
+        for decision in ordered:
+            kind, key = decision.kind, decision.package_id
+            if kind is DecisionKind.REMOVE:
+                removed_by = key
+            elif kind is DecisionKind.RECALL:
+                recalled_by = key
+            else:
+                added_by = key if kind is DecisionKind.ADD else added_by
+                removed_by = removed_by if kind is DecisionKind.RESEND else None
+                recalled_by = None
+        return structs.replace(
+            self,
+            added_by=added_by,
+            removed_by=removed_by,
+            recalled_by=recalled_by,
+            decisions=tuple(ordered),
+        )
 
 
 class Recipient(msgspec.Struct, frozen=True, gc=False):
@@ -76,18 +138,16 @@ class Document:
 
     def list_recipient_changes(self) -> set[UUID | None]:
         """Return the ids of the updates that have added or removed an address."""
-        return {
-            key
-            for recipient in self.recipients.values()
-            for address in recipient.addresses
-            for key in (address.added_by, address.removed_by, *address.former_changes)
-        }
+        addresses = (item for recipient in self.recipients.values() for item in recipient.addresses)
+        return set[UUID | None]().union(*(address.list_changes() for address in addresses))
 
     def get_address(self, office_id: str, code: str) -> RecipientAddress:
         """Return the sender's decisions about an address of an office."""
         recipient = self.recipients.get(office_id)
-        known = recipient.addresses if recipient else ()
-        return next((item for item in known if item.code == code), RecipientAddress(code))
+        for address in recipient.addresses if recipient else ():
+            if address.code == code:
+                return address
+        return RecipientAddress(code)
 
 
 def build_document(

@@ -3,12 +3,11 @@
 from __future__ import annotations
 
 from collections import defaultdict
-from collections.abc import Collection, Iterable, Iterator
+from collections.abc import Collection, Iterable, Iterator, Mapping
+from dataclasses import replace
 from datetime import datetime
-from typing import Any, Final
+from typing import TYPE_CHECKING, Final
 from uuid import UUID
-
-from msgspec import structs
 
 from axis.delivery.causes import LINK_CAUSES, LinkCause
 from axis.delivery.change_set import DeliveryChanges, DocumentLink
@@ -16,6 +15,7 @@ from axis.delivery.document import (
     Document,
     Recipient,
     RecipientAddress,
+    get_due_date,
     is_change,
     is_recall,
     is_update,
@@ -33,8 +33,12 @@ from axis.delivery.status_rules import (
 from axis.delivery.values import Delivery, Package
 from axis.ledger.entry import EntrySealer, SealedLedgerEntry
 
+if TYPE_CHECKING:
+    from axis.delivery.admission.admit import AdmissionResult
+
 #: Readers and migrations write no ledger entries, so they need no secret.
 _UNUSED_SEALER: Final = EntrySealer(bytes(32))
+_NO_REQUESTS: Final[Mapping[UUID, ChangeRequestRecord]] = {}
 
 
 class DocumentSet:
@@ -51,11 +55,22 @@ class DocumentSet:
         self.documents: dict[UUID, Document] = {}
         self.packages: dict[UUID, Package] = {}
         self.references: dict[str, list[UUID]] = {}  #: the packages that each name can refer to
-        self.with_attachments: set[UUID] = set()  #: the updates that have attachments
+        self.contents: dict[UUID, str] = {}  #: by package, the digests of its attachments, if any
         self.purged: set[UUID] = set()  #: the packages whose content has been deleted
         self.quarantined: set[UUID] = set()  #: the packages whose new deliveries are quarantined
         self.refused_at: dict[UUID, datetime] = {}  #: by delivery, the arrival of its last 02
+        self.shared_changes: set[UUID] = set()  #: changes that concern several documents
+        self.has_history = False  #: whether the four fields above have been loaded
+        #: if only some offices were loaded, the addresses whose deliveries are complete
+        self.loaded_addresses: Collection[str] | None = None
+        self.arrived: dict[
+            UUID, None
+        ] = {}  #: the deliveries of the packages that this event accepts
+        self.indirect: set[UUID] = set()  #: those of them that go to the addressee's successor
+        self.needed: set[UUID] = set()  #: deliveries that the planner has started again
+        self.screened: set[UUID] = set()  #: deliveries that this event must not quarantine
         self._owners: dict[UUID, Document] = {}
+        self._sorted: dict[UUID, list[Package]] = {}
         self._by_fingerprint: dict[bytes | None, Document] = {}
         self._deliveries: dict[UUID, Delivery] = {}
         self._by_address: dict[UUID, dict[str, UUID]] = defaultdict(dict)
@@ -69,11 +84,27 @@ class DocumentSet:
         self.documents[document.id] = document
         self._owners |= dict.fromkeys(document.package_ids, document)
         self._by_fingerprint[document.fingerprint] = document
+        self._sorted.pop(document.id, None)
 
     def load_package(self, package: Package, deliveries: Iterable[Delivery] = ()) -> None:
         """Add a package and its deliveries, which are stored or will be before the changes."""
         self.packages[package.id] = package
         self.load_deliveries(deliveries)
+
+    def accept_package(
+        self, package: Package, deliveries: Iterable[Delivery], admission: AdmissionResult
+    ) -> None:
+        """Add a package that the event accepts. The caller stores it before the changes."""
+        new = list(deliveries)
+        self.load_package(package, new)
+        self.arrived |= dict.fromkeys(delivery.id for delivery in new)
+        served = {route.address for route in admission.routes if route.served is not None}
+        self.indirect |= {delivery.id for delivery in new if delivery.address in served}
+        digests = [a.sha256 for a in admission.envelope.attachments]
+        if digests := digests + [part.sha256 for part in admission.parts]:
+            self.contents[package.id] = ",".join(f"sha256:{digest.hex()}" for digest in digests)
+        if any(attachment.quarantined for attachment in admission.attachments):
+            self.quarantined.add(package.id)
 
     def load_deliveries(self, deliveries: Iterable[Delivery]) -> None:
         """Add stored deliveries, in the order of their positions."""
@@ -98,15 +129,38 @@ class DocumentSet:
         return self._by_fingerprint.get(new.fingerprint)
 
     def list_packages(self, document: Document) -> list[Package]:
-        """Return the packages that are part of a document, the original first, then by arrival."""
+        """Return the packages that are part of a document, the original first, then by arrival.
+
+        A copy of an earlier file is not a later version, and follows that file. It is a copy if it
+        has the same bytes, or the attachments and due date of the previous file of the original.
+        """
+        if len(known := self._sorted.get(document.id, [])) == len(document.package_ids):
+            return list(known)
         packages = [self.packages[key] for key in document.package_ids]
         packages.sort(key=lambda package: (package.received_at, package.decided_at))
-        original = next((package for package in packages if not is_change(package)), None)
-        # The same file from the sender's next system is not a later version.
-        ranks = {original.digest: -1} if original else {}
+        ranks: dict[bytes, int] = {}
+        previous: Package | None = None
         for rank, package in enumerate(packages):
-            ranks.setdefault(package.digest, rank)
-        return sorted(packages, key=lambda package: ranks[package.digest])
+            if is_change(package):
+                ranks.setdefault(package.digest, rank)
+            elif package.digest not in ranks:
+                if previous is None:
+                    ranks[package.digest] = -1
+                else:
+                    is_copy = self.is_same_text(previous, package)
+                    ranks[package.digest] = ranks[previous.digest] if is_copy else rank
+                previous = package
+        self._sorted[document.id] = sorted(packages, key=lambda package: ranks[package.digest])
+        return list(self._sorted[document.id])
+
+    def is_same_text(self, first: Package, second: Package) -> bool:
+        """Return whether two packages have the same attachments and due date."""
+        texts = [(self.contents.get(p.id), get_due_date(p)) for p in (first, second)]
+        return texts[0] == texts[1]
+
+    def has_content(self, package: Package) -> bool:
+        """Return whether a package has a text. An update without attachments has none."""
+        return not is_recall(package) and (not is_update(package) or package.id in self.contents)
 
     def list_orphans(self) -> list[Package]:
         """Return the accepted packages of earlier releases that have no document yet."""
@@ -121,16 +175,8 @@ class DocumentSet:
         ]
 
     def list_versions(self, document: Document) -> list[Package]:
-        """Return the packages that have a document's content, oldest first.
-
-        An update without attachments only changes recipients or metadata, and is not a version.
-        """
-        return [
-            package
-            for package in self.list_packages(document)
-            if not is_recall(package)
-            and (not is_update(package) or package.id in self.with_attachments)
-        ]
+        """Return the packages that have a document's content, oldest first."""
+        return list(filter(self.has_content, self.list_packages(document)))
 
     def add_document(self, document: Document) -> None:
         """Add a new document."""
@@ -152,37 +198,6 @@ class DocumentSet:
         if document is None:
             return RecipientAddress(delivery.address)
         return document.get_address(delivery.office_id, delivery.address)
-
-    def update_address(self, delivery: Delivery, **decisions: Any) -> None:
-        """Record a decision of the sender about the address of a delivery."""
-        if document := self.get_owner(delivery.package_id):
-            address = structs.replace(self.get_address(delivery), **decisions)
-            self.put_address(document, delivery.office_id, address)
-
-    def withdraw_address(self, delivery: Delivery, change: Package, decision: str) -> None:
-        """Record a recall or removal, unless an original that arrived later has the address.
-
-        ``decision`` is ``recalled_by`` or ``removed_by``. A resubmission cancels only a recall.
-        """
-        document = self.get_owner(delivery.package_id)
-        packages = self.list_packages(document) if document else []
-        sent = (self.find_delivery_to(package.id, delivery.address) for package in packages)
-        if delivery.redirect_of and next(filter(None, sent), delivery).redirect_of is None:
-            return  # the office is a recipient in its own right too
-        earlier = {p.digest for p in packages if p.received_at <= change.received_at}
-        for package in packages:
-            is_new = decision == "recalled_by" or package.digest not in earlier
-            if package.received_at > change.received_at and is_new and not is_change(package):
-                later = self.find_delivery_to(package.id, delivery.address)
-                if later is not None and not self.is_added_copy(later):
-                    return
-        self.update_address(delivery, **{decision: change.id})
-        # The address may have led to another office before, which the document never reached.
-        for former in filter(
-            None, (self.find_delivery_to(p.id, delivery.address) for p in packages)
-        ):
-            if former.office_id != delivery.office_id and former.state is DeliveryState.RECALLED:
-                self.update_address(former, **{decision: change.id})
 
     def is_added_copy(self, delivery: Delivery) -> bool:
         """Return whether a delivery exists only because an update has added its office."""
@@ -226,11 +241,13 @@ class DocumentSet:
 
     def find_delivery(self, delivery_id: UUID | None) -> Delivery | None:
         """Return the current state of a delivery, or None if it is not in the set."""
-        return self.get_delivery(delivery_id) if delivery_id in self._deliveries else None
+        if delivery_id is None:
+            return None
+        return self.changes.updated.get(delivery_id) or self._deliveries.get(delivery_id)
 
     def get_delivery(self, delivery_id: UUID) -> Delivery:
         """Return the current state of a delivery."""
-        return self.changes.get_current(self._deliveries[delivery_id])
+        return self.changes.updated.get(delivery_id) or self._deliveries[delivery_id]
 
     def get_stored_state(self, delivery_id: UUID) -> DeliveryState:
         """Return the state that a delivery had before the event."""
@@ -286,10 +303,18 @@ class DocumentSet:
         return carrier.status_code == REFUSED_STATUS or self.is_given_back(carrier)
 
     def is_given_back(self, delivery: Delivery) -> bool:
-        """Return whether a delivery was stopped, or its office has agreed to return it."""
-        return delivery.state is DeliveryState.RECALLED or any(
-            request.outcome is ChangeOutcome.AGREED
-            for request in self.list_current_withdrawals(delivery)
+        """Return whether a delivery was stopped, or its office has agreed to return it.
+
+        An office can still agree to a cancelled recall. It then returns what it has at that time.
+        """
+        if delivery.state is DeliveryState.RECALLED or delivery.id not in self._requests:
+            return delivery.state is DeliveryState.RECALLED
+        is_held = delivery.fetched_at is not None or delivery.status_code is not None
+        since = max(delivery.routed_at, delivery.fetched_at or delivery.routed_at)
+        return any(
+            request.cancelled_at is None or (is_held and (request.answered_at or since) > since)
+            for request in self.list_withdrawals(delivery)
+            if request.outcome is ChangeOutcome.AGREED
         )
 
     def has_agreed_to_recall(self, package_id: UUID, office_id: str) -> bool:
@@ -313,16 +338,15 @@ class DocumentSet:
         ]
         return bool(answers) and max(answers)[1]
 
-    def find_agreement_time(self, delivery: Delivery) -> datetime | None:
-        """Return when an office agreed to give a delivery back, unless it was sent again since."""
+    def has_agreed_to_return(self, delivery: Delivery) -> bool:
+        """Return whether an office has agreed to return a package that stays withdrawn."""
         withdrawals = self.list_current_withdrawals(self.get_carrier(delivery))
-        agreed = (r.answered_at for r in withdrawals if r.outcome is ChangeOutcome.AGREED)
-        return max(filter(None, agreed), default=None)
+        return any(request.outcome is ChangeOutcome.AGREED for request in withdrawals)
 
     def is_request_needless(self, kind: ChangeKind, target: Delivery) -> bool:
         """Return whether an update or replacement concerns a copy that its office gave back."""
         return kind not in STOPPING_CHANGE_KINDS and (
-            self.find_agreement_time(target) is not None
+            self.has_agreed_to_return(target)
             or self.has_agreed_to_recall(target.package_id, target.office_id)
         )
 
@@ -343,35 +367,18 @@ class DocumentSet:
         """Return the requests by which other packages have withdrawn a delivery."""
         return [
             request
-            for request in self.list_requests_about(delivery)
+            for request in self._requests.get(delivery.id, _NO_REQUESTS).values()
             if request.kind in STOPPING_CHANGE_KINDS and request.package_id != delivery.package_id
         ]
 
     def list_current_withdrawals(self, delivery: Delivery) -> list[ChangeRequestRecord]:
-        """Return the withdrawals of a delivery that no resubmission has overridden."""
-        requests = self.list_withdrawals(delivery) if delivery.id in self._requests else ()
-        return [request for request in requests if self.is_in_effect(request)]
+        """Return the withdrawals of a delivery that the sender has not cancelled."""
+        return [request for request in self.list_withdrawals(delivery) if not request.cancelled_at]
 
-    def is_in_effect(self, withdrawal: ChangeRequestRecord) -> bool:
-        """Return whether a recall or removal applies to its delivery as that was last sent.
-
-        An operator's release renews ``routed_at`` too, so the time alone does not decide this.
-        """
-        delivery = self.get_delivery(withdrawal.delivery_id)
-        if withdrawal.asked_at >= delivery.routed_at:
-            return True
-        if delivery.fetched_at is None and delivery.status_code is None:
-            return False
-        address = self.get_address(delivery)
-        if withdrawal.package_id in {address.recalled_by, address.removed_by}:
-            return True
-        if withdrawal.answered_at is not None:
-            return withdrawal.answered_at >= max(
-                filter(None, (delivery.routed_at, delivery.fetched_at))
-            )
-        # The address does not record the recall of a single update.
-        is_pending = withdrawal.outcome is ChangeOutcome.PENDING
-        return is_pending and is_update(self.packages[delivery.package_id])
+    def cancel_withdrawals(self, delivery: Delivery, at: datetime) -> None:
+        """Record that the sender wants an office to have a withdrawn package after all."""
+        for request in self.list_current_withdrawals(delivery):
+            self.put_request(replace(request, cancelled_at=at))
 
     def iter_requests(self) -> Iterator[ChangeRequestRecord]:
         """Yield all change requests."""

@@ -7,18 +7,21 @@ own which version is in force, whether an office has the document, or how far it
 from __future__ import annotations
 
 from collections import defaultdict
-from collections.abc import Iterable, Sequence
+from collections.abc import Collection, Iterable, Mapping, Sequence
 from dataclasses import dataclass, replace
 from datetime import date, datetime
 from enum import StrEnum
+from functools import cached_property
 from operator import itemgetter
 from typing import Final
 from uuid import UUID
 
 from axis.delivery.causes import (
+    CONTENT_DELETED_CAUSE,
     EXPIRED_PARKED_CAUSE,
     SUPERSEDED_CAUSE,
     UNREACHED_LINK_CAUSES,
+    VXP_LINK_DOOR,
 )
 from axis.delivery.document import Document, get_due_date, is_recall, is_update
 from axis.delivery.document_set import DocumentSet
@@ -39,6 +42,7 @@ _OUTCOME_PRECEDENCE: Final = (
     *(ChangeOutcome.PENDING, ChangeOutcome.REFUSED, ChangeOutcome.AGREED),
     *(ChangeOutcome.STOPPED, ChangeOutcome.MOOT),
 )
+_STOPPED_STATES: Final = frozenset({DeliveryState.RECALLED, DeliveryState.UNDELIVERABLE})
 _ANSWER_CODES: Final = {ChangeOutcome.AGREED: "15", ChangeOutcome.REFUSED: "16"}
 
 
@@ -73,7 +77,7 @@ class RequestState:
     asked_at: datetime
     answered_at: datetime | None
     concerns_update: bool  #: it recalls an update, and leaves the document with the recipient
-    is_overridden: bool  #: it is a recall or removal, and the document was sent again afterwards
+    is_overridden: bool  #: it is a recall or removal that the sender has since cancelled
     is_delivered: bool = True  #: the change has reached the office's mailbox
     is_withdrawn: bool = (
         False  #: the sender has recalled the change, and the office has not declined
@@ -133,13 +137,9 @@ def derive_document_state(documents: DocumentSet, document: Document) -> Documen
     If ``documents`` was loaded for some offices only, the result is valid for those recipients, and
     its other fields describe what was sent to them.
     """
-    parts = documents.list_packages(document)
-    packages = [package for package in parts if not is_recall(package)] or parts
-    versions = documents.list_versions(document) or packages
-    deriver = _RecipientDeriver(documents, document, packages, versions)
-    recipients = deriver.derive_all()
-    dropped = _find_dropped_packages(documents, recipients)
-    in_force = [p for p in packages if p.id not in dropped or p is versions[0]]
+    reader = DocumentReader(documents, document)
+    packages, versions, in_force = reader.packages, reader.versions, reader.in_force
+    recipients = tuple(map(reader.derive_recipient, reader.deliveries))
     outcome, withdrawals = _determine_outcome(documents, recipients)
     return DocumentState(
         document=document,
@@ -206,22 +206,20 @@ def has_arrived(delivery: Delivery) -> bool:
     if delivery.fetched_at is not None or delivery.status_code is not None:
         return True
     if delivery.state is DeliveryState.EXPIRED:
-        return delivery.system_id is not None and delivery.held_reason != EXPIRED_PARKED_CAUSE
+        is_withheld = delivery.held_reason in {EXPIRED_PARKED_CAUSE, CONTENT_DELETED_CAUSE}
+        return delivery.system_id is not None and not is_withheld
     return delivery.state in {*OPEN_STATES, DeliveryState.CONFIRMED, DeliveryState.REFUSED}
 
 
-class _RecipientDeriver:
-    """Assigns the deliveries and requests of one document to its recipients."""
+class DocumentReader:
+    """Derives parts of a document's state on demand, so that a rule need not derive all of it."""
 
-    def __init__(
-        self,
-        documents: DocumentSet,
-        document: Document,
-        packages: Sequence[Package],
-        versions: Sequence[Package],
-    ) -> None:
-        self._documents, self._document, self._packages = documents, document, packages
-        self._version_ids = {package.id for package in versions}
+    def __init__(self, documents: DocumentSet, document: Document) -> None:
+        self._documents, self._document = documents, document
+        parts = documents.list_packages(document)
+        self.packages = [package for package in parts if not is_recall(package)] or parts
+        self.versions = documents.list_versions(document) or self.packages
+        self._version_ids = {package.id for package in self.versions}
         self._deliveries: dict[str, dict[UUID, Delivery]] = defaultdict(dict)
         self._addresses: dict[str, dict[str, bool]] = defaultdict(dict)  #: whether each is wanted
         self._requests: dict[str, list[ChangeRequestRecord]] = defaultdict(list)
@@ -232,20 +230,100 @@ class _RecipientDeriver:
         self._redirected: set[str] = set()
         self._misplaced_statuses: dict[str, list[str]] = defaultdict(list)
 
-    def derive_all(self) -> tuple[RecipientState, ...]:
+    @cached_property
+    def whole_withdrawals(self) -> set[UUID]:
+        """The changes that have withdrawn an original, and not only an update."""
+        files = {package.id for package in self.packages if not is_update(package)}
+        kinds = {
+            request.package_id: request.kind
+            for request in self._documents.iter_requests()
+            if request.kind in STOPPING_CHANGE_KINDS and request.target_package_id in files
+        }
+        # The recall of an update also removes the offices that the update added.
+        has_updates = len(files) < len(self.packages) and ChangeKind.RECALL in kinds.values()
+        removals = self._document.list_recipient_changes() if has_updates else ()
+        return {
+            k for k, kind in kinds.items() if kind is not ChangeKind.RECALL or k not in removals
+        }
+
+    @cached_property
+    def in_force(self) -> list[Package]:
+        """The packages that were not, everywhere, recalled on their own or cancelled."""
+        documents, later = self._documents, [p for p in self.packages if p is not self.versions[0]]
+        if not any(
+            _is_cancelled(delivery) or self._is_recalled_alone(delivery, ())
+            for delivery in map(documents.get_carrier, documents.list_deliveries(later))
+        ):
+            return self.packages
+        dropped, kept = set[UUID](), {self.versions[0].id}
+        for deliveries in self.deliveries.values():
+            first = next(iter(deliveries.values()))
+            whole = {request.package_id for request in documents.list_withdrawals(first)}
+            for delivery in deliveries.values():
+                if _is_cancelled(delivery) or self._is_recalled_alone(delivery, whole):
+                    dropped.add(delivery.package_id)
+                elif not documents.is_withdrawn(delivery):
+                    kept.add(delivery.package_id)
+        return [package for package in self.packages if package.id not in dropped - kept]
+
+    def _is_recalled_alone(self, delivery: Delivery, whole: Collection[UUID]) -> bool:
+        """Return whether an update is withdrawn, but not with the whole document."""
+        return any(
+            request.package_id not in self.whole_withdrawals
+            and is_update(self._get_package(delivery))
+            and (
+                request.package_id not in whole
+                or (
+                    request.kind is ChangeKind.RECALL
+                    and request.package_id == self._documents.get_address(delivery).removed_by
+                )
+            )
+            for request in self._documents.list_current_withdrawals(delivery)
+        )
+
+    @cached_property
+    def deliveries(self) -> Mapping[str, Mapping[UUID, Delivery]]:
+        """By recipient and id, the deliveries of the original and the updates, in order."""
         documents = self._documents
-        for package in self._packages:
+        # An address that got nothing at its first office belongs to the office that got a version.
+        firsts: dict[str, Delivery] = {}
+        for delivery in documents.list_deliveries(self.versions) if self.versions[1:] else ():
+            first = firsts.setdefault(delivery.address, delivery)
+            is_elsewhere = first.office_id != delivery.office_id and first.state in _STOPPED_STATES
+            if is_elsewhere and documents.may_reach_office(delivery):
+                self._office_by_address.setdefault(delivery.address, delivery.office_id)
+        for package in self.packages:
             deliveries = documents.list_deliveries([package])
             replacements = {d.redirect_of: d for d in deliveries if d.redirect_of}
             for delivery in deliveries:
                 self._assign(package, delivery, replacements)
         changes = (*self._document.package_ids, *self._document.change_ids)
-        own = {package.id for package in self._packages}
+        own = {package.id for package in self.packages}
         for delivery in documents.list_deliveries(
             documents.packages[key] for key in changes if key not in own
         ):
             self._assign_change(delivery)
-        return tuple(map(self._derive, self._deliveries))
+        return {key: own for key, own in self._deliveries.items() if not self._is_bystander(key)}
+
+    def _is_bystander(self, office_id: str) -> bool:
+        """Return whether an office has only been sent updates that neither add it nor have text."""
+        own, original = self._deliveries[office_id].values(), self.versions[0]
+        # A national document may have reached the office without this axis.
+        if is_update(original) or original.door == VXP_LINK_DOOR:
+            return False
+        return not any(
+            delivery.package_id in self._version_ids
+            or self._documents.get_address(delivery).added_by
+            for delivery in own
+        )
+
+    def is_wanted(self, office_id: str) -> bool:
+        """Return whether the sender wants one of the recipients in ``deliveries`` to have it."""
+        return any(self._addresses[office_id].values()) or not self._addresses[office_id]
+
+    def list_requests(self, office_id: str) -> Sequence[ChangeRequestRecord]:
+        """Return the requests about the copies of one of the recipients in ``deliveries``."""
+        return self._requests[office_id]
 
     def _assign(
         self, package: Package, delivery: Delivery, replacements: dict[UUID, Delivery]
@@ -263,13 +341,25 @@ class _RecipientDeriver:
                 return
             final = documents.get_carrier(replacements[final.id])
             seen.add(final.id)
-        is_redirected = len(seen) > 1
+        is_redirected, own = len(seen) > 1, None
         asked = self._asked.get((package.id, final.office_id), {})
         if asked and not is_redirected:
             first = self._office_by_address.get(delivery.address, final.office_id)
             asked = self._asked.get((package.id, first), {}) | asked
         if asked:
-            offices = [key for key, kind in asked.items() if kind is not ChangeKind.REMOVAL]
+            # An office that is a recipient again needs the text of the update that removed it.
+            has_news = package.id in self._version_ids or get_due_date(package) is not None
+            offices = [
+                key
+                for key, kind in asked.items()
+                if kind is not ChangeKind.REMOVAL
+                or (has_news and any(self._addresses[key].values()))
+            ]
+            # The address may belong to a recipient that is not asked, because it is new.
+            own = None if is_redirected else self._office_by_address.get(delivery.address)
+            if not (own or is_redirected) and documents.get_address(delivery).added_by:
+                own = final.office_id
+            offices += [own] if own and own not in asked else []
         elif delivery.address in self._redirected and package.id not in self._version_ids:
             offices = [final.office_id] if is_redirected else []
         else:
@@ -277,7 +367,8 @@ class _RecipientDeriver:
             offices = [own or self._office_by_address.setdefault(final.address, final.office_id)]
         for office_id in offices:
             self._deliveries[office_id][final.id] = final
-            if not (is_redirected or asked):
+            is_known = asked and delivery.address in self._addresses[office_id]
+            if not (is_redirected or is_known) and (not asked or office_id == own):
                 self._office_by_address.setdefault(delivery.address, office_id)
                 addresses = self._addresses[office_id]
                 is_wanted = documents.get_address(delivery).is_wanted
@@ -297,6 +388,12 @@ class _RecipientDeriver:
 
     def _add_request(self, office_id: str, request: ChangeRequestRecord) -> None:
         self._requests[office_id].append(request)
+        if (
+            request.office_id != office_id
+            and (request.kind, request.outcome) == (ChangeKind.UPDATE, ChangeOutcome.MOOT)
+            and self._documents.is_given_back(self._documents.get_delivery(request.delivery_id))
+        ):
+            return  # its successor gets the update for a copy of its own
         kinds = self._asked[request.package_id, request.office_id]
         # An office that loses one address and keeps another needs the update.
         if request.kind is not ChangeKind.REMOVAL or office_id not in kinds:
@@ -322,11 +419,12 @@ class _RecipientDeriver:
         if is_namesake and is_recall(change) and delivery.status_code in REGISTERED_STATUSES:
             self._misplaced_statuses[office_id].append(delivery.status_code)
 
-    def _derive(self, office_id: str) -> RecipientState:
+    def derive_recipient(self, office_id: str) -> RecipientState:
+        """Return the state of one of the recipients in ``deliveries``."""
         documents, deliveries = self._documents, list(self._deliveries[office_id].values())
         versions = [d for d in deliveries if d.package_id in self._version_ids] or deliveries
         addresses = self._addresses[office_id] or {versions[0].address: True}
-        is_wanted = any(addresses.values())
+        is_wanted = self.is_wanted(office_id)
         registered = [d.status_code for d in deliveries if d.status_code in REGISTERED_STATUSES]
         if any(delivery.fetched_at for delivery in versions):
             registered += self._misplaced_statuses[office_id]
@@ -402,7 +500,7 @@ class _RecipientDeriver:
         added_by = documents.get_address(deliveries[0]).added_by
         if standing and added_by and all(d.package_id != added_by for d in deliveries):
             standing.add(added_by)
-        return find_due_date(package for package in self._packages if package.id in standing)
+        return find_due_date(package for package in self.packages if package.id in standing)
 
     def _summarize_requests(self, office_id: str, first: Delivery) -> tuple[RequestState, ...]:
         by_change: dict[UUID, list[ChangeRequestRecord]] = defaultdict(list)
@@ -426,9 +524,7 @@ class _RecipientDeriver:
                     asked_at=main.asked_at,
                     answered_at=main.answered_at,
                     concerns_update=concerns_update,
-                    is_overridden=is_stopping
-                    and main.outcome is not ChangeOutcome.PENDING
-                    and not self._documents.is_in_effect(main),
+                    is_overridden=all(record.cancelled_at for record in records),
                     is_delivered=not sent or any(map(has_arrived, sent)),
                     is_withdrawn=bool(sent)
                     and not is_stopping
@@ -453,33 +549,6 @@ class _RecipientDeriver:
 def _is_cancelled(delivery: Delivery) -> bool:
     is_given_up = delivery.state is DeliveryState.UNDELIVERABLE
     return is_given_up and delivery.held_reason != SUPERSEDED_CAUSE
-
-
-def _find_dropped_packages(
-    documents: DocumentSet, recipients: Sequence[RecipientState]
-) -> set[UUID]:
-    """Return the packages that were recalled on their own or cancelled, wherever they were sent.
-
-    A recall or removal of the whole document says nothing about one of its packages.
-    """
-    dropped, kept = set[UUID](), set[UUID]()
-    for recipient in recipients:
-        first = recipient.deliveries[0]
-        whole = {request.package_id for request in documents.list_current_withdrawals(first)}
-        for delivery in recipient.deliveries:
-            withdrawals = documents.list_current_withdrawals(delivery)
-            # The recall of an update also removes the offices that the update added.
-            removed_by = documents.get_address(delivery).removed_by
-            is_recalled = is_update(documents.packages[delivery.package_id]) and any(
-                request.package_id not in whole
-                or (request.kind is ChangeKind.RECALL and request.package_id == removed_by)
-                for request in withdrawals
-            )
-            if is_recalled or _is_cancelled(delivery):
-                dropped.add(delivery.package_id)
-            elif not withdrawals:
-                kept.add(delivery.package_id)
-    return dropped - kept
 
 
 def _determine_outcome(

@@ -9,7 +9,8 @@ from typing import Final
 from axis.delivery.admission.admit import AdmissionResult
 from axis.delivery.causes import LinkCause
 from axis.delivery.change_requests import request_change
-from axis.delivery.document import is_recall
+from axis.delivery.decisions import record_decision
+from axis.delivery.document import DecisionKind, is_recall
 from axis.delivery.document_set import DocumentSet
 from axis.delivery.link_outcomes import record_unwanted_copy
 from axis.delivery.reconciliation import build_route_to_holder, reopen_delivery
@@ -101,7 +102,7 @@ def stop_returned_copies(documents: DocumentSet, original: Package, now: datetim
     }
     for delivery in documents.list_deliveries([original]):
         if delivery.id in documents.changes.added and (key := agreed.get(delivery.office_id)):
-            documents.withdraw_address(delivery, documents.packages[key], "recalled_by")
+            record_decision(documents, delivery, DecisionKind.RECALL, documents.packages[key])
             request_change(documents, delivery.id, kind=ChangeKind.RECALL, by_package=key, now=now)
 
 
@@ -124,9 +125,9 @@ def repeat_requests(
             continue
         kind = kinds[delivery.package_id]
         if kind is ChangeKind.RECALL:
-            documents.withdraw_address(delivery, change, "recalled_by")
+            record_decision(documents, delivery, DecisionKind.RECALL, change)
         elif delivery.address in removed - set(admission.envelope.added):
-            documents.withdraw_address(delivery, change, "removed_by")
+            record_decision(documents, delivery, DecisionKind.REMOVE, change)
             kind = ChangeKind.REMOVAL
         elif documents.get_address(delivery).added_by == change.id:
             continue

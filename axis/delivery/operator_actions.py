@@ -4,10 +4,11 @@ from __future__ import annotations
 
 from collections.abc import Mapping
 from contextlib import suppress
-from dataclasses import dataclass, replace
+from dataclasses import dataclass, field, replace
 from datetime import datetime
 from enum import StrEnum
 from typing import Any, Final
+from uuid import UUID
 
 from axis.delivery.causes import QUARANTINED_CAUSE
 from axis.delivery.change_set import DeliveryChanges
@@ -30,7 +31,7 @@ from axis.delivery.values import Delivery
 from axis.delivery.versions import VersionChain
 from axis.directory.scope import ProvinceScope
 from axis.directory.snapshot import Directory
-from axis.errors import AxisError
+from axis.errors import AxisError, Refusal
 from axis.ledger.entry import EntrySealer, LedgerEntry
 from axis.ledger.events import LedgerEvent
 
@@ -66,6 +67,15 @@ class ActionRequest:
         """
         if self.scope is not None:
             self.scope.require_offices([office_id])
+
+
+@dataclass(slots=True)
+class ActionResult:
+    """The outcome of an operator action for each affected delivery."""
+
+    moved: list[UUID] = field(default_factory=list)
+    unchanged: list[UUID] = field(default_factory=list)  #: already in the requested state
+    refused: list[tuple[UUID, Refusal]] = field(default_factory=list)
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -177,6 +187,7 @@ def redirect_delivery(
             system=target.system_id,
             served=route.served,
         )
+        documents.cancel_withdrawals(existing, now)
         return changes.record(existing, reopened)
     entry = context.sealer.seal(
         LedgerEntry(

@@ -14,18 +14,27 @@ from msgspec import structs
 
 from axis.delivery.admission.routes import NO_SYSTEM, DeliveryRoute, build_no_local_recipient_error
 from axis.delivery.change_requests import request_change
+from axis.delivery.decisions import build_file_decision, list_decisions, record_decisions
 from axis.delivery.document import (
+    DecisionKind,
     Document,
-    RecipientAddress,
     is_real_document_number,
     is_recall,
     is_update,
 )
 from axis.delivery.document_set import DocumentSet
-from axis.delivery.reconciliation import SENT_AGAIN_REASON, build_route_to_holder, ensure_delivery
+from axis.delivery.reconciliation import (
+    SENT_AGAIN_REASON,
+    add_address,
+    build_route_to_holder,
+    carry_delivery,
+    ensure_delivery,
+)
+from axis.delivery.states import DeliveryState
 from axis.delivery.status_rules import ChangeKind
 from axis.delivery.submission import PackageSubmission
 from axis.delivery.values import Delivery, Package
+from axis.delivery.versions import list_current_packages
 
 
 def find_stub(
@@ -66,8 +75,6 @@ def apply_original(
     package: Package,
     deliveries: Sequence[Delivery],
     submission: PackageSubmission,
-    *,
-    stub: Document | None,
     now: datetime,
 ) -> None:
     """Add a package to the same document, to its stub, or else as the new document ``new``.
@@ -77,11 +84,11 @@ def apply_original(
             neither addressed nor added; nothing is changed.
     """
     admission = submission.admission
-    document = documents.find_same_document(new) or stub
+    document = documents.find_same_document(new) or find_stub(documents, new, package, submission)
     awaiting = list_awaiting_routes(document, admission.unnamed) if document else []
     if not (deliveries or awaiting):
         raise build_no_local_recipient_error(admission.envelope, submission.system_id)
-    documents.load_package(package, deliveries)
+    documents.accept_package(package, deliveries, admission)
     if document is None:
         documents.add_document(new)
         return
@@ -90,16 +97,13 @@ def apply_original(
             awaiting = _list_added_offices(documents, document)
         fill_stub(documents, document, new)
     documents.link(document, package.id, is_part=True)
-    withdrawn = {
-        address.code: address
-        for recipient in document.recipients.values()
-        for address in recipient.addresses
-        if not address.is_wanted
-    }
-    for delivery in deliveries:
-        _apply_withdrawals(documents, document, new, delivery, withdrawn.get(delivery.address), now)
+    given = _record_addressees(documents, document, new, deliveries, now)
+    _apply_overtaking_changes(documents, document, package, deliveries, now)
     for route in awaiting:
         ensure_delivery(documents, package, route, now)
+    if not admission.from_peer:
+        routes = [route for route in admission.routes if route.address in given]
+        add_current_updates(documents, document, (*routes, *awaiting), now)
 
 
 def place_document(documents: DocumentSet, new: Document) -> Document:
@@ -114,20 +118,39 @@ def place_document(documents: DocumentSet, new: Document) -> Document:
 
 
 def add_addresses(documents: DocumentSet, document: Document, new: Document) -> None:
-    """Add the addresses of ``new`` to a document that does not have them.
-
-    An update does not cancel the withdrawal of an address that now leads to another office.
-    """
-    stored = {(key, a.code): a for key, item in document.recipients.items() for a in item.addresses}
-    wanted = {code for (_, code), address in stored.items() if address.is_wanted}
-    withdrawn = {code: address for (_, code), address in stored.items() if code not in wanted}
+    """Add the addresses of ``new`` to a document that does not have them."""
     for office_id, recipient in new.recipients.items():
         for address in recipient.addresses:
-            known = document.get_address(office_id, address.code)
-            if (office_id, address.code) not in stored and is_update(documents.packages[new.id]):
-                known = withdrawn.get(address.code, known)
-            merged = structs.replace(known, group=known.group or address.group)
-            documents.put_address(document, office_id, merged)
+            add_address(documents, document, office_id, address.code, address.group)
+
+
+def add_current_updates(
+    documents: DocumentSet, document: Document, routes: Iterable[DeliveryRoute], now: datetime
+) -> None:
+    """Give offices the updates that were sent while they were not recipients.
+
+    A peer accepts an update only for the offices that the sender has named or added.
+    """
+    local = [route for route in routes if not route.to_peer]
+    if not (local and any(map(is_update, documents.list_packages(document)))):
+        return
+    for update in filter(is_update, list_current_packages(documents, document, before=now)):
+        for route in local:
+            if lacks_update(documents, document, update, route.office_id, route.address):
+                ensure_delivery(documents, update, route, now)
+
+
+def lacks_update(
+    documents: DocumentSet, document: Document, update: Package, office_id: str, code: str
+) -> bool:
+    """Return whether an address has no delivery of an update, and was not left out on purpose."""
+    if documents.find_delivery_to(update.id, code) is not None:
+        return False
+    sent = filter(None, (documents.find_delivery_to(key, code) for key in document.package_ids))
+    is_substitute = any(delivery.redirect_of for delivery in sent)
+    return is_substitute or not document.get_address(office_id, code).was_recipient(
+        update.received_at
+    )
 
 
 def fill_stub(documents: DocumentSet, stub: Document, new: Document) -> None:
@@ -138,61 +161,90 @@ def fill_stub(documents: DocumentSet, stub: Document, new: Document) -> None:
     documents.changes.filled_stubs[stub.id] = stub
 
 
+def build_pending_route(delivery: Delivery) -> DeliveryRoute:
+    """Return a route to a delivery's address, for which the scheduler finds the system."""
+    reason = SENT_AGAIN_REASON if delivery.system_id else NO_SYSTEM
+    route = build_route_to_holder(delivery)
+    return replace(route, system_id=None, held_reason=reason, is_holder=False)
+
+
 def _list_added_offices(documents: DocumentSet, stub: Document) -> list[DeliveryRoute]:
-    """Return routes to the offices that updates have added. The scheduler finds their systems."""
+    """Return routes to the offices that updates have added."""
     updates = filter(is_update, documents.list_packages(stub))
-    routes = {
-        delivery.address: replace(
-            build_route_to_holder(delivery),
-            system_id=None,
-            held_reason=SENT_AGAIN_REASON if delivery.system_id else NO_SYSTEM,
-            is_holder=False,
-        )
-        for delivery in documents.list_deliveries(updates)
-    }
+    routes = {d.address: build_pending_route(d) for d in documents.list_deliveries(updates)}
     return list_awaiting_routes(stub, routes.values())
 
 
-def _apply_withdrawals(
+def _record_addressees(
     documents: DocumentSet,
     document: Document,
     new: Document,
-    delivery: Delivery,
-    withdrawn: RecipientAddress | None,
+    deliveries: Sequence[Delivery],
+    now: datetime,
+) -> set[str]:
+    """Record that a file is meant for its addressees, and return those that it makes recipients."""
+    file = documents.packages[new.id]
+    decision, given = build_file_decision(documents, document, file), set()
+    known = {a.code: a for recipient in document.recipients.values() for a in recipient.addresses}
+    is_repeated = decision.kind is DecisionKind.RESEND
+    for delivery in deliveries:
+        office_id, code = delivery.office_id, delivery.address
+        recipient, own = document.recipients.get(office_id), new.get_address(office_id, code)
+        # A withdrawal that names the office by another code applies to this address as well.
+        others = (a for a in (recipient.addresses if recipient else ()) if not a.is_wanted)
+        before = known.get(code) or next(others, own)
+        decisions = list_decisions(documents, before)
+        same = _list_same_files(documents, document, delivery) if is_repeated else []
+        # The same bytes from the sender's next system do not cancel a recall from a holder.
+        is_retry = is_repeated and (
+            documents.has_agreed_to_recall(file.id, office_id)
+            or not all(map(documents.is_missing, same))
+        )
+        if not (before.is_wanted or is_retry):
+            decisions.append(decision)
+        for other in same:
+            is_replaced = other.state is DeliveryState.REDIRECTED and other.carried_by is None
+            if is_replaced and other.address == code:
+                carry_delivery(documents, delivery, other, now)
+        address = structs.replace(own, former_changes=before.former_changes).replay(decisions)
+        documents.put_address(document, office_id, address)
+        if not before.is_wanted:  # the address may have led to another office before
+            record_decisions(documents, document, office_id, code, decisions)
+        if address.is_wanted and not (code in known and before.is_wanted):
+            given.add(code)
+    return given
+
+
+def _list_same_files(
+    documents: DocumentSet, document: Document, delivery: Delivery
+) -> list[Delivery]:
+    """Return the deliveries to the same office of the same bytes from another system."""
+    package, recipient = (
+        documents.packages[delivery.package_id],
+        document.recipients.get(delivery.office_id),
+    )
+    codes = {delivery.address, *(item.code for item in (recipient.addresses if recipient else ()))}
+    same = (
+        p for p in documents.list_packages(document) if p.digest == package.digest and p != package
+    )
+    sent = (documents.find_delivery_to(other.id, code) for other in same for code in codes)
+    return list(filter(None, sent))
+
+
+def _apply_overtaking_changes(
+    documents: DocumentSet,
+    document: Document,
+    file: Package,
+    deliveries: Sequence[Delivery],
     now: datetime,
 ) -> None:
-    """Stop a new delivery if the sender withdrew its address or office after submitting it.
-
-    A later submission cancels a recall or removal. If its bytes are the same as before, it cancels
-    only a recall to which the office has not agreed.
-    """
-    package = documents.packages[delivery.package_id]
-    same_bytes = (p for p in documents.list_packages(document) if p.digest == package.digest)
-    first_received_at = min(other.received_at for other in same_bytes)
-    recipient = document.recipients.get(delivery.office_id)
-    others = recipient.addresses if recipient else ()
-    known = withdrawn or next((a for a in others if not a.is_wanted), None)
-    address = new.get_address(delivery.office_id, delivery.address)
-    stored = documents.get_address(delivery)
-    address = structs.replace(
-        address, added_by=stored.added_by, former_changes=stored.former_changes
-    )
-    is_agreed = documents.has_agreed_to_recall(package.id, delivery.office_id)
-    sent_at = first_received_at if is_agreed else package.received_at
-    decisions = (
-        ("removed_by", known and known.removed_by, first_received_at),
-        ("recalled_by", known and known.recalled_by, sent_at),
-    )
-    for decision, change_id, received_at in decisions:
-        change = documents.packages.get(change_id) if change_id else None
-        if change is not None and received_at <= change.received_at:
-            address = structs.replace(address, **{decision: change.id})
-            kind = _get_withdrawal_kind(change)
-            request_change(documents, delivery.id, kind=kind, by_package=change.id, now=now)
-    documents.put_address(document, delivery.office_id, address)
-
-
-def _get_withdrawal_kind(change: Package) -> ChangeKind:
-    if is_update(change):
-        return ChangeKind.REMOVAL
-    return ChangeKind.RECALL if is_recall(change) else ChangeKind.TAKE_BACK
+    """Ask a file's addressees about later updates and replacements that were validated first."""
+    for key in (*document.package_ids, *document.change_ids):
+        change = documents.packages[key]
+        if not change.business_type or is_recall(change) or change.received_at < file.received_at:
+            continue
+        kind = ChangeKind.UPDATE if is_update(change) else ChangeKind.REPLACE
+        offices = {delivery.office_id for delivery in documents.list_deliveries([change])}
+        for delivery in deliveries:
+            if delivery.office_id in offices and documents.get_address(delivery).is_wanted:
+                request_change(documents, delivery.id, kind=kind, by_package=key, now=now)

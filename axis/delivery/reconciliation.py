@@ -15,8 +15,8 @@ from uuid import UUID
 from msgspec import structs
 
 from axis.delivery.admission.routes import NO_SYSTEM, DeliveryRoute
-from axis.delivery.causes import LinkCause
-from axis.delivery.document import is_change
+from axis.delivery.causes import SUPERSEDED_CAUSE, LinkCause
+from axis.delivery.document import Document, RecipientAddress, is_change, is_update
 from axis.delivery.document_set import DocumentSet
 from axis.delivery.ids import derive_delivery_id
 from axis.delivery.lanes import get_priority_lane
@@ -34,20 +34,19 @@ SENT_AGAIN_REASON: Final = "sent-again"
 SAME_OFFICE_REASON: Final = "same-office"
 
 
-def reconcile(documents: DocumentSet, now: datetime, *, indirect: Collection[UUID] = ()) -> None:
-    """Give each office one copy of each package, and keep recipients and requests in step.
-
-    Args:
-        documents: the documents after an event.
-        now: the time of the event.
-        indirect: new deliveries whose office is the successor of the addressed one.
-    """
+def reconcile(documents: DocumentSet, now: datetime) -> None:
+    """Give each office one copy of each package, and keep recipients and requests in step."""
     moved = {after.id for _, after in documents.changes.moves}
+    moved |= {
+        key
+        for key in documents.changes.restarted
+        if documents.get_stored_state(key) is DeliveryState.PARKED
+    }
     _close_obsolete_requests(documents)
     _separate_addresses(documents, now)
     _follow_moves(documents)
     for deliveries in _group_copies(documents):
-        _combine_copies(documents, deliveries, {*moved, *indirect}, now)
+        _combine_copies(documents, deliveries, moved, now)
     for delivery in documents.list_deliveries(documents.packages.values()):
         carrier = documents.get_carrier(delivery)
         if carrier.carried_by not in {None, delivery.carried_by}:  # it is now carried itself
@@ -71,6 +70,7 @@ def ensure_delivery(
         return _add_delivery(documents, package, route, now, is_addressed=is_addressed)
     is_replaced = delivery.state is DeliveryState.REDIRECTED and delivery.carried_by is None
     if is_replaced or documents.is_missing(delivery):
+        documents.cancel_withdrawals(delivery, now)
         return reopen_delivery(documents, delivery, route, now)
     return delivery
 
@@ -85,6 +85,9 @@ def reopen_delivery(
 ) -> Delivery:
     """Start a delivery again. If it has no route to a system, it is held."""
     sealer, event = documents.sealer, DeliveryEvent.SEND_AGAIN
+    documents.screened.discard(delivery.id)
+    if delivery.state in {DeliveryState.HELD, DeliveryState.PARKED}:  # its office has returned it
+        delivery = replace(delivery, state=DeliveryState.FETCHED)
     if route is not None and route.system_id is not None:
         rerouted = replace(delivery, office_id=route.office_id, system_id=route.system_id)
         system, served = route.system_id, route.served
@@ -141,8 +144,27 @@ def _add_delivery(
         last_entry=entry.entry_id,
     )
     documents.add_delivery(delivery, entry)
-    documents.update_address(delivery, group=documents.get_address(delivery).group or route.group)
+    if document := documents.get_owner(package.id):
+        add_address(documents, document, route.office_id, route.address, route.group)
     return delivery
+
+
+def add_address(
+    documents: DocumentSet, document: Document, office_id: str, code: str, group: str | None
+) -> None:
+    """Record that an address leads to an office. It keeps the decisions from its former office."""
+    sent = filter(None, (documents.find_delivery_to(key, code) for key in document.package_ids))
+    known = (
+        address
+        for key in (office_id, *(delivery.office_id for delivery in sent))
+        if key in document.recipients
+        for address in document.recipients[key].addresses
+        if address.code == code
+    )
+    address = next(known, RecipientAddress(code))
+    documents.put_address(
+        document, office_id, structs.replace(address, group=address.group or group)
+    )
 
 
 def _close_obsolete_requests(documents: DocumentSet) -> None:
@@ -156,7 +178,10 @@ def _close_obsolete_requests(documents: DocumentSet) -> None:
     targets = {delivery.id for delivery in stopped}
     # A change that was stopped earlier may reach the office under another address by now.
     ended = (d for d in stopped if documents.get_stored_state(d.id) is not DeliveryState.RECALLED)
-    changes = {(delivery.package_id, delivery.office_id) for delivery in ended}
+    superseded = (
+        d for d in documents.changes.updated.values() if d.held_reason == SUPERSEDED_CAUSE
+    )
+    changes = {(delivery.package_id, delivery.office_id) for delivery in (*ended, *superseded)}
     replaced = {(delivery.redirect_of, delivery.office_id) for delivery in stopped}
     for request in list(documents.iter_requests()):
         is_obsolete = (
@@ -200,7 +225,10 @@ def _follow_moves(documents: DocumentSet) -> None:
     }
     for request in list(documents.iter_requests()):
         office_id = new_offices.get((request.package_id, request.office_id))
-        if office_id is None or request.outcome is not ChangeOutcome.PENDING:
+        if office_id is None or request.outcome not in {
+            ChangeOutcome.PENDING,
+            ChangeOutcome.STOPPED,
+        }:
             continue
         if not _stays_asked(documents, request):
             documents.put_request(replace(request, office_id=office_id))
@@ -233,9 +261,17 @@ def _group_copies(documents: DocumentSet) -> Iterable[list[Delivery]]:
     """
     copies: dict[tuple[object, str], list[Delivery]] = defaultdict(list)
     for document in documents.documents.values():
+        digests = set[bytes]()
         for package in documents.list_packages(document):
-            content = package.id if is_change(package) else (document.id, package.digest)
+            is_own = is_change(package) and not is_update(package)
+            is_repeated = package.digest in digests
+            digests.add(package.digest)
             for delivery in documents.list_deliveries([package]):
+                # An update that adds or removes an office again is a new decision for that office.
+                is_new = (
+                    is_repeated and package.id in documents.get_address(delivery).list_changes()
+                )
+                content = package.id if is_own or is_new else (document.id, package.digest)
                 if delivery.carried_by is None:
                     copies[content, delivery.office_id].append(delivery)
     return [deliveries for deliveries in copies.values() if len(deliveries) > 1]
@@ -244,7 +280,7 @@ def _group_copies(documents: DocumentSet) -> Iterable[list[Delivery]]:
 def _combine_copies(
     documents: DocumentSet,
     deliveries: Sequence[Delivery],
-    indirect: Collection[UUID],
+    moved: Collection[UUID],
     now: datetime,
 ) -> None:
     """Let one delivery carry the others that the office's system has not fetched."""
@@ -256,19 +292,34 @@ def _combine_copies(
         and delivery.state is not DeliveryState.PARKED
         and delivery.held_reason != SENT_AGAIN_REASON
     ]
-    received = {d.id for d in live if d.fetched_at is not None or d.status_code is not None}
-    live.sort(key=lambda d: (d.id not in received, d.state is DeliveryState.HELD, d.id in indirect))
-    carried = [d for d in live[1:] if d.id not in received]
-    for delivery in carried:
-        ended = apply_event(
-            delivery,
-            DeliveryEvent.REDIRECT,
-            sealer=documents.sealer,
-            now=now,
-            reason=SAME_OFFICE_REASON,
-            served=live[0].address,
+    received = {d.id for d in live if d.status_code or (d.fetched_at and d.id not in moved)}
+    live.sort(
+        key=lambda d: (
+            d.id not in received,
+            d.fetched_at is None,
+            d.state is DeliveryState.HELD,
+            d.id in moved or d.id in documents.indirect,
         )
-        documents.changes.update(replace(ended.delivery, carried_by=live[0].id), ended.entry)
+    )
+    for delivery in live[1:]:
+        # A copy that a former system has fetched is needless only if the office has another.
+        if delivery.id not in received and (delivery.fetched_at is None or live[0].id in received):
+            carry_delivery(documents, delivery, live[0], now)
+
+
+def carry_delivery(
+    documents: DocumentSet, delivery: Delivery, carrier: Delivery, now: datetime
+) -> None:
+    """End a delivery because another one takes the same bytes to the same office."""
+    ended = apply_event(
+        delivery,
+        DeliveryEvent.REDIRECT,
+        sealer=documents.sealer,
+        now=now,
+        reason=SAME_OFFICE_REASON,
+        served=carrier.address,
+    )
+    documents.changes.update(replace(ended.delivery, carried_by=carrier.id), ended.entry)
 
 
 def show_carried_deliveries(

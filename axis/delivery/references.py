@@ -8,7 +8,7 @@ from datetime import date, datetime
 from typing import NamedTuple
 from uuid import UUID
 
-from axis.delivery.document import Document, is_recall, is_update, parse_issue_date
+from axis.delivery.document import Document, is_change, is_recall, is_update, parse_issue_date
 from axis.delivery.document_set import DocumentSet
 from axis.delivery.states import UNDELIVERED_STATES
 from axis.delivery.status_rules import ChangeOutcome
@@ -33,7 +33,7 @@ class DocumentMatch:
 
     document: Document
     named: Sequence[Package]  #: its packages that have the name
-    #: all its packages; if the reference names an update, that update and the later packages
+    #: all its packages; if the reference names an update, that update and the later changes
     packages: Sequence[Package]
     is_whole: bool  #: whether the reference means the document and not just an update
     deliveries: Sequence[Delivery] = ()  #: those that a rule has selected
@@ -103,7 +103,7 @@ def _match_document(
     is_whole = is_named or not all(map(is_update, named))
     if not (named or is_whole):
         return None
-    scope = packages if is_whole else packages[packages.index(named[0]) :]
+    scope = packages if is_whole else list(filter(is_change, packages[packages.index(named[0]) :]))
     return DocumentMatch(document=document, named=named, packages=scope, is_whole=is_whole)
 
 
@@ -145,8 +145,12 @@ def select_deliveries(
         or documents.get_address(delivery).group in addressed
     }
     sources = chosen | {d.carried_by for d in candidates if d.id in chosen and d.carried_by}
+    firsts, replacements = dict[str, UUID](), set[UUID]()
     for delivery in candidates:  # a replacement comes after the delivery that it replaces
-        if delivery.redirect_of in sources:
+        first = firsts.setdefault(delivery.address, delivery.id)
+        # Later packages have followed the document to the office to which it was redirected.
+        if delivery.redirect_of in sources or (first != delivery.id and first in replacements):
+            replacements.add(delivery.id)
             chosen.add(delivery.id)
             sources.add(delivery.id)
     return [delivery for delivery in candidates if delivery.id in chosen]
@@ -177,8 +181,13 @@ def select_recipients(
     selected = []
     for match in matches:
         deliveries = list_changeable_deliveries(documents, match)
-        if addressed is not None:
-            deliveries = select_deliveries(documents, deliveries, addressed)
+        if addressed is not None:  # earlier packages show where an address was redirected to
+            scope = {delivery.id for delivery in deliveries}
+            earlier = documents.list_packages(match.document) if not match.is_whole else ()
+            known = documents.list_deliveries(earlier) or deliveries
+            deliveries = [
+                d for d in select_deliveries(documents, known, addressed) if d.id in scope
+            ]
         if deliveries:
             selected.append(replace(match, deliveries=deliveries))
     return selected

@@ -12,6 +12,7 @@ from axis.delivery.causes import (
     EXPIRED_PARKED_CAUSE,
     LINK_CAUSES,
     QUARANTINED_CAUSE,
+    QUEUE_CAUSES,
     LinkCause,
 )
 from axis.delivery.document import is_recall
@@ -23,7 +24,7 @@ from axis.delivery.routing import (
     resolve_delivery_address,
     route_delivery,
 )
-from axis.delivery.states import DeliveryEvent, DeliveryState
+from axis.delivery.states import OPEN_STATES, DeliveryEvent, DeliveryState
 from axis.delivery.status_rules import REGISTERED_STATUSES
 from axis.delivery.transitions import DeliveryTransition, apply_event
 from axis.delivery.values import Delivery
@@ -33,6 +34,10 @@ from axis.ledger.entry import EntrySealer
 
 #: The ledger's reason for a delivery that starts again because the wrong office had received it.
 MISDELIVERED_REASON: Final = "misdelivered"
+#: States of a delivery that starts again if it has gone to the wrong office.
+MISDELIVERED_STATES: Final = frozenset(
+    {DeliveryState.FETCHED, DeliveryState.CONFIRMED, DeliveryState.REFUSED, DeliveryState.EXPIRED}
+)
 #: Causes of parked deliveries for which the recipient is not responsible.
 _WITHHOLDING_CAUSES: Final = frozenset(
     {QUARANTINED_CAUSE, EARLIER_VERSION_CAUSE, "by-operator", LinkCause.WAITING, LinkCause.REFUSED}
@@ -53,6 +58,32 @@ def end_overdue_delivery(
         )
     reason = LinkCause.UNCONFIRMED.value if delivery.held_reason in LINK_CAUSES else "unconfirmed"
     return apply_event(delivery, DeliveryEvent.EXPIRE, sealer=sealer, now=now, reason=reason)
+
+
+def plan_rerouting(
+    delivery: Delivery,
+    directory: Directory,
+    sealer: EntrySealer,
+    now: datetime,
+    facts: RoutingFacts,
+) -> list[DeliveryTransition]:
+    """Return the transitions by which an unfinished delivery follows the directory.
+
+    An update that waits for an earlier package is released too, so pass it only when it is ready.
+    """
+    if delivery.state is DeliveryState.HELD:
+        return release_held_delivery(delivery, directory, sealer, now, facts)
+    route, cause = find_current_route(delivery, directory, now, facts), delivery.held_reason
+    if delivery.state in OPEN_STATES:
+        return reroute_delivery(delivery, route, directory, sealer, now)
+    if cause == LinkCause.REFUSED:  # the national axis has refused it, and its office has moved
+        is_ready = delivery.fetched_at is None and route.delivery.system_id != delivery.system_id
+    elif cause in QUEUE_CAUSES:  # its office no longer uses the queue
+        is_ready = not is_notified_through(delivery.system_id, route, directory)
+    else:
+        is_ready = cause == EARLIER_VERSION_CAUSE
+    is_parked = delivery.state is DeliveryState.PARKED
+    return release_delivery(route, sealer, now) if is_parked and is_ready else []
 
 
 def find_current_route(
@@ -157,7 +188,7 @@ def reroute_delivery(
     rerouted = route.delivery
     before = directory.get_system(delivery.system_id or "")
     may_confirm = before is not None and before.connected and before.state is not SystemState.CLOSED
-    if delivery.fetched_at is not None and may_confirm:
+    if delivery.state is DeliveryState.FETCHED and may_confirm:
         return []
     if route.held_reason is not None:
         if delivery.state is DeliveryState.FETCHED:
@@ -204,10 +235,11 @@ def separate_delivery(
 ) -> None:
     """Reopen a carried delivery whose address no longer leads to the office of its carrier.
 
-    This happens if a merger is revoked. The sender must still want the document delivered.
+    This happens if a merger is revoked. The sender must still want the package delivered.
     """
     is_available = delivery.package_id not in documents.purged
-    if is_available and documents.get_address(delivery).is_wanted:
+    address = documents.get_address(delivery)
+    if is_available and (address.is_wanted or address.removed_by == delivery.package_id):
         # A quarantine parks it before the scheduler can route it to its own office.
         is_parked = delivery.package_id in documents.quarantined
         target = to_delivery_route(route) if route and is_parked else None
@@ -240,12 +272,13 @@ def correct_misdelivery(
 ) -> None:
     """Start a delivery again for the right office, unless the sender has withdrawn it."""
     package = documents.packages[delivery.package_id]
-    if is_recall(package):  # it belongs to whoever holds the document
+    if is_recall(package) or documents.get_address(delivery).removed_by == package.id:
+        # A withdrawal belongs to whoever holds the document.
         asked = (r.delivery_id for r in documents.iter_requests() if r.package_id == package.id)
         is_wanted = all(
             (held.address, held.office_id) != (delivery.address, delivery.office_id)
             for held in map(documents.get_delivery, asked)
-            if held.id != delivery.id
+            if held.id != delivery.id and held.state is not DeliveryState.RECALLED
         )
     else:
         is_wanted = documents.get_address(delivery).is_wanted

@@ -7,25 +7,33 @@ still wants.
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Mapping, Sequence
+from collections.abc import Iterable, Mapping
 from dataclasses import dataclass, replace
 from datetime import datetime, timedelta
-from functools import cache
 from typing import Final
 from uuid import UUID
 
 from axis.delivery.admission.admit import AdmissionResult
+from axis.delivery.admission.routes import DeliveryRoute
 from axis.delivery.causes import LinkCause
 from axis.delivery.change_requests import request_change
 from axis.delivery.changes import add_recipient
-from axis.delivery.document import Document, is_change, is_recall, is_update
+from axis.delivery.decisions import list_decisions, record_decision
+from axis.delivery.document import (
+    WITHDRAWING_DECISIONS,
+    DecisionKind,
+    Document,
+    is_change,
+    is_recall,
+    is_update,
+)
 from axis.delivery.document_set import DocumentSet
 from axis.delivery.moves import repeat_requests, stop_returned_copies
-from axis.delivery.originals import list_awaiting_routes
+from axis.delivery.originals import add_current_updates, build_pending_route, list_awaiting_routes
 from axis.delivery.reconciliation import build_route_to_holder, ensure_delivery, reopen_delivery
 from axis.delivery.references import list_request_targets
 from axis.delivery.states import ENDED_STATES, DeliveryState
-from axis.delivery.status_rules import STOPPING_CHANGE_KINDS, ChangeOutcome, ChangeRequestRecord
+from axis.delivery.status_rules import ChangeOutcome, ChangeRequestRecord
 from axis.delivery.transitions import TIMESTAMP_STEP
 from axis.delivery.values import Delivery, Package
 from axis.delivery.versions import VersionChain, index_version_chains, list_current_packages
@@ -36,6 +44,7 @@ MAX_CLOCK_SKEW: Final = timedelta(minutes=1)
 #: The cause of a failed delivery whose package was submitted again but is no longer valid.
 REFUSED_AGAIN_REASON: Final = "resubmission-refused"
 
+_CANCELLING_DECISIONS: Final = {DecisionKind.ADD, DecisionKind.RESEND}
 _SETTLED_OUTCOMES: Final = {ChangeOutcome.STOPPED, ChangeOutcome.AGREED, ChangeOutcome.MOOT}
 
 
@@ -66,7 +75,8 @@ def apply_resubmissions(
     A package that no longer passes validation is refused if it would be delivered again.
     """
     refused = []
-    for resent in sorted(resubmissions, key=lambda item: item.package.decided_at):
+    resubmissions = sorted(resubmissions, key=lambda item: item.package.decided_at)
+    for resent in resubmissions:
         due = _list_due_deliveries(documents, resent)
         if resent.admission is None:
             for delivery in due:
@@ -76,18 +86,43 @@ def apply_resubmissions(
             continue
         opened = len(documents.changes.list_opened())
         routes = {str(r.address): r for r in (*resent.admission.routes, *resent.admission.unnamed)}
-        for delivery in sorted(due, key=lambda item: item.carried_by is not None):
-            documents.update_address(delivery, recalled_by=None)
-            if documents.is_missing(delivery):  # its carrier may just have been reopened
-                reopen_delivery(documents, delivery, routes.get(delivery.address), now)
-        _add_new_routes(documents, resent, resent.admission, now)
+        given = _reopen_deliveries(documents, resent, due, routes, now)
+        if document := documents.get_owner(resent.package.id):
+            given += _deliver_to_new_addresses(documents, document, resent, resent.admission, now)
+            if not resent.admission.from_peer:  # a peer's axis forwards the updates itself
+                add_current_updates(documents, document, given, now)
         if len(documents.changes.list_opened()) > opened:
             if resent.admission.is_national:
                 repeat_requests(documents, resent.package, resent.admission, now)
                 stop_returned_copies(documents, resent.package, now)
             documents.changes.restored.add(resent.package.id)
             now += TIMESTAMP_STEP  # mailboxes sort by time, and a document precedes its update
+    for resent in resubmissions:
+        if resent.admission is not None:
+            _renew_withdrawals(documents, resent, now)
     return refused
+
+
+def _reopen_deliveries(
+    documents: DocumentSet,
+    resent: Resubmission,
+    due: Iterable[Delivery],
+    routes: Mapping[str, DeliveryRoute],
+    now: datetime,
+) -> list[DeliveryRoute]:
+    """Start deliveries again, and return the routes of offices that updates have not addressed."""
+    package, given = resent.package, []
+    for delivery in sorted(due, key=lambda item: item.carried_by is not None):
+        route, is_missing = routes.get(delivery.address), documents.is_missing(delivery)
+        is_recalled = documents.get_address(delivery).recalled_by is not None
+        if is_recalled and documents.has_content(package):
+            record_decision(documents, delivery, DecisionKind.RESEND, package, resent.received_at)
+        if documents.has_content(package) and (is_recalled or delivery.redirect_of):
+            given.append(route or build_pending_route(delivery))
+        documents.cancel_withdrawals(delivery, resent.received_at)
+        if is_missing:  # its carrier may just have been reopened
+            reopen_delivery(documents, delivery, route, now)
+    return given
 
 
 def _list_due_deliveries(documents: DocumentSet, resent: Resubmission) -> list[Delivery]:
@@ -97,14 +132,15 @@ def _list_due_deliveries(documents: DocumentSet, resent: Resubmission) -> list[D
     submission is a retry unless the peer has routed the delivery again.
     """
     missing = list(filter(documents.is_missing, documents.list_deliveries([resent.package])))
-    chains = index_version_chains(documents, [resent.package.id]) if missing else {}
+    chains = index_version_chains(documents, missing)
     return [
         delivery
         for delivery in missing
         if resent.is_meant_for(delivery.address)
-        and not _is_covered(chains, documents.get_carrier(delivery))
+        and not _is_covered(documents, chains, documents.get_carrier(delivery))
         and _is_wanted(documents, delivery)
-        and not _was_given_back(documents, delivery)
+        and not documents.has_agreed_to_return(delivery)
+        and not _has_left(documents, resent.package, delivery.office_id)
         and resent.received_at > _get_failure_time(documents, documents.get_carrier(delivery))
         and (
             resent.routed_at is None
@@ -114,27 +150,37 @@ def _list_due_deliveries(documents: DocumentSet, resent: Resubmission) -> list[D
     ]
 
 
-def _is_covered(chains: Mapping[UUID, VersionChain], delivery: Delivery) -> bool:
-    return delivery.id in chains and chains[delivery.id].is_covered(delivery)
+def _is_covered(
+    documents: DocumentSet, chains: Mapping[UUID, VersionChain], delivery: Delivery
+) -> bool:
+    """Return whether an office has another copy. If that is being recalled, the recall stands."""
+    chain = chains.get(delivery.id)
+    return chain is not None and (
+        chain.is_covered(delivery)
+        or any(
+            documents.packages[other.package_id].digest
+            == documents.packages[delivery.package_id].digest
+            and documents.is_withdrawn(other)
+            and not documents.is_missing(other)
+            for other in chain
+        )
+    )
 
 
 def _is_wanted(documents: DocumentSet, delivery: Delivery) -> bool:
-    """Return whether an office has not been removed, or needs the package to learn of that."""
-    removed_by = documents.get_address(delivery).removed_by
-    if removed_by != delivery.package_id:
-        return removed_by is None or is_recall(documents.packages[delivery.package_id])
-    return delivery.state is not DeliveryState.RECALLED
+    """Return whether a resubmission may reach an address.
 
-
-def _was_given_back(documents: DocumentSet, delivery: Delivery) -> bool:
-    """Return whether an office has agreed to give a package back, and was not added again since."""
-    if _has_left(documents, documents.packages[delivery.package_id], delivery.office_id):
-        return True
-    agreed_at = documents.find_agreement_time(delivery)
-    added_by = documents.get_address(delivery).added_by
-    return agreed_at is not None and not (
-        added_by in documents.packages and documents.packages[added_by].decided_at > agreed_at
-    )
+    A version cancels a recall, but a removal stands. A withdrawal always reaches its addressees,
+    unless the sender has cancelled it.
+    """
+    address, package = documents.get_address(delivery), documents.packages[delivery.package_id]
+    if address.removed_by == package.id:
+        return delivery.state is not DeliveryState.RECALLED
+    if address.removed_by is not None and not is_recall(package):
+        return False
+    recall = documents.packages.get(address.recalled_by) if address.recalled_by else None
+    is_recalled = recall is not None and package.received_at <= recall.received_at
+    return not (is_recalled and is_update(package) and not documents.has_content(package))
 
 
 def _has_left(documents: DocumentSet, package: Package, office_id: str) -> bool:
@@ -157,52 +203,53 @@ def _get_failure_time(documents: DocumentSet, delivery: Delivery) -> datetime:
     return max(times)
 
 
-def _add_new_routes(
-    documents: DocumentSet, resent: Resubmission, admission: AdmissionResult, now: datetime
-) -> None:
-    """Deliver a package to addresses that it had no route to, such as new members of a group."""
-    package, document = resent.package, documents.get_owner(resent.package.id)
-    if document is None or _is_withdrawn_after(documents, document, resent.received_at):
-        return
+def _deliver_to_new_addresses(
+    documents: DocumentSet,
+    document: Document,
+    resent: Resubmission,
+    admission: AdmissionResult,
+    now: datetime,
+) -> list[DeliveryRoute]:
+    """Deliver a package to addresses that it had no route to, such as new members of a group.
+
+    Return the routes of those that become recipients of the document.
+    """
+    package, given = resent.package, list[DeliveryRoute]()
+    if _is_withdrawn_after(documents, document, resent.received_at):
+        return given
     addresses = [address for item in document.recipients.values() for address in item.addresses]
     known = {address.code for address in addresses}
     removed = {key for a in addresses if a.removed_by for key in (a.code, a.group) if key}
 
-    @cache
-    def list_needed(before: datetime) -> list[Package]:
-        current = list_current_packages(documents, document, before=before)
-        return [other for other in current if other.id not in documents.purged]
+    def is_wanted(route: DeliveryRoute) -> bool:
+        is_removed = not is_recall(package) and not removed.isdisjoint({route.address, route.group})
+        return not (is_removed or _has_left(documents, package, route.office_id))
 
     files = [p.id for p in documents.list_versions(document) if not is_change(p)]
+    # The national axis lists a package for each office, so this is that office's first copy.
+    is_file = package.id in files and not admission.is_national
     for route in admission.routes:
-        is_wanted = is_recall(package) or removed.isdisjoint({route.address, route.group})
-        is_wanted &= not _has_left(documents, package, route.office_id)
-        # The national axis lists a package for each office, so this is that office's first copy.
-        is_wanted |= admission.is_national
-        if not (is_wanted and _lacks_delivery(documents, resent, route.address)):
-            continue
-        if package.id not in files or admission.is_national:
-            ensure_delivery(documents, package, route, now, is_addressed=True)
-            continue
-        copies = filter(None, (documents.find_delivery_to(key, route.address) for key in files))
-        if all(map(documents.is_missing, copies)):
-            # A peer's axis forwards the updates itself.
-            updates = [] if admission.from_peer else list(filter(is_update, list_needed(now)))
-            ensure_delivery(documents, package, route, now, is_addressed=True)
-            for update in updates if not route.to_peer else ():
-                ensure_delivery(documents, update, route, now)
-    for route in admission.added if is_update(package) else ():
-        is_new = route.address not in known and route.group not in removed
-        is_new &= not _has_left(documents, package, route.office_id)
-        if is_new and resent.is_meant_for(route.address):
-            earlier = list_needed(package.received_at - TIMESTAMP_STEP)
-            needed = {other.id: other for other in (*earlier, package, *list_needed(now))}
-            add_recipient(documents, document, package, route, None, now)
-            for other in needed.values():
-                ensure_delivery(documents, other, route, now)
+        if _lacks_delivery(documents, resent, route.address):
+            copies = (documents.find_delivery_to(key, route.address) for key in files if is_file)
+            is_needed = all(map(documents.is_missing, filter(None, copies)))
+            if is_needed and (admission.is_national or is_wanted(route)):
+                ensure_delivery(documents, package, route, now, is_addressed=True)
+                given += [route] if is_file else []
+    added = [
+        r for r in admission.added if r.address not in known and resent.is_meant_for(r.address)
+    ]
+    if added := list(filter(is_wanted, added)):
+        earlier, current = (
+            list_current_packages(documents, document, before=before)
+            for before in (package.received_at - TIMESTAMP_STEP, now)
+        )
+        available = [p for p in (*earlier, *current) if p.id not in documents.purged]
+        for route in added:
+            add_recipient(documents, document, package, route, (*available, package), now)
     for route in list_awaiting_routes(document, admission.unnamed):
         if _lacks_delivery(documents, resent, route.address):
             ensure_delivery(documents, package, route, now)
+    return given
 
 
 def _lacks_delivery(documents: DocumentSet, resent: Resubmission, address: str) -> bool:
@@ -220,58 +267,94 @@ def _is_withdrawn_after(documents: DocumentSet, document: Document, at: datetime
     )
 
 
-def repeat_withdrawals(
-    documents: DocumentSet, resubmissions: Sequence[Resubmission], now: datetime
-) -> None:
-    """Apply resubmitted recalls and removals to documents that were resubmitted after them."""
-    resent = {item.package.id: item for item in resubmissions}
-    due: dict[tuple[UUID, UUID], ChangeRequestRecord] = {}
-    for request in documents.iter_requests():
-        change, document = resent.get(request.package_id), resent.get(request.target_package_id)
-        if change is None or change.admission is None or change is document:
-            continue
+def _renew_withdrawals(documents: DocumentSet, resent: Resubmission, now: datetime) -> None:
+    """Let a resubmitted recall or removal apply again where the sender had cancelled it."""
+    change, due = resent.package, dict[UUID, ChangeRequestRecord]()
+    requests = [
+        request
+        for request in documents.iter_requests()
+        if request.package_id == change.id and request.cancelled_at is not None
+        if request.cancelled_at <= resent.received_at
+        if resent.routed_at is None or resent.routed_at > request.asked_at  # else a peer's retry
+    ]
+    kinds = _list_decided_addresses(documents, change) if requests else {}
+    for request in requests:
         target = documents.get_delivery(request.delivery_id)
+        selected, address = [target], documents.get_address(target)
         if (
-            request.kind not in STOPPING_CHANGE_KINDS
-            or (target.state is DeliveryState.RECALLED and is_update(change.package))
-            or target.routed_at <= request.asked_at
-            or (change.routed_at is not None and change.routed_at <= request.asked_at)
-            or (document is not None and document.received_at > change.received_at)
+            kind := kinds.get(address.code)
+            if kinds
+            else _find_former_decision(documents, change, target)
         ):
-            continue
-        decision = "removed_by" if is_update(change.package) else "recalled_by"
-        if not _recalls_only_updates(documents, change.package, target):
-            documents.update_address(target, **{decision: change.package.id})
-        (target,) = list_request_targets(documents, [target], is_stopping=True)
-        due[request.package_id, target.id] = request
+            # Neither a regenerated file nor a later withdrawal is undone.
+            last = address.decisions[-1] if address.decisions else None
+            if last and last.package_id != change.id and last.kind not in _CANCELLING_DECISIONS:
+                continue
+            record_decision(documents, target, kind, change, resent.received_at)
+            selected = _list_withdrawable(documents, target, change)
+        is_whole = kind is not None or not is_update(documents.packages[target.package_id])
+        if not ((is_whole or is_update(change)) and documents.get_address(target).is_wanted):
+            for delivery in list_request_targets(documents, selected, is_stopping=True):
+                due.setdefault(delivery.id, request)
     # All targets are chosen first, because a carried delivery cannot be stopped after its carrier.
-    for (change_id, target_id), request in due.items():
-        target = documents.get_delivery(target_id)
+    for key, request in due.items():
+        target = documents.get_delivery(key)
+        agreed = [
+            r for r in documents.list_withdrawals(target) if r.outcome is ChangeOutcome.AGREED
+        ]
+        if agreed and documents.is_given_back(target):
+            documents.put_request(replace(agreed[-1], cancelled_at=None))
+            continue
         repeated = request_change(
             documents,
-            target.id,
+            key,
             kind=request.kind,
-            by_package=request.package_id,
+            by_package=change.id,
             now=now,
             office_id=request.office_id,
         )
         if repeated.outcome is ChangeOutcome.PENDING:
-            _deliver_request(documents, resent[change_id].package, repeated, target, now)
+            _deliver_request(documents, change, repeated, target, now)
 
 
-def _recalls_only_updates(documents: DocumentSet, change: Package, target: Delivery) -> bool:
-    """Return whether a recall leaves the earlier packages of a document with an office."""
+def _list_decided_addresses(documents: DocumentSet, change: Package) -> dict[str, DecisionKind]:
+    """Return, by address, how a change has withdrawn a whole document."""
+    return {
+        address.code: decision.kind
+        for document in documents.documents.values()
+        for recipient in document.recipients.values()
+        for address in recipient.addresses
+        for decision in list_decisions(documents, address)
+        if decision.package_id == change.id and decision.kind in WITHDRAWING_DECISIONS
+    }
+
+
+def _list_withdrawable(documents: DocumentSet, target: Delivery, change: Package) -> list[Delivery]:
+    """Return the deliveries of a document to an address, which a change can withdraw."""
     document = documents.get_owner(target.package_id)
-    if document is None or is_update(change):
-        return False
-    copies = (
-        documents.find_delivery_to(p.id, target.address) for p in documents.list_packages(document)
+    packages = documents.list_packages(document) if document else []
+    sent = (
+        documents.find_delivery_to(package.id, target.address)
+        for package in packages
+        if package.id != change.id and not is_recall(package)
     )
-    first = next(filter(None, copies), target)
-    requests = documents.list_requests_about(first)
-    return is_update(documents.packages[target.package_id]) and all(
-        r.package_id != change.id for r in requests
-    )
+    return list(filter(None, sent))
+
+
+def _find_former_decision(
+    documents: DocumentSet, change: Package, target: Delivery
+) -> DecisionKind | None:
+    """Return what a withdrawal that an earlier release recorded has decided about an address.
+
+    The result is None for the recall of an update.
+    """
+    if is_update(change):
+        return DecisionKind.REMOVE
+    first = _list_withdrawable(documents, target, change)[:1]
+    first = [d for d in first if not is_update(documents.packages[d.package_id])]
+    requests = (request for d in first for request in documents.list_withdrawals(d))
+    is_whole = any(request.package_id == change.id for request in requests)
+    return DecisionKind.RECALL if is_whole else None
 
 
 def _deliver_request(
@@ -290,7 +373,8 @@ def _deliver_request(
         delivery = documents.get_carrier(own[0])
     else:
         delivery = ensure_delivery(documents, change, build_route_to_holder(target), now)
-    if delivery.state in {DeliveryState.CONFIRMED, DeliveryState.RECALLED}:
+    if delivery.state is DeliveryState.CONFIRMED or documents.is_missing(delivery):
+        documents.cancel_withdrawals(delivery, now)
         reopen_delivery(documents, delivery, build_route_to_holder(delivery), now)
     documents.put_request(replace(request, office_id=delivery.office_id))
     documents.changes.restored.add(change.id)

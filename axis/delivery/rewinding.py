@@ -15,7 +15,7 @@ from axis.delivery.document import Document, Recipient, RecipientAddress
 from axis.delivery.document_set import DocumentSet
 from axis.delivery.document_state import has_arrived
 from axis.delivery.states import DeliveryState
-from axis.delivery.status_rules import REFUSED_STATUS, ChangeOutcome
+from axis.delivery.status_rules import REFUSED_STATUS, ChangeOutcome, ChangeRequestRecord
 from axis.delivery.values import Delivery
 
 #: Returns the ids of an office and of all its successors.
@@ -87,10 +87,10 @@ def rewind_documents(documents: DocumentSet, times: StatusTimes, as_of: datetime
     """
     past = DocumentSet()
     past.packages = {key: p for key, p in documents.packages.items() if p.decided_at <= as_of}
-    past.with_attachments = documents.with_attachments
+    past.contents = documents.contents
     later = documents.packages.keys() - past.packages.keys()
     for document in documents.documents.values():
-        past.load_document(_rewind_document(document, later) if later else document)
+        past.load_document(_rewind_document(document, later, as_of))
     for current in documents.list_deliveries(past.packages.values()):
         if delivery := _rewind_delivery(documents, current, times, as_of):
             past.load_deliveries([delivery])
@@ -99,17 +99,30 @@ def rewind_documents(documents: DocumentSet, times: StatusTimes, as_of: datetime
                     if status.code == REFUSED_STATUS and status.at <= as_of:
                         past.refused_at[delivery.id] = status.at
     past.load_requests(
-        replace(request, outcome=ChangeOutcome.PENDING, answered_at=None, answer_package_id=None)
-        if request.answered_at and request.answered_at > as_of
-        else request
+        _rewind_request(request, as_of)
         for request in documents.iter_requests()
         if request.asked_at <= as_of
     )
     return past
 
 
-def _rewind_document(document: Document, later: Collection[UUID]) -> Document:
+def _rewind_request(request: ChangeRequestRecord, as_of: datetime) -> ChangeRequestRecord:
+    if request.cancelled_at and request.cancelled_at > as_of:
+        request = replace(request, cancelled_at=None)
+    if request.answered_at and request.answered_at > as_of:
+        unanswered = replace(request, answered_at=None, answer_package_id=None)
+        return replace(unanswered, outcome=ChangeOutcome.PENDING)
+    return request
+
+
+def _rewind_document(document: Document, later: Collection[UUID], as_of: datetime) -> Document:
     def rewind(address: RecipientAddress) -> RecipientAddress:
+        if decisions := address.decisions:
+            return address.replay(
+                d for d in decisions if d.at <= as_of and d.package_id not in later
+            )
+        if not later:
+            return address
         undone = {name: None for name in _DECISIONS if getattr(address, name) in later}
         return structs.replace(address, **undone)
 

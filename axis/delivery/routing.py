@@ -29,7 +29,7 @@ class RoutingFacts:
 
     document_type: str | None = None  #: may decide between the successors of a divided office
     subunits: Mapping[str, str] = field(default_factory=dict)  #: by address; takes precedence
-    #: for a change: the offices that it asks, and whether each has fetched the changed document
+    #: for a change: the offices that it asks, and whether each has fetched the document itself
     asked: Mapping[str, bool] = field(default_factory=dict)
 
 

@@ -168,14 +168,8 @@ class ChangeRequestRecord:
     asked_at: datetime
     answered_at: datetime | None = None
     answer_package_id: UUID | None = None
-
-    def is_answered_with(self, other: ChangeRequestRecord) -> bool:
-        """Return whether one answer settles both requests, if they concern the same document.
-
-        This is the case if both recall the document, or if both come from the same package.
-        """
-        both_stop = self.kind in STOPPING_CHANGE_KINDS and other.kind in STOPPING_CHANGE_KINDS
-        return both_stop or self.package_id == other.package_id
+    #: for a withdrawal, when the sender decided that the office shall have the package after all
+    cancelled_at: datetime | None = None
 
 
 def evaluate_status(

@@ -15,10 +15,17 @@ from datetime import datetime
 from typing import Final
 from uuid import UUID
 
-from axis.delivery.admission.admit import VXP_LINK_DOOR
 from axis.delivery.answers import apply_answer, match_answer
+from axis.delivery.causes import VXP_LINK_DOOR
 from axis.delivery.change_requests import RequestedChange, request_change, route_requests
-from axis.delivery.document import is_change, is_real_document_number, is_recall, is_update
+from axis.delivery.decisions import record_decision
+from axis.delivery.document import (
+    DecisionKind,
+    is_change,
+    is_real_document_number,
+    is_recall,
+    is_update,
+)
 from axis.delivery.document_set import DocumentSet
 from axis.delivery.link_outcomes import confirm_by_status
 from axis.delivery.references import (
@@ -68,6 +75,7 @@ class StatusMatch:
     document_id: str  #: the DocumentId under which the status is stored
     request: ChangeRequestRecord | None = None  #: for 15 and 16, the request that is answered
     recalled: Sequence[Delivery] = ()  #: for 13, the deliveries to take back
+    is_whole: bool = True  #: for 13, whether it names the document and not just an update
     #: further deliveries of the document that the status advances
     further: Sequence[Delivery] = ()
 
@@ -167,8 +175,8 @@ def apply_status(
         apply_answer(documents, match.request, package, submission.senders, now)
     take_backs = _list_take_backs(documents, match)
     answering = route_requests(submission, take_backs).answering_offices if take_backs else {}
-    for recalled in match.recalled:
-        documents.withdraw_address(recalled, package, "recalled_by")
+    for recalled in match.recalled if match.is_whole else ():
+        record_decision(documents, recalled, DecisionKind.RECALL, package)
     for kind, target in take_backs:
         office_id = answering.get(target.office_id)
         request_change(
@@ -397,6 +405,7 @@ class _StatusMatcher:
             effect=StatusEffect.ADVANCE,
             document_id=self._get_name(recalled[-1]),
             recalled=recalled,
+            is_whole=narrowed[0].is_whole,
         )
 
     def _get_name(self, delivery: Delivery) -> str:

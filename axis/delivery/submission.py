@@ -6,7 +6,8 @@ from collections.abc import Iterable, Sequence
 from dataclasses import dataclass, field
 from datetime import datetime
 
-from axis.delivery.admission.admit import VXP_LINK_DOOR, AdmissionResult
+from axis.delivery.admission.admit import AdmissionResult
+from axis.delivery.causes import VXP_LINK_DOOR
 from axis.delivery.document import is_change
 from axis.delivery.references import AddressedOffices
 from axis.delivery.values import Package

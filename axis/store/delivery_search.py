@@ -346,7 +346,7 @@ def build_open_failure_conditions(
     )
     scope = LoadScope(offices=offices, addresses=addresses, is_locked=False)
     load_document_set(connection, documents, {delivery.package_id for delivery in failed}, scope)
-    chains = index_version_chains(documents, documents.packages)
+    chains = index_version_chains(documents, failed)
     covered = [
         d.id for d in failed if d.id in chains and chains[d.id].is_covered(d, or_will_be=True)
     ]
@@ -369,7 +369,7 @@ def build_failure_conditions(chosen: DeliveryFilter) -> list[list[sa.ColumnEleme
         request.target_package_id == c.package_id,
         request.delivery_id == c.id,
         request.kind.in_(sorted(kind.value for kind in STOPPING_CHANGE_KINDS)),
-        request.asked_at >= c.routed_at,
+        request.cancelled_at.is_(None),
     )
     shared = [*_build_shared_conditions(chosen), ~is_withdrawn]
     if scope.ended_after is not None:

@@ -12,10 +12,18 @@ import msgspec
 import sqlalchemy as sa
 
 from axis.delivery.change_set import DeliveryChanges
-from axis.delivery.document import Document, Recipient, RecipientAddress, is_update
+from axis.delivery.document import (
+    Document,
+    Recipient,
+    RecipientAddress,
+    is_change,
+    is_recall,
+    is_update,
+)
 from axis.delivery.document_set import DocumentSet
-from axis.delivery.status_rules import REFUSED_STATUS
+from axis.delivery.status_rules import REFUSED_STATUS, ChangeKind
 from axis.delivery.values import Delivery
+from axis.envelope.values import BusinessType
 from axis.store.attachments import filter_quarantined_packages
 from axis.store.bulk import InsertBatch, build_upsert, insert_batches, insert_rows, prefer_indexes
 from axis.store.deliveries import row_to_delivery
@@ -73,7 +81,7 @@ class LoadDepth(IntEnum):
     """How much of a document an event needs. Each level includes the previous ones."""
 
     DELIVERIES = 1  #: packages and deliveries; the documents themselves are not locked
-    RECIPIENTS = 2  #: recipients, change requests, and which updates have attachments
+    RECIPIENTS = 2  #: recipients, change requests, and the digests of attachments
     HISTORY = 3  #: which packages were purged or quarantined, and when offices refused them
 
 
@@ -106,11 +114,22 @@ def load_document_set(
             connection.execute(_LOCK_DOCUMENTS, {"ids": list(wanted)})
     found = _select_documents(connection, wanted)
     wanted.update(*(d.package_ids + d.change_ids for d in found.values()), found)
+    is_event = scope.depth >= LoadDepth.HISTORY and scope.is_locked
     documents.packages |= find_packages(connection, wanted)
+    # A replacement has a place in the order of two documents, so an event needs both.
+    replacements = {
+        key
+        for key, package in documents.packages.items()
+        if package.business_type == BusinessType.REPLACE and key not in ids
+    }
+    if is_event and replacements:
+        load_document_set(connection, documents, {*ids, *replacements}, scope)
+        return
     for document in found.values():
         if document.id in documents.packages:
             document.package_ids.insert(0, document.id)
         documents.load_document(document)
+    documents.loaded_addresses = None if scope.offices is None else scope.addresses
     package_ids = list(documents.packages)
     deliveries = _select_deliveries(connection, package_ids, scope)
     if is_deep:
@@ -118,11 +137,15 @@ def load_document_set(
         offices = scope.offices and scope.offices | {d.office_id for d in deliveries}
         _load_recipients(connection, found, offices)
         _load_deciding_packages(connection, documents)
-        if updates := [key for key in package_ids if is_update(documents.packages[key])]:
-            documents.with_attachments |= find_attachment_digests(connection, updates).keys()
+        take_backs = {
+            r.package_id for r in documents.iter_requests() if r.kind is ChangeKind.TAKE_BACK
+        }
+        if scope.is_locked and (take_backs := take_backs.difference(package_ids)):
+            deliveries += _select_deliveries(connection, take_backs, scope)
+        _load_contents(connection, documents, is_event=is_event)
     documents.load_deliveries(sorted(deliveries, key=lambda delivery: delivery.position))
     if scope.depth >= LoadDepth.HISTORY:
-        _load_history(connection, documents, package_ids)
+        load_history(connection, documents)
 
 
 def find_owner_ids(connection: sa.Connection, package_ids: Collection[UUID]) -> dict[UUID, UUID]:
@@ -228,12 +251,26 @@ def _load_deciding_packages(connection: sa.Connection, documents: DocumentSet) -
         documents.packages |= find_packages(connection, ids)
 
 
-def _load_history(
-    connection: sa.Connection, documents: DocumentSet, package_ids: Collection[UUID]
-) -> None:
+def _load_contents(connection: sa.Connection, documents: DocumentSet, *, is_event: bool) -> None:
+    """Load the attachments' digests of the updates, and of files that have or may get a copy."""
+    ids = [key for key, package in documents.packages.items() if is_update(package)]
+    for document in documents.documents.values():
+        files = [key for key in document.package_ids if not is_change(documents.packages[key])]
+        ids += files if len(files) > 1 or is_event else ()
+    if ids:
+        documents.contents |= find_attachment_digests(connection, ids)
+
+
+def load_history(connection: sa.Connection, documents: DocumentSet) -> None:
+    """Load what :attr:`LoadDepth.HISTORY` adds to the other levels."""
+    package_ids, c = list(documents.packages), DOCUMENT_LINK.c
     documents.purged |= filter_purged_packages(connection, package_ids)
     documents.quarantined |= filter_quarantined_packages(connection, package_ids)
     load_refusal_times(connection, documents, package_ids)
+    if recalls := [key for key in package_ids if is_recall(documents.packages[key])]:
+        query = sa.select(c.package_id).where(c.package_id.in_(recalls)).group_by(c.package_id)
+        documents.shared_changes.update(connection.scalars(query.having(sa.func.count() > 1)))
+    documents.has_history = True
 
 
 def load_refusal_times(

@@ -9,8 +9,8 @@ from uuid import UUID
 
 import sqlalchemy as sa
 
+from axis.delivery.rerouting import MISDELIVERED_STATES
 from axis.delivery.routing import RoutingFacts
-from axis.delivery.states import DeliveryState
 from axis.delivery.values import Delivery
 from axis.store.deliveries import row_to_delivery
 from axis.store.documents import decode_addresses, find_owner_ids
@@ -41,8 +41,11 @@ def load_routing_facts(
     for key, addresses in connection.execute(recipients):
         subunits[key] |= {a.code: a.subunit for a in decode_addresses(addresses) if a.subunit}
     request, asked = CHANGE_REQUEST.c, defaultdict[UUID, dict[str, bool]](dict)
+    own_copies = sa.func.count(DELIVERY.c.fetched_at).filter(
+        DELIVERY.c.office_id == request.office_id
+    )
     requests = (
-        sa.select(request.package_id, request.office_id, sa.func.count(DELIVERY.c.fetched_at))
+        sa.select(request.package_id, request.office_id, own_copies)
         .join(DELIVERY, DELIVERY.c.id == request.delivery_id)
         .where(request.package_id.in_(ids))
         .group_by(request.package_id, request.office_id)
@@ -62,7 +65,7 @@ def load_routing_facts(
 def list_deliveries_under_revoked_changes(
     connection: sa.Connection, *, revoked_after: datetime, routed_after: datetime
 ) -> list[Delivery]:
-    """Return the fetched deliveries whose routes a recently revoked change may have determined."""
+    """Return the fetched or failed deliveries that a recently revoked change may have routed."""
     change = DIRECTORY_CHANGE.c
     query = sa.select(change.version).where(
         change.kind == "revoke", change.recorded_at > revoked_after
@@ -86,8 +89,9 @@ def list_deliveries_under_revoked_changes(
     c = DELIVERY.c
     deliveries = sa.select(DELIVERY).where(
         c.routed_at > routed_after,
-        c.fetched_at >= min(recorded_at for _, recorded_at in retired),
+        sa.func.coalesce(c.ended_at, c.fetched_at)
+        >= min(recorded_at for _, recorded_at in retired),
         build_membership_filter(c.office_id, {office_id for office_id, _ in retired}),
-        c.state.in_((DeliveryState.FETCHED.value, DeliveryState.CONFIRMED.value)),
+        c.state.in_(sorted(state.value for state in MISDELIVERED_STATES)),
     )
     return [row_to_delivery(row) for row in connection.execute(deliveries.order_by(c.routed_at))]

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections import Counter
 from collections.abc import Collection, Iterator
 from contextlib import contextmanager
 from dataclasses import replace
@@ -10,12 +11,14 @@ from hashlib import sha256
 from typing import Any
 from uuid import UUID
 
+from msgspec import structs
+
 from axis.broker.notices import IntakeNotice
 from axis.delivery.change_set import DeliveryChanges
-from axis.delivery.change_targets import list_referenced_documents
-from axis.delivery.changes import apply_change, plan_change
+from axis.delivery.change_targets import list_changed_names
 from axis.delivery.document import Document, RecipientAddress
 from axis.delivery.document_set import DocumentSet
+from axis.delivery.events import PackageResubmissions, process_event
 from axis.delivery.ids import derive_delivery_id, derive_package_id
 from axis.delivery.operator_actions import (
     ActionContext,
@@ -23,31 +26,26 @@ from axis.delivery.operator_actions import (
     OperatorAction,
     redirect_delivery,
 )
-from axis.delivery.originals import apply_original, find_stub
-from axis.delivery.reconciliation import reconcile
+from axis.delivery.planner import plan_deliveries
 from axis.delivery.rerouting import find_current_route, reroute_delivery
-from axis.delivery.resubmission import Resubmission, apply_resubmissions, repeat_withdrawals
+from axis.delivery.resubmission import Resubmission
 from axis.delivery.routing import NO_ROUTING_FACTS
 from axis.delivery.states import OPEN_STATES, DeliveryEvent
 from axis.delivery.status_rules import ChangeRequestRecord
 from axis.delivery.statuses import (
     StatusMatch,
-    apply_status,
     list_status_references,
     match_status,
-    route_status,
 )
 from axis.delivery.transitions import apply_event
 from axis.delivery.values import Delivery, Package
-from axis.delivery.versions import order_versions
 from axis.envelope.limits import PackageLimits
 from axis.envelope.values import Envelope
 from axis.errors import AxisError
 from axis.ledger.entry import SealedLedgerEntry
 from axis.ledger.events import LedgerEvent
-from axis.services.packages.records import build_accepted_records
+from axis.services.packages.records import build_arrival
 from axis.services.packages.validation import ReferenceData, ValidatedPackage, validate_package
-from axis.store.recording import PackageRecords
 from axis.trust.inspection.inspect import PackageInspection
 from tests.delivery.builders import (
     NOW,
@@ -84,6 +82,7 @@ class Exchange:
         self.requests: dict[tuple[UUID, UUID], ChangeRequestRecord] = {}
         self.entries: dict[UUID, SealedLedgerEntry] = {}
         self.purged: set[UUID] = set()
+        self.contents: dict[UUID, str] = {}
         self.changes = DeliveryChanges()  #: of the last event
         self.match: StatusMatch | None = None  #: of the last status
 
@@ -94,16 +93,21 @@ class Exchange:
         digest = digest or sha256(b"%d" % len(self.packages)).digest()
         self.now += timedelta(hours=1)
         validated, documents = self._validate(envelope, digest, **notice), self.load()
-        apply = self._apply_status if envelope.is_status else self._apply_original
-        records = (self._apply_change if envelope.is_change else apply)(documents, validated)
+        if envelope.is_status:
+            self._look_up(
+                documents, [reference.name for reference in list_status_references(envelope)]
+            )
+            self.match = match_status(documents, validated.to_submission(), envelope)
+        else:
+            self._look_up(documents, list_changed_names(envelope))
+        records, entries = process_event(documents, build_arrival(validated, SEALER), self.now)
+        documents.changes.entries[:0] = entries
         package = records.package
         self.packages[package.id], self.envelopes[package.id] = package, envelope
+        self.contents |= documents.contents
         self.deliveries |= {delivery.id: delivery for delivery in records.deliveries}
         self.entries |= {entry.entry_id: entry for entry in records.entries}
-        routes = validated.admission.routes
-        self._save(
-            documents, {derive_delivery_id(package.id, r.address) for r in routes if r.served}
-        )
+        self._save(documents)
         return package
 
     def resend(self, *packages: Package, is_valid: bool = True, **fields: Any) -> list[Package]:
@@ -117,8 +121,7 @@ class Exchange:
                 )
                 for index, package in enumerate(packages)
             ]
-            refusals = apply_resubmissions(documents, resent, self.now)
-            repeat_withdrawals(documents, resent, self.now + timedelta(microseconds=len(resent)))
+            refusals = process_event(documents, PackageResubmissions(resent), self.now)
         return [item.package for item in refusals]
 
     def advance(self, package: Package, addresses: str, *events: str) -> None:
@@ -160,10 +163,11 @@ class Exchange:
 
     @contextmanager
     def event(self) -> Iterator[DocumentSet]:
-        """Load all documents, and afterwards reconcile and save them."""
+        """Load all documents, and afterwards plan and save the consequences."""
         self.now += timedelta(hours=1)
         documents = self.load()
         yield documents
+        plan_deliveries(documents, self.now)
         self._save(documents)
 
     # --- results ---
@@ -198,8 +202,11 @@ class Exchange:
         return document
 
     def addresses(self, package: Package) -> dict[str, list[RecipientAddress]]:
-        """Return the addresses of each recipient of a package's document."""
-        return {key: list(item.addresses) for key, item in self.owner(package).recipients.items()}
+        """Return the addresses of each recipient, with only the result of the decisions."""
+        return {
+            key: [structs.replace(address, decisions=()) for address in item.addresses]
+            for key, item in self.owner(package).recipients.items()
+        }
 
     def stubs(self) -> list[str]:
         return [document.name for document in self.documents.values() if document.is_stub]
@@ -215,12 +222,15 @@ class Exchange:
             documents.load_document(_copy_document(document))
         for package in self.packages.values():
             documents.load_package(package, self._list_deliveries(package))
-            if self.envelopes[package.id].attachments:
-                documents.with_attachments.add(package.id)
             if package.status_code == "02":
                 documents.refused_at[package.about_delivery_id] = package.received_at
         documents.load_requests(self.requests.values())
         documents.purged |= self.purged
+        documents.contents |= self.contents
+        links = Counter(
+            key for d in self.documents.values() for key in d.change_ids + d.package_ids[1:]
+        )
+        documents.shared_changes = {key for key, count in links.items() if count > 1}
         return documents
 
     def _list_deliveries(self, package: Package) -> list[Delivery]:
@@ -259,41 +269,7 @@ class Exchange:
             if ids := [p.id for p in papers if name in {p.document_id, p.sign, str(p.id)}]:
                 documents.references[name] = ids
 
-    def _apply_original(self, documents: DocumentSet, valid: ValidatedPackage) -> PackageRecords:
-        records = build_accepted_records(valid, valid.admission, SEALER, now=self.now)
-        new, package, submission = records.document, records.package, valid.to_submission()
-        stub = find_stub(documents, new, package, submission)
-        apply_original(
-            documents, new, package, records.deliveries, submission, stub=stub, now=self.now
-        )
-        return records
-
-    def _apply_change(self, documents: DocumentSet, valid: ValidatedPackage) -> PackageRecords:
-        submission, envelope = valid.to_submission(), valid.admission.envelope
-        self._look_up(documents, list_referenced_documents(envelope))
-        plan = plan_change(documents, submission, envelope)
-        admission = replace(valid.admission, routes=plan.routes)
-        records = build_accepted_records(valid, admission, SEALER, now=self.now)
-        documents.load_package(records.package, records.deliveries)
-        apply_change(documents, plan, submission, records.document, self.now)
-        return records
-
-    def _apply_status(self, documents: DocumentSet, valid: ValidatedPackage) -> PackageRecords:
-        submission, status = valid.to_submission(), valid.admission.envelope
-        self._look_up(documents, [reference.name for reference in list_status_references(status)])
-        match = self.match = match_status(documents, submission, status)
-        admission = route_status(documents, submission, match).admission
-        about = match.delivery if match else None
-        records = build_accepted_records(valid, admission, SEALER, about=about, now=self.now)
-        if match is not None:
-            package, entry_id = records.package, records.entries[-1].entry_id
-            documents.load_package(package)
-            apply_status(documents, match, submission, package, entry_id=entry_id, now=self.now)
-        return records
-
-    def _save(self, documents: DocumentSet, indirect: Collection[UUID] = ()) -> None:
-        reconcile(documents, self.now, indirect=indirect)
-        order_versions(documents, self.now)
+    def _save(self, documents: DocumentSet) -> None:
         changes = self.changes = documents.changes
         self.documents |= {key: _copy_document(d) for key, d in changes.new_documents.items()}
         for key, stub in changes.filled_stubs.items():

@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+from dataclasses import replace
+
 import pytest
 
 from axis.delivery.adoption import adopt_change
@@ -29,9 +31,16 @@ def test_adoption_gives_the_same_documents_as_the_rules(exchange, change) -> Non
     for envelope in (document("A B"), document("A B"), document("A", number=2)):
         exchange.deliver(envelope)
     package = exchange.send(change)
-    expected = dict(exchange.documents)
+
+    def describe():
+        return {
+            key: (replace(item, recipients={}), exchange.addresses(exchange.packages[key]))
+            for key, item in exchange.documents.items()
+        }
+
+    expected = describe()
     adopt(exchange, {package.id: "doc-1"})
-    assert exchange.documents == expected
+    assert describe() == expected
 
 
 def test_a_later_resubmission_or_addition_cancels_a_withdrawal(exchange) -> None:

@@ -84,7 +84,7 @@ def test_a_recall_cannot_be_recalled(exchange) -> None:
     original = exchange.deliver(document())
     exchange.send(recall(name="doc-1"))
     assert exchange.targets(exchange.send(recall())) == {original}
-    with refused("change.not-sender"):
+    with refused("change.of-recall"):
         exchange.send(recall(of="doc-91"))
 
 

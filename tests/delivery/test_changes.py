@@ -91,7 +91,7 @@ def test_the_successor_answers_a_recall_for_a_merged_office(exchange, address) -
     exchange.reorganise(closed={"B": "A"})
     change = exchange.send(recall(address))
     assert [request.office_id for request in exchange.list_requests(change)] == ["a"]
-    assert exchange.states(change) == {address: "routed"}
+    assert exchange.states(change) == {"B": "redirected", address: "routed"}
 
 
 def test_a_recall_follows_redirections(exchange) -> None:
@@ -182,11 +182,11 @@ def test_a_group_member_that_has_the_document_is_asked_and_not_added(exchange) -
     assert exchange.addresses(original)["a"] == [RecipientAddress("A")]
 
 
-def test_an_office_is_not_added_again_under_the_code_of_its_predecessor(exchange) -> None:
+def test_an_office_that_is_added_under_a_second_code_gets_no_second_copy(exchange) -> None:
     exchange.reorganise(closed={"B": "A"})
     original = exchange.send(document("A"))
     exchange.send(update("A", add="B"))
-    assert exchange.states(original) == {"A": "routed"}
+    assert (exchange.states(original)["A"], exchange.carriers(original)) == ("routed", {"B": "A"})
 
 
 def test_an_added_office_gets_the_latest_version(exchange) -> None:

@@ -83,7 +83,8 @@ def test_changes_of_an_unknown_document_share_one_stub(exchange) -> None:
     first, second = exchange.send(recall("all")), exchange.send(recall("C", number=90))
     (stub,) = (d for d in exchange.documents.values() if d.is_stub)
     assert (stub.name, stub.sender_office, stub.change_ids) == ("doc-1", "s", [first.id, second.id])
-    assert stub.recipients["a"].addresses == (RecipientAddress("A", "all", recalled_by=first.id),)
+    (address,) = stub.recipients["a"].addresses
+    assert (address.code, address.group, address.recalled_by) == ("A", "all", first.id)
     exchange.send(recall(of="x" * 300))
     assert exchange.stubs() == ["doc-1", "x" * MAX_NAME_LENGTH]
 

@@ -269,7 +269,7 @@ def test_the_later_of_a_resubmitted_document_and_its_recall_wins(exchange) -> No
     original, change = exchange.send(document("A B")), exchange.send(recall("A B"))
     exchange.resend(change, original)
     assert exchange.states(original) == dict.fromkeys("AB", "routed")
-    exchange.resend(original, change, received_at=exchange.now)
+    exchange.resend(original, change, received_at=exchange.now + INSTANT)
     assert exchange.states(original) == dict.fromkeys("AB", "recalled")
 
 
@@ -285,7 +285,7 @@ def test_a_resubmitted_removal_reaches_an_office_that_has_the_document_again(exc
     exchange.send(update(number=94, add="B"))
     exchange.advance(original, "B", "fetch")
     exchange.resend(removal)
-    assert exchange.asked(removal)["B"] == "removal pending"
+    assert exchange.asked(removal, original)["B"] == "removal pending"
     assert exchange.states(removal) == dict.fromkeys("AB", "routed")
     assert exchange.last_entry(removal, "B")["facts"] == {"receiver": "holder"}
     assert exchange.addresses(original)["b"][0].removed_by == removal.id
@@ -329,7 +329,7 @@ def test_a_resubmitted_recall_goes_to_the_successor_that_must_answer(exchange) -
     exchange.resend(change)
     (request,) = exchange.list_requests(change)
     assert (request.office_id, request.outcome) == ("a", "pending")
-    assert (exchange.states(change), exchange.get(change).system_id) == ({"A": "routed"}, "sys-a")
+    assert (exchange.get(change).state, exchange.get(change).system_id) == ("routed", "sys-a")
 
 
 def test_a_resubmitted_recall_follows_its_address_to_the_next_office(exchange) -> None:

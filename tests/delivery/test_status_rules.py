@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-from dataclasses import replace
 from uuid import UUID
 
 import pytest
@@ -163,24 +162,6 @@ def test_a_recall_stops_what_nobody_has_and_asks_who_has_it(
 )
 def test_an_update_stops_nothing(state: DeliveryState, expected: ChangeOutcome) -> None:
     assert get_initial_outcome(ChangeKind.UPDATE, state, None) is expected
-
-
-@pytest.mark.parametrize(
-    ("one", "other", "same"),
-    [
-        (ChangeKind.RECALL, ChangeKind.TAKE_BACK, True),
-        (ChangeKind.REMOVAL, ChangeKind.RECALL, True),
-        (ChangeKind.UPDATE, ChangeKind.RECALL, False),
-        (ChangeKind.UPDATE, ChangeKind.REPLACE, False),
-    ],
-)
-def test_one_answer_answers_all_that_asks_for_the_document_back(
-    one: ChangeKind, other: ChangeKind, same: bool
-) -> None:
-    first = replace(request("pending", 1), kind=one)
-    second = replace(request("pending", 2), kind=other)
-    assert first.is_answered_with(second) is same
-    assert first.is_answered_with(replace(second, package_id=first.package_id))
 
 
 def test_every_final_state_has_an_outcome() -> None:

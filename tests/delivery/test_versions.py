@@ -8,8 +8,11 @@ from datetime import timedelta
 
 import pytest
 
+from axis.delivery.document_state import derive_document_state
 from axis.delivery.forwarding import list_blocked_deliveries
+from axis.delivery.invariants import find_violations
 from axis.delivery.lanes import PriorityLane
+from axis.delivery.mailboxes import list_mailbox
 from axis.delivery.states import DeliveryEvent
 from axis.delivery.transitions import apply_event
 from axis.delivery.versions import index_version_chains
@@ -22,6 +25,7 @@ from tests.delivery.builders import (
     build_group,
     document,
     recall,
+    refer,
     replacement,
     status,
     update,
@@ -45,7 +49,7 @@ def act(exchange, package, event, address="A", reason=None):
 def release_waiting(exchange):
     """Do what the scheduler does for the updates that need not wait any longer."""
     documents = exchange.load()
-    chains = index_version_chains(documents, documents.packages)
+    chains = index_version_chains(documents, exchange.deliveries.values())
     for key, delivery in list(exchange.deliveries.items()):
         if delivery.held_reason == "earlier-version" and not chains[key].must_wait(delivery):
             act(exchange, exchange.packages[delivery.package_id], "release", delivery.address)
@@ -206,3 +210,75 @@ def test_the_last_file_that_an_office_gets_is_the_latest(exchange, seed) -> None
     take(len(sent))
     assert taken == sorted(set(taken))
     assert taken[-1] == len(sent) - 1
+
+
+def test_a_cancelled_recall_is_still_delivered_if_it_recalls_another_document_too(exchange):
+    first, second = exchange.send(document()), exchange.send(document(number=2))
+    both = exchange.send(recall(of=None, response_for=(refer("doc-1"), refer("doc-2"))))
+    assert exchange.targets(both) == {first, second}
+    exchange.resend(first)
+    assert mailbox(exchange) == [both, first]
+
+
+def test_an_urgent_update_follows_the_replacement_that_it_corrects(exchange):
+    letter, new = exchange.send(document()), exchange.send(replacement())
+    change = exchange.send(update(of="doc-93", attachments=(FILE,), priority=3))
+    assert mailbox(exchange) == [letter, new, change]
+
+
+def test_a_cancelled_recall_brings_no_update_that_left_the_office_out(exchange):
+    letter = exchange.send(document("A B"))
+    exchange.send(update("A", attachments=(FILE,)))
+    exchange.send(recall("B"))
+    exchange.resend(letter)
+    assert mailbox(exchange, "B") == [letter]
+
+
+def test_a_new_file_without_a_due_date_does_not_bring_back_the_recalled_one(exchange):
+    exchange.send(document(due_date=due(3)))
+    withdrawal, corrected = exchange.send(recall()), exchange.send(document())
+    assert mailbox(exchange) == [withdrawal, corrected]
+    documents = exchange.load()
+    owner = documents.get_owner(corrected.id)
+    exchange.advance(corrected, "A", "fetch", "confirm")
+    assert find_violations(exchange.load(), owner, exchange.directory, exchange.now) == []
+
+
+def test_the_recall_of_a_removal_makes_its_addressee_a_recipient_again(exchange):
+    letter = exchange.deliver(document("A B"))
+    removal = exchange.send(update("A", remove="B"))
+    withdrawal = exchange.send(recall("A B", of="doc-92"))
+    assert exchange.addresses(letter)["b"][0].is_wanted
+    assert (exchange.states(removal)["B"], mailbox(exchange, "B")) == ("recalled", [withdrawal])
+
+
+def test_status_13_for_an_update_leaves_the_document_with_the_office(exchange):
+    letter, change = exchange.deliver(document()), exchange.deliver(update(attachments=(FILE,)))
+    take_back = exchange.deliver(status("13", "S", to="A", about="doc-92"))
+    exchange.send(status("15", about="doc-92"))
+    assert exchange.addresses(letter)["a"][0].is_wanted
+    assert exchange.asked(take_back, change) == {"A": "take-back agreed"}
+
+
+def test_a_letter_is_not_sent_again_after_the_replacement_of_its_replacement(exchange):
+    letter, first = exchange.send(document()), exchange.send(replacement())
+    for package in (letter, first):
+        exchange.advance(package, "A", "refuse")
+    exchange.deliver(replacement(of={"doc-93": ""}, number=94))
+    exchange.resend(letter, first)
+    assert mailbox(exchange) == []
+
+
+def test_an_urgent_change_does_not_overtake_a_fetched_letter(exchange):
+    letter = exchange.send(document())
+    exchange.advance(letter, "A", "fetch")
+    change = exchange.send(recall(priority=3))
+    listed = list_mailbox(exchange.deliveries.values(), "sys-a", exchange.directory, exchange.now)
+    assert [delivery.package_id for delivery in listed] == [letter.id, change.id]
+
+
+def test_an_office_that_gets_only_an_extension_is_not_shown_as_having_the_letter(exchange):
+    letter = exchange.deliver(document())
+    exchange.deliver(update("A B", due_date=due(9)))
+    state = derive_document_state(exchange.load(), exchange.owner(letter))
+    assert [recipient.office_id for recipient in state.recipients] == ["a"]

@@ -29,6 +29,7 @@ from axis.delivery.admission.routes import (
     build_routes,
 )
 from axis.delivery.admission.types import enforce_type_rules
+from axis.delivery.causes import VXP_LINK_DOOR
 from axis.delivery.dossiers import PORTAL_DOOR
 from axis.delivery.lanes import PriorityLane, get_priority_lane
 from axis.delivery.status_rules import SENDER_STATUSES
@@ -50,8 +51,6 @@ if TYPE_CHECKING:  # readers of documents import this module, and need no XML or
     from axis.trust.registry import CertificateRegistry
 
 EDXML_TYPES: Final = TypeRegistry()  #: edXML's own types only
-#: The API of the packages that a VXP link has downloaded. No request can claim it.
-VXP_LINK_DOOR: Final = "vxp-link"
 #: The national axis decides how long a closed office may still send.
 _NATIONAL_GRACE: Final = timedelta(days=36500)
 

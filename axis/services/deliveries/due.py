@@ -10,26 +10,21 @@ from functools import partial
 
 import sqlalchemy as sa
 
-from axis.delivery.causes import EARLIER_VERSION_CAUSE, LinkCause
-from axis.delivery.change_set import DeliveryChanges
-from axis.delivery.lanes import PriorityLane
-from axis.delivery.rerouting import (
-    correct_misdelivery,
-    end_overdue_delivery,
-    find_current_route,
-    is_misdelivered,
-    is_notified_through,
-    is_still_carried,
-    release_delivery,
-    release_held_delivery,
-    reroute_delivery,
-    separate_delivery,
+from axis.delivery.causes import EARLIER_VERSION_CAUSE, QUEUE_CAUSES, LinkCause
+from axis.delivery.document_set import DocumentSet
+from axis.delivery.events import (
+    DeliveryExpiry,
+    MisdeliveryCheck,
+    RouteCheck,
+    process_event,
+    process_events,
 )
-from axis.delivery.routing import RoutingFacts, route_delivery
-from axis.delivery.states import OPEN_STATES, DeliveryState
-from axis.delivery.transitions import TIMESTAMP_STEP, DeliveryTransition, assign_ordered_times
+from axis.delivery.lanes import PriorityLane
+from axis.delivery.rerouting import is_misdelivered, is_still_carried, plan_rerouting
+from axis.delivery.routing import RoutingFacts
+from axis.delivery.transitions import TIMESTAMP_STEP
 from axis.delivery.values import Delivery
-from axis.delivery.versions import index_version_chains
+from axis.delivery.versions import filter_blocked_updates
 from axis.delivery.workdays import WorkdayCalendar
 from axis.directory.snapshot import Directory
 from axis.directory.values import OfficeState
@@ -37,7 +32,6 @@ from axis.envelope.types.registry import TypeRegistry
 from axis.errors import AxisError
 from axis.ledger.entry import EntrySealer
 from axis.services.deliveries.downtime import compute_next_round
-from axis.services.deliveries.notification import AUTO_RELEASE_REASONS
 from axis.services.deliveries.reminders import ReminderSender
 from axis.services.documents.events import load_documents, load_documents_for_offices, save_event
 from axis.services.documents.migration import migrate_next_batch
@@ -73,7 +67,7 @@ MAX_CLOCK_SKEW = timedelta(minutes=1)
 EXPIRY_CHECK_INTERVAL = timedelta(minutes=1)
 _ALARM_SUBJECT = "scheduler"  #: subject of the scheduler's own alarms
 
-_Transitions = list[DeliveryTransition]
+_list_refused_by_link = partial(list_parked_deliveries, reasons=[LinkCause.REFUSED.value])
 
 
 @dataclass(slots=True, kw_only=True)
@@ -110,7 +104,7 @@ class DeliveryScheduler:
         ):
             return
         self._reroute(self._load_directory(), _is_outdated)
-        self._release_from_link(self._load_directory())
+        self._check_routes(self._load_directory(), _list_refused_by_link)
         self._correct_misdeliveries(self._load_directory())
         if current_round.resumes_at is None:
             self.expire_deliveries()
@@ -133,41 +127,10 @@ class DeliveryScheduler:
 
         Return the number of deliveries that changed.
         """
-        return self._reassign() + self._release_held() + self._release_updates()
-
-    def _release_held(self) -> int:
+        count = self._reassign()
         directory = self._load_directory()
-
-        def release(delivery: Delivery, facts: RoutingFacts, at: datetime) -> _Transitions:
-            if delivery.state is not DeliveryState.HELD:
-                return []
-            return release_held_delivery(delivery, directory, self.sealer, at, facts)
-
-        return self._apply_to_pages(list_held_deliveries, release)
-
-    def _release_updates(self) -> int:
-        """Release the parked updates that no longer have to wait for an earlier package."""
-        directory = self._load_directory()
-
-        def list_ready(
-            connection: sa.Connection, *, after: Delivery | None, limit: int
-        ) -> list[Delivery]:
-            reasons = [EARLIER_VERSION_CAUSE]
-            while page := list_parked_deliveries(connection, reasons, after=after, limit=limit):
-                documents = read_documents(connection, {d.package_id for d in page})
-                chains = index_version_chains(documents, documents.packages)
-                if ready := [d for d in page if not (d.id in chains and chains[d.id].must_wait(d))]:
-                    return ready
-                after = page[-1]
-            return []
-
-        def release(delivery: Delivery, facts: RoutingFacts, at: datetime) -> _Transitions:
-            if delivery.held_reason != EARLIER_VERSION_CAUSE:
-                return []
-            route = find_current_route(delivery, directory, at, facts)
-            return release_delivery(route, self.sealer, at)
-
-        return self._apply_to_pages(list_ready, release)
+        count += self._check_routes(directory, list_held_deliveries)
+        return count + self._check_routes(directory, _list_ready_updates)
 
     def _correct_misdeliveries(self, directory: Directory) -> None:
         """Deliver again what the wrong office has fetched because of a change that is revoked."""
@@ -185,11 +148,9 @@ class DeliveryScheduler:
                 facts = load_routing_facts(connection, page)
                 due = [d for d in page if is_misdelivered(d, directory, now, facts[d.package_id])]
                 documents = load_documents(connection, self.sealer, {d.package_id for d in due})
-                for delivery, at in assign_ordered_times(due, now):
-                    if documents.find_delivery(delivery.id) == delivery:
-                        route = route_delivery(delivery, directory, at, facts[delivery.package_id])
-                        correct_misdelivery(documents, delivery, route, at)
-                save_event(connection, documents, now + TIMESTAMP_STEP * len(due))
+                checks = [MisdeliveryCheck(d.id, directory, facts[d.package_id]) for d in due]
+                process_events(documents, checks, now + TIMESTAMP_STEP * start)
+                save_event(connection, documents)
         self._corrected_at = now
 
     def _reassign(self) -> int:
@@ -202,36 +163,16 @@ class DeliveryScheduler:
         period = directory.version, directory.get_period_index(now)
         if period == self._period:
             return 0
-
-        def unpark(delivery: Delivery, facts: RoutingFacts, at: datetime) -> _Transitions:
-            """Release a delivery that is parked because of a queue its office no longer uses."""
-            if delivery.held_reason not in AUTO_RELEASE_REASONS:
-                return []
-            route = find_current_route(delivery, directory, at, facts)
-            is_stuck = is_notified_through(delivery.system_id, route, directory)
-            return [] if is_stuck else release_delivery(route, self.sealer, at)
-
-        self._separate_carried(directory)
+        since = now - timedelta(days=self.settings.expire_normal_days)
+        self._check_routes(directory, partial(list_carried_deliveries, since=since))
         self._correct_misdeliveries(directory)
         count = self._reroute(directory, _may_need_rerouting)
-        parked = partial(list_parked_deliveries, reasons=AUTO_RELEASE_REASONS)
-        count += self._apply_to_pages(parked, unpark)
-        count += self._release_from_link(directory)
+        count += self._check_routes(
+            directory, partial(list_parked_deliveries, reasons=QUEUE_CAUSES)
+        )
+        count += self._check_routes(directory, _list_refused_by_link)
         self._period = period
         return count
-
-    def _release_from_link(self, directory: Directory) -> int:
-        """Release the deliveries that the national axis refused, if their offices moved here."""
-
-        def release(delivery: Delivery, facts: RoutingFacts, at: datetime) -> _Transitions:
-            if delivery.held_reason != LinkCause.REFUSED or delivery.fetched_at is not None:
-                return []
-            route = find_current_route(delivery, directory, at, facts)
-            is_same = route.delivery.system_id == delivery.system_id
-            return [] if is_same else release_delivery(route, self.sealer, at)
-
-        parked = partial(list_parked_deliveries, reasons=[LinkCause.REFUSED.value])
-        return self._apply_to_pages(parked, release)
 
     def _reroute(
         self,
@@ -239,32 +180,28 @@ class DeliveryScheduler:
         is_due: Callable[[DeliveryDestination, Directory, datetime], bool],
     ) -> int:
         """Reroute the open deliveries to the destinations that are due, and count the changes."""
-
-        def reassign(delivery: Delivery, facts: RoutingFacts, at: datetime) -> _Transitions:
-            if delivery.state not in OPEN_STATES:
-                return []
-            route = find_current_route(delivery, directory, at, facts)
-            return reroute_delivery(delivery, route, directory, self.sealer, at)
-
         now = self.clock()
         with transaction(self.engine) as connection:
             addresses = list_open_destinations(connection)
         return sum(
-            self._apply_to_pages(partial(list_deliveries_to, to=to), reassign)
+            self._check_routes(directory, partial(list_deliveries_to, to=to))
             for to in addresses
             if is_due(to, directory, now)
         )
 
-    def _apply_to_pages(
-        self,
-        list_page: Callable[..., list[Delivery]],
-        rule: Callable[[Delivery, RoutingFacts, datetime], _Transitions],
-    ) -> int:
-        """Apply a rule to deliveries, one page per transaction, and count the recorded changes.
+    def _check_routes(self, directory: Directory, list_page: Callable[..., list[Delivery]]) -> int:
+        """Let deliveries follow the directory, one page per transaction, and count the changes.
 
-        Only the documents of deliveries that the rule would change are locked. The rule is then
-        applied again, because a delivery may have changed before it was locked.
+        Only the documents of deliveries that would change are locked. The rule is then applied
+        again, because a delivery may have changed before it was locked.
         """
+
+        def predict(delivery: Delivery, facts: RoutingFacts) -> Delivery | None:
+            if delivery.carried_by:
+                return None if is_still_carried(delivery, directory, now, facts) else delivery
+            transitions = plan_rerouting(delivery, directory, self.sealer, now, facts)
+            return transitions[-1].delivery if transitions else None
+
         count, last = 0, None
         while True:
             with transaction(self.engine) as connection:
@@ -273,43 +210,18 @@ class DeliveryScheduler:
                     return count
                 last, now = page[-1], self.clock()
                 facts = load_routing_facts(connection, page)
-                planned = [(d, rule(d, facts[d.package_id], now)) for d in page]
-                due = [delivery for delivery, transitions in planned if transitions]
-                results = [transitions[-1].delivery for _, transitions in planned if transitions]
+                due = {d: result for d in page if (result := predict(d, facts[d.package_id]))}
                 documents = load_documents_for_offices(
-                    connection, self.sealer, [*due, *results], depth=LoadDepth.HISTORY
+                    connection, self.sealer, [*due, *due.values()], depth=LoadDepth.HISTORY
                 )
-                locked = filter(None, (documents.find_delivery(delivery.id) for delivery in due))
-                for delivery, at in assign_ordered_times(locked, now, first=count):
-                    transitions = rule(delivery, facts[delivery.package_id], at)
-                    documents.changes.record(delivery, *transitions)
-                    count += any(transition.entry for transition in transitions)
-                at = now + TIMESTAMP_STEP * count
-                save_event(connection, documents, at, screened=documents.changes.updated.copy())
-
-    def _separate_carried(self, directory: Directory) -> None:
-        """Reopen the carried deliveries whose addresses now lead to other offices."""
-        last, now = None, self.clock()
-        since = now - timedelta(days=self.settings.expire_normal_days)
-        while True:
-            with transaction(self.engine) as connection:
-                page = list_carried_deliveries(
-                    connection, since=since, after=last, limit=BATCH_SIZE
-                )
-                if not page:
-                    return
-                last, facts = page[-1], load_routing_facts(connection, page)
-                due = [
-                    d for d in page if not is_still_carried(d, directory, now, facts[d.package_id])
+                checks = [
+                    RouteCheck(delivery.id, directory, facts[delivery.package_id])
+                    for delivery in sorted(due, key=lambda item: (item.routed_at, item.id))
+                    if documents.find_delivery(delivery.id)
                 ]
-                documents = load_documents_for_offices(
-                    connection, self.sealer, due, depth=LoadDepth.HISTORY
-                )
-                for delivery in due:
-                    if documents.find_delivery(delivery.id) == delivery:
-                        route = route_delivery(delivery, directory, now, facts[delivery.package_id])
-                        separate_delivery(documents, delivery, now, route)
-                save_event(connection, documents, now)
+                results = process_events(documents, checks, now + TIMESTAMP_STEP * count)
+                save_event(connection, documents)
+                count += results.count(True)
 
     def _begin_round(self) -> SchedulerRun:
         """Record the start of a scheduler run.
@@ -353,10 +265,10 @@ class DeliveryScheduler:
                     expired = lock_overdue_deliveries(
                         connection, lane, before=before, limit=BATCH_SIZE
                     )
-                    changes = DeliveryChanges()
-                    for delivery in expired:
-                        changes.record(delivery, end_overdue_delivery(delivery, self.sealer, now))
-                    save_changes(connection, changes)
+                    documents = DocumentSet(self.sealer)
+                    documents.load_deliveries(expired)
+                    process_event(documents, DeliveryExpiry([d.id for d in expired]), now)
+                    save_changes(connection, documents.changes)
                 count += len(expired)
                 if len(expired) < BATCH_SIZE:
                     break
@@ -378,6 +290,20 @@ class DeliveryScheduler:
             else:
                 self._directory = refresh_directory(connection, self._directory)
         return self._directory
+
+
+def _list_ready_updates(
+    connection: sa.Connection, *, after: Delivery | None, limit: int
+) -> list[Delivery]:
+    """Return a page of the parked updates that no longer have to wait for an earlier package."""
+    reasons = [EARLIER_VERSION_CAUSE]
+    while page := list_parked_deliveries(connection, reasons, after=after, limit=limit):
+        documents = read_documents(connection, {delivery.package_id for delivery in page})
+        blocked = filter_blocked_updates(documents, page)
+        if ready := [delivery for delivery in page if delivery.id not in blocked]:
+            return ready
+        after = page[-1]
+    return []
 
 
 def _is_outdated(to: DeliveryDestination, directory: Directory, now: datetime) -> bool:

@@ -14,12 +14,12 @@ from uuid import UUID
 
 import sqlalchemy as sa
 
-from axis.delivery.change_set import DeliveryChanges
+from axis.delivery.document_set import DocumentSet
 from axis.delivery.errors import DeliveryUnknownError
+from axis.delivery.events import MailboxStep, process_event
 from axis.delivery.lanes import PriorityLane
 from axis.delivery.selection import Selection
 from axis.delivery.states import DeliveryEvent
-from axis.delivery.transitions import apply_event
 from axis.delivery.values import Delivery, DeliveryWithBody, ListedDelivery
 from axis.errors import AxisError
 from axis.ledger.entry import EntrySealer
@@ -197,20 +197,11 @@ def apply_delivery_step(
 
     The operation is idempotent.
     """
-    transition = apply_event(
-        delivery,
-        step,
-        sealer=sealer,
-        now=now,
-        body=digest,
-        system=delivery.system_id,
-        reason=reason,
-        why=why,
-    )
-    changes = DeliveryChanges()
-    changes.record(delivery, transition)
-    save_changes(connection, changes)
-    return transition.delivery
+    documents = DocumentSet(sealer)
+    documents.load_deliveries([delivery])
+    done = process_event(documents, MailboxStep(delivery.id, step, digest, reason, why), now)
+    save_changes(connection, documents.changes)
+    return done
 
 
 def read_delivery(connection: sa.Connection, delivery_id: UUID, system_id: str) -> DeliveryWithBody:

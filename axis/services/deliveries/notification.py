@@ -13,6 +13,7 @@ import secrets
 from collections.abc import Callable, Collection, Sequence
 from dataclasses import dataclass, replace
 from datetime import datetime, timedelta
+from uuid import UUID
 
 import sqlalchemy as sa
 from aio_pika.exceptions import DeliveryError
@@ -31,16 +32,19 @@ from axis.delivery.backoff import (
     get_circuit_state,
     register_failure,
 )
-from axis.delivery.change_set import DeliveryChanges
+from axis.delivery.causes import QUEUE_CAUSES
+from axis.delivery.document_set import DocumentSet
+from axis.delivery.events import QueueChange, process_event
 from axis.delivery.lanes import PriorityLane
-from axis.delivery.states import DeliveryEvent, DeliveryState
-from axis.delivery.transitions import apply_event, assign_ordered_times
+from axis.delivery.states import DeliveryState
 from axis.delivery.values import Delivery
 from axis.ledger.entry import EntrySealer
+from axis.services.documents.events import load_documents_for_offices, save_event
 from axis.services.packages.commit import build_delivery_notice
 from axis.settings import SchedulerSettings, WebhookSenderSettings
 from axis.store.deliveries import lock_deliveries
 from axis.store.delivery_changes import save_changes
+from axis.store.documents import LoadDepth
 from axis.store.engine import transaction
 from axis.store.notifications import (
     PendingNotification,
@@ -59,11 +63,11 @@ from axis.store.systems import (
 
 log = logging.getLogger(__name__)
 
-REASON_NOT_TAKEN = "not-taken"
+REASON_NOT_TAKEN = QUEUE_CAUSES[0]
 #: The reason of deliveries that were parked because their system did not confirm them. They are
 #: released like other parked deliveries, because a system's silence must not end a delivery.
-REASON_NOT_CONFIRMED = "not-confirmed"
-AUTO_RELEASE_REASONS = (REASON_NOT_TAKEN, REASON_NOT_CONFIRMED)
+REASON_NOT_CONFIRMED = QUEUE_CAUSES[1]
+AUTO_RELEASE_REASONS = QUEUE_CAUSES
 
 
 def generate_jitter() -> float:
@@ -147,11 +151,8 @@ class DeliveryNotifier:
             parked = lock_parked_for_system(
                 connection, system_id, AUTO_RELEASE_REASONS, limit=limit
             )
-            released = _apply_event_to_all(
-                connection, parked, DeliveryEvent.RELEASE, self.sealer, now, reason=None
-            )
-            ids = [delivery.id for delivery in released]
-            return list_pending_notifications(connection, deliveries=ids) if ids else []
+        # Documents are locked before their deliveries, so the release has its own transaction.
+        return release_queue_deliveries(self.engine, self.sealer, parked, now) if parked else []
 
     async def _list_unconfirmed(self, system_id: str, limit: int) -> list[PendingNotification]:
         """Return the deliveries that a system was notified of but has not confirmed.
@@ -181,8 +182,9 @@ class DeliveryNotifier:
         now = self.clock()
         with transaction(self.engine) as connection:
             locked = lock_deliveries(connection, [notification.delivery.id for notification in due])
-            changes = DeliveryChanges()
-            exhausted: list[Delivery] = []
+            documents = DocumentSet(self.sealer)
+            documents.load_deliveries(locked.values())
+            changes, exhausted = documents.changes, list[UUID]()
             for notification, error in zip(due, results, strict=True):
                 delivery = locked[notification.delivery.id]
                 if delivery.state not in {
@@ -204,11 +206,9 @@ class DeliveryNotifier:
                     delivery = replace(delivery, tries=delivery.tries + 1)
                 changes.update(delivery)
                 if error is not None and delivery.tries >= self.settings.tries:
-                    exhausted.append(delivery)
+                    exhausted.append(delivery.id)
+            process_event(documents, QueueChange(exhausted, is_working=False), now)
             save_changes(connection, changes)
-            _apply_event_to_all(
-                connection, exhausted, DeliveryEvent.PARK, self.sealer, now, reason=REASON_NOT_TAKEN
-            )
             failures = [error for error in results if error is not None]
             if failures:
                 degraded = register_failure(
@@ -272,22 +272,17 @@ def build_retry_policy(settings: SchedulerSettings | WebhookSenderSettings) -> R
     )
 
 
-def _apply_event_to_all(
-    connection: sa.Connection,
-    deliveries: Sequence[Delivery],
-    event: DeliveryEvent,
-    sealer: EntrySealer,
-    now: datetime,
-    *,
-    reason: str | None,
-) -> list[Delivery]:
-    changes = DeliveryChanges()
-    moved = [
-        changes.record(delivery, apply_event(delivery, event, sealer=sealer, now=at, reason=reason))
-        for delivery, at in assign_ordered_times(deliveries, now)
-    ]
-    save_changes(connection, changes)
-    return moved
+def release_queue_deliveries(
+    engine: sa.Engine, sealer: EntrySealer, parked: Sequence[Delivery], now: datetime
+) -> list[PendingNotification]:
+    """Release deliveries that were parked because of a queue, and return the notices for it."""
+    with transaction(engine) as connection:
+        documents = load_documents_for_offices(connection, sealer, parked, depth=LoadDepth.HISTORY)
+        process_event(documents, QueueChange([d.id for d in parked], is_working=True), now)
+        save_event(connection, documents)
+        opened = list_pending_notifications(connection, deliveries=documents.changes.list_opened())
+    own = (item for item in opened if item.delivery.system_id == parked[0].system_id)
+    return sorted(own, key=lambda item: item.delivery.routed_at)
 
 
 def _is_queue_rejection(error: PublishUnconfirmedError) -> bool:

@@ -2,7 +2,7 @@
 
 Documents are written first, in bulk. Recalls, updates and replacements follow one by one, and
 statuses come last. A change therefore finds a document that arrived just before it in the same
-batch.
+batch. A document that arrived after a recall of its DocumentId is written after the changes.
 """
 
 from __future__ import annotations
@@ -18,16 +18,17 @@ import sqlalchemy as sa
 from sqlalchemy.exc import IntegrityError
 
 from axis.broker.notices import DeliveryNotice, VerdictResult
-from axis.delivery.admission.admit import EDXML_TYPES, VXP_LINK_DOOR
+from axis.delivery.admission.admit import EDXML_TYPES
+from axis.delivery.causes import VXP_LINK_DOOR
 from axis.delivery.change_targets import list_referenced_documents
 from axis.delivery.document_set import DocumentSet
-from axis.delivery.ids import derive_delivery_id
-from axis.delivery.resubmission import Resubmission, apply_resubmissions, repeat_withdrawals
+from axis.delivery.events import PackageResubmissions, process_event
+from axis.delivery.resubmission import Resubmission
 from axis.delivery.states import OPEN_STATES
 from axis.delivery.transitions import TIMESTAMP_STEP
 from axis.delivery.values import Delivery
 from axis.envelope.types.registry import TypeRegistry
-from axis.envelope.values import DocumentEnvelope
+from axis.envelope.values import BusinessType, DocumentEnvelope
 from axis.errors import AxisError
 from axis.ledger.entry import EntrySealer
 from axis.services.attachments.inspection.quarantine import quarantine_deliveries
@@ -156,14 +157,7 @@ class _BatchProgress:
             else:
                 _raise_executable_alarms(connection, records)
         if documents.packages:
-            indirect = {
-                derive_delivery_id(key, route.address)
-                for key in (records.package.id for records in batch)
-                if key in documents.packages and (admission := self.validated[key].admission)
-                for route in admission.routes
-                if route.served is not None
-            }
-            save_event(connection, documents, now, indirect=indirect, suspect=suspect)
+            save_event(connection, documents)
             changed = documents.changes.added | documents.changes.updated
             self.deliveries = [changed.get(delivery.id, delivery) for delivery in self.deliveries]
             now = max([now, *(delivery.routed_at for delivery in changed.values())])
@@ -181,7 +175,7 @@ class _BatchProgress:
         now: datetime,
         *,
         ordered: OrderedBatch,
-        earlier: Mapping[tuple[str, str], UUID],
+        earlier: dict[tuple[str, str], UUID],
     ) -> datetime:
         """Save the new documents and refusals in bulk, and return the next free time.
 
@@ -200,7 +194,9 @@ class _BatchProgress:
         ]
         pairs = list(zip(chosen, _link_earlier_packages(earlier, plain), strict=True))
         at = now + TIMESTAMP_STEP * len(plain)
-        return self.save(connection, *prepare_originals(connection, pairs, sealer, now=at), at)
+        prepared, documents = prepare_originals(connection, pairs, sealer, now=at)
+        at += TIMESTAMP_STEP * len(plain) * bool(documents.arrived)
+        return self.save(connection, prepared, documents, at)
 
     def save_changes(
         self,
@@ -221,7 +217,7 @@ class _BatchProgress:
             return at
         first = min(package.notice.received_at for package in changes)
         before = [package for package in resent if package.notice.received_at < first]
-        at = self.save_resubmissions(connection, before, sealer, at, with_withdrawals=False)
+        at = self.save_resubmissions(connection, before, sealer, at)
         at += TIMESTAMP_STEP * len(before)
         papers = (types or EDXML_TYPES).roles.papers
         for package in changes:
@@ -241,8 +237,8 @@ class _BatchProgress:
         """Save the new statuses in bulk, and return the next free time."""
         if reports := list(filter(_is_status, new)):
             statuses, reported = prepare_statuses(connection, reports, sealer, types=types, now=at)
-            at += TIMESTAMP_STEP * len(reports)
-            self.save(connection, statuses, reported, at)
+            at = max(records.package.decided_at for records in statuses) + TIMESTAMP_STEP
+            at = self.save(connection, statuses, reported, at)
         return at
 
     def save_resubmissions(
@@ -251,8 +247,6 @@ class _BatchProgress:
         resent: Sequence[ValidatedPackage],
         sealer: EntrySealer,
         now: datetime,
-        *,
-        with_withdrawals: bool,
     ) -> datetime:
         """Deliver accepted packages that were submitted again to the offices that lack them."""
         documents = load_documents(connection, sealer, [item.notice.package_id for item in resent])
@@ -266,12 +260,10 @@ class _BatchProgress:
             )
             for item in resent
         ]
-        for refused in apply_resubmissions(documents, resubmissions, now):
+        for refused in process_event(documents, PackageResubmissions(resubmissions), now):
             refusal = self.validated[refused.package.id].refusal
             package = replace(refused.package, accepted=False, refusal=refusal, decided_at=now)
             self.refused_again[package.id] = (package, ())
-        if with_withdrawals:
-            repeat_withdrawals(documents, resubmissions, now + TIMESTAMP_STEP * len(resent))
         return self.save(connection, (), documents, now)
 
     def list_notices(
@@ -334,12 +326,16 @@ def _commit_once(
         for key, package in validated.items()
         if key in accepted and package.notice.received_at != old[key].received_at
     ]
-    at = progress.save_originals(connection, new, sealer, now, ordered=ordered, earlier=earlier)
+    late = _filter_sent_after_recall(new)
+    first = [package for package in new if package.notice.package_id not in late]
+    at = progress.save_originals(connection, first, sealer, now, ordered=ordered, earlier=earlier)
     at = progress.save_changes(connection, new, sealer, at, resent=resent, types=types)
+    if last := list(late.values()):
+        at = progress.save_originals(connection, last, sealer, at, ordered=ordered, earlier=earlier)
     at = progress.save_statuses(connection, new, sealer, at, types=types)
     _raise_alarms(connection, new, now=now)
     if resent:  # a resent recall applies to the documents that were resent before it
-        progress.save_resubmissions(connection, resent, sealer, at, with_withdrawals=True)
+        progress.save_resubmissions(connection, resent, sealer, at)
     _mark_downloads(connection, validated.values(), progress.refused_again, now)
 
     # A crash may have come after the commit of a redelivered package and before the queues were
@@ -352,6 +348,26 @@ def _commit_once(
         results=progress.get_results(),
         deliveries=progress.list_notices(connection, interrupted),
     )
+
+
+def _filter_sent_after_recall(batch: Sequence[ValidatedPackage]) -> dict[UUID, ValidatedPackage]:
+    """Return the documents that must follow a recall of their DocumentId in the mailboxes."""
+    recalled_at: dict[str, datetime] = {}
+    for package in filter(_is_change, batch):
+        envelope = package.admission.envelope if package.admission else None
+        if (
+            isinstance(envelope, DocumentEnvelope)
+            and envelope.business.doc_type is BusinessType.RECALL
+        ):
+            for name in list_referenced_documents(envelope):
+                recalled_at.setdefault(name, package.notice.received_at)
+    return {
+        package.notice.package_id: package
+        for package in (batch if recalled_at else ())
+        if package.admission is not None and not (_is_change(package) or _is_status(package))
+        if (at := recalled_at.get(package.admission.envelope.named))
+        and at < package.notice.received_at
+    }
 
 
 def _mark_downloads(
@@ -448,10 +464,12 @@ def _get_changed_document_ids(batch: Iterable[ValidatedPackage]) -> set[str]:
 
 
 def _link_earlier_packages(
-    documents: Mapping[tuple[str, str], UUID], records: Sequence[PackageRecords]
+    earlier: dict[tuple[str, str], UUID], records: Sequence[PackageRecords]
 ) -> list[PackageRecords]:
-    """Link each new document to the sender's previous package with the same DocumentId."""
-    earlier = dict(documents)
+    """Link each new document to the sender's previous package with the same DocumentId.
+
+    ``earlier`` has the latest package of each, and is kept up to date.
+    """
     linked = []
     for record in records:
         package_id = earlier.get(record.name) if record.name is not None else None

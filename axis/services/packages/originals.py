@@ -4,20 +4,17 @@ from __future__ import annotations
 
 from collections import Counter
 from collections.abc import Sequence
-from dataclasses import replace
 from datetime import datetime
-from uuid import UUID
 
 import sqlalchemy as sa
 
-from axis.delivery.document import Document
 from axis.delivery.document_set import DocumentSet
-from axis.delivery.originals import apply_original, find_stub
-from axis.errors import AxisError
+from axis.delivery.events import PackageArrival, process_events
+from axis.delivery.originals import find_stub
 from axis.ledger.entry import EntrySealer
 from axis.services.documents.events import load_documents
 from axis.services.documents.migration import adopt_packages
-from axis.services.packages.records import build_refused_records
+from axis.services.packages.records import build_arrival_records
 from axis.services.packages.validation import ValidatedPackage
 from axis.store.document_references import find_known_documents
 from axis.store.recording import PackageRecords
@@ -44,45 +41,32 @@ def prepare_originals(
     names = {name for document in new for name in (document.name, document.sign) if name}
     known = find_known_documents(connection, fingerprints, names)
     fingerprints.update(document.fingerprint for document in known if document.fingerprint)
-    stub_names = {document.name for document in known if document.fingerprint is None}
+    has_stubs = any(document.fingerprint is None for document in known)
     documents = load_documents(connection, sealer, [document.id for document in known])
-    stubs = _find_stubs(documents, batch) if stub_names else {}
-    prepared = []
-    for validated, records in batch:
-        document, package = records.document, records.package
-        if document is None or (
-            fingerprints[document.fingerprint or b""] == 1
-            and package.id not in stubs
-            and 0 < len(records.deliveries) == len(document.recipients)
-        ):
-            prepared.append(records)
-            continue
-        submission, stub = validated.to_submission(), stubs.get(package.id)
-        try:
-            apply_original(
-                documents, document, package, records.deliveries, submission, stub=stub, now=now
-            )
-        except AxisError as error:
-            at = package.decided_at
-            prepared.append(build_refused_records(validated, error.refusal, sealer, now=at))
-        else:
-            prepared.append(replace(records, document=None))
+
+    def needs_rules(validated: ValidatedPackage, records: PackageRecords) -> bool:
+        if (document := records.document) is None:
+            return False
+        if fingerprints[document.fingerprint or b""] > 1:
+            return True
+        if not 0 < len(records.deliveries) == len(document.recipients):
+            return True
+        return has_stubs and bool(
+            find_stub(documents, document, records.package, validated.to_submission())
+        )
+
+    prepared = [records for _, records in batch]
+    chosen = [index for index, pair in enumerate(batch) if needs_rules(*pair)]
+    results = process_events(documents, [_build_arrival(*batch[index]) for index in chosen], now)
+    for index, result in zip(chosen, results, strict=True):
+        validated, records = batch[index]
+        prepared[index] = build_arrival_records(
+            validated, result, sealer, records.package.decided_at
+        )
     return prepared, documents
 
 
-def _find_stubs(
-    documents: DocumentSet, batch: Sequence[tuple[ValidatedPackage, PackageRecords]]
-) -> dict[UUID, Document]:
-    """Return the stub of each package. A stub that fits several documents stands for none."""
-    found = [
-        (records.document, stub)
-        for validated, records in batch
-        if records.document is not None
-        if (
-            stub := find_stub(
-                documents, records.document, records.package, validated.to_submission()
-            )
-        )
-    ]
-    candidates = Counter(stub for stub, _ in {(stub.id, new.fingerprint) for new, stub in found})
-    return {new.id: stub for new, stub in found if candidates[stub.id] == 1}
+def _build_arrival(
+    validated: ValidatedPackage, records: PackageRecords
+) -> PackageArrival[PackageRecords]:
+    return PackageArrival(validated.to_submission(), lambda *_: records)

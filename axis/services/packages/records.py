@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import json
 from collections.abc import Sequence
+from dataclasses import replace
 from datetime import datetime
 from uuid import UUID
 
@@ -17,12 +18,14 @@ from axis.delivery.document import (
     build_document,
     is_real_document_number,
 )
+from axis.delivery.events import PackageArrival
 from axis.delivery.ids import derive_delivery_id
 from axis.delivery.lanes import PriorityLane
 from axis.delivery.replies import list_answered_names
 from axis.delivery.states import DeliveryState
 from axis.delivery.statuses import build_status_entry
 from axis.delivery.values import Delivery, Package
+from axis.envelope.types.registry import TypeRegistry
 from axis.envelope.values import (
     PRIORITY_LABELS,
     CustomMessage,
@@ -30,7 +33,7 @@ from axis.envelope.values import (
     Envelope,
     StatusEnvelope,
 )
-from axis.errors import Refusal
+from axis.errors import AxisError, Refusal
 from axis.ledger.entry import EntrySealer, LedgerEntry, SealedLedgerEntry
 from axis.ledger.events import RECEIVER_FACT, RECEIVER_HOLDER, LedgerEvent
 from axis.services.packages.peer_headers import DOC_ID_PREFIX, parse_download_name
@@ -113,6 +116,30 @@ def build_accepted_records(
         message=_build_message_record(judged, admission),
         stories=frozenset(case for case in envelope.stories if len(case[1]) <= MAX_NAME_LENGTH),
     )
+
+
+def build_arrival(
+    validated: ValidatedPackage, sealer: EntrySealer, types: TypeRegistry | None = None
+) -> PackageArrival[PackageRecords]:
+    """Return the event in which an admitted package reaches its documents."""
+
+    def record(admission: AdmissionResult, about: Delivery | None, now: datetime) -> PackageRecords:
+        return build_accepted_records(validated, admission, sealer, about=about, now=now)
+
+    return PackageArrival(validated.to_submission(), record, types)
+
+
+def build_arrival_records(
+    validated: ValidatedPackage,
+    result: tuple[PackageRecords, Sequence[SealedLedgerEntry]] | AxisError,
+    sealer: EntrySealer,
+    now: datetime,
+) -> PackageRecords:
+    """Return the records to save after a package's arrival. Its document is among the changes."""
+    if isinstance(result, AxisError):
+        return build_refused_records(validated, result.refusal, sealer, now=now)
+    records, entries = result
+    return replace(records, document=None, entries=(*records.entries, *entries))
 
 
 def _build_document(

@@ -4,38 +4,33 @@ from __future__ import annotations
 
 from collections import defaultdict
 from collections.abc import Collection, Sequence
-from dataclasses import replace
 from datetime import datetime
 from uuid import UUID
 
 import sqlalchemy as sa
-from msgspec import structs
 
 from axis.delivery.admission.admit import EDXML_TYPES
-from axis.delivery.admission.types import require_status_used
 from axis.delivery.document_set import DocumentSet
+from axis.delivery.events import process_events
 from axis.delivery.status_rules import (
     BEFORE_REGISTRATION_ERROR,
     SENDER_STATUSES,
+    STOPPING_CHANGE_KINDS,
     list_receiver_statuses,
 )
 from axis.delivery.statuses import (
-    apply_status,
-    find_status_documents,
     list_status_references,
-    match_status,
-    route_status,
 )
 from axis.delivery.transitions import TIMESTAMP_STEP
 from axis.envelope.types.registry import TypeRegistry
-from axis.envelope.values import DocumentId, StatusEnvelope
+from axis.envelope.values import StatusEnvelope
 from axis.errors import AxisError
 from axis.ledger.entry import EntrySealer
 from axis.services.documents.events import load_documents
-from axis.services.packages.records import build_accepted_records, build_refused_records
+from axis.services.packages.records import build_arrival, build_arrival_records
 from axis.services.packages.validation import ValidatedPackage
 from axis.store.document_references import find_known_documents, find_named_packages
-from axis.store.documents import LoadDepth, LoadScope
+from axis.store.documents import LoadDepth, LoadScope, load_history
 from axis.store.recording import PackageRecords
 
 
@@ -52,49 +47,21 @@ def prepare_statuses(
         connection, batch, sealer, (types or EDXML_TYPES).roles.papers
     )
     records: list[PackageRecords] = []
-    early: list[ValidatedPackage] = []
-
-    def add(validated: ValidatedPackage, *, may_wait: bool) -> None:
-        at = now + TIMESTAMP_STEP * len(records)
-        try:
-            records.append(_apply_status(documents, validated, types, at))
-        except AxisError as error:
-            if may_wait and error.code == BEFORE_REGISTRATION_ERROR:
+    waiting = list(batch)
+    # Some systems report 03, 04 and 05 simultaneously on separate connections.
+    for round_number in (0, 1):
+        began, early = now + TIMESTAMP_STEP * len(batch) * round_number, []
+        events = [build_arrival(validated, sealer, types) for validated in waiting]
+        results = process_events(documents, events, began) if events else []
+        for index, (validated, result) in enumerate(zip(waiting, results, strict=True)):
+            is_early = isinstance(result, AxisError) and result.code == BEFORE_REGISTRATION_ERROR
+            if is_early and round_number == 0:
                 early.append(validated)
             else:
-                records.append(build_refused_records(validated, error.refusal, sealer, now=at))
-
-    for validated in batch:
-        add(validated, may_wait=True)
-    # Some systems report 03, 04 and 05 simultaneously on separate connections.
-    for validated in sorted(early, key=lambda package: _get_status(package).status_code):
-        add(validated, may_wait=False)
+                at = began + TIMESTAMP_STEP * index
+                records.append(build_arrival_records(validated, result, sealer, at))
+        waiting = sorted(early, key=lambda package: _get_status(package).status_code)
     return records, documents
-
-
-def _apply_status(
-    documents: DocumentSet, validated: ValidatedPackage, types: TypeRegistry | None, now: datetime
-) -> PackageRecords:
-    status, submission = _get_status(validated), validated.to_submission()
-    for found in find_status_documents(documents, status)[:1] if types is not None else ():
-        for package in found.packages[:1]:
-            require_status_used(types or EDXML_TYPES, package.kind or "", status.status_code.value)
-    match = match_status(documents, submission, status)
-    if match is None:
-        return build_accepted_records(validated, submission.admission, documents.sealer, now=now)
-    admission = route_status(documents, submission, match).admission
-    if status.response_for.document_id != match.document_id:
-        # With the sender's own DocumentId, a search finds both the document and the status.
-        named = structs.replace(status.response_for, document_id=DocumentId(match.document_id))
-        admission = replace(admission, envelope=structs.replace(status, response_for=named))
-    records = build_accepted_records(
-        validated, admission, documents.sealer, about=match.delivery, now=now
-    )
-    documents.load_package(records.package)
-    entry_id = records.entries[-1].entry_id
-    apply_status(documents, match, submission, records.package, entry_id=entry_id, now=now)
-    # The next status links to these entries, so they are saved in order with the packages.
-    return replace(records, entries=(*records.entries, *documents.changes.take_entries()))
 
 
 def _load_reported_documents(
@@ -133,6 +100,16 @@ def _load_reported_documents(
     scope = LoadScope(depth=depth, offices=frozenset(offices), addresses=frozenset(addresses))
     documents = load_documents(connection, sealer, ids, scope)
     documents.references = named
+    # After status 13, or an answer to a cancelled recall, the planner may deliver a package again.
+    if addresses or any(
+        request.kind in STOPPING_CHANGE_KINDS
+        and (
+            request.cancelled_at
+            or documents.get_address(documents.get_delivery(request.delivery_id)).is_wanted
+        )
+        for request in documents.iter_requests()
+    ):
+        load_history(connection, documents)
     return documents
 
 

@@ -39,7 +39,11 @@ from axis.errors import AxisError
 from axis.ledger.entry import EntrySealer, LedgerEntry
 from axis.ledger.events import LedgerEvent
 from axis.services.deliveries.mailbox import apply_delivery_step, lock_system_delivery
-from axis.services.documents.events import load_documents, load_documents_for_offices, save_event
+from axis.services.documents.events import (
+    load_documents,
+    load_documents_for_offices,
+    save_link_event,
+)
 from axis.services.packages.peer_headers import PeerHeaders
 from axis.store.bodies import BodyStore
 from axis.store.bodies.threads import enter_in_thread
@@ -197,7 +201,7 @@ def begin_forwarding(
                     recall_forwarded_delivery(documents, delivery, now)
                 else:
                     fetched.append(fetch(documents, delivery, now))
-        save_event(connection, documents, now)
+        save_link_event(connection, documents, now)
         if not fetched:
             return None
         mark_package_resent(connection, bundle.package_id, system_id)
@@ -430,7 +434,9 @@ def record_peer_progress(
                 again = None
             mark_delivery_polled(connection, relayed.delivery_id, at=now, again=again)
             ended += is_over
-        save_event(connection, documents, now, screened=[item.delivery_id for item in redirected])
+        save_link_event(
+            connection, documents, now, screened=[item.delivery_id for item in redirected]
+        )
         if redirected:
             save_forwarded_deliveries(connection, redirected)
     if absent:

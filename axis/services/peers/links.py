@@ -14,7 +14,7 @@ from urllib.parse import urlsplit
 import sqlalchemy as sa
 
 from axis.bilingual import BilingualText
-from axis.delivery.admission.admit import VXP_LINK_DOOR
+from axis.delivery.causes import VXP_LINK_DOOR
 from axis.delivery.reach import LastSystemActivity
 from axis.directory.records import get_code_at
 from axis.directory.snapshot import Directory

@@ -28,7 +28,7 @@ from axis.directory.moves import (
 )
 from axis.directory.snapshot import Directory
 from axis.ledger.entry import EntrySealer
-from axis.services.documents.events import load_documents, save_event
+from axis.services.documents.events import load_documents, save_link_event
 from axis.store.deliveries import list_package_deliveries
 from axis.store.directory import load_latest_directory
 from axis.store.ledger import list_package_entries
@@ -124,7 +124,7 @@ def take_over_returned_package(
             after = take_over_delivery(documents, before, route, now)
             if after.status_code and after.system_id != item.system_id:
                 record_link_note(documents, after, DUPLICATE_CAUSE, now)
-    save_event(connection, documents, now, screened=[delivery.id for delivery in listed])
+    save_link_event(connection, documents, now, screened=[delivery.id for delivery in listed])
 
 
 def record_second_copies(
@@ -156,7 +156,7 @@ def record_second_copies(
             is_at_risk |= is_national and delivery.office_id in outside
             if is_at_risk and not has_copy_note(connection, delivery):
                 record_link_note(documents, delivery, DUPLICATE_CAUSE, now)
-        save_event(connection, documents, now)
+        save_link_event(connection, documents, now)
 
 
 def has_copy_note(connection: sa.Connection, delivery: Delivery) -> bool:

@@ -18,7 +18,7 @@ from axis.delivery.states import OPEN_STATES
 from axis.delivery.values import Delivery, Package
 from axis.directory.codes import list_code_spellings
 from axis.ledger.entry import EntrySealer
-from axis.services.documents.events import load_documents, save_event
+from axis.services.documents.events import load_documents, save_link_event
 from axis.services.packages.peer_headers import DOC_ID_PREFIX
 from axis.services.peers.vxp_moves import (
     LISTING_DELAY,
@@ -111,7 +111,7 @@ def record_reported_states(
             wait = min(age, _MAX_POLL_INTERVAL) if awaits_copies and item is first else wait
             polls[None if wait is None else now + wait].append(after.id)
             changed += after != before
-        save_event(connection, documents, now)
+        save_link_event(connection, documents, now)
         if copies:
             save_forwarded_deliveries(connection, copies)
         for again, ids in polls.items():

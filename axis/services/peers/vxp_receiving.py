@@ -17,7 +17,7 @@ from typing import Final
 
 import sqlalchemy as sa
 
-from axis.delivery.admission.admit import VXP_LINK_DOOR
+from axis.delivery.causes import VXP_LINK_DOOR
 from axis.delivery.document import is_change
 from axis.delivery.ids import derive_package_id
 from axis.delivery.states import FINAL_STATES

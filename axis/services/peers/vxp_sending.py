@@ -29,7 +29,11 @@ from axis.directory.codes import list_code_spellings
 from axis.directory.moves import has_moved_back
 from axis.envelope.values import STATUS_MESSAGE_TYPE
 from axis.ledger.entry import EntrySealer
-from axis.services.documents.events import load_documents, load_documents_for_offices, save_event
+from axis.services.documents.events import (
+    load_documents,
+    load_documents_for_offices,
+    save_link_event,
+)
 from axis.services.ledger.gaps import REPAIR_PERIOD, find_end_of_doubt
 from axis.services.packages.peer_headers import DOC_ID_PREFIX
 from axis.services.peers.forwarding import (
@@ -197,7 +201,7 @@ def record_unreturned_copies(
     with transaction(engine) as connection:
         documents = load_documents(connection, sealer, [last.package_id])
         check_local_copies(connection, documents, last, {}, now, is_final=True)
-        save_event(connection, documents, now)
+        save_link_event(connection, documents, now)
 
 
 def has_waiting_copies(
@@ -317,7 +321,7 @@ def record_outcome(
                 record_failed_upload(documents, delivery, now, refusal=refusal, is_absent=is_absent)
             else:
                 record_link_failure(documents, delivery, cause, now, why)
-        save_event(connection, documents, now)
+        save_link_event(connection, documents, now)
 
 
 def _was_listed(connection: sa.Connection, link_id: str, delivery: Delivery, now: datetime) -> bool:

@@ -39,6 +39,7 @@ CHANGE_REQUEST = sa.Table(
     sa.Column("asked_at", UtcTimestamp, nullable=False),
     sa.Column("answered_at", UtcTimestamp),
     sa.Column("answer_package_id", sa.Uuid),  # the status 15 or 16
+    sa.Column("cancelled_at", UtcTimestamp),  # when the sender cancelled a recall or removal
     sa.Index("ix_change_request_target", "target_package_id"),
 )
 

@@ -20,6 +20,7 @@ from axis.envelope.values import (
     DocumentNumber,
     OrganId,
     OtherInfo,
+    ReplacementInfo,
     ResponseFor,
     StatusCode,
 )
@@ -256,7 +257,7 @@ def test_a_recall_of_one_of_two_documents_with_one_id_is_refused_or_exact(world:
 
 
 @pytest.mark.parametrize("together", [False, True])
-def test_a_recall_that_overtook_two_documents_with_one_id_never_stops_both(world, together):
+def test_a_recall_that_overtook_two_documents_with_one_id_stops_the_first(world, together):
     monday, thursday = (world.sign(letter) for letter in meetings())
     world.now += timedelta(seconds=10)
     world.send(change_of(meetings()[0], RECALL, to=[OTHER]))
@@ -265,7 +266,7 @@ def test_a_recall_that_overtook_two_documents_with_one_id_never_stops_both(world
         world.relay(monday, thursday) if together else world.relay(monday) + world.relay(thursday)
     )
     states = [world.states(package_id)[OTHER] for package_id in sent]
-    assert states == ["routed" if together else "recalled", "routed"]
+    assert states == ["recalled", "routed"]
 
 
 @pytest.mark.parametrize("code", ["01", "02"])
@@ -436,7 +437,7 @@ def test_a_recall_that_is_sent_again_recalls_what_was_sent_again(world: World) -
     assert (world.states(first), world.outcomes(asked)) == ({PROVINCE: "recalled"}, ["stopped"])
     world.relay(data)
     world.take(world.deliveries(first)[PROVINCE])
-    world.take(world.deliveries(asked)[PROVINCE])
+    assert world.states(asked) == {PROVINCE: "recalled"}
     world.relay(recall)
     assert (world.states(asked), world.outcomes(asked)) == ({PROVINCE: "routed"}, ["pending"])
 
@@ -552,12 +553,12 @@ def test_an_update_of_a_document_from_elsewhere_reaches_who_is_added(world: Worl
     }
 
 
-def test_an_update_adds_no_office_that_has_the_document_under_another_code(world: World) -> None:
+def test_an_office_that_is_added_under_another_code_gets_no_second_copy(world: World) -> None:
     paper = document(to=(PROVINCE,))
     first = world.send(paper)
     world.take(world.deliveries(first)[PROVINCE])
     update = world.send(change_of(paper, UPDATE, to=[PROVINCE], added=["H41"]))
-    assert world.states(first) == {PROVINCE: "confirmed"}
+    assert world.states(first) == {PROVINCE: "confirmed", "H41": "redirected"}
     assert [waiting.delivery.package_id for waiting in world.mailbox("nghean")] == [update]
 
 
@@ -570,3 +571,15 @@ def test_nobody_is_waited_for_who_cannot_answer(world: World) -> None:
     world.send(change_of(paper, RECALL, to=[PROVINCE, OTHER], number=100))
     assert sorted(world.outcomes(changed)) == ["moot", "moot", "stopped", "stopped"]
     assert world.states(changed) == {PROVINCE: "recalled", OTHER: "recalled"}
+
+
+def test_a_replacement_and_its_update_stay_in_order_when_the_replaced_letter_is_updated(world):
+    paper = document(to=(PROVINCE,))
+    replaced = (ReplacementInfo(document_id=paper.document_id),)
+    business = BusinessInfo(doc_type=BusinessType.REPLACE, replacements=replaced)
+    new = structs.replace(document(2, to=(PROVINCE,)), business=business)
+    letter, replacement = world.send(paper), world.send(new)
+    correction = world.send(change_of(new, UPDATE, to=[PROVINCE], number=100))
+    late = world.send(change_of(paper, UPDATE, to=[PROVINCE], number=101))
+    listed = [waiting.delivery.package_id for waiting in world.mailbox("nghean")]
+    assert listed == [letter, late, replacement, correction]

@@ -2,16 +2,24 @@
 
 from __future__ import annotations
 
+import runpy
 from datetime import timedelta
+from pathlib import Path
 
 import pytest
 import sqlalchemy as sa
+from alembic.migration import MigrationContext
+from alembic.operations import Operations
+from msgspec import structs
+from msgspec.json import encode
 
 from axis.envelope.values import BusinessType
 from axis.services.documents import migration
 from axis.store.directory_groups import save_office_group
+from axis.store.documents import decode_addresses
 from axis.store.engine import transaction
 from axis.store.tables.delivery import DELIVERY
+from axis.store.tables.delivery_tracking import CHANGE_REQUEST
 from axis.store.tables.documents import DOCUMENT, DOCUMENT_LINK, DOCUMENT_MIGRATION, RECIPIENT
 from axis.store.tables.ledger import LEDGER_INBOX
 from tests.support.batch_axis import OTHER, PROVINCE, change_of
@@ -19,6 +27,7 @@ from tests.support.documents import document
 
 RECALL, UPDATE = BusinessType.RECALL, BusinessType.UPDATE
 GROUP = "nhom.cac-tinh"
+ROOT = Path(__file__).parents[3]
 
 
 def read(world, *tables):
@@ -58,11 +67,56 @@ def test_the_migration_builds_what_the_events_would_have_and_changes_nothing_els
     world, history, monkeypatch, batch_size
 ):
     monkeypatch.setattr(migration, "BATCH_SIZE", batch_size)
-    tables = (DOCUMENT, DOCUMENT_LINK, RECIPIENT, DELIVERY, LEDGER_INBOX, DOCUMENT_MIGRATION)
-    before = read(world, *tables)
+
+    def describe():
+        """Earlier releases kept only the result of the sender's decisions."""
+        recipients = {
+            (key, office_id, structs.replace(address, decisions=()))
+            for key, office_id, addresses in read(world, RECIPIENT)[0]
+            for address in decode_addresses(addresses)
+        }
+        tables = (DOCUMENT, DOCUMENT_LINK, DELIVERY, LEDGER_INBOX, DOCUMENT_MIGRATION)
+        return recipients, read(world, *tables)
+
+    before = describe()
     forget_documents(world)
     migrate(world)
-    assert read(world, *tables) == before
+    assert describe() == before
+
+
+@pytest.mark.fresh_database
+def test_recalls_of_version_1_1_continue_after_the_upgrade(world):
+    """Its rows show only by their times which recalls a resubmission has cancelled."""
+    paper = document(to=(PROVINCE, OTHER))
+    data = world.sign(paper)
+    (first,) = world.relay(data)
+    world.take(world.deliveries(first)[PROVINCE])
+    recall = world.send(change_of(paper, RECALL, to=[PROVINCE, OTHER], number=100))
+    world.relay(data)
+    before = read(world, CHANGE_REQUEST, DELIVERY, LEDGER_INBOX)
+    with transaction(world.engine) as connection:
+        for key, office_id, addresses in connection.execute(sa.select(RECIPIENT)).all():
+            plain = [structs.replace(item, decisions=()) for item in decode_addresses(addresses)]
+            row = (RECIPIENT.c.document_id == key, RECIPIENT.c.office_id == office_id)
+            connection.execute(
+                sa.update(RECIPIENT).where(*row).values(addresses=encode(plain).decode())
+            )
+        with Operations.context(MigrationContext.configure(connection)):
+            upgrade = runpy.run_path(
+                str(ROOT / "migrations/versions/0048_cancelled_withdrawals.py")
+            )
+            upgrade["downgrade"]()
+            upgrade["upgrade"]()
+    after = read(world, CHANGE_REQUEST, DELIVERY, LEDGER_INBOX)
+    cancelled = [
+        {(row.outcome, row.cancelled_at is not None) for row in rows[0]} for rows in (before, after)
+    ]
+    assert cancelled == [{("pending", False), ("stopped", True)}] * 2
+    assert after[1:] == before[1:]
+
+    world.relay(world.sign(change_of(paper, UPDATE, to=[OTHER], added=[PROVINCE])))
+    assert world.states(first) == {PROVINCE: "confirmed", OTHER: "routed"}
+    assert world.states(recall) == {PROVINCE: "recalled", OTHER: "recalled"}
 
 
 def test_events_need_not_wait_for_the_migration(world, history):

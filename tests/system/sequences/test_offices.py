@@ -123,7 +123,7 @@ def test_an_update_adds_the_members_of_a_group_that_lack_the_document(world: Wor
     first = world.send(paper)
     world.take(world.deliveries(first)["H41"])
     update = world.send(change_of(paper, UPDATE, to=[BUILDING], added=[GROUP]))
-    assert world.states(first) == {"H41": "confirmed", OTHER: "routed"}
+    assert world.states(first) == {"H41": "confirmed", PROVINCE: "redirected", OTHER: "routed"}
     assert [waiting.delivery.package_id for waiting in world.mailbox("nghean")] == [update]
 
 

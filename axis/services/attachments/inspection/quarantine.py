@@ -11,6 +11,7 @@ from uuid import UUID
 import sqlalchemy as sa
 
 from axis.delivery.change_set import DeliveryChanges
+from axis.delivery.events import PackageBlock, process_event
 from axis.delivery.quarantine import can_quarantine, quarantine_delivery
 from axis.delivery.values import Delivery, Package
 from axis.directory.values import ReceiveMethod
@@ -57,7 +58,7 @@ def quarantine_deliveries(
 ) -> set[UUID]:
     """Suspend the deliveries whose packages are quarantined and return their ids.
 
-    This is for new documents that are saved in bulk; ``save_event`` screens all other deliveries.
+    This is for new documents that are saved in bulk; the planner screens all other deliveries.
     """
     affected = attachments.filter_quarantined(connection, delivery_ids) if delivery_ids else []
     changes = DeliveryChanges()
@@ -161,15 +162,11 @@ def _apply_block(
 ) -> set[UUID]:
     packages = attachments.mark_attachments_blocked(connection, block.sha256, again=again)
     documents = load_documents(connection, sealer, packages)
-    deliveries = documents.list_deliveries(documents.packages[key] for key in packages)
-    # Only a peer can stop the deliveries that it has accepted.
     forwarded = filter_forwarded_deliveries(connection, packages) if packages else set()
-    stopped = [d for d in deliveries if can_quarantine(d) and d.id not in forwarded]
-    for delivery in stopped:
-        transition = quarantine_delivery(delivery, sealer, now, block.who, block.why)
-        documents.changes.record(delivery, transition)
-    save_event(connection, documents, now)
-    return {delivery.id for delivery in stopped}
+    event = PackageBlock(package_ids=packages, who=block.who, why=block.why, forwarded=forwarded)
+    stopped = process_event(documents, event, now)
+    save_event(connection, documents)
+    return stopped
 
 
 def list_findings(engine: sa.Engine, package_ids: Collection[UUID]) -> list[Refusal]:

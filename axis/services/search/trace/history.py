@@ -85,7 +85,7 @@ class DocumentHistory:
     #: the documents that these packages are part of, starting with the one that was asked for
     documents: tuple[Document, ...] = ()
     requests: tuple[ChangeRequestRecord, ...] = ()  #: about these deliveries
-    with_attachments: frozenset[UUID] = frozenset()  #: the updates that have attachments
+    contents: Mapping[UUID, str] = field(default_factory=dict)  #: see ``DocumentSet.contents``
     office_codes: Mapping[str, Sequence[str]] = field(default_factory=dict)  #: by office id
     refused_at: Mapping[UUID, datetime] = field(default_factory=dict)  #: the last 02, by delivery
 
@@ -93,7 +93,7 @@ class DocumentHistory:
         """Return the state of each document, as far as this history shows it."""
         documents = DocumentSet()
         documents.packages |= {package.id: package for package in self.packages}
-        documents.with_attachments |= self.with_attachments
+        documents.contents |= self.contents
         documents.refused_at |= self.refused_at
         documents.load_deliveries(self.deliveries)
         documents.load_requests(r for r in self.requests if documents.find_delivery(r.delivery_id))
@@ -168,7 +168,7 @@ def load_document_history(
             types=load_type_registry(connection, only=kinds),
             documents=_sort_documents(documents, named[0]),
             requests=tuple(documents.iter_requests()),
-            with_attachments=frozenset(documents.with_attachments),
+            contents=documents.contents,
             refused_at=documents.refused_at,
             office_codes=find_office_codes(connection, {d.office_id for d in delivered}),
         )
