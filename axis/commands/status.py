@@ -150,8 +150,9 @@ def _look_at_documents(
     is_delivered = all(each.is_delivered for each in statuses)
     is_pending = all(each.is_delivered or each.is_pending for each in statuses)
     others = [package for each in matches for package in each.mentioned]
+    is_broken = not asked and any(each.violations for each in statuses)
     return _Answer(
-        _YES if is_delivered else _NOT_YET if is_pending else _NO,
+        _NO if is_broken else _YES if is_delivered else _NOT_YET if is_pending else _NO,
         partial(print_document_statuses, session, reporter, statuses, matches, selection, options),
         [*(each.result.package for each in statuses), *others],
     )

@@ -85,6 +85,14 @@ def select_alarms(connection: sa.Connection, *, over: bool = False) -> list[Alar
     return [_row_to_alarm(row) for row in connection.execute(query)]
 
 
+def select_subject_alarms(
+    connection: sa.Connection, codes: Collection[str], subjects: Collection[str]
+) -> list[AlarmRecord]:
+    """Return the active and ended alarms with one of some codes and one of some subjects."""
+    query = sa.select(ALARM).where(ALARM.c.code.in_(codes), ALARM.c.subject.in_(subjects))
+    return [_row_to_alarm(row) for row in connection.execute(query.order_by(ALARM.c.subject))]
+
+
 def _row_to_alarm(row: sa.Row[Any]) -> AlarmRecord:
     return AlarmRecord(**row._asdict())
 

@@ -224,6 +224,21 @@ def read_transaction(engine: sa.Engine) -> AbstractContextManager[sa.Connection]
     return open_read_connection(engine) if engine.name == "sqlite" else transaction(engine)
 
 
+@contextmanager
+def read_snapshot(engine: sa.Engine) -> Iterator[sa.Connection]:
+    """Open a transaction whose queries all see the same state, and that blocks no writer."""
+    with read_transaction(engine) as connection:
+        if engine.name != "sqlite":
+            connection.exec_driver_sql("set transaction isolation level repeatable read")
+            yield connection
+            return
+        connection.exec_driver_sql("savepoint snapshot")
+        try:
+            yield connection
+        finally:
+            connection.exec_driver_sql("release snapshot")
+
+
 def require_durability(engine: sa.Engine) -> None:
     """Raise an error if the database is configured so that it could lose a commit.
 

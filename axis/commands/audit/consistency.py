@@ -4,8 +4,14 @@ from __future__ import annotations
 
 import click
 
-from axis.commands.support.output import add_output_format_options, print_message, print_rows
+from axis.commands.support.output import (
+    add_output_format_options,
+    is_table_output,
+    print_message,
+    print_rows,
+)
 from axis.commands.support.session import CommandSession
+from axis.commands.support.violations import print_violations, serialize_violation
 
 
 @click.command
@@ -52,11 +58,18 @@ def consistency(context: click.Context, deep: bool, no_queues: bool, as_json: bo
         print_rows(
             [
                 {"invariant": finding.invariant, "what": finding.what, "name": finding.name}
+                | (
+                    serialize_violation(p, session.lang)
+                    if as_json and (p := finding.problem)
+                    else {}
+                )
                 for finding in findings
             ],
             as_json=as_json,
             columns=("invariant", "what", "name"),
         )
+    if is_table_output() and not as_json:
+        print_violations([finding.problem for finding in findings if finding.problem], session.lang)
     print_message(
         "checked {count} packages, found {findings} inconsistencies",
         count=count,

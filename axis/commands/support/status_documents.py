@@ -15,6 +15,7 @@ from axis.commands.support.language import translate
 from axis.commands.support.output import print_json_object, print_line, print_paragraph
 from axis.commands.support.session import CommandSession
 from axis.commands.support.tables import get_output_width, lay_out_table
+from axis.commands.support.violations import print_violations, serialize_violation
 from axis.delivery.causes import RESPONSIBLE_PARTY_NAMES, ResponsibleParty
 from axis.delivery.selection import Selection
 from axis.directory.codes import list_code_spellings
@@ -96,6 +97,7 @@ def print_document_status(
         print_paragraph(line)
     others = [report for report in status.recipients if not report.why]
     _print_other_recipients(reporter, others, every=is_listed)
+    print_violations(status.violations, lang)
 
 
 def iter_verdict_lines(
@@ -202,6 +204,7 @@ def serialize_status(reporter: RecipientReporter, status: DocumentStatus) -> dic
         "due_at": status.due_at,
         "issued_on": status.result.package.issued_on,
         "not_recipients": [card.code for card, _ in status.absent],
+        "violations": [serialize_violation(each, reporter.lang) for each in status.violations],
         "by_recipient": [
             build_recipient_fields(report, card) | {"lacks_it": report.is_lacking}
             for report, card in zip(status.recipients, cards, strict=True)

@@ -197,4 +197,6 @@ def _check_installation(
 def _find_violations(settings: Settings) -> set[InvariantViolation]:
     with use_database(settings.database_url) as engine:
         bodies, is_deep = open_body_store(settings), not settings.bodies.url
-        return set(check_consistency(engine, bodies, open_sealer(settings), deep=is_deep))
+        sealer = open_sealer(settings)
+        # A document that was repaired after the backup would make the backup look damaged.
+        return set(check_consistency(engine, bodies, sealer, deep=is_deep, with_documents=False))

@@ -195,6 +195,26 @@ ALL_CHECKS: Final = (
         needs=_NEEDS_DATABASE,
     ),
     HealthCheck(
+        name="invariants",
+        look=traffic.check_delivery_invariants,
+        en="no document breaks a delivery invariant",
+        vi="không có văn bản nào vi phạm các nguyên tắc chuyển phát",
+        why_en="an office may lack a text or a recall, although no delivery is stuck",
+        why_vi="cơ quan có thể thiếu văn bản hoặc thông báo thu hồi dù không có lượt chuyển phát "
+        "nào bị tắc",
+        needs=_NEEDS_DATABASE,
+        is_watched=False,  # it lists alarms that the scheduler has already raised
+    ),
+    HealthCheck(
+        name="invariant-check",
+        look=traffic.check_invariant_progress,
+        en="the scheduler checks changed documents against the delivery invariants",
+        vi="tiến trình lập lịch kiểm tra các văn bản có thay đổi theo các nguyên tắc chuyển phát",
+        why_en="without this check, a wrong delivery can remain unnoticed",
+        why_vi="nếu không kiểm tra, sai sót khi chuyển phát có thể không được phát hiện",
+        needs=_NEEDS_DATABASE,
+    ),
+    HealthCheck(
         name="scanner",
         look=traffic.check_scanner_formats,
         en="the virus scanner looks into ZIP, 7z and RAR archives, and reports what it cannot scan",

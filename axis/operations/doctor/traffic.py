@@ -20,10 +20,12 @@ from axis.errors import AxisError
 from axis.operations.doctor.values import CheckContext, CheckFindings
 from axis.services.attachments.inspection.clamd import ClamdScanner
 from axis.services.attachments.inspection.scanner_samples import build_samples
+from axis.services.deliveries.invariants import FAILURE_CODE, VIOLATION_CODE
 from axis.services.deliveries.stuck import compute_late_thresholds
 from axis.services.deliveries.summary import summarize_all_deliveries
 from axis.services.packages.dossier_calls import list_refused_calls
 from axis.services.systems.reachability import SilentSystem, list_silent_systems
+from axis.store.alarms import select_alarms
 from axis.store.attachments import find_oldest_check_due_time, find_upgrade_time
 from axis.store.checks import (
     count_parked_by_reason,
@@ -33,6 +35,7 @@ from axis.store.checks import (
 )
 from axis.store.delivery_search import count_unfetched_deliveries
 from axis.store.engine import transaction
+from axis.store.invariants import find_check_progress, find_next_position
 from axis.store.lock import is_role_lock_held
 from axis.store.notifications import select_systems_by_method
 from axis.store.peers import select_vxp_link_ids
@@ -61,6 +64,7 @@ _SCANNER_SETTINGS: Final = {"encrypted": "AlertEncryptedArchive", "oversized": "
 _MAX_PDF_CHECK_DELAY: Final = timedelta(hours=1)
 #: signxml's check pauses while the intake is busy, so it may fall behind for a while.
 _MAX_SIGNXML_DELAY_H: Final = 6
+_MAX_INVARIANT_DELAY_H: Final = 6
 
 
 def check_scheduler(context: CheckContext, findings: CheckFindings) -> None:
@@ -129,6 +133,25 @@ def check_signxml_backlog(context: CheckContext, findings: CheckFindings) -> Non
         findings.note(unchecked=", ".join(f"{count} {reason}" for reason, count in totals.items()))
     if hours >= _MAX_SIGNXML_DELAY_H:
         findings.add(AxisError("doctor.signxml-backlog", hours=hours))
+
+
+def check_delivery_invariants(context: CheckContext, findings: CheckFindings) -> None:
+    """Report the latest violations of the delivery invariants that the scheduler has found."""
+    with transaction(context.engine) as connection:
+        alarms = [a for a in select_alarms(connection) if a.code in (VIOLATION_CODE, FAILURE_CODE)]
+    findings.note(violations=sum(alarm.code == VIOLATION_CODE for alarm in alarms))
+    for alarm in sorted(alarms, key=lambda alarm: alarm.code != VIOLATION_CODE)[:_MAX_NAMED]:
+        findings.add(AxisError(alarm.code, place=None, **alarm.facts))
+
+
+def check_invariant_progress(context: CheckContext, findings: CheckFindings) -> None:
+    """Check that the scheduler's check of the delivery invariants has not stopped."""
+    with transaction(context.engine) as connection:
+        progress = find_check_progress(connection)
+        if not progress or not (progress.due or find_next_position(connection, progress.position)):
+            return
+    if (hours := (context.now() - progress.checked_at) // _HOUR) >= _MAX_INVARIANT_DELAY_H:
+        findings.add(AxisError("doctor.invariants-unchecked", hours=hours))
 
 
 def check_scanner_formats(context: CheckContext, findings: CheckFindings) -> None:

@@ -9,6 +9,7 @@ I5     no checkpoint covers more entries than the ledger has
 I6     states and timestamps are consistent
 I7     every refusal has a reason and a ledger entry; no message stays in a parking queue
 I8     the admin actions and the access log match the ledger
+I9     the delivery invariants hold; a second copy for an office belongs to I2
 =====  ==========================================================================================
 
 ``axis ledger verify`` verifies the Merkle tree and its signatures.
@@ -18,7 +19,8 @@ from __future__ import annotations
 
 import asyncio
 from collections.abc import Callable, Iterator, Mapping
-from dataclasses import dataclass
+from dataclasses import dataclass, field
+from datetime import UTC, datetime
 from itertools import chain
 from typing import Final
 from uuid import UUID
@@ -28,11 +30,14 @@ import sqlalchemy as sa
 from axis.broker.connection import open_channel, open_connection
 from axis.broker.queues import read_queue_counts
 from axis.broker.topology import PARKED_QUEUE, UNROUTED_QUEUE, declare_topology
+from axis.delivery.invariants import DeliveryInvariant
+from axis.errors import Refusal
 from axis.ledger.entry import EntrySealer
 from axis.ledger.events import LedgerEvent
 from axis.ledger.merkle import hash_leaf
 from axis.services.accounts.access_log_days import find_tampered_days
 from axis.services.accounts.admin_actions import find_tampered_admin_actions
+from axis.services.deliveries.invariants import FAILURE_CODE, iter_all_violations
 from axis.settings import Settings
 from axis.store.bodies import BodyStore
 from axis.store.bodies.errors import BodyCorruptError, BodyMissingError
@@ -76,12 +81,13 @@ INVARIANT_BY_VIOLATION: Final[Mapping[str, str]] = {
     "act-without-evidence": "I8",
     "act-changed": "I8",
     "readings-changed": "I8",
+    "delivery-invariant": "I9",
+    "document-unchecked": "I9",
 }
 
 _DATABASE_CHECKS: Final = (
     "accepted-without-delivery",
     "delivery-without-evidence",
-    "delivered-twice",
     "entry-twice",
     "delivery-of-a-refused-package",
     "entry-without-package",
@@ -105,10 +111,11 @@ class InvariantViolation:
 
     what: str
     name: str  #: the id of a package, delivery, entry or admin action, a day, or a queue name
+    problem: Refusal | None = field(default=None, compare=False)  #: for a delivery invariant
 
     @property
     def invariant(self) -> str:
-        """The identifier of the violated invariant, from I1 to I8."""
+        """The identifier of the violated invariant, from I1 to I9."""
         return INVARIANT_BY_VIOLATION[self.what]
 
 
@@ -118,6 +125,7 @@ def check_consistency(
     sealer: EntrySealer,
     *,
     deep: bool = False,
+    with_documents: bool = True,
     queues: Mapping[str, int] | None = None,
     told: Callable[[int], None] = lambda _count: None,
 ) -> Iterator[InvariantViolation]:
@@ -128,6 +136,7 @@ def check_consistency(
         bodies: the store of package bytes.
         sealer: calculates the expected ids of ledger entries.
         deep: read every body and check its digest, not only its size.
+        with_documents: also check the documents against the delivery invariants.
         queues: number of messages in queues that should be empty, by kind of finding.
         told: a progress callback that receives the number of packages checked.
 
@@ -146,6 +155,8 @@ def check_consistency(
     ):
         if found.what not in ("body-missing", "part-missing") or found.name[:36] not in closed:
             yield found
+    for problem in iter_all_violations(engine, datetime.now(UTC)) if with_documents else ():
+        yield _to_finding(problem)
     yield from _check_ledger(engine)
     yield from (
         InvariantViolation(what=what, name=str(action_id))
@@ -158,6 +169,14 @@ def check_consistency(
     for what, count in (queues or {}).items():
         if count:
             yield InvariantViolation(what=what, name=f"{count} notices")
+
+
+def _to_finding(problem: Refusal) -> InvariantViolation:
+    if problem.code == FAILURE_CODE:
+        return InvariantViolation(what="document-unchecked", name=str(problem.facts["document"]))
+    is_copy = problem.facts["invariant"] == DeliveryInvariant.ONCE
+    what = "delivered-twice" if is_copy else "delivery-invariant"
+    return InvariantViolation(what=what, name=str(problem.facts["delivery"]), problem=problem)
 
 
 def count_parked_notices(settings: Settings) -> Mapping[str, int]:

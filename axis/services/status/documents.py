@@ -16,10 +16,11 @@ from axis.delivery.causes import ResponsibleParty
 from axis.delivery.progress import DocumentProgress
 from axis.delivery.selection import Selection
 from axis.directory.selection import OfficeSet
-from axis.errors import Lang
+from axis.errors import Lang, Refusal
 from axis.formats.periods import describe_time
 from axis.formats.spelling import capitalize_first
 from axis.plurals import MessageTemplate
+from axis.services.deliveries.invariants import list_reported_violations
 from axis.services.search.lookup import DocumentMatches, get_origin
 from axis.services.search.queries import DocumentSearchResult, load_search_results
 from axis.services.search.trace.outcome import summarize_withdrawal
@@ -60,6 +61,7 @@ class DocumentStatus:
     recipients: Sequence[RecipientReport]
     #: the offices that were asked about and do not get it, each with the one that gets it instead
     absent: Sequence[tuple[OfficeCard, OfficeCard | None]] = ()
+    violations: Sequence[Refusal] = ()  #: of the delivery invariants, at any of its recipients
 
     @property
     def wanted(self) -> list[RecipientReport]:
@@ -154,8 +156,19 @@ def load_document_statuses(
             )
             for o in offices
         ]
+        violations = {
+            key: list_reported_violations(connection, owner)
+            for key, owner in find_owner_ids(connection, ids).items()
+        }
     reports = report_recipients(reporter, results, None, with_settled=True)
-    statuses = [DocumentStatus(result=r, recipients=reports.get(r.package.id, ())) for r in results]
+    statuses = [
+        DocumentStatus(
+            result=result,
+            recipients=reports.get(result.package.id, ()),
+            violations=violations.get(result.package.id, ()),
+        )
+        for result in results
+    ]
     asked = list(zip(offices, chosen, strict=True))
     return [_limit_to_offices(reporter, status, asked) for status in statuses]
 

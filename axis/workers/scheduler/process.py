@@ -32,6 +32,7 @@ from axis.services.attachments.inspection.signatures import SignatureChecker
 from axis.services.audit.renewal import renew_evidence_records
 from axis.services.certificates.trust_source import open_trust_source
 from axis.services.deliveries.due import DeliveryScheduler
+from axis.services.deliveries.invariants import CHECK_INTERVAL_S, InvariantChecker
 from axis.services.deliveries.notification import DeliveryNotifier, list_systems_to_notify
 from axis.services.installation.resources import open_body_store, open_sealer
 from axis.services.packages.pending import PARKED_CHECK_ROUNDS, PackageResubmitter
@@ -110,6 +111,7 @@ class SchedulerProcess:
         upkeep = MaintenanceJob(engine=self._engine, settings=settings, clock=self._clock)
         follower = IndexingJob(engine=self._engine, clock=self._clock)
         reports = ReportScheduler(engine=self._engine, settings=settings, clock=self._clock)
+        invariants = InvariantChecker(engine=self._engine, clock=self._clock)
 
         bodies = open_body_store(settings)
         signxml = SignxmlChecker(engine=self._engine, bodies=bodies, clock=self._clock)
@@ -131,6 +133,11 @@ class SchedulerProcess:
         async def check_packages() -> None:
             while await asyncio.to_thread(signxml.check_batch):
                 pass
+
+        async def check_documents() -> None:
+            # The pause leaves the interpreter to the rounds that release deliveries.
+            while await asyncio.to_thread(invariants.check_batch):  # noqa: ASYNC110  no busy wait
+                await asyncio.sleep(1)
 
         async def maintain() -> None:
             await asyncio.to_thread(
@@ -166,6 +173,9 @@ class SchedulerProcess:
                 "attachments", check_attachments, every_s=settings.attachments.every_s
             ),
             _run_periodically("signxml", check_packages, every_s=signxml_s, first_s=signxml_s),
+            _run_periodically(
+                "invariants", check_documents, every_s=CHECK_INTERVAL_S, first_s=CHECK_INTERVAL_S
+            ),
             _run_periodically("Portal calls", self._resubmission.retry_refused_calls, every_s=300),
             _run_periodically("reports", write_reports, every_s=settings.reports.every_s),
         ]

@@ -128,12 +128,11 @@ BROKEN: dict[str, tuple[Callable[[Installation], None], str]] = {
         sql("update package set refusal = null where not accepted"),
         "refused-without-reason",
     ),
-    "a delivery is recorded again beside the unique key": (
+    "an office gets a package under two addresses": (
         sql(
-            "alter table delivery drop constraint uq_delivery_package_id_address",
             """insert into delivery (id, package_id, position, address, office_id, system_id, lane,
                  state, routed_at, offered_at, fetched_at, confirmed_at, last_entry)
-               select package_id, package_id, position, address, office_id, system_id, lane,
+               select package_id, package_id, 9, 'X', office_id, system_id, lane,
                  state, routed_at, offered_at, fetched_at, confirmed_at, last_entry
                from delivery where state = 'confirmed'""",
         ),
@@ -243,6 +242,7 @@ async def test_each_damage_to_the_bodies_is_found(axis: Installation, name: str)
 def test_every_finding_is_brought_about_by_a_test() -> None:
     brought = {expected for _, expected in BROKEN.values()}
     brought |= {"notice-parked", "notice-unrouted"}  # from the counts of queues, above
+    brought |= {"delivery-invariant", "document-unchecked"}  # tests/services/deliveries
     brought |= {"part-missing", "part-corrupt"}  # tests/services/attachments
     brought |= {
         "act-changed",
@@ -250,7 +250,7 @@ def test_every_finding_is_brought_about_by_a_test() -> None:
         "readings-changed",
     }  # tests/services/accounts
     assert brought == set(INVARIANT_BY_VIOLATION)
-    assert set(INVARIANT_BY_VIOLATION.values()) == {f"I{n}" for n in range(1, 9)}
+    assert set(INVARIANT_BY_VIOLATION.values()) == {f"I{n}" for n in range(1, 10)}
 
 
 AGAIN = {
