@@ -65,10 +65,15 @@ class InMemoryBroker:
         Their receivers also poll the database.
         """
 
-    async def queue_declare(self, queue: str, *, passive: bool) -> SimpleNamespace:
-        """Return the number of messages in a queue."""
+    async def declare_queue(self, queue: str, *, passive: bool) -> SimpleNamespace:
+        """Return a queue with its numbers of messages and consumers."""
         assert passive  # noqa: S101
-        return SimpleNamespace(message_count=len(self._queues[queue]))
+        counts = SimpleNamespace(message_count=len(self._queues[queue]), consumer_count=0)
+        return SimpleNamespace(declaration_result=counts)
+
+    def count_messages(self, queue: str) -> int:
+        """Return the number of messages that wait in a queue."""
+        return len(self._queues[queue])
 
     # --- interface of the consumer ---
 

@@ -5,17 +5,15 @@ from __future__ import annotations
 from collections.abc import Callable
 from dataclasses import dataclass
 
-from adapters.tools.chaos.model.reference.country import ReferenceCountry
 from adapters.tools.chaos.model.world import ModelSimulation
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class ModelEvent:
-    """A simulated event, with its precondition and its effects on the product and the reference."""
+    """A simulated event, with its precondition and its effect."""
 
     name: str
     do: Callable[[ModelSimulation], object]
-    expect: Callable[[ReferenceCountry], object] = lambda _reference: None
     is_possible: Callable[[ModelSimulation], bool] = lambda _world: True
     can_fail: bool = True  #: whether faults may be injected
     notifies_webhooks: bool = False  #: afterwards, the endpoint knows of every pending delivery

@@ -2,11 +2,10 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Mapping
+from collections.abc import Callable, Mapping, Sequence
 from datetime import timedelta
 from functools import partial
 from typing import Final
-from uuid import UUID
 
 from adapters.tools.chaos.model import offices, product
 from adapters.tools.chaos.model.country import (
@@ -22,6 +21,7 @@ from adapters.tools.chaos.model.country import (
     WARD_CODE,
     SimulatedAxis,
 )
+from adapters.tools.chaos.model.diary import DiaryAct
 from adapters.tools.chaos.model.event import ModelEvent
 from adapters.tools.chaos.model.packages import (
     DETACHED_CONTENT,
@@ -30,21 +30,17 @@ from adapters.tools.chaos.model.packages import (
     REVISION,
     build_attachment,
 )
-from adapters.tools.chaos.model.reference.country import ReferenceCountry
-from adapters.tools.chaos.model.reference.operations import (
-    apply_operator_action,
-    block_attachment,
-    end_quarantine,
-    run_scheduler,
-)
 from adapters.tools.chaos.model.world import ModelSimulation
 from axis.delivery.causes import QUARANTINED_CAUSE
 from axis.delivery.states import OPEN_STATES, DeliveryState
+from axis.delivery.values import Delivery
 
 CITY_SYSTEM: Final = SYSTEM_BY_OFFICE[CITY_CODE][1]
 TOWN_SYSTEM: Final = SYSTEM_BY_OFFICE[TOWN_CODE][1]
 REMOTE_SYSTEM: Final = SYSTEM_BY_OFFICE[REMOTE_OFFICE][1]
 NEW_SYSTEM: Final = "eoffice-moi"
+#: The axis and name of each system that serves an office.
+RECEIVING_SYSTEMS: Final = (*dict.fromkeys(SYSTEM_BY_OFFICE.values()), (NATIONAL_AXIS, NEW_SYSTEM))
 
 #: Names of the systems in reports.
 _SYSTEM_LABELS: Final = {
@@ -79,14 +75,9 @@ def make_send_event(name: str, *, is_repeated: bool = False) -> ModelEvent:
         world.submit(world.packages[name])
         world.run_relay()
 
-    def expect(reference: ReferenceCountry) -> None:
-        reference.enqueue(name)
-        reference.run_relay()
-
     return ModelEvent(
         name=f"send {name} again" if is_repeated else f"send {name}",
         do=do,
-        expect=expect,
         is_possible=lambda world: (
             _has_verdict(world, name) if is_repeated else not _is_sent(world, name)
         ),
@@ -98,7 +89,6 @@ def make_enqueue_event(name: str) -> ModelEvent:
     return ModelEvent(
         name=f"hand over {name}",
         do=lambda world: world.submit(world.packages[name]),
-        expect=lambda reference: reference.enqueue(name),
         is_possible=lambda world: not _is_sent(world, name),
     )
 
@@ -116,10 +106,7 @@ def _is_sent(world: ModelSimulation, name: str) -> bool:
 def _upload_attachment(world: ModelSimulation) -> None:
     _, system = SYSTEM_BY_OFFICE[MINISTRY_CODE]
     product.upload_attachment(world.home, DETACHED_CONTENT, system, now=world.now)
-
-
-def _expect_upload(reference: ReferenceCountry) -> None:
-    reference.home.has_upload = True
+    world.update_state(has_upload=True)
 
 
 # --- receivers ---
@@ -132,25 +119,40 @@ def make_system_events(system: str, axis: str = NATIONAL_AXIS) -> list[ModelEven
         ModelEvent(
             name=f"{label} fetches",
             do=lambda world: world.fetch_all(axis, system),
-            expect=lambda reference: reference.axes[axis].fetch(system),
             is_possible=lambda world: bool(world.list_unfetched(axis, system)),
         ),
         ModelEvent(
             name=f"{label} confirms",
             do=lambda world: world.confirm_all(axis, system),
-            expect=lambda reference: reference.axes[axis].confirm(system),
             is_possible=lambda world: bool(world.list_unconfirmed(axis, system)),
         ),
         ModelEvent(
             name=f"{label} refuses",
             do=lambda world: world.refuse_all(axis, system),
-            expect=lambda reference: reference.axes[axis].refuse(system),
             is_possible=lambda world: bool(world.list_deliveries(axis, system, OPEN_STATES)),
         ),
     ]
 
 
 # --- the operator ---
+
+
+def _run_operator_action(
+    world: ModelSimulation,
+    axis: str,
+    act: str,
+    chosen: Sequence[Delivery],
+    *,
+    to: str | None = None,
+    cause: str | None = None,
+) -> None:
+    kind = {"give-up": DiaryAct.CANCELLED, "redirect": DiaryAct.REDIRECTED}.get(
+        act, DiaryAct.PAUSED
+    )
+    for delivery in chosen:
+        world.note_delivery(kind, axis, delivery, to=(to,) if to else ())
+    ids = [delivery.id for delivery in chosen]
+    product.run_operator_action(world.axes[axis], act, ids, now=world.now, to=to, cause=cause)
 
 
 def make_operator_event(
@@ -161,13 +163,11 @@ def make_operator_event(
     states = {"release": parked, "retry": OPEN_STATES}.get(act, OPEN_STATES | parked)
 
     def do(world: ModelSimulation) -> None:
-        chosen = [delivery.id for delivery in world.list_deliveries(axis, system, states)]
-        product.run_operator_action(world.axes[axis], act, chosen, now=world.now, to=to)
+        _run_operator_action(world, axis, act, world.list_deliveries(axis, system, states), to=to)
 
     return ModelEvent(
         name=f"the operator {_ACTION_LABELS[act]} what {_SYSTEM_LABELS[system]} has not taken",
         do=do,
-        expect=lambda reference: apply_operator_action(reference.axes[axis], act, system, to),
         is_possible=lambda world: bool(world.list_deliveries(axis, system, states)),
     )
 
@@ -177,12 +177,12 @@ def make_block_event(package: str) -> ModelEvent:
 
     def do(world: ModelSimulation) -> None:
         world.update_state(blocked=world.situation.blocked | {package})
+        world.note(DiaryAct.PAUSED, package=package)
         product.block_attachment(world.home, build_attachment(package), now=world.now)
 
     return ModelEvent(
         name=f"the operator blocks the attachment of {package}",
         do=do,
-        expect=lambda reference: block_attachment(reference.home, package),
         is_possible=lambda world: package not in world.situation.blocked,
     )
 
@@ -190,22 +190,23 @@ def make_block_event(package: str) -> ModelEvent:
 def make_quarantine_event(act: str) -> ModelEvent:
     """Return an event that releases or cancels all quarantined deliveries."""
 
-    def list_quarantined(world: ModelSimulation) -> list[UUID]:
+    def list_quarantined(world: ModelSimulation) -> list[Delivery]:
         deliveries = world.get_records().deliveries.values()
-        return [d.id for d in deliveries if d.held_reason == QUARANTINED_CAUSE]
+        return [d for d in deliveries if d.held_reason == QUARANTINED_CAUSE]
 
     return ModelEvent(
         name=f"the operator {_ACTION_LABELS[act]} the quarantined deliveries",
-        do=lambda world: product.run_operator_action(
-            world.home, act, list_quarantined(world), now=world.now, cause=QUARANTINED_CAUSE
+        do=lambda world: _run_operator_action(
+            world, NATIONAL_AXIS, act, list_quarantined(world), cause=QUARANTINED_CAUSE
         ),
-        expect=lambda reference: end_quarantine(reference.home, act),
         is_possible=lambda world: bool(list_quarantined(world)),
     )
 
 
 def _purge_bodies(world: ModelSimulation) -> None:
-    world.advance_time(timedelta(days=31))
+    _let_days_pass(world, 31)
+    world.note(DiaryAct.PURGED)
+    world.update_state(has_upload=False)
     product.purge_old_bodies(world.home, days=30, now=world.now)
 
 
@@ -215,13 +216,11 @@ def _purge_bodies(world: ModelSimulation) -> None:
 def _make_directory_event(
     name: str,
     act: Callable[[ModelSimulation, SimulatedAxis], None],
-    expect: Callable[[ReferenceCountry], None],
     requires: Callable[[ModelSimulation], bool] = lambda _world: True,
 ) -> ModelEvent:
     return ModelEvent(
         name=name,
         do=lambda world: world.apply_directory_change(name, partial(act, world)),
-        expect=expect,
         is_possible=lambda world: requires(world) and not _has_happened(world, name),
         can_fail=False,
     )
@@ -238,11 +237,13 @@ def _is_town_open(world: ModelSimulation) -> bool:
 def _merge_town(world: ModelSimulation, axis: SimulatedAxis) -> None:
     version = offices.merge_offices(axis, TOWN_CODE, CITY_CODE, now=world.now)
     world.update_state(merger_version=version)
+    world.note(DiaryAct.REORGANISED, office=TOWN_CODE, to=(CITY_CODE,))
 
 
 def _revoke_merger(world: ModelSimulation, axis: SimulatedAxis) -> None:
     offices.revoke_merger(axis, world.situation.merger_version or 0, now=world.now)
     world.update_state(merger_version=None)
+    world.note(DiaryAct.REORGANISED, office=TOWN_CODE)
 
 
 def _split_town(world: ModelSimulation, axis: SimulatedAxis) -> None:
@@ -253,26 +254,17 @@ def _split_town(world: ModelSimulation, axis: SimulatedAxis) -> None:
         document_types={"Công văn": CITY_CODE},
         now=world.now,
     )
-
-
-def _expect_successors(successors: tuple[str, ...], reference: ReferenceCountry) -> None:
-    reference.home.directory.set_successors(TOWN_CODE, successors, reference.home.now)
+    world.note(DiaryAct.REORGANISED, office=TOWN_CODE, to=(CITY_CODE,))
 
 
 def _assign_new_system(code: str, world: ModelSimulation, axis: SimulatedAxis) -> None:
     offices.assign_system(axis, NEW_SYSTEM, code, now=world.now)
-
-
-def _expect_new_system(code: str, reference: ReferenceCountry) -> None:
-    reference.home.directory.systems[code] = NEW_SYSTEM
+    world.note(DiaryAct.ASSIGNED, office=code, system=NEW_SYSTEM)
 
 
 def _set_group(members: tuple[str, ...], world: ModelSimulation, axis: SimulatedAxis) -> None:
     offices.set_group_members(axis, GROUP_ADDRESS, members, now=world.now)
-
-
-def _expect_group(members: tuple[str, ...], reference: ReferenceCountry) -> None:
-    reference.home.directory.group = members
+    world.note(DiaryAct.REGROUPED, to=members)
 
 
 def _build_directory_events() -> list[ModelEvent]:
@@ -280,36 +272,29 @@ def _build_directory_events() -> list[ModelEvent]:
         _make_directory_event(
             "the town is merged into the city",
             _merge_town,
-            partial(_expect_successors, (CITY_CODE,)),
             _is_town_open,
         ),
         _make_directory_event(
             "the merger is revoked",
             _revoke_merger,
-            partial(_expect_successors, ()),
             lambda world: world.situation.merger_version is not None,
         ),
         _make_directory_event(
             _DIVISION_EVENT,
             _split_town,
-            partial(_expect_successors, (CITY_CODE, NEW_OFFICE)),
             _is_town_open,
         ),
         _make_directory_event(
             "the town gets a new eOffice",
             partial(_assign_new_system, TOWN_CODE),
-            partial(_expect_new_system, TOWN_CODE),
             _is_town_open,
         ),
         _make_directory_event(
             "the ward is connected",
             partial(_assign_new_system, WARD_CODE),
-            partial(_expect_new_system, WARD_CODE),
         ),
         *(
-            _make_directory_event(
-                name, partial(_set_group, members), partial(_expect_group, members), _is_town_open
-            )
+            _make_directory_event(name, partial(_set_group, members), _is_town_open)
             for name, members in (
                 ("the town leaves the group", (CITY_CODE,)),
                 ("the ward joins the group", (CITY_CODE, TOWN_CODE, WARD_CODE)),
@@ -321,17 +306,22 @@ def _build_directory_events() -> list[ModelEvent]:
 # --- the scheduler ---
 
 
+def _let_days_pass(world: ModelSimulation, days: int) -> None:
+    if world.situation.directory_changes:
+        world.run_schedulers()  # a running scheduler follows the directory within a minute
+    world.advance_time(timedelta(days=days))
+
+
 def make_time_event(days: int) -> ModelEvent:
     """Return an event that advances the clock by ``days`` days and runs the schedulers."""
 
     def do(world: ModelSimulation) -> None:
-        world.advance_time(timedelta(days=days))
+        _let_days_pass(world, days)
         world.run_schedulers()
 
     return ModelEvent(
         name=f"{days} day{'s' if days > 1 else ''} pass{'' if days > 1 else 'es'}",
         do=do,
-        expect=ReferenceCountry.run_schedulers,
     )
 
 
@@ -387,12 +377,16 @@ def _has_peer_deliveries(world: ModelSimulation) -> bool:
     )
 
 
-def _expect_proxy_toggle(reference: ReferenceCountry) -> None:
-    reference.is_proxy_answering = not reference.is_proxy_answering
+def _limit_package_size(world: ModelSimulation) -> None:
+    world.update_state(package_bytes=40_000)
+    world.note(DiaryAct.LIMITED)
 
 
-def _expect_size_limit(reference: ReferenceCountry) -> None:
-    reference.has_size_limit = True
+def _empty_mailboxes(world: ModelSimulation) -> None:
+    for axis, system in RECEIVING_SYSTEMS:
+        if world.list_deliveries(axis, system, OPEN_STATES):
+            world.fetch_all(axis, system)
+        world.confirm_all(axis, system)
 
 
 def _build_events() -> Mapping[str, ModelEvent]:
@@ -407,10 +401,10 @@ def _build_events() -> Mapping[str, ModelEvent]:
         ModelEvent(
             name="the relay judges what waits",
             do=lambda world: world.run_relay(),
-            expect=ReferenceCountry.run_relay,
-            is_possible=lambda world: bool(world.situation.intake),
+            is_possible=lambda world: world.is_relay_busy(),
         ),
-        ModelEvent(name="upload the attachment", do=_upload_attachment, expect=_expect_upload),
+        ModelEvent(name="upload the attachment", do=_upload_attachment),
+        ModelEvent(name="all systems empty their mailboxes", do=_empty_mailboxes),
         *make_system_events(CITY_SYSTEM),
         *make_system_events(TOWN_SYSTEM),
         *make_system_events(NEW_SYSTEM),
@@ -428,19 +422,16 @@ def _build_events() -> Mapping[str, ModelEvent]:
         ModelEvent(
             name="31 days pass, and bodies that are over are purged",
             do=_purge_bodies,
-            expect=lambda reference: reference.home.purge(),
         ),
         *_build_directory_events(),
         *map(make_time_event, (1, 59, 61)),
         ModelEvent(
             name="the clock does what is due",
             do=ModelSimulation.run_schedulers,
-            expect=ReferenceCountry.run_schedulers,
         ),
         ModelEvent(
             name="the machine's clock is a year ahead for one round",
             do=_run_with_skewed_clock,
-            expect=lambda reference: run_scheduler(reference.home),
             can_fail=False,  # the wrong clock is the fault
         ),
         ModelEvent(name="notices are repeated for a day", do=_repeat_notices),
@@ -449,18 +440,15 @@ def _build_events() -> Mapping[str, ModelEvent]:
         ModelEvent(
             name="the link works",
             do=_run_peer_link,
-            expect=ReferenceCountry.run_link,
             is_possible=_has_peer_deliveries,
         ),
         ModelEvent(
             name="a proxy answers for the other axis, or stops to",
             do=lambda world: world.update_state(is_lost=not world.situation.is_lost),
-            expect=_expect_proxy_toggle,
         ),
         ModelEvent(
             name="the other axis takes small packages only",
-            do=lambda world: world.update_state(package_bytes=40_000),
-            expect=_expect_size_limit,
+            do=_limit_package_size,
         ),
     ]
     return {event.name: event for event in events}

@@ -1,4 +1,4 @@
-"""Compare the product with the reference, and check what the reference cannot express."""
+"""Check a simulation against the delivery invariants, its webhooks and its own records."""
 
 from __future__ import annotations
 
@@ -7,13 +7,14 @@ from dataclasses import dataclass
 from typing import Final
 
 from adapters.tools.chaos.model import product
-from adapters.tools.chaos.model.readers import ReaderComparison
-from adapters.tools.chaos.model.views import describe_product, describe_reference, list_differences
+from adapters.tools.chaos.model.diary import Diary
+from adapters.tools.chaos.model.oracle import DeliveryInvariant, judge_entry, judge_rest
+from adapters.tools.chaos.model.readers import read_sender_view
 from adapters.tools.chaos.model.world import WEBHOOK_SYSTEM, ModelSimulation
 from axis.delivery.states import DeliveryState
 
-NO_CRASH_INVARIANT: Final = "no event stops a process"
-TERMINATION_INVARIANT: Final = "every delivery ends"
+NO_CRASH_INVARIANT: Final = DeliveryInvariant.REST
+TERMINATION_INVARIANT: Final = DeliveryInvariant.REST
 CONSISTENCY_INVARIANT: Final = "the records agree with each other"
 WEBHOOK_INVARIANT: Final = "webhook endpoints are notified"
 
@@ -26,19 +27,20 @@ class ModelViolation:
     what: str
 
 
-def compare_with_reference(world: ModelSimulation) -> Iterator[ModelViolation]:
-    """Yield each visible difference between the product and the reference."""
-    for name, expected in world.reference.axes.items():
-        actual = describe_product(world, name)
-        for aspect, difference in list_differences(actual, describe_reference(expected)):
-            yield ModelViolation(promise=aspect, what=f"{name}: {difference}")
+def check_new_entries(world: ModelSimulation, first: int) -> list[ModelViolation]:
+    """Judge the diary's entries from an index on."""
+    entries = world.situation.diary.entries
+    return [
+        ModelViolation(promise=invariant, what=what)
+        for index in range(first, len(entries))
+        for invariant, what in judge_entry(Diary(entries[:index]), entries[index])
+    ]
 
 
-def compare_readers(world: ModelSimulation) -> Iterator[ModelViolation]:
-    """Yield each difference between what the product's readers show and what they should show."""
-    for name in world.axes:
-        for aspect, difference in ReaderComparison(world, name).list_differences():
-            yield ModelViolation(promise=aspect, what=f"{name}: {difference}")
+def check_state_at_rest(world: ModelSimulation) -> list[ModelViolation]:
+    """Judge what the senders read. All mailboxes must be empty."""
+    findings = judge_rest(world.situation.diary, read_sender_view(world))
+    return [ModelViolation(promise=invariant, what=what) for invariant, what in findings]
 
 
 def check_webhook_notification(world: ModelSimulation) -> Iterator[ModelViolation]:

@@ -329,7 +329,7 @@ class ModelPackageCache:
         """
         self._country = country
         self._made: dict[str, ModelPackage] = {}
-        self.by_digest: dict[bytes, ModelPackage] = {}
+        self.names: dict[UUID, str] = {}  #: by the id that a package has on either axis
 
     def __getitem__(self, name: str) -> ModelPackage:
         """Return a package by its name."""
@@ -350,5 +350,6 @@ class ModelPackageCache:
         )
         for axis in self._country.axes.values():
             axis.bodies.put(body)
-        self.by_digest[package.digest] = package
+        for submitter in (system, home):
+            self.names[derive_package_id(submitter, package.digest)] = name
         return package

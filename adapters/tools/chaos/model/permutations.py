@@ -8,7 +8,7 @@ from dataclasses import dataclass, field
 from adapters.tools.chaos.model.events import EVENTS_BY_NAME
 from adapters.tools.chaos.model.invariants import ModelViolation
 from adapters.tools.chaos.model.shrinking import shrink_sequence
-from adapters.tools.chaos.model.steps import check_termination, execute_event
+from adapters.tools.chaos.model.steps import check_settled, check_termination, execute_event
 from adapters.tools.chaos.model.world import ModelSimulation
 
 
@@ -76,8 +76,8 @@ def explore_scenario(
 def replay_events(world: ModelSimulation, history: Sequence[str]) -> Sequence[ModelViolation]:
     """Replay a sequence of events and return the first invariant violations found.
 
-    Events that are not possible are skipped. At the end, time passes until all deliveries have
-    ended.
+    Events that are not possible are skipped. The end of the history is checked twice: with systems
+    that empty their mailboxes, and with systems that do nothing until all deliveries have ended.
     """
     world.create_savepoint()
     try:
@@ -86,7 +86,15 @@ def replay_events(world: ModelSimulation, history: Sequence[str]) -> Sequence[Mo
             broken = execute_event(world, event) if event.is_possible(world) else ()
             if broken:
                 return broken
-        return check_termination(world)
+        return _check_settled_copy(world) or check_termination(world)
+    finally:
+        world.undo()
+
+
+def _check_settled_copy(world: ModelSimulation) -> Sequence[ModelViolation]:
+    world.create_savepoint()
+    try:
+        return check_settled(world)
     finally:
         world.undo()
 
@@ -119,6 +127,7 @@ def _explore_from_state(
         return
     seen.add(key)
     result.situations += 1
+    result.add(_check_settled_copy(world), history)
     possible = [name for name in sorted(left) if EVENTS_BY_NAME[name].is_possible(world)]
     for name in possible:
         world.create_savepoint()

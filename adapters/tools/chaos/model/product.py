@@ -51,7 +51,7 @@ from axis.services.search.trace.history import load_document_history
 from axis.settings import RetentionSettings
 from axis.store import webhooks
 from axis.store.deliveries import mark_offered
-from axis.store.delivery_search import DeliveryFilter, UnansweredRequest
+from axis.store.delivery_search import DeliveryFilter
 from axis.store.engine import transaction
 from axis.store.peers import select_peers
 from axis.store.scheduler import SchedulerRun, save_scheduler_run
@@ -230,6 +230,12 @@ def consume_notices(broker: InMemoryBroker, system_id: str) -> list[tuple[Consum
 
 
 # --- the receivers ---
+
+
+def list_mailbox(axis: SimulatedAxis, system_id: str) -> list[Delivery]:
+    """Return the deliveries that a system sees in its mailbox, in their order."""
+    listed = mailbox.list_pending_deliveries(axis.engine, system_id, limit=None)
+    return [item.delivery for item in listed]
 
 
 def fetch_delivery(axis: SimulatedAxis, delivery_id: UUID, system_id: str, now: datetime) -> bytes:
@@ -426,14 +432,6 @@ def list_stuck(axis: SimulatedAxis, *, now: datetime) -> list[Delivery]:
     """Return the deliveries that ``axis stuck`` lists."""
     chosen = stuck.build_report_filter(DeliveryFilter(), axis.settings, now)
     return [match.delivery for match in stuck.find_deliveries(axis.engine, chosen, limit=_MAX_ROWS)]
-
-
-def list_unanswered(axis: SimulatedAxis, *, now: datetime) -> list[UnansweredRequest]:
-    """Return the requests that ``axis stuck --requests`` lists."""
-    found, _ = stuck.list_unanswered_requests(
-        axis.engine, DeliveryFilter(), now=now, limit=_MAX_ROWS
-    )
-    return found
 
 
 # --- the ledger ---

@@ -11,6 +11,8 @@ from adapters.tools.chaos.model.country import CITY_CODE, NATIONAL_AXIS, SYSTEM_
 from adapters.tools.chaos.model.fault_injection import SimulatedCrash
 from adapters.tools.chaos.model.packages import ModelPackage
 from adapters.tools.chaos.model.world import WEBHOOK_SYSTEM, ModelSimulation
+from axis.broker.topology import get_intake_queue
+from axis.delivery.lanes import PriorityLane
 from axis.errors import AxisError, FaultCategory
 
 
@@ -30,6 +32,7 @@ class QueuedSimulation(ModelSimulation):
         """Submit a package, ignoring failures because the sender retries later."""
         if all(package.name != name for name, _ in self.situation.intake):
             self.update_state(intake=(*self.situation.intake, (package.name, self.now)))
+        self.open_submission(package)
         with suppress(AxisError):
             product.submit_to_broker(
                 self.axes[package.axis],
@@ -39,6 +42,14 @@ class QueuedSimulation(ModelSimulation):
                 self.run,
                 now=self.now,
             )
+
+    def is_relay_busy(self) -> bool:
+        """Return whether any intake queue has a message."""
+        return any(
+            broker.count_messages(get_intake_queue(lane))
+            for broker in self.brokers.values()
+            for lane in PriorityLane
+        )
 
     def run_relay(self) -> None:
         """Run both relays."""
@@ -76,35 +87,27 @@ class QueuedSimulation(ModelSimulation):
 
     def drop_all_messages(self) -> None:
         """Drop all messages, as if RabbitMQ had restarted with an empty disk."""
-        if self.situation.intake:
-            self.update_state(is_fault_free=False)  # the reference does not lose submissions
+        if self.is_relay_busy():
+            self.update_state(is_fault_free=False)
+            self.note_verdicts(has_failed=True)
         for broker in self.brokers.values():
             broker.drop_all_messages()
 
     def process_city_queue(self) -> None:
-        """Fetch and confirm every delivery that is queued for the simulated city.
+        """Empty the city's mailbox if its queue has a notice, and then acknowledge the notices.
 
-        Without faults, the system then polls for the rest. The outcome thus does not depend on
-        the timing of notifications, which the reference does not describe.
+        Without faults, the system also polls. After a fault, it depends on being notified again.
         """
         system, broker = SYSTEM_BY_OFFICE[CITY_CODE][1], self.brokers[NATIONAL_AXIS]
         try:
-            for taken, delivery_id in product.consume_notices(broker, system):
-                try:
-                    self._fetch_and_confirm(delivery_id, system)
-                except AxisError as error:
-                    if error.fault is FaultCategory.OUTAGE:
-                        continue  # not acknowledged, so it is redelivered
+            notices = product.consume_notices(broker, system)
+            if notices or self.situation.is_fault_free:
+                self.fetch_all(NATIONAL_AXIS, system)
+                self.confirm_all(NATIONAL_AXIS, system)
+            for taken, _ in notices:
                 self.run(broker.acknowledge_one(taken))
         finally:
             broker.requeue_unacknowledged()
-        if self.situation.is_fault_free:
-            self.fetch_all(NATIONAL_AXIS, system)
-            self.confirm_all(NATIONAL_AXIS, system)
-
-    def _fetch_and_confirm(self, delivery_id: UUID, system: str) -> None:
-        product.fetch_delivery(self.home, delivery_id, system, self.now)
-        product.confirm_delivery(self.home, delivery_id, system, self.now)
 
     def resubmit(self, name: str) -> None:
         """Resubmit a package whose sender has not received a verdict."""

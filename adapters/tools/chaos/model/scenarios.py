@@ -142,7 +142,7 @@ SCENARIOS: Final = {
             events=(
                 "send the circular",
                 "the town is divided, and its Công văn go to the city",
-                "the town's system fetches",
+                "all systems empty their mailboxes",
             ),
         ),
         ModelScenario(

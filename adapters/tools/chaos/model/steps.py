@@ -1,4 +1,4 @@
-"""Execute one event on the product and on the reference, and check the result."""
+"""Execute one event or bring a history to rest, and check the result."""
 
 from __future__ import annotations
 
@@ -12,9 +12,9 @@ from adapters.tools.chaos.model.invariants import (
     NO_CRASH_INVARIANT,
     TERMINATION_INVARIANT,
     ModelViolation,
+    check_new_entries,
+    check_state_at_rest,
     check_webhook_notification,
-    compare_readers,
-    compare_with_reference,
 )
 from adapters.tools.chaos.model.world import ModelSimulation
 from axis.delivery.states import OPEN_STATES, DeliveryState
@@ -29,6 +29,14 @@ FINAL_EVENTS: Final = (
     "the link works",
     "61 days pass",
 )
+#: Events that are repeated until they change nothing, before the senders' view is judged.
+_SETTLING_EVENTS: Final = (
+    "the relay judges what waits",
+    "the clock does what is due",
+    "the link works",
+    "all systems empty their mailboxes",
+)
+_MAX_SETTLING_ROUNDS: Final = 8
 
 
 def execute_event(
@@ -36,15 +44,13 @@ def execute_event(
 ) -> Sequence[ModelViolation]:
     """Execute a model event and return the invariant violations that it causes.
 
-    The reference knows no faults, so the comparison ends at the first fault of a history.
-
     Args:
         world: the model.
         event: the event.
         injected: a fault to inject during the event.
     """
     world.advance_time()
-    began, fault_count = world.now, world.injector.fault_count
+    first, fault_count = len(world.situation.diary.entries), world.injector.fault_count
     try:
         with world.injector.plan_fault(injected):
             event.do(world)
@@ -58,17 +64,28 @@ def execute_event(
         return [ModelViolation(promise=NO_CRASH_INVARIANT, what=what)]
     if world.skew:
         world.update_state(is_clock_right=False)
-    if world.skew or world.injector.fault_count > fault_count:
+    has_failed = world.injector.fault_count > fault_count
+    if world.skew or has_failed:
         world.update_state(is_fault_free=False)
-        return []
-    violations: list[ModelViolation] = []
-    if world.situation.is_fault_free:
-        world.reference.set_time(world.now, began)
-        event.expect(world.reference)
-        violations += list(compare_with_reference(world)) or compare_readers(world)
-    if event.notifies_webhooks and world.situation.is_clock_right:
+    world.note_verdicts(has_failed=has_failed)
+    violations = check_new_entries(world, first)
+    if event.notifies_webhooks and world.situation.is_clock_right and not has_failed:
         violations += check_webhook_notification(world)
     return violations
+
+
+def check_settled(world: ModelSimulation) -> Sequence[ModelViolation]:
+    """Let all processes and systems finish their work, and judge the result."""
+    world.update_state(is_lost=False)
+    for _ in range(_MAX_SETTLING_ROUNDS):
+        before = [world.get_records(axis).deliveries for axis in world.axes]
+        for event in map(EVENTS_BY_NAME.__getitem__, _SETTLING_EVENTS):
+            if event.is_possible(world) and (broken := execute_event(world, event)):
+                return broken
+        is_done = not (world.situation.directory_changes or _list_unfinished(world))
+        if is_done or before == [world.get_records(axis).deliveries for axis in world.axes]:
+            break
+    return check_state_at_rest(world)
 
 
 def check_termination(world: ModelSimulation) -> Sequence[ModelViolation]:

@@ -20,21 +20,19 @@ from adapters.tools.chaos.model.events import (
 )
 from adapters.tools.chaos.model.fault_injection import InjectedFault, ModelFaultKind
 from adapters.tools.chaos.model.invariants import ModelViolation, audit_consistency
-from adapters.tools.chaos.model.packages import MESSAGES
-from adapters.tools.chaos.model.reference.country import ReferenceCountry
+from adapters.tools.chaos.model.oracle import DeliveryInvariant
 from adapters.tools.chaos.model.running import QueuedSimulation
 from adapters.tools.chaos.model.shrinking import shrink_sequence
 from adapters.tools.chaos.model.steps import (
+    check_settled,
     check_termination,
     execute_event,
 )
 from adapters.tools.chaos.model.world import ModelSimulation
 from axis.delivery.states import OPEN_STATES
-from axis.envelope.values import DocumentEnvelope
 
-DELIVERY_INVARIANT: Final = "what is accepted arrives when all is well again"
-
-VERDICT_INVARIANT: Final = "whoever hands something over gets a verdict"
+DELIVERY_INVARIANT: Final = DeliveryInvariant.ARRIVAL
+VERDICT_INVARIANT: Final = DeliveryInvariant.REST
 
 #: Clock error during each clock fault.
 _SKEW_BY_FAULT: Final = {
@@ -81,11 +79,6 @@ def _run_scheduler(world: QueuedSimulation) -> None:
     world.republish_notices()
 
 
-def _expect_consumption(reference: ReferenceCountry) -> None:
-    reference.home.fetch(CITY_SYSTEM)
-    reference.home.confirm(CITY_SYSTEM)
-
-
 def _sequence_entries(world: QueuedSimulation) -> None:
     for axis in world.axes.values():
         product.sequence_ledger_entries(axis, now=world.now)
@@ -100,12 +93,10 @@ _QUEUE_EVENTS: Final = (
     ModelEvent(
         name=_CONSUME_EVENT,
         do=_as_queued_action(QueuedSimulation.process_city_queue),
-        expect=_expect_consumption,
     ),
     ModelEvent(
         name=_SCHEDULER_EVENT,
         do=_as_queued_action(_run_scheduler),
-        expect=ReferenceCountry.run_schedulers,
     ),
     ModelEvent(
         name="the notary gives entries their places", do=_as_queued_action(_sequence_entries)
@@ -117,26 +108,13 @@ _QUEUE_EVENTS: Final = (
     ModelEvent(
         name=_RELAY_EVENT,
         do=lambda world: world.run_relay(),
-        expect=ReferenceCountry.run_relay,
-        is_possible=lambda world: bool(world.situation.intake),
+        is_possible=lambda world: world.is_relay_busy(),
     ),
 )
 ALL_EVENTS: Final[Mapping[str, ModelEvent]] = {
     **EVENTS_BY_NAME,
     **{event.name: event for event in _QUEUE_EVENTS},
 }
-
-
-def _list_submissions(package: str) -> tuple[str, str]:
-    return f"send {package}", f"hand over {package}"
-
-
-_CHANGE_EVENTS: Final = frozenset(
-    event
-    for name, message in MESSAGES.items()
-    if isinstance(message, DocumentEnvelope) and message.is_change
-    for event in _list_submissions(name)
-)
 
 _MIN_RECOVERY_ROUNDS: Final = 4
 _MAX_RECOVERY_ROUNDS: Final = 5
@@ -162,9 +140,7 @@ _RECOVERY_EVENTS: Final = (
 def run_random_walk(world: QueuedSimulation, seed: int, *, length: int) -> RandomWalkResult:
     """Run a random sequence of events and faults while checking the invariants.
 
-    The sequence is followed by a fault-free recovery period. Only odd seeds inject faults, so the
-    other sequences are compared with the reference to their end. In these, at most one change
-    precedes the circular, because the specification leaves details of several early ones open.
+    The sequence is followed by a fault-free recovery period. Only odd seeds inject faults.
     """
     rng = random.Random(seed)  # noqa: S311  must be repeatable
     names = rng.sample(sorted(ALL_EVENTS), rng.randint(10, 30))
@@ -173,8 +149,6 @@ def run_random_walk(world: QueuedSimulation, seed: int, *, length: int) -> Rando
 
     def choose() -> RandomWalkStep | None:
         possible = [name for name in names if ALL_EVENTS[name].is_possible(world)]
-        if seed % 2 == 0 and _has_early_change(walk.steps):
-            possible = [name for name in possible if name not in _CHANGE_EVENTS]
         if len(walk.steps) == length or not possible:
             return None
         name = rng.choice(possible)
@@ -186,12 +160,6 @@ def run_random_walk(world: QueuedSimulation, seed: int, *, length: int) -> Rando
     walk.broken = _run_steps(world, choose, walk.steps)
     walk.fault_count = world.injector.fault_count - fault_count
     return walk
-
-
-def _has_early_change(steps: Sequence[RandomWalkStep]) -> bool:
-    """Return whether a change has been submitted, and the circular has not."""
-    taken = {step.event for step in steps}
-    return taken.isdisjoint(_list_submissions("the circular")) and bool(taken & _CHANGE_EVENTS)
 
 
 def replay_walk(
@@ -232,7 +200,12 @@ def _run_steps(
             world.skew = timedelta(0)
             if broken:
                 return broken
-        return _run_recovery_period(world) or audit_consistency(world) or check_termination(world)
+        return (
+            _run_recovery_period(world)
+            or check_settled(world)
+            or audit_consistency(world)
+            or check_termination(world)
+        )
     finally:
         world.undo()
 
@@ -243,7 +216,6 @@ def _run_recovery_period(world: QueuedSimulation) -> Sequence[ModelViolation]:
     Afterwards, a package that has no verdict or has not arrived counts as a violation.
     """
     world.update_state(is_lost=False)
-    world.reference.is_proxy_answering = False
     for number in range(_MAX_RECOVERY_ROUNDS):
         # A package that expires in the last round can release another one.
         if number >= _MIN_RECOVERY_ROUNDS and not _list_pending_addresses(world):

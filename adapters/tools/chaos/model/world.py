@@ -6,13 +6,12 @@ import random
 import tempfile
 from collections.abc import Callable, Container, Coroutine, Mapping, Sequence
 from contextlib import suppress
-from copy import deepcopy
 from dataclasses import dataclass, replace
 from datetime import datetime, timedelta
 from hashlib import sha256
 from pathlib import Path
 from types import TracebackType
-from typing import Any, Final, Self, TypeVar
+from typing import Any, Final, NamedTuple, Self, TypeVar
 from uuid import UUID
 
 from msgspec import structs
@@ -29,19 +28,18 @@ from adapters.tools.chaos.model.country import (
     SimulatedAxis,
     build_simulated_country,
 )
-from adapters.tools.chaos.model.fault_injection import FaultInjector
+from adapters.tools.chaos.model.diary import Diary, DiaryAct, DiaryEntry
+from adapters.tools.chaos.model.fault_injection import FaultInjector, SimulatedCrash
 from adapters.tools.chaos.model.link import SimulatedPeerClient
 from adapters.tools.chaos.model.loop import SimulatedLoop
 from adapters.tools.chaos.model.packages import GROUP_ADDRESS, ModelPackage, ModelPackageCache
 from adapters.tools.chaos.model.records import DatabaseSnapshot, read_snapshot
-from adapters.tools.chaos.model.reference.country import ReferenceCountry
 from axis.broker.notices import IntakeNotice
-from axis.delivery.errors import DeliveryUnknownError
 from axis.delivery.ids import derive_package_id
 from axis.delivery.lanes import PriorityLane
-from axis.delivery.states import OPEN_STATES, DeliveryState
+from axis.delivery.states import DeliveryState
 from axis.delivery.values import Delivery
-from axis.errors import AxisError, Refusal
+from axis.errors import AxisError, FaultCategory, Refusal
 from axis.services.deliveries.due import DeliveryScheduler
 from axis.services.packages.peer_headers import parse_peer_headers
 from axis.services.packages.urgency import PriorityScanner
@@ -55,6 +53,16 @@ WEBHOOK_SYSTEM: Final = SYSTEM_BY_OFFICE[TOWN_CODE][1]
 #: Time between two events.
 EVENT_INTERVAL: Final = timedelta(minutes=1)
 MAX_PACKAGE_BYTES: Final = 64 * 1024 * 1024
+_SERVER_FAULTS: Final = frozenset({FaultCategory.OUTAGE, FaultCategory.AXIS})
+
+
+class OpenSubmission(NamedTuple):
+    """A submission whose result is not in the diary yet."""
+
+    package: str
+    at: datetime
+    is_clock_right: bool
+    is_certain: bool = True  #: no fault can have lost or delayed it
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -79,8 +87,13 @@ class SimulationState:
     )
     blocked: frozenset[str] = frozenset()  #: the packages whose attachments are blocked
     is_clock_right: bool = True  #: the clocks were never wrong
-    is_fault_free: bool = True  #: no fault has happened, so the reference still applies
+    is_fault_free: bool = True  #: no fault has happened
     is_lost: bool = False  #: a proxy answers instead of the other axis
+    has_upload: bool = False  #: the detached attachment was uploaded since the last purge
+    diary: Diary = Diary()  # noqa: RUF009  it is immutable
+    submissions: tuple[OpenSubmission, ...] = ()
+    #: the deliveries that systems have downloaded, but neither confirmed nor refused, with the axis
+    downloads: tuple[tuple[str, Delivery], ...] = ()
 
 
 class ModelSimulation:
@@ -100,14 +113,12 @@ class ModelSimulation:
         self.packages = ModelPackageCache(self._country)
         self.skew = timedelta(0)  #: current clock error
         self.situation = SimulationState(schedulers=self._create_schedulers())
-        self.reference = ReferenceCountry()
         self._examined: dict[bytes, PackageInspection | Refusal] = {}
         self._references: dict[tuple[str, object], ReferenceData] = {}
         self._read: dict[str, tuple[int, DatabaseSnapshot]] = {}
-        self._saved: list[
-            tuple[SimulationState, ReferenceCountry, Mapping[str, DatabaseSnapshot]]
-        ] = []
+        self._saved: list[tuple[SimulationState, Mapping[str, DatabaseSnapshot]]] = []
         offices.set_group_members(self.home, GROUP_ADDRESS, [CITY_CODE, TOWN_CODE], now=START_TIME)
+        self.note(DiaryAct.REGROUPED, to=(CITY_CODE, TOWN_CODE))
         for name in self.axes:
             self.run_scheduler(name, now=START_TIME)
 
@@ -149,13 +160,13 @@ class ModelSimulation:
         """Save the current state for :meth:`undo`."""
         random.seed(0)  # retry delays are random, and must be the same in a replay
         records = {name: self.get_records(name) for name in self.axes}
-        self._saved.append((self.situation, deepcopy(self.reference), records))
+        self._saved.append((self.situation, records))
         for axis in self.axes.values():
             axis.database.create_savepoint()
 
     def undo(self) -> None:
         """Restore the most recently saved state."""
-        self.situation, self.reference, records = self._saved.pop()
+        self.situation, records = self._saved.pop()
         for name, axis in self.axes.items():
             axis.database.undo()
             self._read[name] = axis.database.changes, records[name]
@@ -182,7 +193,8 @@ class ModelSimulation:
         return (
             tuple(name for name, _ in situation.directory_changes),
             tuple(name for name, _ in situation.intake),
-            self.reference.home.has_upload,
+            situation.has_upload,
+            situation.diary.get_state_key(),
             situation.queued,
             situation.package_bytes,
             situation.is_lost,
@@ -200,6 +212,51 @@ class ModelSimulation:
         for axis in self.axes.values():
             axis.database.rollback_open_transaction()
         self.update_state(schedulers=self._create_schedulers())
+
+    # --- the diary ---
+
+    def note(self, act: DiaryAct, **facts: Any) -> None:
+        """Append an entry to the diary."""
+        entry = DiaryEntry(
+            act=act, at=self.situation.now, **{"is_clock_right": not self.skew} | facts
+        )
+        self.update_state(diary=Diary((*self.situation.diary.entries, entry)))
+
+    def note_delivery(self, act: DiaryAct, axis: str, delivery: Delivery, **facts: Any) -> None:
+        """Append an entry about a delivery to the diary."""
+        office = self.axes[axis].offices[delivery.office_id]
+        self.note(
+            act,
+            package=self.packages.names[delivery.package_id],
+            office=office,
+            system=delivery.system_id,
+            **facts,
+        )
+
+    def note_verdicts(self, *, has_failed: bool) -> None:
+        """Note the verdicts that the senders can read after an event.
+
+        A resubmission has no verdict of its own, so a fault makes its effect uncertain.
+        """
+        left = []
+        for sent in self.situation.submissions:
+            package, is_certain = self.packages[sent.package], sent.is_certain and not has_failed
+            stored = self.get_records(package.axis).packages.get(package.id)
+            is_first = not self.situation.diary.select(DiaryAct.SENT, packages={package.name})
+            facts = {
+                "package": package.name,
+                "is_clock_right": sent.is_clock_right and not self.skew,
+            }
+            if stored and stored.accepted and is_first:
+                self.note(DiaryAct.SENT, arrived_at=stored.received_at, **facts)
+                continue
+            if stored and stored.accepted:
+                self.note(DiaryAct.SENT, arrived_at=sent.at, is_certain=is_certain, **facts)
+            elif stored and stored.refusal and is_certain:
+                self.note(DiaryAct.REJECTED, error=stored.refusal.code, **facts)
+            if self.is_relay_busy():
+                left.append(sent._replace(is_certain=is_certain))
+        self.update_state(submissions=tuple(left))
 
     # --- the schedulers ---
 
@@ -225,6 +282,16 @@ class ModelSimulation:
     def submit(self, package: ModelPackage) -> None:
         """Add a package to the simulated intake queue."""
         self.update_state(intake=(*self.situation.intake, (package.name, self.now)))
+        self.open_submission(package)
+
+    def open_submission(self, package: ModelPackage) -> None:
+        """Remember a submission until :meth:`note_verdicts` finds its result."""
+        sent = OpenSubmission(package.name, self.now, is_clock_right=not self.skew)
+        self.update_state(submissions=(*self.situation.submissions, sent))
+
+    def is_relay_busy(self) -> bool:
+        """Return whether any package waits for validation."""
+        return bool(self.situation.intake)
 
     def run_relay(self) -> None:
         """Validate all pending packages in batches, starting with the express ones."""
@@ -303,26 +370,50 @@ class ModelSimulation:
         return self.list_deliveries(axis, system, {DeliveryState.ROUTED, DeliveryState.OFFERED})
 
     def list_unconfirmed(self, axis: str, system: str) -> list[Delivery]:
-        """Return the deliveries that a system has fetched but neither confirmed nor refused."""
-        states = set(DeliveryState) - {DeliveryState.CONFIRMED, DeliveryState.REFUSED}
-        return [d for d in self.list_deliveries(axis, system, states) if d.fetched_at is not None]
+        """Return the deliveries that a system has downloaded but neither confirmed nor refused."""
+        return [d for at, d in self.situation.downloads if (at, d.system_id) == (axis, system)]
 
     def fetch_all(self, axis: str, system: str) -> None:
-        """Fetch a system's unfetched deliveries."""
-        for delivery in self.list_unfetched(axis, system):
-            with suppress(DeliveryUnknownError):  # the system no longer serves the office
-                product.fetch_delivery(self.axes[axis], delivery.id, system, self.now)
+        """Download what a system's mailbox lists and the system lacks, in the listed order."""
+        downloaded = {delivery.id for delivery in self.list_unconfirmed(axis, system)}
+        for delivery in product.list_mailbox(self.axes[axis], system):
+            if delivery.state is not DeliveryState.FETCHED or delivery.id not in downloaded:
+                self._take_step(DiaryAct.FETCHED, axis, delivery, product.fetch_delivery)
 
     def confirm_all(self, axis: str, system: str) -> None:
-        """Confirm a system's fetched deliveries, no matter how much time has passed."""
+        """Confirm a system's downloads, no matter how much time has passed."""
         for delivery in self.list_unconfirmed(axis, system):
-            product.confirm_delivery(self.axes[axis], delivery.id, system, self.now)
+            self._take_step(DiaryAct.STORED, axis, delivery, product.confirm_delivery)
 
     def refuse_all(self, axis: str, system: str) -> None:
         """Try to refuse each delivery in a system's mailbox."""
-        for delivery in self.list_deliveries(axis, system, OPEN_STATES):
-            with suppress(AxisError):
-                product.refuse_delivery(self.axes[axis], delivery.id, system, self.now)
+        for delivery in product.list_mailbox(self.axes[axis], system):
+            self._take_step(DiaryAct.REFUSED, axis, delivery, product.refuse_delivery)
+
+    def _take_step(
+        self, act: DiaryAct, axis: str, delivery: Delivery, call: Callable[..., object]
+    ) -> None:
+        """Make a system's request about a delivery, and note the result that the system sees."""
+        others = tuple(
+            (at, d)
+            for at, d in self.situation.downloads
+            if (at, d.id, d.system_id) != (axis, delivery.id, delivery.system_id)
+        )
+        try:
+            call(self.axes[axis], delivery.id, delivery.system_id, self.now)
+        except (AxisError, SimulatedCrash) as error:
+            if isinstance(error, SimulatedCrash) or error.fault in _SERVER_FAULTS:
+                self.axes[axis].database.rollback_open_transaction()
+                self.note_delivery(act, axis, delivery, is_certain=False)
+                raise
+            if act is DiaryAct.STORED:
+                self.note_delivery(DiaryAct.NOT_CONFIRMED, axis, delivery)
+                self.update_state(downloads=others)
+            return
+        self.note_delivery(act, axis, delivery)
+        self.update_state(
+            downloads=(*others, (axis, delivery)) if act is DiaryAct.FETCHED else others
+        )
 
     # --- the directory ---
 

@@ -21,7 +21,7 @@ def running():
         yield built
 
 
-@pytest.fixture
+@pytest.fixture(scope="package")
 def province():
     with open_province() as built:
         yield built

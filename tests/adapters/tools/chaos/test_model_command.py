@@ -28,6 +28,6 @@ def test_a_walk_that_breaks_a_promise_exits_1_and_prints_its_history(monkeypatch
     assert done.exit_code == 1
     report, link_report = map(json.loads, done.stdout.splitlines())
     assert (link_report["seed"], len(link_report["history"])) == (1, 1)
-    assert report["promise"] == "verdicts match the reference"
+    assert report["promise"] == "Rest"
     assert report["seed"] == 1
     assert len(report["history"]) == 1

@@ -155,6 +155,58 @@ def test_rare_histories_keep_all_promises(province, steps):
     assert replay_link_walk(province, steps) == []
 
 
+REGISTER_WARD = build_move_step(WARD, is_registration=True)
+
+#: Histories in which the link still breaks a promise, each with that promise.
+KNOWN_FAULTS = {
+    "a moving office gets no letter whose id another moving office shares": (
+        ARRIVAL_PROMISE,
+        [
+            *(
+                SHARE_IDS,
+                build_letter_step("letter 1", AGENCY, [WARD, COMMUNE, DEPARTMENT, MINISTRY]),
+            ),
+            *(REGISTER_WARD, REGISTER_WARD, RECEIVE, ASSIGN_WARD, REGISTER_COMMUNE),
+        ],
+    ),
+    "a shared id is fetched while the registration goes back and forth": (
+        ONCE_PROMISE,
+        [
+            *(SHARE_IDS, build_letter_step("letter 4", AGENCY, [DEPARTMENT, COMMUNE, WARD])),
+            *(REGISTER_COMMUNE, RECEIVE, REGISTER_COMMUNE),
+            *(build_fetch_step(COMMUNE), REGISTER_COMMUNE),
+        ],
+    ),
+    "a shared id is received while the assignment goes back and forth": (
+        ONCE_PROMISE,
+        [
+            *(
+                SHARE_IDS,
+                build_letter_step("letter 1", COMMUNE, [MINISTRY, AGENCY, DEPARTMENT, WARD]),
+            ),
+            *(ASSIGN_WARD, RECEIVE, REGISTER_WARD, ASSIGN_WARD, build_fetch_step(WARD)),
+        ],
+    ),
+    "a local office's registration moves after an upload for another office": (
+        ONCE_PROMISE,
+        [
+            *(build_letter_step("letter 6", DEPARTMENT, [COMMUNE, WARD]), REGISTER_COMMUNE),
+            *(build_link_step("sends"), REGISTER_WARD, build_fetch_step(WARD)),
+        ],
+    ),
+}
+
+
+@pytest.mark.xfail(strict=True, raises=AssertionError, reason="a known fault of the link")
+@pytest.mark.parametrize(("promise", "steps"), KNOWN_FAULTS.values(), ids=KNOWN_FAULTS)
+def test_histories_with_known_faults_keep_all_promises(province, promise, steps):
+    broken = {violation.promise for violation in replay_link_walk(province, steps)}
+    if broken - {promise}:
+        pytest.fail(f"the history breaks another promise: {broken}")
+    assert not broken
+
+
+@pytest.mark.slow
 def test_a_second_copy_is_recorded_wherever_the_link_crashes_before_a_move_back(province):
     for at in range(20, 50, 3):
         crash = build_link_step("receives", InjectedFault(ModelFaultKind.DIES, at))

@@ -6,7 +6,7 @@ from pathlib import Path
 
 import pytest
 
-from adapters.tools.chaos.model import reference
+from adapters.tools.chaos.model import diary, intent, oracle
 from adapters.tools.chaos.model.country import NATIONAL_AXIS
 from adapters.tools.chaos.model.events import EVENTS_BY_NAME, TOWN_SYSTEM
 from adapters.tools.chaos.model.loop import SimulatedLoop
@@ -23,7 +23,7 @@ def test_what_happened_after_a_mark_is_undone(world):
     assert len(world.list_unconfirmed(NATIONAL_AXIS, TOWN_SYSTEM)) == 1
     world.undo()
     assert not world.list_unconfirmed(NATIONAL_AXIS, TOWN_SYSTEM)
-    assert not any(copy.is_fetched for copy in world.reference.home.copies)
+    assert not world.situation.diary.select(diary.DiaryAct.FETCHED)
     assert len(world.get_records(NATIONAL_AXIS).deliveries) == 2
     world.undo()
     assert world.get_state_key() == before
@@ -42,17 +42,14 @@ def test_orders_with_the_same_result_are_one_state(world):
     assert states[0] == states[1]
 
 
-def test_the_reference_imports_no_delivery_rules():
+def test_the_oracle_imports_no_delivery_rules():
     imported = {
-        alias.name
-        for path in Path(reference.__file__).parent.glob("*.py")
-        for node in ast.walk(ast.parse(path.read_text(encoding="utf-8")))
-        if isinstance(node, ast.ImportFrom)
-        and node.module.startswith("axis.")
-        and node.module != "axis.envelope.values"
-        for alias in node.names
+        node.module
+        for module in (diary, intent, oracle)
+        for node in ast.walk(ast.parse(Path(module.__file__).read_text(encoding="utf-8")))
+        if isinstance(node, ast.ImportFrom) and node.module.startswith("axis")
     }
-    assert imported == {"ChangeOutcome", "DeliveryState"}
+    assert imported == {"axis.envelope.values"}
 
 
 def test_sleeping_on_a_simulated_loop_takes_no_time():

@@ -9,26 +9,20 @@ import sqlalchemy as sa
 
 from adapters.peer import forwarding, process, progress
 from adapters.tools.chaos.model.invariants import WEBHOOK_INVARIANT
+from adapters.tools.chaos.model.oracle import DeliveryInvariant
 from adapters.tools.chaos.model.permutations import ExplorationResult, explore_scenario
-from adapters.tools.chaos.model.readers import TASK_ASPECT, TRACE_ASPECT
 from adapters.tools.chaos.model.scenarios import SCENARIOS
-from adapters.tools.chaos.model.views import (
-    MAILBOX_ASPECT,
-    REQUEST_ASPECT,
-    STATE_ASPECT,
-    STATUS_ASPECT,
-    VERDICT_ASPECT,
-)
-from axis.delivery import changes, references, resubmission, states, statuses, tasks
+from axis.delivery import changes, references, states, statuses, tasks
 from axis.delivery.admission import admit, routes
 from axis.delivery.document_set import DocumentSet
 from axis.delivery.states import DeliveryEvent, DeliveryState
 from axis.delivery.status_rules import StatusEffect
-from axis.services.deliveries import due
+from axis.services.deliveries import due, mailbox
 from axis.services.deliveries.mailbox import apply_delivery_step, lock_system_delivery
 from axis.services.packages import urgency, validation
 from axis.services.reports import task_loading
 from axis.store import delivery_changes, documents, webhooks
+from axis.store.deliveries import OPEN_STATE_VALUES
 from axis.store.engine import transaction
 
 PLANTED = {}
@@ -44,7 +38,7 @@ def planted(scene: str, promise: str) -> Callable:
     return note
 
 
-@planted("answers", STATE_ASPECT)
+@planted("answers", DeliveryInvariant.TRUE_INTENT)
 def a_recall_from_one_office_takes_the_document_from_all(patch):
     real = changes._plan_recall
 
@@ -62,22 +56,23 @@ def _skip_in_resubmission(patch, is_skipped):
     )
 
 
-@planted("second sending", MAILBOX_ASPECT)
+@planted("second sending", DeliveryInvariant.ARRIVAL)
 def a_resubmission_skips_an_office_whose_system_refused(patch):
     _skip_in_resubmission(patch, lambda _, delivery: delivery.state is DeliveryState.REFUSED)
 
 
-@planted("returned", STATE_ASPECT)
+@planted("returned", DeliveryInvariant.ARRIVAL)
 def a_resubmission_skips_an_office_that_reported_02(patch):
     _skip_in_resubmission(patch, lambda _, delivery: delivery.status_code == "02")
 
 
-@planted("returned", STATE_ASPECT)
+@planted("returned", DeliveryInvariant.RECALL_STOPS)
 def a_resubmission_reaches_an_office_that_answered_15(patch):
-    patch.setattr(resubmission, "_was_given_back", lambda *_: False)
+    patch.setattr(DocumentSet, "has_agreed_to_return", lambda *_: False)
+    patch.setattr(DocumentSet, "has_agreed_to_recall", lambda *_: False)
 
 
-@planted("statuses", STATUS_ASPECT)
+@planted("statuses", DeliveryInvariant.TRUE_ANSWERS)
 def a_late_01_overwrites_03(patch):
     real = statuses.evaluate_status
 
@@ -88,7 +83,7 @@ def a_late_01_overwrites_03(patch):
     patch.setattr(statuses, "evaluate_status", evaluate_status)
 
 
-@planted("answers", REQUEST_ASPECT)
+@planted("answers", DeliveryInvariant.TRUE_ANSWERS)
 def status_16_is_recorded_as_agreed(patch):
     real = statuses.apply_answer
 
@@ -98,53 +93,53 @@ def status_16_is_recorded_as_agreed(patch):
     patch.setattr(statuses, "apply_answer", apply_answer)
 
 
-@planted("wrong clock", STATE_ASPECT)
+@planted("wrong clock", DeliveryInvariant.TRUE_RECEPTION)
 def a_clock_that_is_ahead_ends_everything(patch):
     patch.setattr(due, "compute_next_round", lambda _last, now: due.SchedulerRun(now))
 
 
-@planted("new eOffice", MAILBOX_ASPECT)
+@planted("new eOffice", DeliveryInvariant.ARRIVAL)
 def pending_deliveries_stay_with_the_former_system(patch):
     patch.setattr(due.DeliveryScheduler, "_reroute", lambda *_args: 0)
 
 
-@planted("new eOffice", MAILBOX_ASPECT)
+@planted("new eOffice", DeliveryInvariant.ARRIVAL)
 def the_scheduler_never_reloads_the_directory(patch):
     patch.setattr(due, "refresh_directory", lambda _connection, directory: directory)
 
 
-@planted("revoked merger", MAILBOX_ASPECT)
+@planted("revoked merger", DeliveryInvariant.ARRIVAL)
 def a_revoked_merger_leaves_the_office_without_its_copy(patch):
-    patch.setattr(due.DeliveryScheduler, "_separate_carried", lambda _self, _directory: None)
+    patch.setattr(due, "list_carried_deliveries", lambda *_a, **_words: [])
 
 
-@planted("same number next year", VERDICT_ASPECT)
+@planted("same number next year", DeliveryInvariant.ABLE_TO_ACT)
 def a_number_matches_the_documents_of_every_year(patch):
     patch.setattr(references, "_filter_by_issue_date", lambda matches, _day: matches)
 
 
-@planted("dossier", VERDICT_ASPECT)
+@planted("dossier", DeliveryInvariant.ABLE_TO_ACT)
 def a_successor_inherits_nothing(patch):
     patch.setattr(validation, "find_inherited_offices", lambda *_a, **_words: frozenset())
 
 
-@planted("division", MAILBOX_ASPECT)
+@planted("division", DeliveryInvariant.RIGHT_OFFICE)
 def the_rules_of_a_divided_office_are_ignored(patch):
     patch.setattr(admit, "get_document_type", lambda _envelope: None)
 
 
-@planted("urgent recall", STATE_ASPECT)
+@planted("urgent recall", DeliveryInvariant.RECALL_STOPS)
 def an_urgent_recall_overtakes_its_document(patch):
-    patch.setattr(changes, "_recall_from_stub", lambda *_a: None)
+    patch.setattr(changes, "_withdraw_from_stub", lambda *_a: None)
     patch.setattr(urgency, "_CHANGE_TYPE_PATTERN", urgency.re.compile(rb"(?!)"))
 
 
-@planted("new office", VERDICT_ASPECT)
+@planted("new office", DeliveryInvariant.ARRIVAL)
 def one_unknown_address_refuses_a_peers_package(patch):
     patch.setattr(routes, "_UNKNOWN_ADDRESS_ERRORS", ())
 
 
-@planted("proxy", STATE_ASPECT)
+@planted("proxy", DeliveryInvariant.TRUE_RECEPTION)
 def a_404_of_anybody_ends_what_is_on_its_way(patch):
     real = progress.PeerProgressPoller.run_once
 
@@ -166,7 +161,7 @@ def a_404_of_anybody_ends_what_is_on_its_way(patch):
     patch.setattr(progress.PeerProgressPoller, "run_once", round_)
 
 
-@planted("large letter", STATE_ASPECT)
+@planted("large letter", DeliveryInvariant.TRUE_RECEPTION)
 def a_package_that_is_too_large_stops_the_way_back(patch):
     async def one_after_the_other(self, peer):
         return sum([await self._run_direction_once(peer, way) for way in process.LinkDirection])
@@ -175,12 +170,12 @@ def a_package_that_is_too_large_stops_the_way_back(patch):
     patch.setattr(forwarding.PeerForwarder, "_send_or_record_error", forwarding.PeerForwarder.send)
 
 
-@planted("update", MAILBOX_ASPECT)
+@planted("update", DeliveryInvariant.ARRIVAL)
 def every_former_recipient_counts_as_having_the_document(patch):
     patch.setattr(DocumentSet, "may_reach_office", lambda _self, _delivery: True)
 
 
-@planted("late confirmation", STATE_ASPECT)
+@planted("late confirmation", DeliveryInvariant.ABLE_TO_ACT)
 def an_expired_delivery_cannot_be_confirmed(patch):
     row = dict(states.TRANSITIONS[DeliveryState.EXPIRED])
     del row[DeliveryEvent.CONFIRM]
@@ -201,18 +196,18 @@ def an_endpoint_is_not_told_of_what_was_set_aside(patch):
     patch.setattr(delivery_changes, "delete_webhook_pushes", lambda *_: None)
 
 
-@planted("resubmission during a link outage", STATE_ASPECT)
+@planted("resubmission during a link outage", DeliveryInvariant.ARRIVAL)
 def a_resubmission_is_not_forwarded_again(patch):
     patch.setattr(delivery_changes, "delete_forwarded_deliveries", lambda *_: None)
 
 
-@planted("returned twice", TRACE_ASPECT)
+@planted("returned twice", DeliveryInvariant.TRUE_ANSWERS)
 def the_first_refusal_counts_instead_of_the_last(patch):
     functions = SimpleNamespace(max=sa.func.min)
     patch.setattr(documents, "sa", SimpleNamespace(**(vars(sa) | {"func": functions})))
 
 
-@planted("office added after a revision", MAILBOX_ASPECT)
+@planted("office added after a revision", DeliveryInvariant.ARRIVAL)
 def an_added_office_gets_the_oldest_version(patch):
     real = changes.list_current_packages
 
@@ -222,7 +217,7 @@ def an_added_office_gets_the_oldest_version(patch):
     patch.setattr(changes, "list_current_packages", list_current_packages)
 
 
-@planted("quarantine", TASK_ASPECT)
+@planted("quarantine", DeliveryInvariant.TRUE_RECEPTION)
 def a_quarantined_letter_is_a_task(patch):
     patch.setattr(tasks, "is_standing", lambda *_: True)
     patch.setattr(tasks, "has_arrived", lambda _: True)
@@ -233,6 +228,35 @@ def a_quarantined_letter_is_a_task(patch):
         return real(documents, replace(state, recipients=dated), **options)
 
     patch.setattr(task_loading, "derive_tasks", derive_tasks)
+
+
+def _alter_mailboxes(patch, alter):
+    real = mailbox.select_mailbox
+    patch.setattr(mailbox, "select_mailbox", lambda *args, **words: alter(real(*args, **words)))
+
+
+@planted("office added after a revision", DeliveryInvariant.ORDER)
+def a_mailbox_lists_the_newest_package_first(patch):
+    _alter_mailboxes(patch, lambda listed: listed[::-1])
+
+
+@planted("answers", DeliveryInvariant.RECALL_REACHES)
+def a_mailbox_omits_recalls(patch):
+    _alter_mailboxes(patch, lambda listed: [item for item in listed if item.business_type != 1])
+
+
+@planted("silence", DeliveryInvariant.ONCE)
+def a_mailbox_lists_confirmed_packages(patch):
+    patch.setattr("axis.store.mailbox.OPEN_STATE_VALUES", [*OPEN_STATE_VALUES, "confirmed"])
+
+
+@planted("ward", DeliveryInvariant.REST)
+def nothing_expires(patch):
+    patch.setattr(due.DeliveryScheduler, "expire_deliveries", lambda _self: 0)
+
+
+def test_every_invariant_has_a_planted_fault():
+    assert {promise for _, promise, _ in PLANTED.values()} >= set(DeliveryInvariant)
 
 
 @pytest.mark.slow

@@ -1,28 +1,52 @@
 """Random walks with faults: accepted documents arrive, and a seed reproduces its walk."""
 
+import shutil
+import subprocess
+
 import pytest
 
 from adapters.tools.chaos.model.fault_injection import InjectedFault, ModelFaultKind
-from adapters.tools.chaos.model.views import STATE_ASPECT
+from adapters.tools.chaos.model.oracle import DeliveryInvariant
 from adapters.tools.chaos.model.walks import (
     RandomWalkStep,
     replay_walk,
     run_random_walk,
     shrink_walk,
 )
-from axis.services.packages import commit
+from axis.delivery.document_set import DocumentSet
+from tests.support.paths import CHECKOUT
 
-SEEDS = range(1, 7)
+FALLBACK_SEED = 1
+LONG_WALK_COUNT = 20
+
+
+def find_first_seed() -> int:
+    """Return a seed from the hash of HEAD, so that each commit tries other walks."""
+    if not ((CHECKOUT / ".git").exists() and shutil.which("git")):
+        return FALLBACK_SEED
+    words = ["git", "rev-parse", "HEAD"]
+    done = subprocess.run(words, cwd=CHECKOUT, capture_output=True, text=True, check=False)
+    return FALLBACK_SEED if done.returncode else int(done.stdout[:8], 16)
 
 
 @pytest.mark.slow
-def test_accepted_documents_arrive_despite_faults(running):
-    fault_count = 0
-    for seed in SEEDS:
-        walk = run_random_walk(running, seed, length=12)
-        assert walk.broken == [], f"axis chaos model --seed {seed} --length 12"
+def test_long_walks_keep_the_invariants_despite_faults(running):
+    first, fault_count = find_first_seed(), 0
+    for seed in range(first, first + LONG_WALK_COUNT):
+        walk = run_random_walk(running, seed, length=30)
+        assert walk.broken == [], f"repeat it with: axis chaos model --seed {seed}"
         fault_count += walk.fault_count
     assert fault_count
+
+
+def test_an_answer_counts_for_its_author_after_a_revoked_merger(running):
+    history = [
+        "send the update that lists the town as removed and as added",
+        "the town is merged into the city",
+        "send status 15 of the city",
+        "the merger is revoked",
+    ]
+    assert replay_walk(running, list(map(RandomWalkStep, history))) == []
 
 
 @pytest.mark.slow
@@ -585,7 +609,7 @@ def test_rare_histories_keep_all_promises(running, history):
 
 @pytest.mark.slow
 def test_a_walk_that_fails_is_shortened(running, monkeypatch):
-    monkeypatch.setattr(commit, "apply_resubmissions", lambda *_a, **_words: [])
+    monkeypatch.setattr(DocumentSet, "is_missing", lambda *_: False)
     steps = [
         "send the letter",
         "send the circular",
@@ -595,7 +619,7 @@ def test_a_walk_that_fails_is_shortened(running, monkeypatch):
         "send the circular again",
         "the link works",
     ]
-    left = shrink_walk(running, [RandomWalkStep(name) for name in steps], STATE_ASPECT)
+    left = shrink_walk(running, [RandomWalkStep(name) for name in steps], DeliveryInvariant.ARRIVAL)
     assert [step.event for step in left] == [
         "send the circular",
         "the town's system refuses",
