@@ -246,6 +246,7 @@ COMMANDS: Final[Mapping[str, CommandTableEntry]] = {
     "chaos": {
         "cluster": "adapters.tools.chaos.command:cluster",
         "model": "adapters.tools.chaos.command:model",
+        "search": "adapters.tools.chaos.command:search",
         "soak": "adapters.tools.chaos.command:soak",
     },
     "db": {

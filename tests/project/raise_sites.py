@@ -54,7 +54,6 @@ def find_raise_sites() -> list[RaiseSite]:
         facts = {word.arg: word.value for word in node.keywords if word.arg}
         complete = (
             (name in class_codes or name.endswith("Error"))
-            and name != "ExpectedRefusalError"  # the reference model only names a code
             and len(facts) == len(node.keywords)
             and "problem" not in facts
             and not (name != "AxisError" and name in classes and _has_constructor(classes[name]))

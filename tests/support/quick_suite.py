@@ -45,6 +45,7 @@ COSTLY = (
     "adapters/peer/test_check.py",
     "adapters/test_outgoing_proxy.py",
     "adapters/test_text_cost.py",
+    "adapters/tools/chaos/test_search.py",
     "directory/test_real_drill.py",
     "envelope/test_form_text.py",
     "envelope/test_library.py",

@@ -6,7 +6,7 @@ from collections.abc import AsyncIterator
 from datetime import UTC, datetime, timedelta
 from functools import partial
 
-from axis.delivery.admission.admit import VXP_LINK_DOOR
+from axis.delivery.causes import VXP_LINK_DOOR
 from axis.delivery.values import Package
 from axis.directory.systems import plan_office_assignment
 from axis.services.packages.sending import send_packages

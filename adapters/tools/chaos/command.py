@@ -167,6 +167,47 @@ def model(
 
 @click.command
 @click.option(
+    "--events",
+    "event_set",
+    default="all",
+    show_default=True,
+    type=click.Choice(("all", "recalls", "versions", "routes")),
+    help="Set of events. A smaller set allows a greater depth.",
+)
+@click.option(
+    "--depth",
+    default=3,
+    show_default=True,
+    type=click.IntRange(min=1),
+    help="Number of events after the letter is sent.",
+)
+@click.pass_context
+def search(context: click.Context, event_set: str, depth: int) -> None:
+    """Check the delivery invariants in every short history of a document.
+
+    The delivery rules run in memory, so no server is needed. The command prints the shortest
+    histories that break an invariant, and exits with code 1 if there are any.
+
+    \b
+    Examples:
+      axis chaos search
+      axis chaos search --events recalls --depth 7
+    """
+    from adapters.tools.chaos.search.explore import EVENT_SETS, SearchResult, explore_histories
+
+    def report(level: int, found: SearchResult) -> None:
+        print_message(
+            "checked {states} states up to depth {depth}", states=found.states, depth=level
+        )
+
+    result = explore_histories(EVENT_SETS[event_set], depth, report=report)
+    for counterexample in result.counterexamples:
+        print_json_object(counterexample._asdict())
+    context.exit(1 if result.counterexamples else 0)
+
+
+@click.command
+@click.option(
     "--rate", default=1.5, show_default=True, help="Number of packages to send per second."
 )
 @click.option(

@@ -1,0 +1,122 @@
+"""Let the offices of a history fetch, refuse and answer what they are sent."""
+
+from __future__ import annotations
+
+from adapters.tools.chaos.search import oracle
+from adapters.tools.chaos.search.diary import Copy
+from adapters.tools.chaos.search.oracle import require
+from adapters.tools.chaos.search.papers import (
+    FILES,
+    LETTER,
+    PAPERS,
+    UPDATES,
+    inspect_status,
+)
+from adapters.tools.chaos.search.scene import Scene
+from axis.delivery.states import DeliveryEvent, DeliveryState
+
+
+class OfficeEvents(Scene):
+    """The events of the offices. Each returns False if it is impossible now."""
+
+    def receive(self, address: str, *steps: DeliveryEvent) -> bool:
+        """Let an office's present system work on the first item of its mailbox."""
+        diary, office = self.diary, self.diary.lead(address)
+        system = self.axis.directory.get_office_system(self._office_ids[office], self.now)
+        listed = self.axis.list_mailbox(system.system_id, self.now) if system else []
+        if not listed and address == "A":  # a closed office's system finishes what it has fetched
+            former = "system-new" if "new vendor" in diary.acts else "system-a"
+            listed = self.axis.list_mailbox(former, self.now)
+        is_fetched = bool(listed) and listed[0].state is DeliveryState.FETCHED
+        if not listed or (is_fetched and steps == (DeliveryEvent.FETCH,)):
+            return False
+        new = self._describe(listed[0])
+        known = [c for c in diary.copies if c._replace(is_stored=False) == new]
+        if DeliveryEvent.REFUSE in steps:
+            diary.copies = tuple(c for c in diary.copies if c not in known)
+        elif is_fetched:
+            diary.copies = tuple(
+                c._replace(is_stored=True) if c in known else c for c in diary.copies
+            )
+        else:
+            self._note_download(new, known, is_stored=DeliveryEvent.CONFIRM in steps)
+        for step in steps:
+            self.axis.take_step(listed[0], step, self.now)
+        if steps != (DeliveryEvent.FETCH,):
+            self._listed = {key: at for key, at in self._listed.items() if key[0] != listed[0].id}
+        return True
+
+    def _note_download(self, new: Copy, known: list[Copy], *, is_stored: bool) -> None:
+        diary, key = self.diary, (new.office, new.paper)
+        oracle.check_download(diary, new)
+        is_stored |= any(copy.is_stored for copy in known)
+        diary.copies = (
+            *(c for c in diary.copies if c not in known),
+            new._replace(is_stored=is_stored),
+        )
+        diary.seen |= {key}
+        if new.paper not in FILES and key in diary.said:
+            del diary.said[key]
+            diary.doubtful |= {key}  # its earlier answer may stand
+        if diary.said.get((new.office, LETTER)) == "02":
+            self._return_letter(diary.lead(new.office))
+
+    def _return_letter(self, office: str) -> None:
+        """Note that an office has returned the document, with all versions sent up to then."""
+        self.diary.give_back(office, {name for name in PAPERS if PAPERS[name].text})
+        self.diary.doubtful |= {(office, LETTER)}
+
+    def report(self, code: str) -> bool:
+        """Let A report its progress with the letter."""
+        diary, office = self.diary, self.diary.lead("A")
+        previous = {"06": "03"}.get(code)
+        if (
+            FILES.isdisjoint(diary.list_stored(office))
+            or diary.get_word(office, LETTER) != previous
+        ):
+            return False
+        if code == "02" and diary.is_doubtful(office, LETTER) and "revoke" in diary.acts:
+            return False  # its former successor may have registered the letter for it
+        self._submit_status(office, code, LETTER, LETTER)
+        if code == "02":
+            self._return_letter(office)
+        return True
+
+    def answer(self, code: str, *, names_letter: bool = False) -> bool:
+        """Let A answer the oldest change that it has stored and not answered."""
+        diary, office = self.diary, self.diary.lead("A")
+        copies = [copy.paper for copy in diary.list_copies(office)]
+        changes = {p: None for p in copies if p not in FILES and not diary.get_word(office, p)}
+        about = next((paper for paper in changes if paper in diary.list_stored(office)), None)
+        names_letter |= about == "take back A"
+        if about is None or (names_letter and len(changes) > 1):
+            return False
+        if not self._submit_status(office, code, about, LETTER if names_letter else about):
+            return False
+        later = list(diary.sent)[list(diary.sent).index(about) :]
+        earlier = set(copies[: copies.index(about)]) & (FILES.difference(later) | UPDATES)
+        if code == "15" and (PAPERS[about].withdraws or about == "recall revision"):
+            named = PAPERS[about].withdraws if about in UPDATES else diary.sent[about]
+            is_whole = diary.list_addresses(office) <= set(named)
+            is_whole &= not (PAPERS[about].text and diary.is_wanted(office))  # it keeps the text
+            returned = earlier if is_whole and diary.withdraws(about, office) else set()
+            if about == "recall revision":
+                returned = (
+                    earlier & set(list(diary.sent)[list(diary.sent).index("revise") :]) - FILES
+                )
+            diary.doubtful |= {(office, paper) for paper in set(copies) - returned - {about}}
+            diary.give_back(office, returned, copies.index(about))
+        return True
+
+    def _submit_status(self, office: str, code: str, about: str, named: str) -> bool:
+        inspection = inspect_status(code, named, office)
+        refusal = self._submit(office, f"status {self.now}", inspection, self.now)
+        # One answer settles several recalls, so the opposite answer to the next one is refused.
+        is_settled = refusal == "status.answered-before" and bool(
+            PAPERS[about].withdraws or (office, about) in self.diary.doubtful
+        )
+        require(
+            is_settled or not refusal, "able-to-act", f"status {code} is refused with {refusal}"
+        )
+        self.diary.said[office, about] = code
+        return not refusal

@@ -1,0 +1,204 @@
+"""Judge a history by the invariants, from its diary and from what the sender reads.
+
+Each ``require`` names an invariant of the delivery reference. No delivery rule is used here.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Collection, Sequence
+from typing import NamedTuple
+
+from adapters.tools.chaos.search.diary import Copy, Diary
+from adapters.tools.chaos.search.papers import FILES, LETTER, PAPERS, WITHDRAWALS
+
+
+class BrokenInvariantError(Exception):
+    """A history breaks an invariant."""
+
+    def __init__(self, invariant: str, what: str) -> None:
+        super().__init__(invariant, what)
+        self.invariant, self.what = invariant, what
+
+
+class ShownRecipient(NamedTuple):
+    """What the sender reads about one recipient."""
+
+    is_wanted: bool
+    reception: str
+    version: str | None
+    due_month: int | None
+    status: str | None
+
+
+class ShownOffice(NamedTuple):
+    """What the sender reads about an office and the offices that it has succeeded."""
+
+    recipients: Sequence[ShownRecipient]
+    requests: Collection[tuple[str, str]]  #: paper and outcome
+    failed: Collection[str]  #: the papers whose delivery is shown as failed
+
+
+def require(condition: object, invariant: str, what: str) -> None:
+    """Report an invariant as broken unless a condition holds."""
+    if not condition:
+        raise BrokenInvariantError(invariant, what)
+
+
+def check_download(diary: Diary, copy: Copy) -> None:
+    """Check a package that a system is about to download."""
+    office, paper = diary.lead(copy.office), PAPERS[copy.paper]
+    is_redirected = copy.office != office and "redirect" in diary.acts  # it is still addressed
+    if paper.text is None or diary.has_seen(office, copy.paper) or is_redirected:
+        return
+    if paper.withdraws and diary.list_copies(office):
+        return  # a holder learns of its removal
+    require(diary.list_addresses(office), "right-office", "no address leads to the office")
+    is_notice = not diary.list_addresses(office).isdisjoint(paper.withdraws)
+    is_withdrawn = not diary.is_wanted(office) or copy.paper in (diary.recalled or ())
+    require(is_notice or not is_withdrawn, "recall-stops", "a withdrawn text is handed over")
+
+
+def check_new_listing(diary: Diary, copy: Copy, ahead: Collection[str], *, is_asked: bool) -> None:
+    """Check a package that appears in a mailbox, behind the papers ``ahead``.
+
+    ``is_asked`` says that the sender has just repeated a withdrawal.
+    """
+    require(is_asked or copy.paper not in ahead, "once", "a mailbox lists the same file twice")
+    if copy._replace(is_stored=True) in diary.copies:
+        is_doubtful = diary.is_doubtful(diary.lead(copy.office), copy.paper)
+        require(ahead or is_asked or is_doubtful, "once", "an office gets a file that it has")
+
+
+def check_document(diary: Diary, version: str, due_month: int | None) -> None:
+    """Check the version and the due date that the sender reads as being in force."""
+    if diary.recalled is not None and "give up" not in diary.acts:
+        text, month = _summarize(diary.list_decisive())
+        require(PAPERS[version].text == text, "true-intent", "another text is shown as in force")
+        require(due_month == month, "true-intent", "another due date is shown as in force")
+
+
+def check_office(diary: Diary, office: str, shown: ShownOffice) -> None:
+    """Compare what the sender reads with what an office has, once all mailboxes are empty."""
+    is_wanted = diary.is_wanted(office)
+    if shown.failed and not shown.recipients:
+        return  # it was cancelled at a successor, and the sender sees that under its address
+    require(shown.recipients or not is_wanted, "arrival", "an addressee is forgotten")
+    is_shown_as_wanted = any(recipient.is_wanted for recipient in shown.recipients)
+    require(is_wanted == is_shown_as_wanted, "true-intent", f"shown as wanted: {not is_wanted}")
+    _check_withdrawals(diary, office, shown)
+    _check_reception(diary, office, shown)
+    _check_answers(diary, office, shown)
+    if not is_wanted:
+        return
+    is_returned = diary.get_word(office, LETTER) == "02" or (
+        diary.is_doubtful(office, LETTER)
+        and (diary.recalled or any(r.reception == "returned" for r in shown.recipients))
+    )
+    if not diary.list_copies(office) and LETTER in shown.failed:
+        return  # the sender sees that nothing has arrived
+    if diary.list_addresses(office) & set(diary.sent.get("replace", "")):
+        has_arrived = "replace" in {*diary.list_stored(office), *shown.failed}
+        require(has_arrived, "arrival", "the replacement does not arrive")
+    elif "replace" not in diary.sent and not is_returned:
+        _check_arrival(diary, office, shown)
+
+
+def _summarize(papers: Sequence[str]) -> tuple[str | None, int | None]:
+    """Return the text and the due date that somebody knows after reading papers in order."""
+    texts = [PAPERS[name].text for name in papers if PAPERS[name].text]
+    months = [PAPERS[name].due_month for name in papers if PAPERS[name].due_month]
+    return texts[-1] if texts else None, months[-1] if months else None
+
+
+def _check_arrival(diary: Diary, office: str, shown: ShownOffice) -> None:
+    stored = [name for name in diary.list_stored(office) if name not in (diary.recalled or ())]
+    text, month = _summarize(stored)
+    failed_texts = {PAPERS[name].text for name in shown.failed}
+    require(text or any(failed_texts), "arrival", "the office has no text, and nothing has failed")
+    if diary.recalled is None:
+        return
+    due_text, due_month = _summarize(diary.list_decisive())
+    if due_text not in failed_texts:
+        has_text = due_text in {PAPERS[name].text for name in stored}
+        require(has_text, "arrival", "the text in force is missing")
+        require(text == due_text, "order", "an older text comes last")
+    is_returned = diary.is_doubtful(office, LETTER)
+    if (
+        text
+        and not is_returned
+        and due_month not in {PAPERS[name].due_month for name in shown.failed}
+    ):
+        has_date = due_month in {PAPERS[name].due_month for name in stored}
+        require(has_date, "arrival", "the due date in force is missing")
+        require(month == due_month, "order", "an older due date comes last")
+        months = {recipient.due_month for recipient in shown.recipients if recipient.is_wanted}
+        require(shown.failed or due_month in months, "true-intent", "another due date is shown")
+
+
+def _check_withdrawals(diary: Diary, office: str, shown: ShownOffice) -> None:
+    stored, is_wanted = diary.list_stored(office), diary.is_wanted(office)
+    has_failed = not WITHDRAWALS.isdisjoint(shown.failed)
+    texts = [name for name in stored if PAPERS[name].text and not diary.withdraws(name, office)]
+    if texts and not is_wanted and not has_failed:
+        is_told = not WITHDRAWALS.isdisjoint(stored)
+        require(is_told, "recall-reaches", "a holder does not get the recall")
+    if diary.recalled and is_wanted and not diary.recalled.isdisjoint(texts):
+        is_told = "recall revision" in {*stored, *shown.failed}
+        require(is_told, "recall-reaches", "a holder does not get the recall of an update")
+    relevant = [n for n in stored if n in texts or PAPERS[n].gives or diary.withdraws(n, office)]
+    if not (texts and relevant) or shown.failed or "replace" in diary.sent:
+        return
+    last = relevant[-1]
+    # A recall stands, and is delivered, as long as it applies to one of the office's addresses.
+    is_cancelled = all(diary.wishes[address] for address in diary.list_addresses(office))
+    if (
+        is_wanted
+        and is_cancelled
+        and diary.get_word(office, last) != "16"
+        and not PAPERS[last].text
+    ):
+        require(not diary.withdraws(last, office), "order", "a cancelled recall comes last")
+    if not is_wanted and "16" not in diary.said.values():
+        after = stored[len(stored) - stored[::-1].index(texts[-1]) :]
+        is_told = not WITHDRAWALS.isdisjoint(after)
+        require(is_told, "order", "a withdrawn text comes after its recall")
+
+
+def _check_reception(diary: Diary, office: str, shown: ShownOffice) -> None:
+    texts = {PAPERS[copy.paper].text for copy in diary.list_copies(office)} - {None}
+    received = [recipient for recipient in shown.recipients if recipient.reception == "received"]
+    for recipient in () if diary.is_doubtful(office, LETTER) else received:
+        text = PAPERS[recipient.version or LETTER].text
+        require(text in texts, "true-reception", "shown as received, but the office lacks it")
+    stored = [name for name in diary.list_stored(office) if not PAPERS[name].withdraws]
+    is_doubtful = diary.is_doubtful(office)
+    if _summarize(stored)[0] and not is_doubtful and diary.get_word(office, LETTER) != "02":
+        require(received or shown.failed, "true-reception", "held, but not shown as received")
+
+
+def _check_answers(diary: Diary, office: str, shown: ShownOffice) -> None:
+    for paper, outcome in shown.requests:
+        if outcome == "pending":
+            is_told = diary.has_seen(office, paper) or paper in shown.failed
+            require(is_told, "able-to-act", "the office is asked, but was never told")
+            is_open = (office, paper) not in diary.said or paper in shown.failed
+            require(is_open, "true-answers", "an answer is lost")
+        elif outcome in {"agreed", "refused"}:
+            # One answer settles several requests to give back the whole document.
+            same = [
+                name for name in diary.sent if PAPERS[name].withdraws and PAPERS[paper].withdraws
+            ]
+            words = {diary.get_word(office, name) for name in (paper, *same)}
+            code = "15" if outcome == "agreed" else "16"
+            is_said = code in words or diary.is_doubtful(office, paper)
+            require(is_said, "true-answers", f"shown as {outcome}, which the office did not say")
+    word = diary.get_word(office, LETTER)
+    has_file = not FILES.isdisjoint(diary.list_stored(office))
+    if (
+        word in {"03", "06"}
+        and has_file
+        and "15" not in diary.said.values()
+        and not diary.is_doubtful(office)
+    ):
+        is_shown = any((recipient.status or "") >= word for recipient in shown.recipients)
+        require(is_shown, "true-answers", "a reported status is lost")

@@ -1,0 +1,356 @@
+"""No short history of a document breaks an invariant, and the search would notice if one did."""
+
+import ast
+import json
+import random
+from dataclasses import replace
+from pathlib import Path
+
+import coverage
+import pytest
+
+import axis
+from adapters.tools.chaos.search import memory
+from adapters.tools.chaos.search.explore import EVENT_SETS, explore_histories, replay_history
+from adapters.tools.chaos.search.histories import History
+from adapters.tools.chaos.search.memory import MemoryAxis
+from adapters.tools.chaos.search.scene import ImpossibleEventError
+from axis.delivery import answers, change_requests, changes, events, planner, reconciliation
+from axis.delivery.document_set import DocumentSet
+from axis.delivery.document_state import derive_document_state
+from axis.delivery.invariants import DeliveryInvariant, find_violations
+from axis.delivery.status_rules import ChangeOutcome
+from tests.adapters.tools.chaos.stored_axis import StoredAxis
+
+
+def split(text):
+    return text.split(", ")
+
+
+def require_no_alarm(history):
+    """The check that the scheduler runs in production must be silent in a correct history."""
+    documents = history.axis.read()
+    for document in documents.documents.values():
+        assert find_violations(documents, document, history.axis.directory, history.now) == []
+
+
+@pytest.mark.parametrize(
+    ("name", "depth"),
+    [
+        ("all", 3),
+        pytest.param("all", 4, marks=pytest.mark.soak),
+        pytest.param("recalls", 7, marks=pytest.mark.slow),
+        pytest.param("versions", 5, marks=pytest.mark.slow),
+        pytest.param("routes", 5, marks=pytest.mark.slow),
+    ],
+)
+def test_no_history_breaks_an_invariant(name, depth):
+    result = explore_histories(EVENT_SETS[name], depth)
+    assert result.counterexamples == []
+    assert result.states > 3_000
+
+
+@pytest.mark.parametrize("depth", [2, pytest.param(3, marks=pytest.mark.slow)])
+def test_the_production_check_raises_no_false_alarm(depth):
+    assert explore_histories(EVENT_SETS["all"], depth, observe=require_no_alarm).states > 500
+
+
+# --- the search is complete ---
+
+#: For each service function that saves deliveries: the event that stands for it in the search, or
+#: why it needs none.
+LINK = "the random histories of axis chaos model cover the links"
+SAVING_FUNCTIONS = {
+    "packages/commit.py:save": (events.PackageArrival, events.PackageResubmissions),
+    "deliveries/actions.py:apply_operator_action": (events.OperatorIntervention,),
+    "deliveries/due.py:_check_routes": (events.RouteCheck,),
+    "deliveries/due.py:_correct_misdeliveries": (events.MisdeliveryCheck,),
+    "deliveries/due.py:expire_deliveries": (events.DeliveryExpiry,),
+    "deliveries/mailbox.py:apply_delivery_step": (events.MailboxStep,),
+    "deliveries/mailbox_batch.py:apply_step_requests": (events.MailboxStep,),
+    "attachments/inspection/quarantine.py:_apply_block": (events.PackageBlock,),
+    "attachments/inspection/quarantine.py:quarantine_deliveries": (events.PackageBlock,),
+    "deliveries/notification.py:_record_results": (events.QueueChange,),
+    "deliveries/notification.py:release_queue_deliveries": (events.QueueChange,),
+    "deliveries/reminders.py:_record_reminders": "a reminder only adds a ledger entry",
+    "documents/migration.py:adopt_packages": "it changes no delivery",
+    "documents/events.py:save_event": "the last step of the others",
+    "documents/events.py:save_link_event": LINK,
+}
+
+
+def test_every_operation_that_changes_deliveries_has_an_event(monkeypatch):
+    root, found = Path(axis.__file__).parents[1], set()
+    for path in (*root.glob("axis/**/*.py"), *root.glob("adapters/**/*.py")):
+        source = path.read_text(encoding="utf-8")
+        if "save_changes(" not in source and "save_event(" not in source:
+            continue
+        for function in ast.walk(ast.parse(source)):
+            calls = ast.walk(function) if isinstance(function, ast.FunctionDef) else ()
+            names = {getattr(c.func, "id", None) for c in calls if isinstance(c, ast.Call)}
+            if names & {"save_changes", "save_event"}:
+                name = path.relative_to(root).as_posix().removeprefix("axis/services/")
+                found.add(f"{name}:{function.name}")
+    assert {name for name in found if not name.startswith("peers/")} == SAVING_FUNCTIONS.keys()
+
+    defined = {
+        item for item in vars(events).values() if isinstance(item, type) and "apply" in vars(item)
+    }
+    listed = {
+        kind for item in SAVING_FUNCTIONS.values() if isinstance(item, tuple) for kind in item
+    }
+    assert listed == defined - {events.DocumentEvent}
+    used, real = set(), events.process_events
+
+    def process_events(documents, chosen, now):
+        used.update(map(type, chosen))
+        return real(documents, chosen, now)
+
+    monkeypatch.setattr(events, "process_events", process_events)
+    monkeypatch.setattr(memory, "process_events", process_events)
+    explore_histories(split("resend letter, park, block letter, expire, A takes, queue fails"), 1)
+    explore_histories(split("merge A into C, A takes, revoke"), 3)
+    assert used == listed
+
+
+#: Small parts of the search, which reach the planner's branches sooner than the whole search does.
+PARTS = (
+    ("recall A, add A, resend letter, A takes, A agrees", 4),
+    ("revise, recall all, regenerate, purge revise, resend letter, block revise", 4),
+    ("revise urgently, park, A takes, A refuses, resend letter", 4),
+    ("delay revise, delay remove A, recall all, merge A into B, A takes", 2),
+    ("A fetches, new vendor, recall A, A takes, A agrees", 5),
+    ("regenerate, park, A takes, A returns", 4),
+    ("replace, give up, A fetches, resend from next system", 4),
+    ("remove A, recall all, regenerate", 3),
+    ("recall all, merge A into B, resend letter", 3),
+    ("A takes, remove A, add A", 3),
+    ("A fetches, revise urgently", 2),
+    ("extend, A refuses, merge A into B, regenerate", 5),
+)
+#: The shortest known history of the search's events that reaches the last branch.
+LONG = "B takes, A refuses, add C, A takes, merge A into B, A refuses, A returns, resend letter"
+
+
+def test_the_search_reaches_every_branch_of_the_planner(tmp_path):
+    measured = coverage.Coverage(
+        data_file=None, config_file=False, branch=True, include=[planner.__file__]
+    )
+    with measured.collect():
+        for names, depth in PARTS:
+            assert explore_histories(split(names), depth).counterexamples == []
+        assert replay_history(split(LONG)) is None
+    measured.json_report(outfile=str(tmp_path / "report.json"))
+    (report,) = json.loads((tmp_path / "report.json").read_text())["files"].values()
+    missing = {
+        name: part["missing_lines"] + part["missing_branches"]
+        for name, part in report["functions"].items()
+        if name not in {"", "is_planning_needed"}  # the module's own lines, and the links' question
+    }
+    assert {name: lines for name, lines in missing.items() if lines} == {}
+
+
+# --- the search finds faults ---
+
+
+def skip(owner, name):
+    return lambda patch: patch.setattr(owner, name, lambda *_, **__: None)
+
+
+def record_16_as_15(patch):
+    real = answers.apply_answer
+
+    def apply_answer(documents, request, answer, *others):
+        real(documents, request, replace(answer, status_code="15"), *others)
+
+    patch.setattr("axis.delivery.statuses.apply_answer", apply_answer)
+
+
+def ignore_revocations(patch):
+    patch.setattr(
+        "axis.delivery.rerouting._stays_with_office", lambda d, *_: d.system_id != "system-a"
+    )
+
+
+def ask_without_stopping(patch):
+    patch.setattr(change_requests, "_get_initial_outcome", lambda _: ChangeOutcome.PENDING)
+    patch.setattr(planner, "_stop_unwanted_deliveries", lambda *_: None)
+
+
+def forget_the_holders(patch):
+    patch.setattr(changes, "route_requests", lambda s, _: change_requests.route_requests(s, ()))
+
+
+def forget_agreements(patch):
+    patch.setattr(DocumentSet, "is_given_back", lambda _, d: d.state == "recalled")
+
+
+def never_release_updates(patch):
+    patch.setattr(memory, "filter_blocked_updates", lambda _, waiting: {d.id for d in waiting})
+
+
+def forget_predecessors(patch):
+    name = "axis.services.packages.validation.find_inherited_offices"
+    patch.setattr(name, lambda *_, **__: frozenset())
+
+
+PLANTED = {
+    "arrival": (skip(planner._OfficePlan, "_deliver_again"), "revise, recall A, resend letter"),
+    "right-office": (ignore_revocations, "merge A into C, revoke"),
+    "once": (skip(reconciliation, "_combine_copies"), "merge A into B"),
+    "order": (skip(planner._OfficePlan, "_sort_mailbox"), "revise urgently"),
+    "recall-stops": (ask_without_stopping, "recall A"),
+    "recall-reaches": (forget_the_holders, "A takes, remove A"),
+    "able-to-act": (forget_predecessors, "A takes, merge A into C, A registers"),
+    "true-reception": (forget_agreements, "A takes, recall A, A agrees"),
+    "true-answers": (record_16_as_15, "A takes, extend, A declines"),
+    "true-intent": (skip(changes, "record_decision"), "A takes, recall A"),
+    "rest": (never_release_updates, "park, extend"),
+}
+
+
+@pytest.mark.parametrize("invariant", DeliveryInvariant)
+def test_each_invariant_fails_for_a_planted_fault(monkeypatch, invariant):
+    plant, names = PLANTED[invariant.value]
+    plant(monkeypatch)
+    found = explore_histories(split(names), 4).counterexamples
+    assert invariant.value in {counterexample.promise for counterexample in found}
+
+
+# --- the store agrees ---
+
+
+def describe(history):
+    """Return the rows and the mailboxes, without the times."""
+    documents = history.axis.read()
+    return (
+        {
+            (d.id, d.office_id, d.system_id, d.state, d.held_reason, d.status_code, d.carried_by)
+            for d in history.axis.list_deliveries()
+        },
+        {
+            (r.package_id, r.delivery_id, r.office_id, r.outcome, not r.cancelled_at)
+            for r in documents.iter_requests()
+        },
+        [
+            [delivery.id for delivery in history.axis.list_mailbox(f"system-{name}", history.now)]
+            for name in ("a", "b", "c", "new")
+        ],
+    )
+
+
+@pytest.mark.parametrize(
+    "seed", [*range(3), *(pytest.param(n, marks=pytest.mark.slow) for n in range(3, 100))]
+)
+def test_the_services_and_their_queries_agree_with_the_search(engine, seed):
+    chance, done = random.Random(seed), []
+    in_memory, stored = History(MemoryAxis()), History(StoredAxis(engine))
+    while len(done) < 8:
+        event, following = chance.choice([*EVENT_SETS["all"], *["A takes"] * 6]), in_memory.fork()
+        try:
+            if not following.apply(event):
+                continue
+        except ImpossibleEventError:
+            continue
+        in_memory, done = following, [*done, event]
+        assert stored.apply(event), done
+        assert describe(stored) == describe(in_memory), done
+
+
+def test_a_former_system_sees_only_what_it_has_fetched_until_the_scheduler_runs(engine):
+    listed = []
+    for axis_ in (MemoryAxis(), StoredAxis(engine)):
+        history = History(axis_)
+        assert all(map(history.apply, split("A fetches, extend")))
+        history.change_vendor()
+        listed.append([d.state for d in axis_.list_mailbox("system-a", history.now)])
+    assert listed == [["fetched"]] * 2
+
+
+# --- histories that once went wrong ---
+
+
+@pytest.mark.parametrize(
+    "names",
+    [
+        "merge A into B, recall A, park, revoke",
+        "remove A, resend from next system, revise, regenerate",
+        "redirect, A refuses, replace, resend letter",
+        "recall A, A fetches, resend letter, new vendor",
+        "revise without A, revise, regenerate, recall revision",
+        "resend from next system, add C, merge A into C, revoke",
+        "A takes, merge A into B, revise without A, revoke",
+        "A takes, revise, block letter, merge A into B, resend from next system",
+        "A takes, recall all, merge A into B, resend letter, revoke",
+        "A fetches, block letter, remove A, A takes, A agrees, add A",
+    ],
+)
+def test_a_history_beyond_the_depth_of_the_routine_search_stays_correct(names):
+    assert replay_history(split(names)) is None
+
+
+@pytest.mark.parametrize(
+    ("names", "office", "papers", "requests"),
+    [
+        pytest.param(
+            "extend, A takes, A takes, recall A, A agrees, A takes, A declines",
+            "A",
+            "letter, extend, recall A",
+            ["agreed", "refused"],
+            id="an answer to an update does not count for a recall",
+        ),
+        pytest.param(
+            "revise, recall A, resend letter",
+            "A",
+            "letter, revise",
+            ["pending", "stopped"],
+            id="a letter that is sent again comes with its correction",
+        ),
+        pytest.param(
+            "A takes, recall A, add A",
+            "A",
+            "letter, add A",
+            ["moot", "pending"],
+            id="an office is added again after a recall",
+        ),
+        pytest.param(
+            "A takes, merge A into C, recall A, revoke",
+            "A",
+            "letter, recall A",
+            ["pending"],
+            id="a recall returns to the holder after a mistaken merger",
+        ),
+        pytest.param(
+            "merge A into C, add C, recall A",
+            "C",
+            "recall A, letter",
+            ["moot", "stopped"],
+            id="a recall names one of two addresses",
+        ),
+        pytest.param(
+            "A fetches, revise, new vendor",
+            "A",
+            "letter, revise, letter, revise",
+            ["pending"],
+            id="a new system gets the corrected text last",
+        ),
+        pytest.param(
+            "urgent letter, recall A, resend letter",
+            "A",
+            "letter",
+            ["stopped"],
+            id="a cancelled recall is not delivered",
+        ),
+    ],
+)
+def test_an_office_ends_with_the_last_decision(sqlite_engine, names, office, papers, requests):
+    history, got = History(StoredAxis(sqlite_engine)), []
+    note = history._note_download
+    history._note_download = lambda new, *a, **k: got.append(new) or note(new, *a, **k)
+    assert all(map(history.apply, split(names)))
+    assert replay_history([], history) is None
+    assert [copy.paper for copy in got if copy.office == office] == split(papers)
+    documents, document = history._read_document()
+    recipient = derive_document_state(documents, document).recipients[0]
+    assert [request.outcome for request in recipient.requests] == requests
+    require_no_alarm(history)
