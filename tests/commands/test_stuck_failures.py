@@ -71,7 +71,7 @@ def test_failures_are_listed_and_counted_for_seven_days(axis: Installation) -> N
     ("kind", "offset_s", "listed"),
     [("recall", 0, 0), ("removal", 1, 0), ("take-back", 1, 0), ("update", 1, 1), ("recall", -1, 1)],
 )
-def test_a_withdrawal_after_routing_clears_a_failure(
+def test_a_withdrawal_clears_a_failure_unless_it_is_cancelled(
     axis: Installation, kind: str, offset_s: int, listed: int
 ) -> None:
     delivery = put_ended(axis, 0, "refused-by-system")
@@ -83,6 +83,7 @@ def test_a_withdrawal_after_routing_clears_a_failure(
         kind=kind,
         outcome="moot",
         asked_at=delivery.routed_at + timedelta(seconds=offset_s),
+        cancelled_at=delivery.routed_at if offset_s < 0 else None,
     )
     with transaction(axis.engine) as connection:
         connection.execute(request)
