@@ -450,7 +450,7 @@ class _OfficePlan:
         )
 
     def _repeat(self, delivery: Delivery, earlier: Delivery) -> None:
-        """Deliver a package again after an earlier one. The office still counts as having it."""
+        """Deliver a package again after an earlier one. It keeps its status."""
         documents, route = self._documents, build_route_to_holder(earlier)
         is_same_office = delivery.office_id == earlier.office_id
         own = documents.find_delivery_to(delivery.package_id, earlier.address)
@@ -463,13 +463,9 @@ class _OfficePlan:
             if is_due and ensure_delivery(documents, package, route, self._now) != own:
                 self._start(earlier)
             return
-        is_kept = delivery.state in _HANDED_OVER_STATES and not documents.is_missing(delivery)
         repeated = self._start(reopen_delivery(documents, delivery, route, self._now))
         if delivery.status_code != REFUSED_STATUS:
-            fetched_at = delivery.fetched_at if is_kept else repeated.fetched_at
-            documents.changes.update(
-                replace(repeated, status_code=delivery.status_code, fetched_at=fetched_at)
-            )
+            documents.changes.update(replace(repeated, status_code=delivery.status_code))
 
     def _sort_mailbox(self, order: list[UUID]) -> None:
         """Give the open deliveries lanes and times by which a mailbox lists them in order."""
