@@ -172,9 +172,9 @@ def _must_accept(before: Diary, entry: DiaryEntry) -> bool:
         return entry.package != DETACHED_PACKAGE
     if text.revision:
         sent = [name for name in before.list_names(DiaryAct.SENT) if TEXTS[name].revision]
-        heirs = (before.find_offices(get_sender(name), (), ever=False) for name in sent)
+        successors = (before.find_offices(get_sender(name), (), ever=False) for name in sent)
         is_next = text.revision == max((TEXTS[name].revision for name in sent), default=0) + 1
-        return is_next and all(sender in offices for offices in heirs)
+        return is_next and all(sender in offices for offices in successors)
     found = [intent for intent in read_intents(before) if intent.original in text.names]
     if len(found) != 1 or not found[0].is_clear or sender in found[0].vague:
         return False

@@ -26,7 +26,7 @@ class Diary:
     wishes: dict[str, bool] = field(default_factory=dict)  #: by address, the sender's last decision
     #: the updates that were recalled on their own; None once a resubmission has left that open
     recalled: frozenset[str] | None = frozenset()
-    heir: str = "A"  #: the office to which the address A leads
+    successor: str = "A"  #: the office to which the address A leads
     copies: tuple[Copy, ...] = ()  #: those that were not given back, in the order of downloading
     seen: frozenset[tuple[str, str]] = frozenset()  #: each office and paper ever downloaded
     #: offices and papers that the office may get again, because it may have given them back
@@ -41,7 +41,7 @@ class Diary:
 
     def lead(self, address: str) -> str:
         """Return the office to which an address leads."""
-        return self.heir if address == "A" else address
+        return self.successor if address == "A" else address
 
     def get_successor(self, office: str) -> str:
         """Return the office that has an office's files. A redirection does not move them."""
@@ -75,7 +75,7 @@ class Diary:
 
     def get_word(self, office: str, paper: str) -> str | None:
         """Return the last status of an office or its predecessor about a paper."""
-        inherited = self.said.get(("A", paper)) if office == self.heir else None
+        inherited = self.said.get(("A", paper)) if office == self.successor else None
         return self.said.get((office, paper), inherited)
 
     def withdraws(self, paper: str, office: str) -> bool:

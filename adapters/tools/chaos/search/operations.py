@@ -50,7 +50,10 @@ class OperatorEvents(Scene):
             return False
         name = action.value.replace("-", " ")
         if action in {OperatorAction.REDIRECT, OperatorAction.GIVE_UP} and name not in diary.acts:
-            diary.acts, diary.heir = (*diary.acts, name), "C" if is_redirection else diary.heir
+            diary.acts, diary.successor = (
+                (*diary.acts, name),
+                "C" if is_redirection else diary.successor,
+            )
         return True
 
     def change_queue(self, *, is_working: bool) -> bool:
@@ -98,7 +101,7 @@ class OperatorEvents(Scene):
             legal_basis="search",
         )
         self._reform = plan_reorganisation(self.axis.directory, [act], source="search").change
-        self.diary.heir = successors[0]
+        self.diary.successor = successors[0]
         return self._change_directory(f"reform {successors}", self._reform, "succession")
 
     def revoke(self) -> bool:
@@ -106,17 +109,19 @@ class OperatorEvents(Scene):
         if self._reform is None or {"revoke", "expire"} & set(self.diary.acts):
             return False
         diary = self.diary  # what the wrong office has got or answered is not judged afterwards
-        wrong = {paper for office, paper in (*diary.seen, *diary.said) if office == diary.heir}
-        diary.doubtful |= {(diary.heir, paper) for paper in wrong}
-        diary.doubtful |= {("A", paper) for office, paper in diary.said if office == diary.heir}
-        diary.heir = "A"
+        wrong = {paper for office, paper in (*diary.seen, *diary.said) if office == diary.successor}
+        diary.doubtful |= {(diary.successor, paper) for paper in wrong}
+        diary.doubtful |= {
+            ("A", paper) for office, paper in diary.said if office == diary.successor
+        }
+        diary.successor = "A"
         change = DirectoryChange(added=self._reform.retired, retired=self._reform.added)
         return self._change_directory("revoke", change, "revoke")
 
     def change_vendor(self) -> bool:
         """Give A a new system. The old one is switched off, but not yet closed."""
         connect = partial(self._connect, "system-new", "A")
-        return self.diary.heir == "A" and self._act("new vendor", connect)
+        return self.diary.successor == "A" and self._act("new vendor", connect)
 
     def close_old_system(self) -> bool:
         """Close the former system of A."""
