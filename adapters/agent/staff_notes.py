@@ -10,6 +10,7 @@ from adapters.client.redirection import ProvenRedirection
 from adapters.client.values import RecipientStatus, Submission
 from axis.bilingual import BilingualText, VietnameseFirstText, untranslated
 from axis.delivery.causes import DELIVERY_CAUSES, LINK_CAUSES
+from axis.delivery.doubts import DELIVERY_DOUBTS
 from axis.delivery.labels import DELIVERY_STATE_LABELS
 from axis.delivery.states import OPEN_STATES, DeliveryState
 from axis.envelope.values import (
@@ -417,6 +418,8 @@ def _format_recipient(recipient: RecipientStatus, names: Mapping[str, str], lang
         state, details = cause.get_text(lang), [recipient.why]
     if any(details) and recipient.state not in OPEN_STATES | {DeliveryState.CONFIRMED}:
         state += f" ({': '.join(filter(None, details))})"
+    if doubt := DELIVERY_DOUBTS.get(recipient.doubt or ""):
+        state += f" ({doubt.in_language(lang)})"
     return f"{_format_office(recipient.address, names.get(recipient.address))}: {state}"
 
 

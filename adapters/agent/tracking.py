@@ -142,6 +142,7 @@ def list_recipient_states(sent: Submission) -> tuple[dict[str, Any], ...]:
             "state": each.state,
             "reason": each.held_reason,
             "why": each.why,
+            "doubt": each.doubt,
             "status_code": each.status_code,
             "confirmed_at": each.confirmed_at.isoformat() if each.confirmed_at else None,
         }
@@ -155,9 +156,11 @@ def _is_delivered(states: Mapping[str, int]) -> bool:
 
 def _has_new_cause(job: SendJob, sent: Submission) -> bool:
     """Return whether an outcome has changed. Several outcomes of a link have the same state."""
-    known = {each["delivery_id"]: each.get("reason") for each in job.recipients}
+    known = {
+        each["delivery_id"]: (each.get("reason"), each.get("doubt")) for each in job.recipients
+    }
     return any(
-        known.get(str(each.delivery_id), each.held_reason) != each.held_reason
+        known.get(str(each.delivery_id)) not in {None, (each.held_reason, each.doubt)}
         for each in sent.recipients
     )
 

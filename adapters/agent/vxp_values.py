@@ -89,6 +89,7 @@ def to_sent_package(job: SendJob) -> VxpSentPackage:
                 state=DeliveryState(recipient["state"]),
                 reason=recipient.get("reason"),
                 why=recipient.get("why"),
+                doubt=recipient.get("doubt"),
                 status_code=recipient["status_code"],
                 confirmed_at=(
                     datetime.fromisoformat(recipient["confirmed_at"])

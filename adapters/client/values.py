@@ -32,6 +32,7 @@ class RecipientStatus(msgspec.Struct, frozen=True, kw_only=True):
     confirmed_at: datetime | None = None
     redirect_of: UUID | None = None  #: the delivery that this one replaces
     why: str | None = None  #: the reason given by the system or operator that ended it
+    doubt: str | None = None  #: what the link to the national axis could not rule out
 
 
 class Submission(msgspec.Struct, frozen=True, kw_only=True):

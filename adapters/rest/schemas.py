@@ -38,6 +38,7 @@ class Recipient(ApiSchema, frozen=True):
     ended_at: datetime | None
     redirect_of: UUID | None
     why: str | None = None  #: the reason given for refusing or ending it; not filled in lists
+    doubt: str | None = None  #: what the link to the national axis could not rule out
 
 
 class Problem(ApiSchema, frozen=True, omit_defaults=True):
@@ -299,6 +300,7 @@ def to_api_recipient(delivery: values.Delivery, why: str | None = None) -> Recip
         ended_at=delivery.ended_at,
         redirect_of=delivery.redirect_of,
         why=why,
+        doubt=delivery.doubt,
     )
 
 

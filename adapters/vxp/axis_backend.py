@@ -416,6 +416,7 @@ def _verdict_to_sent_package(
                 state=delivery.state,
                 reason=delivery.held_reason,
                 why=reasons.get(delivery.id),
+                doubt=delivery.doubt,
                 status_code=delivery.status_code,
                 confirmed_at=delivery.confirmed_at,
             )

@@ -62,6 +62,7 @@ class RecipientState:
     confirmed_at: datetime | None
     reason: str | None = None  #: why it is held, set aside or ended
     why: str | None = None  #: the reason given by the system or operator that ended it
+    doubt: str | None = None  #: what the link to the national axis could not rule out
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

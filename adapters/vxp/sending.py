@@ -23,6 +23,7 @@ from adapters.vxp.responses import (
     make_success_response,
 )
 from axis.delivery.causes import LINK_CAUSES, LinkCause
+from axis.delivery.doubts import DELIVERY_DOUBTS
 from axis.delivery.states import DeliveryState
 from axis.errors import AxisError
 
@@ -198,6 +199,8 @@ def _build_recipient_fields(request: VxpRequest, recipient: RecipientState) -> d
         text += (
             f"; {recipient.status_code} {_STATUS_CODE_TEXTS.get(recipient.status_code, '')}"
         ).rstrip()
+    if doubt := DELIVERY_DOUBTS.get(recipient.doubt or ""):
+        text += f"; {doubt.vi}"
     return {
         "receiverDocId": request.format_id(recipient.delivery_id),
         "toCode": recipient.address,

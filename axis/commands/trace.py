@@ -328,6 +328,7 @@ def _serialize_timeline(
                 "state": delivery.state.value,
                 "lane": delivery.lane.value,
                 "cause": delivery.held_reason,
+                "doubt": delivery.doubt,
                 "status_code": delivery.status_code,
                 "redirect_of": delivery.redirect_of,
                 "why": _serialize_reason(why.get(delivery.id)),

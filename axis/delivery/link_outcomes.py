@@ -15,6 +15,7 @@ from typing import Final
 
 from axis.delivery.causes import FAILED_LINK_CAUSES, LinkCause
 from axis.delivery.document_set import DocumentSet
+from axis.delivery.doubts import DELIVERY_DOUBTS
 from axis.delivery.errors import DeliveryEndedError, TransitionRefusedError
 from axis.delivery.forwarding import apply_peer_event
 from axis.delivery.states import OPEN_STATES, DeliveryEvent, DeliveryState, build_transition_error
@@ -186,7 +187,8 @@ def record_link_note(
             why=why,
         )
     )
-    noted = replace(delivery, last_entry=entry.entry_id)
+    doubt = reason if reason in DELIVERY_DOUBTS else delivery.doubt
+    noted = replace(delivery, last_entry=entry.entry_id, doubt=doubt)
     documents.changes.update(noted, entry)
     return noted
 

@@ -71,6 +71,7 @@ class Delivery:
     redirect_of: UUID | None = None
     #: the delivery that takes the same bytes to the same office, so that this one is not needed
     carried_by: UUID | None = None
+    doubt: str | None = None  #: what a VXP link could not rule out; a key of ``DELIVERY_DOUBTS``
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

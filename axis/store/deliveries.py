@@ -104,6 +104,7 @@ _MUTABLE_COLUMNS: Final = {
     "tries": "int2",
     "last_entry": "uuid",
     "carried_by": "uuid",
+    "doubt": "text",
 }
 _BULK_UPDATE_SQL: Final = build_update_by_ids(DELIVERY, _MUTABLE_COLUMNS)
 

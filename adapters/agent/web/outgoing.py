@@ -68,6 +68,7 @@ def _show_document(request: MailboxRequest, error: AxisError | None = None) -> R
         progress=progress,
         names=find_office_names(request, [*reached, *entry.summary.recipients]),
         causes=DELIVERY_CAUSES,
+        doubts=progress.doubts,
         has_new_problems=register.has_new_problems(entry),
         changes=changes,
         answers=[(c.entry.summary.action, {r.code: r for r in c.recipients}) for c in changes],

@@ -17,8 +17,10 @@ from adapters.agent.arrivals import (
 )
 from adapters.agent.register import DocumentRegister, RegisterEntry, ReportedStatus
 from adapters.agent.spool import AgentSpool, SendJob
+from axis.bilingual import BilingualText
 from axis.delivery.causes import LINK_CAUSES
 from axis.delivery.document_state import ReceptionState
+from axis.delivery.doubts import DELIVERY_DOUBTS
 from axis.delivery.states import DeliveryState
 from axis.delivery.status_rules import REGISTERED_STATUSES, ChangeKind, ChangeOutcome
 from axis.envelope.values import StatusCode
@@ -81,6 +83,12 @@ class OutgoingProgress:
             return {"unsent" if self.job.is_refused else "queued": 0}
         own = "failed" if self.job.is_lost else "accepted"
         return Counter(each.state for each in self.recipients) or {own: 0}
+
+    @property
+    def doubts(self) -> Mapping[str, BilingualText]:
+        """By address, what the link to the national axis could not rule out."""
+        found = (each for each in self.job.recipients if each.get("doubt") in DELIVERY_DOUBTS)
+        return {each["address"]: DELIVERY_DOUBTS[each["doubt"]] for each in found}
 
 
 def load_outgoing_progress(spool: AgentSpool, entry: RegisterEntry) -> OutgoingProgress:

@@ -10,6 +10,7 @@ from typing import Final
 from axis import VIETNAM_TIMEZONE
 from axis.bilingual import BilingualText, untranslated
 from axis.delivery.causes import describe_reason
+from axis.delivery.doubts import DELIVERY_DOUBTS
 from axis.delivery.labels import BUSINESS_STATUS_LABELS, DELIVERY_STATE_LABELS
 from axis.directory.records import find_valid_fact, get_code_at, get_name_at
 from axis.directory.snapshot import Directory
@@ -118,6 +119,7 @@ _REASON_LABELS: Final[Mapping[str, BilingualText]] = {
     "national-sender": BilingualText(
         en="sender reported by the national axis", vi="nơi gửi theo Trục quốc gia"
     ),
+    **DELIVERY_DOUBTS,
     "possible-duplicate": BilingualText(en="may have arrived twice", vi="có thể đến hai lần"),
     "possible-copy": BilingualText(
         en="may arrive with the copy for others", vi="có thể đến cùng bản gửi nơi khác"

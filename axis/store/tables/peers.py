@@ -71,6 +71,7 @@ PEER_SEND = sa.Table(
     sa.Index("ix_peer_send_started_at", "system_id", "started_at"),
 )
 add_index(PEER_SEND, "ix_peer_send_duplicates", "system_id", "started_at", where="duplicates > 0")
+add_index(PEER_SEND, "ix_peer_send_unchecked", "system_id", where="not is_checked")
 
 #: One row for each package that a VXP link has been offered, and that has not reached its offices.
 PEER_HELD_ITEM = sa.Table(
@@ -110,7 +111,9 @@ PEER_RECEIVED_ITEM = sa.Table(
     sa.Column("is_settled", sa.Boolean, nullable=False),
     sa.Column("reported_at", UtcTimestamp),
     sa.Column("is_watched", sa.Boolean, nullable=False),
+    sa.Column("copies", JsonType),  # the state of each office; null in the rows of release 1.1.0
     sa.Index("ix_peer_received_doc_id", "doc_id"),
     sa.Index("ix_peer_received_meaning", "meaning"),
+    sa.Index("ix_peer_received_package", "package_id"),
 )
 add_index(PEER_RECEIVED_ITEM, "ix_peer_received_watched", "system_id", where="is_watched")

@@ -16,6 +16,7 @@ from axis.delivery.document_state import (
     RecipientState,
     RequestState,
 )
+from axis.delivery.doubts import DELIVERY_DOUBTS
 from axis.delivery.labels import BUSINESS_STATUS_LABELS, REQUEST_OUTCOME_LABELS
 from axis.delivery.status_rules import ChangeKind, ChangeOutcome
 from axis.delivery.values import Package
@@ -160,6 +161,8 @@ def _iter_recipient_phrases(
         yield _OWN_DUE.in_language(lang).format(recipient.due_on)
     for request in recipient.requests:
         yield describe_request(request, lang)
+    doubts = {delivery.doubt for delivery in recipient.deliveries}
+    yield from (text.in_language(lang) for key, text in DELIVERY_DOUBTS.items() if key in doubts)
 
 
 def describe_request(request: RequestState, lang: Lang) -> str:

@@ -18,6 +18,7 @@ from axis.delivery.causes import (
 )
 from axis.delivery.document import is_recall
 from axis.delivery.document_state import DocumentState, show_reported_statuses
+from axis.delivery.doubts import DELIVERY_DOUBTS
 from axis.delivery.labels import BUSINESS_STATUS_LABELS
 from axis.delivery.progress import DocumentProgress, summarize_progress
 from axis.delivery.states import DeliveryState
@@ -148,6 +149,10 @@ TEXTS_BY_REASON: Final[Mapping[str, BilingualText]] = {
     **{
         code: BilingualText(en=f"{{to}}: {cause.en}{{note}}", vi=f"{{to}}: {cause.vi}{{note}}")
         for code, cause in LINK_CAUSES.items()
+    },
+    **{
+        code: BilingualText(en=f"{{to}}: {doubt.en}", vi=f"{{to}}: {doubt.vi}")
+        for code, doubt in DELIVERY_DOUBTS.items()
     },
     DUPLICATE_CAUSE: BilingualText(
         en="{to} may receive the package twice, because the national axis may have another copy",

@@ -1,0 +1,34 @@
+"""Describe the doubts that remain where the national axis gives no way to keep an invariant.
+
+A doubt changes no state. It is stored with its delivery, and recorded as ``reason`` in the ledger.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from typing import Final
+
+from axis.bilingual import BilingualText
+from axis.delivery.causes import DUPLICATE_CAUSE, UNWANTED_COPY_CAUSE
+
+UNANSWERED_CONFIRMATION_DOUBT: Final = "unanswered-confirmation"
+NEW_FILE_DOUBT: Final = "possible-new-file"
+
+DELIVERY_DOUBTS: Final[Mapping[str, BilingualText]] = {
+    DUPLICATE_CAUSE: BilingualText(
+        en="may arrive twice through the national axis",
+        vi="có thể đến hai lần qua Trục quốc gia",
+    ),
+    UNWANTED_COPY_CAUSE: BilingualText(
+        en="may arrive through the national axis anyway",
+        vi="vẫn có thể đến qua Trục quốc gia",
+    ),
+    UNANSWERED_CONFIRMATION_DOUBT: BilingualText(
+        en="may arrive twice if the office has changed its registration at the national axis",
+        vi="có thể đến hai lần nếu cơ quan đã đổi đăng ký tại Trục quốc gia",
+    ),
+    NEW_FILE_DOUBT: BilingualText(
+        en="taken for the file that the office has given back; send a correction as a new file",
+        vi="được coi là tệp mà nơi nhận đã đồng ý thu hồi; nếu là bản sửa, hãy tạo gói tin mới",
+    ),
+}
