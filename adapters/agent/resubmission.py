@@ -30,9 +30,7 @@ from adapters.client.errors import get_message_and_hint
 from adapters.client.values import LedgerGap, RecoveryState
 from axis import VIETNAM_TIMEZONE
 from axis.delivery.ids import derive_package_id
-from axis.delivery.states import ENDED_STATES, DeliveryState
 from axis.durable import open_durably
-from axis.envelope.values import StatusCode
 from axis.errors import AxisError, FaultCategory
 
 log = logging.getLogger(__name__)
@@ -45,7 +43,6 @@ _WAIT_FOR_OTHERS_S: Final = 14 * 86400.0
 #: Refusals of a status whose document is missing, or whose request or predecessor is.
 _NO_DOCUMENT_CODES: Final = ("status.unknown-document", "status.not-addressed")
 _OUT_OF_ORDER_CODES: Final = ("status.no-request", "status.before-registration")
-_REOPENED_STATES: Final = ENDED_STATES - {DeliveryState.REDIRECTED}
 _LOST, _WAIT_UNTIL = "recovery lost", "recovery wait until"
 
 
@@ -94,14 +91,10 @@ class PackageResubmitter:
         if new := [gap for gap in state.gaps if spool.get_value(gap.name) is None]:
             self._queue_lost_packages(new)
         for missing in set(state.missing) - set(self._state.missing):
-            for job in spool.list_by_field(SendJob, "sha256", missing.sha256)[:1]:
-                sent = find_accepted_package(self._client, job) if job.package_id else None
-                # The same bytes would also reopen a recalled or returned delivery.
-                if sent and not any(
-                    each.state in _REOPENED_STATES or each.status_code == StatusCode.REFUSED
-                    for each in sent.recipients
-                ):
-                    self._queue_again(job)
+            same = spool.list_by_field(SendJob, "sha256", missing.sha256)
+            job = next((job for job in same if job.package_id and not job.is_lost), None)
+            if job and find_accepted_package(self._client, job):
+                self._queue_again(job)
         self._state = state
         for path in () if state.is_stopped else list(self._places.copies.iterdir()):
             if time.time() - path.stat().st_mtime > _KEEP_COPIES_S:
@@ -120,7 +113,8 @@ class PackageResubmitter:
                 elif not job.accepted_at and sent.decided_at:
                     is_past = sent.decided_at < since
         for job in reversed(lost):
-            self._queue_again(job)
+            self._queue_again(job, is_resend=self._is_resend(job))
+        self._report_lost_resends(gaps)
         with self._spool.transaction():
             for gap in gaps:
                 self._spool.set_value(gap.name, "checked")
@@ -128,6 +122,23 @@ class PackageResubmitter:
             self._spool.set_value(LAST_GAP, gaps[-1].name)
             self._spool.set_value(_WAIT_UNTIL, str(time.time() + _WAIT_FOR_OTHERS_S))
             self._spool.retry_now()
+
+    def _is_resend(self, job: SendJob) -> bool:
+        """Return whether staff sent a document's file again after the axis had accepted it."""
+        same = self._spool.list_by_field(SendJob, "sha256", job.sha256 or "")
+        first = next((other for other in reversed(same) if other.package_id), job)
+        return first.id != job.id and job.document_id is not None
+
+    def _report_lost_resends(self, gaps: list[LedgerGap]) -> None:
+        """Tell staff of the period's resends of packages that the axis still has.
+
+        Nothing shows whether such a resend was lost, and repeating it could undo a later recall.
+        """
+        for job in self._spool.iter_all(SendJob):
+            if job.state == "done" and job.package_id and job.made_at and not job.is_lost:
+                at = datetime.fromisoformat(job.made_at)
+                if any(gap.since <= at <= gap.until for gap in gaps) and self._is_resend(job):
+                    self.give_up(job, AxisError("agent.resend-unknown"))
 
     def _warn_of_unknown_losses(self, gap: LedgerGap) -> None:
         """Tell staff and the operator about a period that a restore of the mailbox has lost too."""
@@ -140,7 +151,7 @@ class PackageResubmitter:
                 add_to_list(self._spool, WARNINGS_KEY, [warning.code, dict(warning.facts)])
                 add_to_list(self._spool, _LOST, warning.refusal.text(self._settings.lang))
 
-    def _queue_again(self, job: SendJob) -> None:
+    def _queue_again(self, job: SendJob, *, is_resend: bool = False) -> None:
         if job.state != "done" or job.is_lost or not job.package_id or not job.sha256:
             return
         # Under another system id, the same bytes would be a second package for the recipients.
@@ -153,6 +164,7 @@ class PackageResubmitter:
         with self._spool.transaction():
             job = self._spool.find(SendJob, job.id) or job
             again = replace(job, state="ready", is_resubmitted=True, sources=(), parts=parts)
+            again = replace(again, is_resend=is_resend)
             self._spool.put(replace(again, tries=0, told=None, shown_states={"lost": 1}))
 
     def _restore_file(self, job: SendJob, digest: str) -> bool:

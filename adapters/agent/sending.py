@@ -297,7 +297,9 @@ class OutboxSender:
         for part in job.parts:
             self._client.bring(self._places.bytes / part)
         # 3. Submit the package. If the response is lost, resubmitting the same bytes repeats it.
-        sent = self._client.submit(self._places.bytes / job.sha256, wait_s=self._settings.verdict_s)
+        is_repair = job.is_resubmitted and not job.is_resend
+        submit = self._client.repair if is_repair else self._client.submit
+        sent = submit(self._places.bytes / job.sha256, wait_s=self._settings.verdict_s)
         if sent.state != "accepted":
             raise AxisError("agent.not-judged", package_id=str(sent.package_id))
         job = replace(job, state="accepted", package_id=str(sent.package_id), told=None, tries=0)

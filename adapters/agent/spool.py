@@ -129,6 +129,7 @@ class SendJob(msgspec.Struct, frozen=True, kw_only=True):
     is_stale: bool = False  #: whether something has happened to the document since then
     accepted_at: datetime | None = None  #: by the clock of the axis
     is_resubmitted: bool = False  #: whether it was queued again because the axis had lost it
+    is_resend: bool = False  #: whether it then repeats a deliberate resend, and is not a repair
     is_lost: bool = False  #: whether the axis has lost it, and it cannot be resubmitted
     repairs: tuple[str, ...] = ()  #: sentences that tell staff how their form was corrected
 

@@ -117,7 +117,11 @@ def _build_messages() -> tuple[dict[str, Any], dict[str, Any]]:
                         "description": "Optional SHA-256 digest that the axis checks against the "
                         "message "
                         "body",
-                    }
+                    },
+                    "repair": {
+                        "type": "boolean",
+                        "description": "Marks a submission after a restore, which reopens nothing",
+                    },
                 },
             },
             "payload": {"type": "string", "format": "binary"},

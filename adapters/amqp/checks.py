@@ -30,7 +30,7 @@ T = TypeVar("T")
 #: The values that the axis reads. Others are ignored, even if they cannot be decoded.
 _USED_VALUES: Final = frozenset(
     {"content_encoding", "content_type", "correlation_id", "message_id", "reply_to"}
-    | {"headers", "headers.sha256"}
+    | {"headers", "headers.repair", "headers.sha256"}
 )
 
 
@@ -71,6 +71,11 @@ def read_submission(message: ReceivedMessage, *, inline_bytes: int) -> bytes | R
         if str(expected).lower() != digest:
             raise AxisError("amqp.digest-mismatch", got=digest, expected=str(expected)[:64])
     return message.body
+
+
+def is_repair(message: ReceivedMessage) -> bool:
+    """Return whether a submission has the header ``repair``, as a boolean or as text."""
+    return message.headers.get("repair") in (True, "true", b"true")
 
 
 def read_request(message: ReceivedMessage) -> AmqpRequest:

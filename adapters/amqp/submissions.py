@@ -8,7 +8,7 @@ from collections.abc import AsyncIterator
 from dataclasses import dataclass
 from typing import Final
 
-from adapters.amqp.checks import read_submission, require_publisher
+from adapters.amqp.checks import is_repair, read_submission, require_publisher
 from adapters.amqp.context import HubContext
 from adapters.amqp.errors import RedeliveryLimitError
 from adapters.amqp.inbox import HubQueueConsumer, ReceivedMessage
@@ -20,6 +20,7 @@ from axis.broker.publisher import NoticePublisher
 from axis.errors import AxisError, FaultCategory
 from axis.services.packages.backpressure import IntakeBackpressure
 from axis.services.packages.intake import SubmissionTicket, submit_package
+from axis.services.packages.peer_headers import NO_PEER_HEADERS, REPAIR_HEADERS, PeerHeaders
 from axis.services.packages.submissions import is_uploaded
 
 log = logging.getLogger(__name__)
@@ -76,7 +77,8 @@ class AmqpSubmissionHandler:
             )
             # 2. Store the bytes, publish the notice. After a crash here the message is redelivered;
             #    the same bytes from the same system are the same package.
-            ticket = await self._submit(submission)
+            headers = REPAIR_HEADERS if is_repair(message) else NO_PEER_HEADERS
+            ticket = await self._submit(submission, headers)
         except AxisError as error:
             # After a long outage the sender is asked to retry. Nothing was accepted in that case.
             await self._refuse(message, error)
@@ -115,7 +117,9 @@ class AmqpSubmissionHandler:
         )
         await self._inbox.acknowledge(message)
 
-    async def _submit(self, submission: bytes | Reference) -> SubmissionTicket:
+    async def _submit(
+        self, submission: bytes | Reference, headers: PeerHeaders
+    ) -> SubmissionTicket:
         """Submit a package, retrying for a limited time after temporary errors.
 
         RabbitMQ requeues a message that is not acknowledged within 30 minutes, and the sender needs
@@ -125,7 +129,7 @@ class AmqpSubmissionHandler:
         until, pause = loop.time() + self._context.settings.hub.held_s, _INITIAL_BACKOFF_S
         while True:
             try:
-                return await self._submit_once(submission)
+                return await self._submit_once(submission, headers)
             except AxisError as error:
                 if error.fault is not FaultCategory.OUTAGE or loop.time() + pause > until:
                     raise
@@ -133,7 +137,9 @@ class AmqpSubmissionHandler:
             await asyncio.sleep(pause)
             pause = min(pause * 2, _MAX_BACKOFF_S)
 
-    async def _submit_once(self, submission: bytes | Reference) -> SubmissionTicket:
+    async def _submit_once(
+        self, submission: bytes | Reference, headers: PeerHeaders
+    ) -> SubmissionTicket:
         if isinstance(submission, Reference):
             pieces = self._stream_body(await asyncio.to_thread(self._resolve_reference, submission))
         else:
@@ -142,6 +148,7 @@ class AmqpSubmissionHandler:
             pieces,
             system_id=self._system_id,
             door=API_NAME,
+            peer=headers,
             now=self._context.clock(),
             bodies=self._context.bodies,
             publisher=self._intake.publisher,

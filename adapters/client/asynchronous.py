@@ -147,6 +147,19 @@ class AsyncClient:
         measured = await in_thread(hash_content, package)
         return await self.run(flows.submit_package(measured, key=key, wait_s=wait_s))
 
+    async def repair(
+        self, package: Path | bytes, *, parts: Collection[Path] = (), wait_s: float = 60.0
+    ) -> Submission:
+        """Submit a package again after a restore of the axis, without reopening any delivery.
+
+        The arguments, the result and the errors are those of :meth:`submit`.
+        """
+        for part in parts:
+            await self.bring(part)
+        measured = await in_thread(hash_content, package)
+        flow = flows.submit_package(measured, key=None, wait_s=wait_s, headers=flows.REPAIR_HEADERS)
+        return await self.run(flow)
+
     async def bring(self, part: Path) -> str:
         """Upload a detached attachment and return its SHA-256.
 

@@ -61,6 +61,8 @@ MAX_SINGLE_UPLOAD_BYTES: Final = 4 * 1024 * 1024
 UPLOAD_CHUNK_BYTES: Final = 4 * 1024 * 1024
 #: An upload is abandoned after this many consecutive interruptions without progress.
 MAX_STALLED_ATTEMPTS: Final = 5
+#: An axis of release 1.1.0 ignores the first header, and takes the second to mean a retry.
+REPAIR_HEADERS: Final = {"Axis-Repair": "true", "Axis-Routed-At": "1970-01-01T00:00:00Z"}
 _TUS_HEADERS: Final = {"Tus-Resumable": "1.0.0"}
 
 

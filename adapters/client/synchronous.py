@@ -147,6 +147,19 @@ class Client:
         measured = hash_content(package)
         return self.run(flows.submit_package(measured, key=key, wait_s=wait_s))
 
+    def repair(
+        self, package: Path | bytes, *, parts: Collection[Path] = (), wait_s: float = 60.0
+    ) -> Submission:
+        """Submit a package again after a restore of the axis, without reopening any delivery.
+
+        The arguments, the result and the errors are those of :meth:`submit`.
+        """
+        for part in parts:
+            self.bring(part)
+        measured = hash_content(package)
+        flow = flows.submit_package(measured, key=None, wait_s=wait_s, headers=flows.REPAIR_HEADERS)
+        return self.run(flow)
+
     def bring(self, part: Path) -> str:
         """Upload a detached attachment and return its SHA-256.
 

@@ -9,7 +9,9 @@ import re
 from typing import Final
 
 from adapters.gateway.request import RestRequest
+from axis.delivery.restores import REPAIR_ROUTED_AT
 from axis.errors import AxisError
+from axis.services.packages.peer_headers import PeerHeaders, parse_peer_headers
 
 _IDEMPOTENCY_KEY_PATTERN: Final = re.compile(
     r'[\x21\x23-\x7e]{1,255}|"[\x20\x21\x23-\x7e]{1,253}"', re.ASCII
@@ -51,6 +53,18 @@ def get_idempotency_key(call: RestRequest) -> str | None:
             reason="expected 1 to 255 visible ASCII characters",
         )
     return value
+
+
+def get_routing_headers(call: RestRequest) -> PeerHeaders:
+    """Return what the headers of a peer and the Axis-Repair header say about a submission.
+
+    Raises:
+        AxisError: ``http.header``: Axis-Repair is neither ``true`` nor ``false``.
+    """
+    details, repair = parse_peer_headers(call.get_header), call.get_header("axis-repair")
+    if repair not in (None, "true", "false"):
+        raise AxisError("http.header", name="Axis-Repair", reason="expected true or false")
+    return details._replace(routed_at=REPAIR_ROUTED_AT) if repair == "true" else details
 
 
 def get_relayed_entry(call: RestRequest) -> str | None:

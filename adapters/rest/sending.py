@@ -26,6 +26,7 @@ from adapters.rest.headers import (
     ContentDigestVerifier,
     get_idempotency_key,
     get_relayed_entry,
+    get_routing_headers,
     get_verdict_wait_s,
 )
 from adapters.rest.schemas import (
@@ -43,7 +44,6 @@ from axis.errors import AxisError, Lang, Refusal
 from axis.services.ledger.gaps import may_have_lost_package
 from axis.services.ledger.receipts import ReceiptsRequest
 from axis.services.packages.intake import SubmissionTicket
-from axis.services.packages.peer_headers import parse_peer_headers
 from axis.services.packages.results import (
     PendingVerdict,
     VerdictWithDeliveries,
@@ -104,7 +104,7 @@ class RestSubmissionHandler:
             door=API_NAME,
             admit=admit,
             relayed=relayed,
-            peer=parse_peer_headers(call.get_header),
+            peer=get_routing_headers(call),
             will_wait=wait_s > 0,
         )
         # 3. Return the verdict if it is ready in time, otherwise the URL to poll.

@@ -68,6 +68,11 @@ def build_sending_operations(submitting: RestSubmissionHandler) -> tuple[ApiOper
                     "after a lost response",
                 ),
                 ApiParameter(
+                    name="Axis-Repair",
+                    meaning="Use `true` to submit a package again after a restore of the axis. "
+                    "A repair never reopens a delivery.",
+                ),
+                ApiParameter(
                     name="Axis-Relayed",
                     meaning="Set by a peer that forwards a package. Identifies the peer's ledger "
                     "and ledger entry.",

@@ -14,6 +14,7 @@ from uuid import UUID
 import msgspec
 
 from axis.broker.errors import NoticeUnreadableError
+from axis.delivery.restores import REPAIR_ROUTED_AT
 from axis.delivery.values import Delivery, Package
 from axis.structs import prepare_struct_type
 
@@ -42,6 +43,11 @@ class IntakeNotice(msgspec.Struct, frozen=True, kw_only=True, tag="intake", tag_
     content: bytes | None = None  #: a small body, which the relay must store
     checksum: bytes | None = None  #: of a stored body; see :mod:`axis.trust.inspection.files`
     reads_batches: bool = False  #: ``reply_to`` understands a :class:`VerdictBatchNotice`
+
+    @property
+    def is_repair(self) -> bool:
+        """Whether the sender only replaces what a restore has lost, and decides nothing new."""
+        return self.routed_at == REPAIR_ROUTED_AT
 
 
 class DeliveryNotice(msgspec.Struct, frozen=True, kw_only=True, tag="delivery", tag_field="type"):

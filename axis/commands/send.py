@@ -60,6 +60,12 @@ _EXTRA_DIGEST_ALGORITHMS: Final = {"sha384": b"xmldsig-more#sha384", "sha512": b
     show_default=True,
     help="Number of seconds to wait for the validation results.",
 )
+@click.option(
+    "--repair",
+    "is_repair",
+    is_flag=True,
+    help="Only replace what a restore has lost. Recalled and failed deliveries are not reopened.",
+)
 @json_option
 @click.pass_context
 def send(
@@ -68,6 +74,7 @@ def send(
     system_id: str | None,
     attachments: tuple[Path, ...],
     timeout_s: float,
+    is_repair: bool,
     as_json: bool,
 ) -> None:
     """Send signed packages and print the result for each one.
@@ -87,6 +94,7 @@ def send(
     """
     from datetime import UTC, datetime
 
+    from axis.services.packages.peer_headers import REPAIR_HEADERS
     from axis.services.packages.results import list_envelope_errors
     from axis.services.packages.sending import send_packages
 
@@ -120,6 +128,7 @@ def send(
             [(sender, _yield_package(read, file)) for file, sender in senders.items()],
             timeout_s=timeout_s,
             clock=lambda: datetime.now(UTC),
+            headers=[REPAIR_HEADERS] * len(senders) if is_repair else (),
         )
         if senders
         else []

@@ -97,7 +97,7 @@ def apply_original(
             awaiting = _list_added_offices(documents, document)
         fill_stub(documents, document, new)
     documents.link(document, package.id, is_part=True)
-    given = _record_addressees(documents, document, new, deliveries, now)
+    given = _record_addressees(documents, document, new, deliveries, submission, now)
     _apply_overtaking_changes(documents, document, package, deliveries, now)
     for route in awaiting:
         ensure_delivery(documents, package, route, now)
@@ -180,6 +180,7 @@ def _record_addressees(
     document: Document,
     new: Document,
     deliveries: Sequence[Delivery],
+    submission: PackageSubmission,
     now: datetime,
 ) -> set[str]:
     """Record that a file is meant for its addressees, and return those that it makes recipients."""
@@ -197,7 +198,8 @@ def _record_addressees(
         same = _list_same_files(documents, document, delivery) if is_repeated else []
         # The same bytes from the sender's next system do not cancel a recall from a holder.
         is_retry = is_repeated and (
-            documents.has_agreed_to_recall(file.id, office_id)
+            submission.is_repair
+            or documents.has_agreed_to_recall(file.id, office_id)
             or not all(map(documents.is_missing, same))
         )
         if not (before.is_wanted or is_retry):

@@ -2,7 +2,7 @@
 
 The same bytes from one system are the same package, so a system can safely repeat a request whose
 response was lost. A later submission reaches the offices that lack the package and that the sender
-still wants.
+still wants. A repair only replaces what a restore has lost, so it reopens nothing.
 """
 
 from __future__ import annotations
@@ -58,6 +58,7 @@ class Resubmission:
     #: the addresses for which a peer forwards the package; None means all
     forwarded_to: tuple[str, ...] | None = None
     routed_at: datetime | None = None  #: when the peer last routed the package to these addresses
+    is_repair: bool = False
 
     def is_meant_for(self, address: str) -> bool:
         """Return whether the submission says anything about an address."""
@@ -75,7 +76,12 @@ def apply_resubmissions(
     A package that no longer passes validation is refused if it would be delivered again.
     """
     refused = []
-    resubmissions = sorted(resubmissions, key=lambda item: item.package.decided_at)
+    # A peer's repair may be the first submission for some addresses. Its routing time makes it a
+    # retry for the others.
+    effective = (
+        r for r in resubmissions if not r.is_repair or (r.admission and r.admission.from_peer)
+    )
+    resubmissions = sorted(effective, key=lambda item: item.package.decided_at)
     for resent in resubmissions:
         due = _list_due_deliveries(documents, resent)
         if resent.admission is None:

@@ -33,6 +33,7 @@ class PackageSubmission:
     #: when the sender of a change, or of a status about an earlier document, was last outside
     moved_at: datetime | None = None
     vxp_links: frozenset[str] = frozenset()
+    is_repair: bool = False  #: a local system says that a restore has lost its first submission
 
     @property
     def senders(self) -> frozenset[str]:

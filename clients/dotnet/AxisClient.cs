@@ -99,26 +99,35 @@ namespace Axis.Client
         /// <summary>Sends a signed package. Its state may still be <c>waiting</c>: see <see cref="VerdictAsync(Submission, CancellationToken)"/>.</summary>
         public async Task<Submission> SubmitAsync(byte[] signed, CancellationToken cancellationToken = default)
         {
-            var digest = Memory.Sha256(signed);
-            var name = Memory.Hex(digest) + ".edxml";
+            var name = Memory.Hex(Memory.Sha256(signed)) + ".edxml";
             // After a crash from here on, ResumeAsync sends the same bytes.
             await memory.KeepAsync(name, signed, cancellationToken).ConfigureAwait(false);
-            var headers = new Dictionary<string, string>
-            {
-                ["Content-Type"] = "application/vnd.edxml+xml",
-                ["Content-Digest"] = $"sha-256=:{Convert.ToBase64String(digest)}:",
-            };
             try
             {
-                var answer = await http.SendAsync("POST", "/v1/packages", cancellationToken, headers, signed)
-                    .ConfigureAwait(false);
-                return Judged(answer.Json<Submission>());
+                return await PostPackageAsync(signed, new Dictionary<string, string>(), cancellationToken).ConfigureAwait(false);
             }
             catch (AxisException refusal) when (refusal.IsRefusal)
             {
                 memory.Forget(name);
                 throw;
             }
+        }
+
+        /// <summary>Submits a package again after a restore of the axis, without reopening any delivery.</summary>
+        public Task<Submission> RepairAsync(byte[] signed, CancellationToken cancellationToken = default)
+        {
+            // It is not kept, because ResumeAsync would send it as a plain submission. Release 1.1.0 reads only the second header.
+            var headers = new Dictionary<string, string> { ["Axis-Repair"] = "true", ["Axis-Routed-At"] = "1970-01-01T00:00:00Z" };
+            return PostPackageAsync(signed, headers, cancellationToken);
+        }
+
+        private async Task<Submission> PostPackageAsync(
+            byte[] signed, Dictionary<string, string> headers, CancellationToken cancellationToken)
+        {
+            headers["Content-Type"] = "application/vnd.edxml+xml";
+            headers["Content-Digest"] = $"sha-256=:{Convert.ToBase64String(Memory.Sha256(signed))}:";
+            var answer = await http.SendAsync("POST", "/v1/packages", cancellationToken, headers, signed).ConfigureAwait(false);
+            return Judged(answer.Json<Submission>());
         }
 
         /// <summary>Returns the state of a package by its saved id. A lost package is <c>package.unknown</c>.</summary>

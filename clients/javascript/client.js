@@ -51,20 +51,29 @@ export class AxisClient {
   }
 
   async submit(signed) {
-    const digest = sha256(signed);
-    const name = `${digest.toString("hex")}.edxml`;
+    const name = `${sha256(signed).toString("hex")}.edxml`;
     await this.#memory.keep(name, signed); // after a crash from here on, resume() sends the same bytes
-    const headers = {
-      "content-type": "application/vnd.edxml+xml",
-      "content-digest": `sha-256=:${digest.toString("base64")}:`,
-    };
     try {
-      const answer = await this.#http.send("POST", "/v1/packages", { headers, body: signed });
-      return await this.#judged(named(JSON.parse(answer.body)));
+      return await this.#postPackage(signed);
     } catch (error) {
       if (error.isRefusal) await this.#memory.forget(name);
       throw error;
     }
+  }
+
+  async repair(signed) {
+    // It is not kept, because resume() would send it as a plain submission. Release 1.1.0 reads only the second header.
+    return this.#postPackage(signed, { "axis-repair": "true", "axis-routed-at": "1970-01-01T00:00:00Z" });
+  }
+
+  async #postPackage(signed, extraHeaders = {}) {
+    const headers = {
+      "content-type": "application/vnd.edxml+xml",
+      "content-digest": `sha-256=:${sha256(signed).toString("base64")}:`,
+      ...extraHeaders,
+    };
+    const answer = await this.#http.send("POST", "/v1/packages", { headers, body: signed });
+    return this.#judged(named(JSON.parse(answer.body)));
   }
 
   async verdict(sent) {

@@ -199,6 +199,8 @@ export class AxisClient {
   compose(form: Form, files: string[], signer: Signer): Promise<Buffer>;
   /** Sends a signed package. The result may still be `waiting`: see `verdict`. */
   submit(signed: Buffer): Promise<Submission>;
+  /** Submits a package again after a restore of the axis, without reopening any delivery. */
+  repair(signed: Buffer): Promise<Submission>;
   /** Waits for the axis's verdict, and returns how far the package is at each recipient. */
   verdict(sent: Submission): Promise<Submission>;
   /** Returns the state of a package by its saved id. A lost package is `package.unknown`. */

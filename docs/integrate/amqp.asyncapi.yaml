@@ -247,6 +247,9 @@ components:
             type: string
             pattern: ^[0-9a-f]{64}$
             description: Optional SHA-256 digest that the axis checks against the message body
+          repair:
+            type: boolean
+            description: Marks a submission after a restore, which reopens nothing
       payload:
         type: string
         format: binary

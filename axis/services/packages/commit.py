@@ -257,6 +257,7 @@ class _BatchProgress:
                 received_at=item.notice.received_at,
                 forwarded_to=item.notice.forwarded_to,
                 routed_at=item.notice.routed_at,
+                is_repair=item.notice.is_repair,
             )
             for item in resent
         ]
@@ -305,6 +306,8 @@ def _commit_once(
     now: datetime,
 ) -> RecordedBatch:
     validated = {package.notice.package_id: package for package in batch}
+    # A repair must not hide a plain submission of the same package.
+    validated |= {p.notice.package_id: p for p in batch if not p.notice.is_repair}
     documents = _get_document_keys(validated.values())
     changed = _get_changed_document_ids(validated.values())
     if locks := changed | list_dossier_locks(validated.values()):

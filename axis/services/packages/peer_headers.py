@@ -7,6 +7,8 @@ from datetime import datetime
 from typing import Final, NamedTuple
 from urllib.parse import quote, unquote
 
+from axis.delivery.restores import REPAIR_ROUTED_AT
+
 #: Reverse proxies commonly refuse header lines of more than 8 KiB.
 MAX_HEADER_LENGTH: Final = 7500
 #: Precedes a DocId of a VXP peer in the ledger's fact ``relayed``.
@@ -23,6 +25,7 @@ class PeerHeaders(NamedTuple):
 
 
 NO_PEER_HEADERS: Final = PeerHeaders()
+REPAIR_HEADERS: Final = PeerHeaders(routed_at=REPAIR_ROUTED_AT)
 
 
 def format_peer_headers(details: PeerHeaders) -> dict[str, str]:

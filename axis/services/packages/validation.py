@@ -82,6 +82,7 @@ class ValidatedPackage:
             is_before_move=self.is_before_move,
             moved_at=self.moved_at,
             vxp_links=self.vxp_links,
+            is_repair=notice.is_repair and not from_peer,
         )
 
 

@@ -70,19 +70,31 @@ final class AxisClient
     {
         $name = hash('sha256', $signed) . '.edxml';
         $this->memory->keep($name, $signed); // after a crash from here on, resume() sends the same bytes
-        $headers = [
-            'content-type' => 'application/vnd.edxml+xml',
-            'content-digest' => 'sha-256=:' . base64_encode(hash('sha256', $signed, true)) . ':',
-        ];
         try {
-            $answer = $this->http->send('POST', '/v1/packages', $headers, $signed);
-            return $this->judged(json_decode($answer->body, true));
+            return $this->postPackage($signed);
         } catch (AxisException $error) {
             if ($error->isRefusal()) {
                 $this->memory->forget($name);
             }
             throw $error;
         }
+    }
+
+    /** Submits a package again after a restore of the axis, without reopening any delivery. */
+    public function repair(string $signed): Submission
+    {
+        // It is not kept, because resume() would send it as a plain submission. Release 1.1.0 reads only the second header.
+        return $this->postPackage($signed, ['axis-repair' => 'true', 'axis-routed-at' => '1970-01-01T00:00:00Z']);
+    }
+
+    /** @param array<string, string> $headers */
+    private function postPackage(string $signed, array $headers = []): Submission
+    {
+        $headers += [
+            'content-type' => 'application/vnd.edxml+xml',
+            'content-digest' => 'sha-256=:' . base64_encode(hash('sha256', $signed, true)) . ':',
+        ];
+        return $this->judged(json_decode($this->http->send('POST', '/v1/packages', $headers, $signed)->body, true));
     }
 
     /** Waits for the axis's verdict, and returns how far the package is at each recipient. It also takes a saved id. */

@@ -285,7 +285,32 @@ def test_lost_content_does_not_bring_a_recalled_letter_back(
     send_all(sender)
     assert "recalled" in list_states(world, "vpcp")
     with world.client("vpcp") as client:
-        assert len(client.recovery().missing) == 1  # it stays on the operator's list
+        assert not client.recovery().missing
+
+
+@pytest.mark.parametrize("is_letter_kept", [pytest.param(False, marks=pytest.mark.slow), True])
+def test_a_lost_resend_is_repeated_or_reported(
+    world: RestorableAxis, sender: Office, is_letter_kept: bool
+) -> None:
+    letter = sign(world, document())
+    for index, signed in enumerate(
+        (letter, sign(world, build_change(BusinessType.RECALL)), letter)
+    ):
+        if index == is_letter_kept:
+            world.back_up()
+        sender.drop("a.edxml", signed)
+        send_all(sender)
+    world.restore(whole_home=True)
+    send_all(sender)
+    world.resume()
+    send_all(sender)
+    track(sender)
+    (recipient,) = jobs(sender)[-1].document_state
+    assert recipient["wanted"] != is_letter_kept
+    assert list_codes(sender) == ["agent.package-lost"] * is_letter_kept
+    if is_letter_kept:
+        reason = AxisError("agent.resend-unknown").refusal.text("vi")
+        assert reason in text_of(sender, "rejected/*/ly-do.txt")
 
 
 def test_work_that_a_restore_interrupts_is_completed_once(

@@ -101,6 +101,19 @@ async def test_the_same_package_again_is_answered_again_and_delivered_once(door:
         assert door.axis.count("delivery") == 1
 
 
+async def test_a_repair_leaves_a_recall_in_force(door: Door):
+    request = status(StatusCode.RECALL_REQUESTED, document(), reporter=G22, target=H41)
+    letter, recall, last = (
+        door.axis.sign(G22, body) for body in (package(document()), request, package(document(2)))
+    )
+    async with door.serving(), door.system("vpcp") as sender:
+        # A known package is answered at once, so the last one shows that the relay has caught up.
+        for signed, repair in (letter, False), (recall, False), (letter, True), (last, False):
+            await sender.submit(signed, headers={"repair": repair})
+            assert (await sender.event())[0]["type"] == "accepted"
+    assert door.axis.count("delivery", "state = 'recalled'") == 1
+
+
 async def test_a_refusal_names_code_place_and_next_step_in_both_languages(door: Door):
     async with door.serving(), door.system("vpcp") as sender:
         signed = door.axis.sign(G22, package(document()))

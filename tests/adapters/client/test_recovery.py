@@ -133,7 +133,7 @@ async def test_the_guides_repair_large_files_statuses_and_content_and_report_not
 
         lose_content(world, [sender.verdict(each[1]).sha256 for each in letters[:2]])
         repair(sender, letters)
-        assert [each.package_id for each in sender.recovery().missing] == [letters[1][1]]
+        assert not sender.recovery().missing
         assert sender.verdict(letters[1][1]).recipient_states == {"recalled": 1}
 
 

@@ -228,6 +228,7 @@ EVENTS: Final[Mapping[str, Callable[[History], bool]]] = {
         for name in (LETTER, "revise", "recall A", "remove A")
     },
     **{f"resend {name}": partial(History.resend, name=name) for name in PAPERS},
+    "repair": History.repair,
     "resend from next system": History.resend_from_next_system,
     **{f"{key} takes": partial(lambda k, h: h.receive(k, _FETCH, _CONFIRM), key) for key in "ABC"},
     "A fetches": lambda history: history.receive("A", _FETCH),

@@ -111,7 +111,10 @@ class MemoryAxis:
         documents, notice = self.read(), validated.notice
         if known := self._packages.get(notice.package_id):
             resent = Resubmission(
-                package=known, admission=validated.admission, received_at=notice.received_at
+                package=known,
+                admission=validated.admission,
+                received_at=notice.received_at,
+                is_repair=notice.is_repair,
             )
             self._process([PackageResubmissions([resent])], now)
             return None

@@ -18,6 +18,7 @@ from axis.broker.notices import IntakeNotice
 from axis.delivery.document import Document
 from axis.delivery.document_set import DocumentSet
 from axis.delivery.ids import derive_package_id
+from axis.delivery.restores import REPAIR_ROUTED_AT
 from axis.delivery.values import Delivery
 from axis.directory import systems
 from axis.directory.change import DirectoryChange
@@ -67,7 +68,13 @@ class Scene:
             self._connect(f"system-{label.lower()}", label)
 
     def _submit(
-        self, office: str, name: str, inspection: PackageInspection, received_at: datetime
+        self,
+        office: str,
+        name: str,
+        inspection: PackageInspection,
+        received_at: datetime,
+        *,
+        is_repair: bool = False,
     ) -> str | None:
         directory, digest = self.axis.directory, sha256(name.encode()).digest()
         system = directory.get_office_system(self._office_ids[office], self.now)
@@ -79,6 +86,7 @@ class Scene:
             size_bytes=1,
             door="search",
             received_at=received_at,
+            routed_at=REPAIR_ROUTED_AT if is_repair else None,
         )
         registry: Any = _AnySigner()
         reference = ReferenceData(directory=directory, registry=registry, limits=PackageLimits())

@@ -70,6 +70,16 @@ class SenderEvents(Scene):
             diary.wishes["A"] = True
         return True
 
+    def repair(self) -> bool:
+        """Submit all papers as repairs, the newest first. This is no decision of the sender."""
+        if "next system" in self.diary.acts:
+            return False  # a system repairs only its own packages
+        before = set(self.axis.list_deliveries())
+        for name in reversed(self.diary.sent):
+            self._submit_paper(name, self.now, is_repair=True)
+        require(set(self.axis.list_deliveries()) == before, "once", "a repair changes a delivery")
+        return True
+
     def resend_from_next_system(self) -> bool:
         """Let the sender change its system, which submits the letter again."""
         return self._act("next system", partial(self._connect, "system-next", "S")) and self.resend(
@@ -113,10 +123,10 @@ class SenderEvents(Scene):
             self.now += timedelta(seconds=1)
             self._submit_paper(*delayed)
 
-    def _submit_paper(self, name: str, received_at: datetime) -> None:
+    def _submit_paper(self, name: str, received_at: datetime, *, is_repair: bool = False) -> None:
         is_urgent = self.is_urgent and name in FILES
         inspection = inspect_paper(name, self.diary.sent[name], is_urgent=is_urgent)
-        refusal = self._submit("S", name, inspection, received_at)
+        refusal = self._submit("S", name, inspection, received_at, is_repair=is_repair)
         is_sound = refusal in {None, "change.content-purged"} or (
             name == "take back A" and self._delayed
         )

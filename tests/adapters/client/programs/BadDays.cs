@@ -27,6 +27,7 @@ public static class BadDays
         await Code(() => new AxisClient(nobody, token, memory) { Patience = TimeSpan.Zero }.SubmitAsync(signed));
         var resumed = (await client.ResumeAsync()).First();
         await client.RecallAsync(resumed, "Gửi nhầm", sender);
+        await client.RepairAsync(signed);
         Console.WriteLine($"resumed {await client.VerdictAsync((await client.VerdictAsync(resumed)).PackageId)}");
 
         await Code(() => client.SubmitAsync(sender.Sign(File.ReadAllBytes($"{files}/wrong.edxml"))));

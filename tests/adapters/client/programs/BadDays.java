@@ -19,6 +19,7 @@ public class BadDays {
         code(() -> new AxisClient(nobody, token, memory).patience(Duration.ZERO).submit(signed));
         Submission resumed = client.resume().get(0);
         client.recall(resumed, "Gửi nhầm", sender);
+        client.repair(signed);
         System.out.println("resumed " + client.verdict(client.verdict(resumed).packageId));
 
         code(() -> client.submit(sender.sign(Files.readAllBytes(files.resolve("wrong.edxml")))));

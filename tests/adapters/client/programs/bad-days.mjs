@@ -24,6 +24,7 @@ const signed = await sender.sign(await readFile(`${files}/third.edxml`));
 await code(() => new AxisClient(nobody, token, memory, { patience: 0 }).submit(signed));
 const [resumed] = await client.resume();
 await client.recall(resumed, "Gửi nhầm", sender);
+await client.repair(signed);
 const { sign, state, recipients } = await client.verdict((await client.verdict(resumed)).packageId);
 console.log("resumed", sign, state, recipients.map((one) => `${one.address} ${one.state}`));
 

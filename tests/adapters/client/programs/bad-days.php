@@ -25,6 +25,7 @@ $signed = $sender->sign(file_get_contents("$files/third.edxml"));
 code(fn () => (new AxisClient($nobody, $token, $memory, patience: 0))->submit($signed));
 [$resumed] = $client->resume();
 $client->recall($resumed, 'Gửi nhầm', $sender);
+$client->repair($signed);
 $far = $client->verdict($client->verdict($resumed)->packageId)->recipients[0];
 echo "resumed $resumed->sign $resumed->state [$far->address $far->state]\n";
 

@@ -33,6 +33,7 @@ signed = sender.sign((files / "third.edxml").read_bytes())
 code(lambda: Client(nobody, token=token, patience_s=0).submit(signed))
 resumed = client.submit(signed)
 client.recall(resumed, "Gửi nhầm")
+client.repair(signed)
 (far,) = client.verdict(resumed).recipients
 print("resumed", resumed.sign, resumed.state, f"[{far.address} {far.state}]")
 

@@ -109,19 +109,28 @@ public final class AxisClient {
 
     /** Sends a signed package. The result may still be {@code waiting}: see {@link #verdict}. */
     public Submission submit(byte[] signed) throws IOException {
-        byte[] digest = Memory.sha256(signed);
-        String sha256 = Memory.hex(digest);
+        String sha256 = Memory.hex(Memory.sha256(signed));
         memory.keep(sha256, signed);  // after a crash from here on, resume() sends the same bytes
-        String field = "sha-256=:" + Base64.getEncoder().encodeToString(digest) + ":";
         try {
-            return judged(new Submission(http.send(new Http.Request("POST", "/v1/packages")
-                .body(EDXML, signed).header("Content-Digest", field)).json()));
+            return judged(new Submission(http.send(buildPackageRequest(signed)).json()));
         } catch (AxisException refusal) {
             if (refusal.isRefusal()) {
                 memory.forget(sha256);
             }
             throw refusal;
         }
+    }
+
+    /** Submits a package again after a restore of the axis, without reopening any delivery. */
+    public Submission repair(byte[] signed) throws IOException {
+        // It is not kept, because resume() would send it as a plain submission. Release 1.1.0 reads only the second header.
+        return judged(new Submission(http.send(buildPackageRequest(signed)
+            .header("Axis-Repair", "true").header("Axis-Routed-At", "1970-01-01T00:00:00Z")).json()));
+    }
+
+    private static Http.Request buildPackageRequest(byte[] signed) {
+        String field = "sha-256=:" + Base64.getEncoder().encodeToString(Memory.sha256(signed)) + ":";
+        return new Http.Request("POST", "/v1/packages").body(EDXML, signed).header("Content-Digest", field);
     }
 
     /** Returns the state of a package by its saved id. A lost package is {@code package.unknown}. */
