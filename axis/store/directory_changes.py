@@ -15,7 +15,9 @@ from typing import Any, Final, Protocol, TypeVar
 import sqlalchemy as sa
 from msgspec import structs
 
+from axis.directory.agent_systems import iter_agent_conflicts
 from axis.directory.change import DirectoryChange
+from axis.directory.errors import DirectoryRefusedError
 from axis.directory.records import RECORD_FIELD_BY_FACT_TYPE, OfficeRecord, SnapshotFact, StoredFact
 from axis.directory.snapshot import Directory
 from axis.directory.values import (
@@ -31,6 +33,7 @@ from axis.directory.values import (
     from_micros,
 )
 from axis.errors import AxisError
+from axis.formats.problems import TableErrorCollector
 from axis.store.bulk import insert_rows
 from axis.store.directory import (
     FACT_TABLES,
@@ -41,7 +44,8 @@ from axis.store.directory import (
     select_directory_changes,
     select_facts,
 )
-from axis.store.engine import transaction
+from axis.store.engine import open_read_connection, transaction
+from axis.store.enrollment import select_agent_systems
 from axis.store.review import ACTIVE_GUARD, review_change
 from axis.store.tables.base import UtcTimestamp
 from axis.store.tables.directory import DIRECTORY_CHANGE, DIRECTORY_SOURCE, DIRECTORY_VERSION
@@ -165,6 +169,30 @@ def open_directory_for_change(
     return refresh_directory(connection, source.snapshot)
 
 
+def check_agent_systems(
+    connection: sa.Connection,
+    directory: Directory,
+    change: DirectoryChange,
+    now: datetime,
+    source: str | None = None,
+) -> None:
+    """Refuse a change that would send an office's documents to the agent of another office.
+
+    Raises:
+        AxisError: ``directory.agent-system``, for the first such office.
+        DirectoryRefusedError: for all of them, if ``source`` names a plan of reorganisations.
+    """
+    if not (change and (agents := select_agent_systems(connection, now))):
+        return
+    problems = TableErrorCollector()
+    for error in problems.until_full(iter_agent_conflicts(directory, change, agents, now)):
+        if source is None:
+            raise error
+        problems.add(error)
+    if problems and source is not None:
+        raise DirectoryRefusedError.from_problems(problems.sorted(), source=source)
+
+
 def update_directory(
     engine: sa.Engine,
     plan: Callable[[Directory], P],
@@ -176,6 +204,7 @@ def update_directory(
     dry_run: bool = False,
     guard: ChangeGuard | None = None,
     progress: ProgressCallback = ignore_progress,
+    source: str | None = None,
 ) -> tuple[P, int]:
     """Plan and record a change to the current directory in one transaction.
 
@@ -184,11 +213,14 @@ def update_directory(
 
     Raises:
         DirectoryRefusedError: from ``plan``; nothing was changed.
+        AxisError: from :func:`check_agent_systems`, which also receives ``source``.
         DatabaseUnavailableError: the database cannot be reached.
     """
     planned = plan(guard.snapshot) if guard else None  # a transaction blocks SQLite's other writers
     if guard and planned and dry_run:
         guard.check(guard.snapshot, planned.change)
+        with open_read_connection(engine) as connection:
+            check_agent_systems(connection, guard.snapshot, planned.change, at, source)
         return planned, guard.snapshot.version
     with transaction(engine) as connection:
         directory = open_directory_for_change(connection, guard, dry_run=dry_run)
@@ -197,6 +229,7 @@ def update_directory(
             planned = plan(directory)
         if guard is not None:
             guard.check(directory, planned.change)
+        check_agent_systems(connection, directory, planned.change, at, source)
         if planned.change and not dry_run:
             version = insert_directory_change(
                 connection,
@@ -361,6 +394,7 @@ def record_reversal(
         if guard is not None:
             guard.check(directory, change)
         _require_no_dependent_changes(directory, change, version)
+        check_agent_systems(connection, directory, change, at)
         plan = ReversalPlan(change=change, original=_select_changes(connection, {version})[0])
         if dry_run:
             return plan, directory.version

@@ -8,6 +8,7 @@ from typing import Any
 
 import sqlalchemy as sa
 
+from axis.store.tables.access import ACCESS_TOKEN, CREDENTIAL_USE
 from axis.store.tables.webhooks import ENROLLMENT
 
 
@@ -68,6 +69,24 @@ def select_enrollments(connection: sa.Connection) -> list[EnrollmentRecord]:
     """Return all enrollments, newest first."""
     query = sa.select(ENROLLMENT).order_by(ENROLLMENT.c.created_at.desc(), ENROLLMENT.c.id)
     return [_row_to_enrollment(row) for row in connection.execute(query)]
+
+
+def select_agent_systems(connection: sa.Connection, now: datetime) -> dict[str, set[str]]:
+    """Return the systems of agents, each with the id and code of its office if it has enrolled.
+
+    Any other agent is recognised by the version that it has reported with a token in force.
+    """
+    c, token = ENROLLMENT.c, ACCESS_TOKEN.c
+    reporting = sa.select(token.system_id).where(
+        token.id == CREDENTIAL_USE.c.credential,
+        CREDENTIAL_USE.c.agent_version != "",
+        *(end.is_(None) | (end > now) for end in (token.expires_at, token.revoked_at)),
+    )
+    agents = {system_id: set[str]() for system_id in connection.scalars(reporting)}
+    enrolled = sa.select(c.system_id, c.office_id, c.office_code)
+    for row in connection.execute(enrolled.where(c.state.in_(("approved", "collected")))):
+        agents.setdefault(row.system_id, set()).update(filter(None, row[1:]))
+    return agents
 
 
 def _row_to_enrollment(row: sa.Row[Any]) -> EnrollmentRecord:

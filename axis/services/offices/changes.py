@@ -29,18 +29,18 @@ from axis.directory.succession import (
 )
 from axis.directory.values import OfficeState, from_micros, to_micros
 from axis.formats.problems import TableErrorCollector
-from axis.services.offices.enrolled_agents import add_agent_check
 from axis.store.directory import list_bound_certificates, list_unfinished_deliveries, load_directory
 from axis.store.directory_changes import (
     ChangeGuard,
     ProgressCallback,
+    check_agent_systems,
     ignore_progress,
     record_reversal,
     revert_directory_change,
     update_directory,
 )
 from axis.store.directory_source import import_vn2025_files
-from axis.store.engine import transaction
+from axis.store.engine import open_read_connection, transaction
 from axis.store.review import get_acting_scope
 
 __all__ = [
@@ -182,10 +182,10 @@ def reorganise_offices(
 ) -> tuple[ReorganisationPlan, int]:
     """Record a reorganisation that merges, splits, renames, recodes, moves or closes offices."""
     source = "the reorganisation"
-    planner = partial(plan_reorganisation, acts=[act], source=source)
     return update_directory(
         engine,
-        add_agent_check(engine, planner, source=source),
+        partial(plan_reorganisation, acts=[act], source=source),
+        source=source,
         kind=act.kind.value,
         by=by,
         at=now,
@@ -208,7 +208,8 @@ def apply_reorganisation_plan(
     """Record the reorganisations listed in a plan file, in file order."""
     return update_directory(
         engine,
-        add_agent_check(engine, read_reorganisation_file(data, source=source), source=source),
+        read_reorganisation_file(data, source=source),
+        source=source,
         kind="plan",
         by=by,
         at=now,
@@ -284,8 +285,9 @@ def simulate_reorganisation_plan(
             list_unfinished_deliveries(connection),
             list_bound_certificates(connection),
         )
-    planner = partial(plan_reorganisation_file, data=data, source=source)
-    plan = add_agent_check(engine, planner, source=source)(directory)
+    plan = plan_reorganisation_file(directory, data=data, source=source)
+    with open_read_connection(engine) as connection:
+        check_agent_systems(connection, directory, plan.change, now, source)
     last = max(
         (act.at for act in read_reorganisation_plan(data, TableErrorCollector())[0]), default=0
     )

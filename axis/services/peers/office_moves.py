@@ -22,7 +22,7 @@ from axis.errors import Lang
 from axis.services.peers.links import PeerRecord, require_vxp_link
 from axis.services.peers.office_list import get_office_list_state
 from axis.store.directory import list_bound_certificates, load_latest_directory
-from axis.store.directory_changes import update_directory
+from axis.store.directory_changes import check_agent_systems, update_directory
 from axis.store.engine import transaction
 from axis.store.peers import count_move_traffic
 from axis.store.trust import select_signature_policies
@@ -123,6 +123,7 @@ def preview_office_move(
     with transaction(engine) as connection:
         directory = load_latest_directory(connection)
         plan = plan_office_move(directory, move, now)
+        check_agent_systems(connection, directory, plan.change, now)
         counts = count_move_traffic(connection, link.system_id, [o.office_id for o in plan.moved])
         held = [
             i for i in select_held_items(connection, link.system_id) if i.state is HeldState.HELD

@@ -6,6 +6,7 @@ import base64
 from collections.abc import Callable
 from dataclasses import replace
 from datetime import UTC, datetime, timedelta
+from functools import partial
 from itertools import pairwise
 from pathlib import Path
 
@@ -17,9 +18,14 @@ from adapters.agent import enrollment
 from axis.directory.errors import DirectoryRefusedError
 from axis.directory.importing import plan_office_import
 from axis.directory.reorganisations import OfficeReorganisation, SuccessorOffice
+from axis.directory.systems import plan_system_registration
 from axis.directory.values import ReceiveMethod, SuccessionKind, to_micros
 from axis.errors import AxisError
-from axis.services.offices.changes import apply_reorganisation_plan, reorganise_offices
+from axis.services.offices.changes import (
+    apply_reorganisation_plan,
+    reorganise_offices,
+    revert_directory_change,
+)
 from axis.services.systems.credentials import revoke_token
 from axis.services.systems.enrollment.renewal import (
     TOKEN_OVERLAP,
@@ -173,6 +179,63 @@ def test_a_successor_cannot_inherit_an_agent_unless_it_keeps_the_code(office: Of
             change()
         assert [problem.code for problem in refused.value.problems] == ["directory.agent-system"]
     merge(office, SuccessorOffice(code="H49.12", name="UBND xã Mới"))
+
+
+def assign(office: Office, system: str, code: str, start: datetime | None = None) -> int:
+    return assign_offices(office.engine, system, [code], start=start, by="t", now=office.now)[1]
+
+
+def add_systems(office: Office, *systems: str) -> None:
+    for system in systems:
+        plan = partial(
+            plan_system_registration,
+            system_id=system,
+            name=system,
+            receives_by=ReceiveMethod.POLL,
+            connected=True,
+        )
+        update_directory(office.engine, plan, kind="system", by="test", at=office.now)
+
+
+def test_an_agent_gets_no_second_office_until_its_enrollment_is_rejected(office: Office) -> None:
+    office.approve()
+    add_systems(office, "other")
+    later = office.now + timedelta(days=9)
+    assert code_of(lambda: assign(office, "xa", "H49-12")) == "directory.agent-system"
+    assign(office, "other", "H49.12")
+    assert code_of(lambda: assign(office, "xa", "H49-12", later)) == "directory.agent-system"
+    assign(office, "xa", "H49.12", later)  # its own office may return
+    reject_enrollment(office.engine, office.code.id, why="eOffice", by="test", now=office.now)
+    assign(office, "xa", "H49-12")
+
+
+@pytest.mark.parametrize("is_closed", [False, True])
+def test_a_reversal_cannot_return_an_office_to_a_system_that_is_now_an_agent(office, is_closed):
+    add_systems(office, "xa", "other")
+    assign(office, "xa", "H49.12")
+    assign(office, "xa", "H49-12")
+    if is_closed:
+        act = OfficeReorganisation(
+            kind=SuccessionKind.MERGE,
+            old=("H49-12",),
+            at=to_micros(office.now),
+            legal_basis="NQ 1",
+            new=(SuccessorOffice(code="H49.20", name="UBND xã Mới"),),
+            system="other",
+        )
+        _, version = reorganise_offices(office.engine, act, by="test", now=office.now)
+    else:
+        version = assign(office, "other", "H49-12")
+    office.approve()
+    revert = partial(revert_directory_change, by="test", at=office.now, basis="mistake")
+    assert code_of(lambda: revert(office.engine, version)) == "directory.agent-system"
+
+
+def test_a_system_that_will_get_a_second_office_cannot_become_an_agent(office: Office) -> None:
+    add_systems(office, "xa")
+    assign(office, "xa", "H49.12")
+    assign(office, "xa", "H49-12", office.now + timedelta(days=9))
+    assert code_of(office.approve) == "enrollment.system"
 
 
 def test_calls_that_overtake_each_other_mean_the_same_token(office: Office) -> None:

@@ -8,6 +8,7 @@ from datetime import datetime
 
 from cryptography.hazmat.primitives.serialization import Encoding, PublicFormat
 
+from axis.directory.agent_systems import find_service_starts
 from axis.directory.errors import OfficeUnknownError
 from axis.directory.snapshot import Directory
 from axis.directory.systems import check_system_id
@@ -94,7 +95,7 @@ def _require_no_other_office(
     """Check that a system acts for no other office, and return the offices it acts for.
 
     Raises:
-        AxisError: ``enrollment.system``: the system acts for another office, or did or will do so
+        AxisError: ``enrollment.system``: the system acts for another office, will do so, or did so
             without acting for this office now. This office's agent would receive the other office's
             documents.
     """
@@ -108,8 +109,9 @@ def _require_no_other_office(
     for other in acts_for:
         if other.office_id != office.office_id:
             raise AxisError("enrollment.system", system_id=system_id, office=other.code)
-    for record in directory.list_all_system_offices(system_id) if not acts_for else ():
-        if record.office_id != office.office_id:
+    for record in directory.list_all_system_offices(system_id):
+        is_relevant = not acts_for or find_service_starts(record, {system_id}, now)
+        if is_relevant and record.office_id != office.office_id:
             code = record.codes[-1].code if record.codes else record.office_id
             raise AxisError("enrollment.system", system_id=system_id, office=code)
     return acts_for

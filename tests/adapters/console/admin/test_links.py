@@ -9,6 +9,7 @@ from pathlib import Path
 import pytest
 from msgspec import structs
 
+from axis.delivery.agents import AgentReport
 from axis.errors import AxisError
 from axis.operations.alerts.watch import HealthMonitor
 from axis.services.accounts.admin_actions import (
@@ -22,6 +23,8 @@ from axis.services.installation.alarms import list_alert_messages, raise_alarm
 from axis.services.peers.links import hold_link_lock, list_peers, record_link_status
 from axis.services.peers.vxp_held import hold_item, list_held_items
 from axis.services.peers.vxp_receiving import ListedItem
+from axis.store.access import revoke_system_tokens, save_credential_uses, select_tokens
+from axis.store.engine import transaction
 from axis.trust.roles import AdminRole
 from tests.support.commands import call
 from tests.support.documents import G22, H41, document, package
@@ -253,3 +256,22 @@ def test_mail_settings_that_cannot_work_or_would_be_ignored_are_refused(console,
         assert hoa.preview("/admin/alert/set", **MAIL | values).codes == [code]
     configure(console, alerts={"smtp_host": "mail.invalid"})
     assert hoa.preview("/admin/alert/set", **MAIL).codes == ["alert.set-on-server"]
+
+
+def test_no_form_or_command_gives_a_second_office_to_an_agent_configured_by_hand(console, hoa):
+    system, now = SYSTEM_OF[H41], datetime.now(UTC)
+    grant(console, get_os_account(), *AdminRole)
+    hoa.carry_out("/admin/peer/add", **LINK)
+    hoa.carry_out("/admin/system/assign", system_id="vdxp", office=G22)
+    assert call(console.axis, "system", "token", "new", system).exit_code == 0
+    with transaction(console.axis.engine) as connection:
+        key = system, select_tokens(connection, system_id=system)[-1].id
+        save_credential_uses(connection, {key: now}, {key: AgentReport("1.1.0")})
+    for path in ("/admin/system/assign", "/admin/peer/move"):
+        assert hoa.preview(path, system_id=system, office=G22).codes == ["directory.agent-system"]
+    move = "peer", "move", "vdxp", G22, "--to", system
+    for words in (("system", "assign", system, G22), move, (*move, "--yes")):
+        assert call(console.axis, *words).exception.code == "directory.agent-system"
+    with transaction(console.axis.engine) as connection:
+        revoke_system_tokens(connection, system, at=now)
+    assert call(console.axis, *move, "--yes").exit_code == 0
