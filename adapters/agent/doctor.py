@@ -164,7 +164,8 @@ def _check_trust_store(agent: OfficeAgent, lang: Lang) -> AgentCheckResult:
     agent.fetch_revocation_lists()
     failure = None
     try:
-        refresh_own_trust(agent.settings, agent.places)
+        if refusal := refresh_own_trust(agent.settings, agent.places):
+            return _build_failed_result("trust", refusal, lang)
     except AxisError as error:
         failure = error
     material = load_trust_material(folder)

@@ -30,6 +30,7 @@ from adapters.agent.settings import (
     open_token_signer,
     read_configured_file,
 )
+from adapters.agent.trust_refresh import refresh_own_trust
 from adapters.client.errors import ProblemError
 from adapters.web.uploads import UploadedFile
 from axis.errors import AxisError
@@ -79,6 +80,7 @@ def return_to_previous_key(agent: OfficeAgent) -> None:
 
     Raises:
         AxisError: ``agent.previous-key-ended``: the axis no longer accepts its access token.
+        AxisError: the axis refuses its certificate, for example as revoked.
         UnreachableError: the axis cannot be asked.
     """
     if not (path := get_previous_key_file(agent)).exists():
@@ -90,6 +92,8 @@ def return_to_previous_key(agent: OfficeAgent) -> None:
         system = _fetch_system_id(previous)  # the office may have moved to another system since
         if system is None or _fetch_system_id(agent) not in (None, system):
             raise AxisError("agent.previous-key-ended")
+        if refusal := refresh_own_trust(previous.settings, previous.places):
+            raise refusal
     agent.lock_token()
     _change_key(agent, {name: getattr(previous.settings, name) for name in _KEY_SETTINGS})
 

@@ -240,7 +240,8 @@ class OfficeAgent(AgentContext):
                 with _log_errors("downloading CRLs"):
                     self.fetch_revocation_lists()
                 with _log_errors("refreshing the trust folder"):
-                    refresh_own_trust(self.settings, self.places)
+                    if refusal := refresh_own_trust(self.settings, self.places):
+                        log.error("the axis refuses the certificate", extra={"code": refusal.code})
                 lists_at = time.monotonic()
             with _log_errors("receiving") as errors, self.connection.watch(AxisError):
                 self._receive_until(lists_at + self.settings.crl_every_s, stop)

@@ -31,9 +31,10 @@ from adapters.client.verification import fetch_trust_statement
 from axis.envelope.values import Envelope
 from axis.errors import AxisError, describe_io_error, translate_detail
 from axis.trust.certificates import load_certificate
+from axis.trust.errors import CertificateNotBoundError, CertificateRevokedError
 from axis.trust.material import read_crl
 from axis.trust.ocsp import parse_ocsp_response
-from axis.trust.statement import TrustStatement
+from axis.trust.statement import CertificateStanding, TrustStatement
 from axis.trust.values import VerifiedSignature
 
 log = logging.getLogger(__name__)
@@ -108,25 +109,38 @@ class RefreshingTrust(Trust):
         )
 
 
-def refresh_own_trust(settings: AgentSettings, places: AgentFolders) -> None:
+def refresh_own_trust(settings: AgentSettings, places: AgentFolders) -> AxisError | None:
     """Refresh the trust data for this office's certificate and delete old OCSP responses.
+
+    Return the error with which the axis would refuse that certificate. An axis of 1.1.0 or earlier
+    does not reveal it.
 
     Raises:
         AxisError: as for :func:`refresh_trust`, or the office's certificate cannot be read.
     """
-    refresh_trust(settings, places, load_certificate(places.home / settings.certificate).sha256)
+    own = load_certificate(places.home / settings.certificate)
+    standing = refresh_trust(settings, places, own.sha256)
     with _WRITE_LOCK, suppress(OSError):
         for path in _find_folder(settings, places, "crls").glob(f"{_PREFIX}*.ors"):
             if time.time() - path.stat().st_mtime > _KEEP_RESPONSES_S:
                 remove_path(path)
+    if standing and standing.revoked_at:
+        at = standing.revoked_at.isoformat()
+        return CertificateRevokedError(subject=own.subject, at=at, reason="revoked on the axis")
+    if standing and not standing.is_registered:
+        return AxisError("certificate.unregistered", sha256=own.sha256.hex())
+    if standing and not standing.is_bound:
+        return CertificateNotBoundError(sha256=own.sha256.hex(), office=settings.office)
+    return None
 
 
 def refresh_trust(
     settings: AgentSettings, places: AgentFolders, certificate_sha256: bytes | None
-) -> None:
+) -> CertificateStanding | None:
     """Fetch and save the server's trust statement and a certificate's OCSP responses.
 
-    Nothing changes if the axis is of an earlier release that has no trust statement.
+    Return that certificate's standing. Nothing changes if the axis is of an earlier release that
+    has no trust statement.
 
     Raises:
         AxisError: ``agent.trust-not-refreshed`` (fault OUTAGE), so that a delivery is retried.
@@ -147,12 +161,13 @@ def refresh_trust(
         ):
             statement = client.run(fetch_trust_statement(key, settings.office, **about))
             if statement is None:
-                return
+                return None
             if lines := key.undated.list_lines()[1:]:
                 _write_if_changed(handovers, "\n".join(lines).encode())
             if settings.trust_from_axis:
                 _save_authorities(statement, settings, places)
             _save_revocation_data(statement, _find_folder(settings, places, "crls"), client)
+            return statement.certificate
     except AxisError as error:
         raise AxisError("agent.trust-not-refreshed", **error.describe_cause()) from error
     except (OSError, ValueError, x509.InvalidVersion) as error:

@@ -8,6 +8,7 @@ anchors. The first line of the note keeps it from being taken for a checkpoint.
 from __future__ import annotations
 
 import hashlib
+from datetime import datetime
 
 import msgspec
 
@@ -28,6 +29,14 @@ class AcceptedPackage(msgspec.Struct, frozen=True, kw_only=True):
     weak: str | None  #: the weakness that the policy allowed; None if there is none
 
 
+class CertificateStanding(msgspec.Struct, frozen=True, kw_only=True):
+    """The state of one certificate in the axis's own registry, which no CRL shows."""
+
+    is_registered: bool
+    is_bound: bool = False  #: whether it is bound to an office that has or had the requested code
+    revoked_at: datetime | None = None  #: None until a revocation takes effect
+
+
 class TrustStatement(msgspec.Struct, frozen=True, kw_only=True):
     """The certificates and revocation data that the server provides about one office.
 
@@ -43,6 +52,7 @@ class TrustStatement(msgspec.Struct, frozen=True, kw_only=True):
     responses: dict[str, bytes]
     groups: list[str] = []  #: the address groups that the office belongs to or used to belong to
     package: AcceptedPackage | None = None  #: only in the statement about a delivery
+    certificate: CertificateStanding | None = None  #: only if the request names one
 
 
 class SignedStatement(msgspec.Struct, frozen=True, kw_only=True):

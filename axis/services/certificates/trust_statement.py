@@ -17,11 +17,18 @@ from axis.services.certificates.trust_source import TrustSource
 from axis.services.ledger.signing import load_current_signer
 from axis.settings import Settings
 from axis.store.engine import open_read_connection
-from axis.store.trust import find_certificate_der
+from axis.store.trust import find_registered_certificate
 from axis.trust.links import parse_path_certificate
 from axis.trust.path import PathValidator, get_path_validator
 from axis.trust.policies import PathRules
-from axis.trust.statement import AcceptedPackage, SignedStatement, TrustStatement, sign_statement
+from axis.trust.registry import CertificateState, RegisteredCertificate
+from axis.trust.statement import (
+    AcceptedPackage,
+    CertificateStanding,
+    SignedStatement,
+    TrustStatement,
+    sign_statement,
+)
 
 
 def build_trust_statement(
@@ -45,11 +52,13 @@ def build_trust_statement(
         DatabaseUnavailableError: the database cannot be reached.
     """
     validator = _load_path_validator(source)
-    der = None
+    office_id = _find_code_holder(directory, office, now)
+    known = standing = None
     if certificate_sha256 is not None:
         with open_read_connection(source.engine) as connection:
-            der = find_certificate_der(connection, certificate_sha256)
-    office_id = _find_code_holder(directory, office, now)
+            known = find_registered_certificate(connection, certificate_sha256)
+        holders = {office_id, *(each.office_id for each in directory.get_code_holders(office))}
+        standing = _describe_standing(known, holders, now)
     statement = TrustStatement(
         office=office,
         codes=_list_office_codes(directory, office_id, now),
@@ -63,11 +72,24 @@ def build_trust_statement(
             if _has_valid_path(validator, certificate, now)
         ],
         crls=sorted(validator.revocation.crls),
-        responses=collect_ocsp_responses(validator, x509.load_der_x509_certificate(der))
-        if der
+        responses=collect_ocsp_responses(validator, x509.load_der_x509_certificate(known.der))
+        if known
         else {},
+        certificate=standing,
     )
     return _sign(statement, source.engine, settings, nonce, now)
+
+
+def _describe_standing(
+    known: RegisteredCertificate | None, office_ids: set[str | None], now: datetime
+) -> CertificateStanding:
+    if known is None:
+        return CertificateStanding(is_registered=False)
+    return CertificateStanding(
+        is_registered=True,
+        is_bound=any(each.office_id in office_ids and each.holds(now) for each in known.bindings),
+        revoked_at=known.revoked_at if known.state(now) is CertificateState.REVOKED else None,
+    )
 
 
 def build_package_statement(

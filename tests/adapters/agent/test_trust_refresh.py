@@ -12,6 +12,8 @@ import pytest
 from cryptography.hazmat.primitives.serialization import Encoding
 from msgspec import structs
 
+from adapters.agent.doctor import run_agent_checks
+from adapters.agent.key_change import get_previous_key_file, return_to_previous_key
 from adapters.agent.trust_refresh import refresh_own_trust
 from adapters.client.exchange import ClientRequest
 from adapters.client.ledger import LogKey
@@ -28,8 +30,14 @@ from axis.settings import Settings, TrustSettings
 from axis.store.directory import load_directory
 from axis.store.directory_changes import update_directory
 from axis.store.engine import transaction
-from axis.store.trust import insert_certificate, insert_certificate_binding
+from axis.store.trust import (
+    insert_certificate,
+    insert_certificate_binding,
+    mark_certificate_revoked,
+)
 from axis.trust.certificates import parse_der_certificate
+from axis.trust.errors import CertificateNotBoundError
+from axis.trust.pki import KeyKind, issue_certificate
 from axis.trust.sign import create_signer, sign_package
 from axis.trust.statement import SignedStatement, verify_statement
 from tests.support.agent import Office, open_office, states
@@ -170,3 +178,31 @@ def test_an_axis_without_the_route_changes_nothing(receiver: Office) -> None:
         refresh_own_trust(settings, receiver.agent.places)
         assert len(site.requested) == 1
     assert receiver.names("trust/anchors") == ["root.pem"]
+
+
+def test_the_agent_notices_each_reason_why_the_axis_refuses_its_certificate(
+    world: Running, sender: Office, receiver: Office
+) -> None:
+    def check() -> list[str]:
+        results = run_agent_checks(sender.home)
+        return list(next(each.codes for each in results if each.check == "trust"))
+
+    agent, now, keys = sender.agent, datetime.now(UTC), sender.home / "keys"
+    assert check() == []
+    with transaction(world.axis.engine) as connection:
+        mark_certificate_revoked(connection, agent.certificate.sha256, at=now, reason="lost")
+    assert check() == ["certificate.revoked"]
+
+    shutil.copy(keys / "token", keys / "previous.token")
+    get_previous_key_file(agent).write_text('{"token_file": "keys/previous.token"}')
+    with pytest.raises(AxisError) as caught:
+        return_to_previous_key(agent)
+    assert (caught.value.code, agent.settings.token_file) == ("certificate.revoked", "keys/token")
+
+    _, unknown = issue_certificate(world.anchors, name=G22, code=G22, now=now, kind=KeyKind.P256)
+    for certificate, code in (
+        (receiver.agent.certificate, CertificateNotBoundError.code),
+        (unknown, "certificate.unregistered"),
+    ):
+        (keys / "office.pem").write_bytes(certificate.x509.public_bytes(Encoding.PEM))
+        assert refresh_own_trust(agent.settings, agent.places).code == code
