@@ -2,7 +2,8 @@
 
 1. Record the mailbox's deliveries in the spool. One that the axis has reopened starts again.
 2. Fetch, verify and save each package. A package that fails goes to ``suspect`` and is not
-   confirmed. If the office's settings exclude its weakness, the delivery is also refused.
+   confirmed. If the office's settings exclude its weakness, the delivery is also refused. Otherwise
+   it is verified again after a change of the trust folder, and at growing intervals.
 3. Create the document's folder in ``inbox``, under a name that was recorded before.
 4. Confirm the saved deliveries together, which ends the responsibility of the axis.
 5. Verify the receipts, save them in the folder, and report 01 (arrived). Receipts that the
@@ -17,8 +18,10 @@ from __future__ import annotations
 import logging
 import math
 import time
+from collections import Counter
 from collections.abc import Callable, Mapping, Sequence
 from datetime import UTC, datetime
+from pathlib import Path
 from typing import Any, Final
 from uuid import UUID
 
@@ -57,6 +60,7 @@ from adapters.agent.spool import (
     SpooledDeliveryState,
 )
 from adapters.agent.tracking import find_office_names, name_receipts
+from adapters.agent.trust_refresh import read_trust_state
 from adapters.agent.unpack import extract_attachments
 from adapters.client import Client, Delivery, Received
 from adapters.client.errors import ProblemError
@@ -136,7 +140,9 @@ class InboxReceiver:
         self._cursor: str | None = None
         self._last_gap: str | None = None
         self._relist_at = math.inf  #: when to read the whole mailbox again
-        self._failed_refusals = 0
+        self._has_more = False  #: whether the mailbox has items behind the cursor
+        self._suspicions = Counter[str]()  #: failed verifications by delivery
+        self._suspect_trust: dict[Path, int] = {}  #: the trust state that they failed with
         self._unconfirmed: list[SpooledDelivery] = []  #: saved, and next to be confirmed
         self._failed_confirmations = 0  #: in this pass; those deliveries have not progressed
         self._offers = offers
@@ -150,7 +156,7 @@ class InboxReceiver:
         self._notes.refresh()
         wait_s = self._notes.limit_wait(wait_s)
         gap = self._spool.get_value(LAST_GAP)  # a restore puts deliveries back behind the cursor
-        if self._relist_at <= time.time() or gap != self._last_gap:
+        if self._is_relisting_due() or gap != self._last_gap:
             self._cursor, self._relist_at, self._last_gap = None, math.inf, gap
         retry_at = min(self._spool.find_next_due(SpooledDelivery, self._open), self._relist_at)
         retry_in_s = retry_at - time.time()
@@ -160,6 +166,13 @@ class InboxReceiver:
         if not self._offers:
             self._confirm_withdrawn()
         return progressed + self._process_due_deliveries()
+
+    def _is_relisting_due(self) -> bool:
+        """Return whether to read the mailbox from its start, which retries suspect deliveries."""
+        if self._has_more or self._relist_at == math.inf:  # they must not displace later items
+            return False
+        trust = read_trust_state(self._settings, self._places)
+        return self._relist_at <= time.time() or trust != self._suspect_trust
 
     def _process_due_deliveries(self) -> int:
         """Process the due deliveries in the mailbox's order, which is the order of versions."""
@@ -237,7 +250,7 @@ class InboxReceiver:
         ]
         with self._spool.transaction():
             new = sum(map(self._record_item, items, repeated))
-        self._cursor = page.cursor
+        self._cursor, self._has_more = page.cursor, page.more
         return new
 
     def _record_item(self, item: Delivery, is_repeated: bool = False) -> bool:
@@ -320,6 +333,7 @@ class InboxReceiver:
                 if error.facts.get("problem") == WEAK_REFUSED_PROBLEM:
                     self._refuse_suspect(delivery, error.refusal.text(self._settings.lang))
                 return
+            self._remove_suspect_folders(delivery)
             delivery = self._write_to_inbox(delivery, received)
         if delivery.state == "shown" and self._offers:
             is_new = delivery.facts.get("state") != "confirmed"  # else a restore fetched it again
@@ -407,7 +421,6 @@ class InboxReceiver:
             instead = received.instead
             note = staff_notes.describe_redirection(instead, lang) if instead else ""
             record_arrival(self._spool, delivery, received, note=note)
-        self._remove_suspect_folders(delivery)
         for part in received.parts.values():  # already copied, but a send job may need it too
             if not self._spool.is_file_needed(part.name):
                 discard_path(part)
@@ -495,10 +508,15 @@ class InboxReceiver:
         reason = build_staff_note(error, self._settings.lang)
         name = _build_suspect_folder_name(delivery)
         text = staff_notes.render_refusal_note(reason, self._settings.lang, head="suspect")
-        self._remove_suspect_folders(delivery)
-        create_folder_atomically(
-            self._places.suspect / name, {"ly-do.txt": text}, making=self._places.staging
-        )
+        note = self._places.suspect / name / "ly-do.txt"
+        if not note.is_file() or note.read_bytes() != text:
+            self._remove_suspect_folders(delivery)
+            create_folder_atomically(note.parent, {note.name: text}, making=self._places.staging)
+        if self._relist_at == math.inf:
+            self._suspect_trust = read_trust_state(self._settings, self._places)
+        self._suspicions[delivery.id] += 1
+        retry_at = compute_retry_time(self._settings, self._suspicions[delivery.id])
+        self._relist_at = min(self._relist_at, retry_at)
         self._spool.put(replace(delivery, state="suspect", told=reason, target=name))
         log.error("a delivery failed verification", extra={"code": error.code, "id": delivery.id})
 
@@ -516,11 +534,10 @@ class InboxReceiver:
         try:
             self._client.refuse(UUID(delivery.id), why)
         except AxisError as error:
-            self._failed_refusals += 1
-            self._relist_at = compute_retry_time(self._settings, self._failed_refusals, error)
+            self._relist_at = compute_retry_time(
+                self._settings, self._suspicions[delivery.id], error
+            )
             log.warning("could not refuse a delivery; will retry", extra={"code": error.code})
-        else:
-            self._failed_refusals = 0
 
     def _schedule_retry(self, delivery: SpooledDelivery, error: AxisError) -> None:
         current = self._spool.find(SpooledDelivery, delivery.id) or delivery

@@ -176,6 +176,16 @@ def refresh_trust(
         raise AxisError("agent.trust-not-refreshed", cause_en=reason, cause_vi=vi) from error
 
 
+def read_trust_state(settings: AgentSettings, places: AgentFolders) -> dict[Path, int]:
+    """Return the modification times of the authorities, the CRLs and the office's codes."""
+    state, files = {}, (places.home / settings.trust).rglob("[!.]*.*")
+    for path in (places.state / "codes", places.state / "groups", *files):
+        with suppress(OSError):
+            if path.suffix != ".ors":  # these change with each new sender
+                state[path] = path.stat().st_mtime_ns
+    return state
+
+
 def _fetch_crl(digest: str) -> RequestFlow[bytes]:
     response = yield ClientRequest(method="GET", path=f"/v1/trust/crls/{digest}")
     got = hashlib.sha256(response.content).hexdigest()

@@ -206,3 +206,26 @@ def test_the_agent_notices_each_reason_why_the_axis_refuses_its_certificate(
     ):
         (keys / "office.pem").write_bytes(certificate.x509.public_bytes(Encoding.PEM))
         assert refresh_own_trust(agent.settings, agent.places).code == code
+
+
+@pytest.mark.parametrize("source", ["axis", "office"])
+def test_a_suspect_package_is_received_without_a_restart_once_its_authority_is_trusted(
+    world: Running, receiver: Office, source: str
+) -> None:
+    with world.client("vpcp") as client:
+        client.submit(world.axis.sign(G22, package(document(1, to=(H41,)))))
+    folders = [receiver.home / "trust/anchors"]
+    if source == "axis":
+        folders.append(world.anchors / "anchors")
+    else:  # only the new file can cause the retry
+        receiver.agent.change_settings(trust_from_axis=False, retry_first_s=9e3, retry_most_s=9e3)
+    other = make("Other root", now=datetime.now(UTC), ca=True).certificate
+    for folder in folders:
+        (anchor,) = folder.iterdir()
+        content = anchor.read_bytes()
+        anchor.write_bytes(other.public_bytes(Encoding.PEM))
+    with receiver.agent.open_receiver() as worker:
+        receiver._until(lambda _: worker.run_once(), lambda: states(receiver) == ["suspect"], 30)
+        anchor.write_bytes(content)
+        receiver._until(lambda _: worker.run_once(), lambda: states(receiver) == ["done"], 30)
+    assert (len(receiver.names("inbox")), receiver.names("suspect")) == (1, [])
