@@ -383,4 +383,4 @@ def _write_agent_files(
             if value or name == "token"
         }
     load_or_create_secret(defaults, home)  # for a local eOffice, if there is one
-    write_agent_settings(home, settings)
+    write_agent_settings(home, settings, is_new=True)

@@ -181,8 +181,8 @@ def _restore_settings(
         own = load_agent_settings(places.home)
         if label.office not in ("", own.office, *own.former):
             raise AxisError("agent.restore-other-office", got=label.office, expected=own.office)
-        if label.settings.keys() - (values := list_changed_settings(own)).keys():
-            write_agent_settings(places.home, label.settings | values)
+        if missing := label.settings.keys() - list_changed_settings(own).keys():
+            write_agent_settings(places.home, {key: label.settings[key] for key in sorted(missing)})
     elif sealed and password is not None:
         with zipfile.ZipFile(io.BytesIO(_decrypt(sealed, password))) as keys:
             create_folder(places.home / "keys", mode=0o700)  # Windows ignores the modes of files

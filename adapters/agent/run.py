@@ -14,7 +14,6 @@ from typing import IO, Any, Final
 
 import msgspec
 
-from adapters.agent.backup import list_changed_settings
 from adapters.agent.catch_up import PENDING_KEY, catch_up
 from adapters.agent.connection import ConnectionMonitor
 from adapters.agent.context import AgentContext
@@ -75,9 +74,8 @@ class OfficeAgent(AgentContext):
             AxisError: a new value or the settings file is invalid, or it cannot be written.
         """
         with self._settings_lock:
-            saved = msgspec.structs.replace(load_agent_settings(self.places.home), **changes)
             try:
-                write_agent_settings(self.places.home, list_changed_settings(saved))
+                write_agent_settings(self.places.home, msgspec.to_builtins(changes))
             except OSError as error:
                 home = str(self.places.home)
                 raise AxisError(

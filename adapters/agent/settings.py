@@ -11,14 +11,13 @@ from pathlib import Path
 from typing import Annotated, Any, Final, Literal
 
 import msgspec
-import tomli_w
 
 from adapters.agent.folders import AgentFolders
 from axis.durable import create_folder, write_durably
 from axis.errors import AxisError
 from axis.formats import decoding
 from axis.formats.bounded import read_file
-from axis.formats.forms import read_form, read_form_bytes, resolve_saved_path
+from axis.formats.forms import edit_settings, read_form, read_form_bytes, resolve_saved_path
 from axis.proxy import parse_proxy_setting
 from axis.trust.certificates import Certificate, parse_leaf_certificate
 from axis.trust.keys import load_key
@@ -131,16 +130,23 @@ def load_agent_settings(folder: Path) -> AgentSettings:
     return settings
 
 
-def write_agent_settings(folder: Path, values: dict[str, Any]) -> None:
-    """Replace the settings atomically. Clerks can read them, so a password goes to ``keys``."""
-    proxy = values.get("proxy", "")
+def write_agent_settings(folder: Path, values: dict[str, Any], *, is_new: bool = False) -> None:
+    """Set some settings atomically, and keep the other values and the comments unless ``is_new``.
+
+    Clerks can read the file, so a proxy's password goes to ``keys``.
+    """
+    file = resolve_saved_path(folder / SETTINGS_FILE_NAME)
+    saved_proxy = "" if is_new else load_agent_settings(folder).proxy
+    proxy = values.get("proxy", saved_proxy)
     login_file = _get_proxy_file(folder, address := get_proxy_address(proxy))
     if has_login := "@" in proxy:
         create_folder(login_file.parent, mode=0o700)
         write_durably(login_file, proxy.encode(), mode=0o600)
-    text = tomli_w.dumps(values | {"proxy": address} if has_login else values)
-    file = resolve_saved_path(folder / SETTINGS_FILE_NAME)
-    write_durably(file, text.encode(), mode=file.stat().st_mode & 0o777 if file.exists() else None)
+        values = values | {"proxy": address}
+    data = b"" if is_new else read_form_bytes(file)
+    data = edit_settings(data, values, code="agent.settings", source=str(file))
+    read_form(AgentSettings, data, code="agent.settings", source=str(file))  # it must stay valid
+    write_durably(file, data, mode=file.stat().st_mode & 0o777 if file.exists() else None)
     for path in login_file.parent.glob("proxy-*.login"):
         if not has_login or path != login_file:
             path.unlink()

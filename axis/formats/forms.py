@@ -8,6 +8,7 @@ knowledge of TOML.
 
 from __future__ import annotations
 
+import codecs
 import json
 import re
 import tomllib
@@ -33,8 +34,13 @@ MAX_FORM_BYTES: Final = 1024 * 1024  #: the maximum size of a form or settings f
 MAX_VALUE_CHARS: Final = 128 * 1024
 _MAX_VALUES: Final = 50_000
 _MAX_DEPTH: Final = 16
-#: A quoted Windows path, whose backslashes TOML and JSON would treat as escapes.
-_WINDOWS_PATH: Final = re.compile(r'([=:\[{,]\s*)"((?:[A-Za-z]:|\\\\[\w.\-]+)\\(?!\\)[^"\n]*)"')
+#: A quoted Windows path, whose backslashes TOML and JSON would treat as escapes. Comment lines
+#: match without groups, so that they stay unchanged.
+_WINDOWS_PATH: Final = re.compile(
+    r'(?m)^[ \t]*#.*|([=:\[{,]\s*)"((?:[A-Za-z]:|\\\\[\w.\-]+)\\(?!\\)[^"\n]*)"'
+)
+#: A line of TOML with a comment, which is the first group.
+_COMMENTED_LINE: Final = re.compile(r"""(?:[^"'#]|"(?:[^"\\]|\\.)*"|'[^']*')*(#.*)""")
 #: Half of a character, which JSON can escape but no encoding can store.
 _SURROGATE: Final = re.compile("[\ud800-\udfff]")
 #: The magic bytes of Word and Excel files.
@@ -76,7 +82,7 @@ def read_form(
     text = re.sub("\r\n?", "\n", text.removeprefix("\ufeff"))
     is_json = text.lstrip().startswith("{")
     if "\\" in text and not (tidy or is_json):
-        text = _WINDOWS_PATH.sub(lambda found: found[1] + json.dumps(found[2]), text)
+        text = _escape_windows_paths(text)
     is_plain = not (DOTTED_THOUSANDS.search(text) or _MULTIPLE_EMAILS.search(text))
 
     def parse(text: str) -> dict[str, Any]:
@@ -117,6 +123,65 @@ def read_form(
             refuse = _FormErrorBuilder(code, prefix + "_".join(problem.path).upper())
             problem.facts["line"] = 1
         raise refuse(problem.code, **problem.facts) from error
+
+
+def _escape_windows_paths(text: str) -> str:
+    return _WINDOWS_PATH.sub(lambda at: at[1] + json.dumps(at[2]) if at[1] else at[0], text)
+
+
+def edit_settings(data: bytes, changes: Mapping[str, Any], *, code: str, source: str) -> bytes:
+    """Return a settings file with changed values, as TOML in UTF-8 with its comments and layout.
+
+    Sections are merged key by key, and None removes a key. The errors are those of
+    :func:`read_form`.
+    """
+    import tomlkit
+
+    from axis.formats import mistakes
+
+    original, _ = _decode_form(data, refuse := _FormErrorBuilder(code, source))
+    text = re.sub("\r\n?", "\n", original.removeprefix("\ufeff"))
+
+    def parse(candidate: str) -> dict[str, Any]:
+        nonlocal text
+        text = candidate  # the last candidate has all repairs
+        return _parse_toml_or_json(candidate)
+
+    def apply(table: Any, values: Mapping[str, Any]) -> None:
+        written = {mistakes.match_field_name(key, values.keys()): key for key in table}
+        for name, value in values.items():
+            key = written.get(name, name)
+            if value is None:
+                table.pop(key, None)
+            elif isinstance(value, Mapping):
+                apply(table.setdefault(key, {}), value)
+            elif table.get(key) != value:
+                table[key] = value
+
+    if text.lstrip().startswith("{"):
+        apply(document := tomlkit.document(), mistakes.parse_with_repairs(text, parse, refuse))
+    else:
+        mistakes.parse_with_repairs(_escape_windows_paths(text), parse, refuse)
+        document = tomlkit.parse(text)
+    apply(document, changes)
+    edited = _keep_removed_comments(text, document.as_string())
+    edited = edited.replace("\n", "\r\n") if "\r\n" in original else edited
+    return edited.encode("utf-8-sig" if data.startswith(codecs.BOM_UTF8) else "utf-8")
+
+
+def _keep_removed_comments(before: str, after: str) -> str:
+    """Put back the comments that disappeared with their key or section."""
+    from difflib import ndiff
+
+    lines = []
+    for entry in ndiff(before.split("\n"), after.split("\n")):
+        mark, line = entry[0], entry[2:]
+        found = _COMMENTED_LINE.match(line)
+        if mark in " +":
+            lines.append(line)
+        elif mark == "-" and found and before.count(found[1]) > after.count(found[1]):
+            lines.append(line if line.lstrip().startswith("#") else f"# {line}")
+    return "\n".join(lines)
 
 
 def resolve_saved_path(path: Path) -> Path:

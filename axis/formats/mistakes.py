@@ -210,7 +210,7 @@ def _coerce_value(value: Any, kind: inspect.Type) -> Any:
             fields = {field.encode_name: field.type for field in kind.fields}
             shaped, unused = {}, fields.keys() - value.keys()
             for written, item in value.items():
-                key = _match_field_name(written, unused)
+                key = match_field_name(written, unused)
                 if item is None or (item == "" and _is_number_or_bool(fields.get(key))):
                     continue  # treat the key as absent
                 shaped[key] = _coerce_value(item, fields[key]) if key in fields else item
@@ -300,7 +300,7 @@ def _select_union_member(value: object, union: inspect.UnionType) -> inspect.Typ
     )
 
 
-def _match_field_name(written: str, unused_fields: Set[str]) -> str:
+def match_field_name(written: str, unused_fields: Set[str]) -> str:
     """Return the field name that matches a key, such as ``due_date`` for ``dueDate``."""
     key = re.sub("[-_]", "", written.lower())
     return next((name for name in unused_fields if name.replace("_", "") == key), written)
