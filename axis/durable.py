@@ -3,15 +3,23 @@
 from __future__ import annotations
 
 import os
+import re
 import secrets
+import shutil
+import stat
 import time
 from collections.abc import Iterator
 from contextlib import contextmanager, suppress
+from functools import lru_cache
 from pathlib import Path
 from typing import IO, Final
 
 #: The pauses (s) between attempts to rename a file that is open. Only Windows refuses that.
 _RENAME_PAUSES_S: Final = (0.01, 0.03, 0.1, 0.3, 0.6) if os.name == "nt" else ()
+#: The name of a temporary file. A date marks a person's file, so the random digits begin with f.
+TEMPORARY_NAME: Final = re.compile(r"\..{1,48}\.(?!20\d{6}|\d{4}20\d\d)[0-9a-f]{8}\.part")
+#: How long (s) a closed temporary file may wait for its new name on Windows.
+_WINDOWS_GRACE_S: Final = 600
 
 
 @contextmanager
@@ -20,6 +28,8 @@ def open_durably(
 ) -> Iterator[IO[bytes]]:
     """Open a temporary file that replaces ``path`` if the block succeeds.
 
+    If the process is killed, the next process that writes to the folder deletes that file.
+
     Args:
         path: the file, whose folder is created if necessary.
         mode: the file's permissions; by default, those of any new file.
@@ -27,26 +37,91 @@ def open_durably(
         sync_parent: with False, the caller must call :func:`sync_folder` after its last file.
     """
     create_folder(path.parent)
-    # Each writer has its own file, so that concurrent writers cannot mix their content.
-    part = path.with_name(f".{path.name[:48]}.{secrets.token_hex(4)}.part")
-    try:
-        with open(part, "x+b", opener=lambda p, flags: os.open(p, flags, mode or 0o666)) as file:
-            if mode is not None:
-                part.chmod(mode)
-            yield file
-            file.flush()
-            os.fsync(file.fileno())
+    with _open_temporary_file(path, mode) as (part, file):
+        if mode is not None:
+            part.chmod(mode)
+        yield file
+        file.flush()
+        os.fsync(file.fileno())
+        if _is_windows():
+            file.close()
         if is_exclusive:
             try:
                 os.link(part, path)
             except OSError:  # it exists, or the file system has no hard links
                 path.touch(mode or 0o666, exist_ok=False)
         rename_patiently(part, path)
-    finally:
-        with suppress(FileNotFoundError, PermissionError):  # an antivirus program may be reading it
-            part.unlink()
     if sync_parent:
         sync_folder(path.parent)
+
+
+@contextmanager
+def _open_temporary_file(path: Path, mode: int | None) -> Iterator[tuple[Path, IO[bytes]]]:
+    """Yield a new file beside ``path``, whose lock shows that its writer is alive."""
+    _clean_once(path.parent, os.getpid(), time.monotonic() // 3600)
+    while True:
+        # Each writer has its own file, so that concurrent writers cannot mix their content.
+        part = path.with_name(f".{path.name[:48]}.f{secrets.token_hex(4)[1:]}.part")
+        try:
+            with open(part, "x+b", opener=lambda p, how: os.open(p, how, mode or 0o666)) as file:
+                with suppress(OSError):  # a file system without locks is never cleaned
+                    if not (_is_windows() or (_try_lock(file.fileno()) and part.exists())):
+                        continue  # a cleaner found the file before it was locked
+                yield part, file
+                return
+        finally:
+            with suppress(FileNotFoundError, PermissionError):  # an antivirus program may read it
+                part.unlink()
+
+
+@contextmanager
+def open_temporary_folder(parent: Path, *, mode: int = 0o700) -> Iterator[Path]:
+    """Yield a folder that is deleted afterwards, or by :func:`remove_abandoned_files`."""
+    with _open_temporary_file(parent / "axis", 0o600) as (part, _):
+        (folder := part.with_suffix(".tmp")).mkdir(mode)
+        try:
+            yield folder
+        finally:
+            shutil.rmtree(folder, ignore_errors=True)
+
+
+def remove_abandoned_files(folder: Path) -> None:
+    """Delete the temporary files and folders that this account's killed writers have left."""
+    with suppress(OSError):
+        for name in filter(TEMPORARY_NAME.fullmatch, os.listdir(folder)):  # noqa: PTH208  faster
+            with suppress(OSError):
+                _remove_if_abandoned(folder / name)
+
+
+@lru_cache(maxsize=4096)
+def _clean_once(folder: Path, _process_id: int, _hour: float) -> None:
+    remove_abandoned_files(folder)
+
+
+def _remove_if_abandoned(part: Path) -> None:
+    status = part.lstat()
+    if _is_windows():
+        if time.time() - status.st_mtime > _WINDOWS_GRACE_S:
+            part.unlink()  # this fails while its writer has it open
+            shutil.rmtree(part.with_suffix(".tmp"), ignore_errors=True)
+    elif stat.S_ISREG(status.st_mode) and status.st_uid == os.geteuid():
+        with os.fdopen(os.open(part, os.O_RDWR | os.O_NOFOLLOW | os.O_NONBLOCK), "rb") as file:
+            if _try_lock(file.fileno()):
+                shutil.rmtree(part.with_suffix(".tmp"), ignore_errors=True)
+                part.unlink()
+
+
+def _try_lock(handle: int) -> bool:
+    import fcntl
+
+    with suppress(BlockingIOError):
+        fcntl.flock(handle, fcntl.LOCK_EX | fcntl.LOCK_NB)
+        return True
+    return False
+
+
+def _is_windows() -> bool:
+    return not hasattr(os, "O_DIRECTORY")
 
 
 def write_durably(place: Path, content: bytes, *, mode: int | None = None) -> None:
@@ -107,7 +182,7 @@ def create_folder(folder: Path, *, mode: int = 0o777) -> None:
 
 def sync_folder(folder: Path) -> None:
     """Flush the entries of a folder to disk."""
-    if not hasattr(os, "O_DIRECTORY"):  # Windows cannot open a folder
+    if _is_windows():  # Windows cannot open a folder
         return
     try:
         handle = os.open(folder, os.O_RDONLY | os.O_DIRECTORY)

@@ -2,10 +2,19 @@
 
 import os
 import stat
+import subprocess
+import sys
+from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 
-from axis.durable import open_durably, write_durably, write_output_file
+from axis.durable import (
+    open_durably,
+    open_temporary_folder,
+    remove_abandoned_files,
+    write_durably,
+    write_output_file,
+)
 from axis.trust.certificates import load_certificate
 from axis.trust.pki import KeyKind, init_authority, issue_certificate_files, revoke_certificate
 from tests.support.batch_axis import World, build_country
@@ -78,3 +87,35 @@ def test_the_folder_of_an_output_file_must_exist(tmp_path):
     with pytest.raises(FileNotFoundError) as caught:
         write_output_file(path := tmp_path / "mistyped" / "1.edxml", b"package")
     assert (caught.value.filename, list(tmp_path.iterdir())) == (str(path), [])
+
+
+KILLED_WRITER = """
+import os, pathlib, sys
+from axis.durable import open_durably, open_temporary_folder
+folder = pathlib.Path(sys.argv[1])
+with open_durably(folder / "a"), open_temporary_folder(folder) as scratch:
+    (scratch / "rows").touch()
+    os.kill(os.getpid(), 9)
+"""
+
+
+def test_the_next_writer_removes_only_the_files_of_a_killed_one(tmp_path):
+    subprocess.run([sys.executable, "-c", KILLED_WRITER, tmp_path], check=False)
+    assert len(list(tmp_path.iterdir())) == 3
+    foreign = {"a.pdf.part", ".a.part", ".a.20260131.part", ".a.31012026.part", "a.0123abcd.part"}
+    for name in foreign:
+        (tmp_path / name).touch()
+    with open_durably(tmp_path / "b"), open_temporary_folder(tmp_path) as scratch:
+        assert len(list(tmp_path.iterdir())) == len(foreign) + 3
+        remove_abandoned_files(tmp_path)
+        assert scratch.is_dir()
+    assert {path.name for path in tmp_path.iterdir()} == {*foreign, "b"}
+
+
+def test_a_cleaner_never_disturbs_a_writer(tmp_path):
+    with ThreadPoolExecutor() as pool:
+        writes = [pool.submit(write_durably, tmp_path / "a", b"whole") for _ in range(300)]
+        while not all(write.done() for write in writes):
+            remove_abandoned_files(tmp_path)
+    assert {write.exception() for write in writes} == {None}
+    assert [path.read_bytes() for path in tmp_path.iterdir()] == [b"whole"]

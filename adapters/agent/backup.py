@@ -32,6 +32,7 @@ from adapters.agent.settings import (
 from adapters.agent.spool import (
     AgentSpool,
 )
+from axis.durable import TEMPORARY_NAME
 from axis.errors import AxisError
 from axis.formats.forms import resolve_saved_path
 
@@ -140,9 +141,13 @@ def list_changed_settings(settings: AgentSettings) -> dict[str, Any]:
 def list_files(path: Path) -> Iterator[Path]:
     """Yield the files and the unreadable folders at or below a path.
 
-    Links are skipped, because clerks can create them, and so are Microsoft Office's lock files.
+    Links are skipped, because clerks can create them, and so are lock files and temporary files.
     """
-    if is_link(path) or path.name.startswith((".ticket-", "~$")):
+    if (
+        is_link(path)
+        or path.name.startswith((".ticket-", "~$"))
+        or TEMPORARY_NAME.fullmatch(path.name)
+    ):
         return
     try:
         if path.is_file():

@@ -84,7 +84,8 @@ def back_up_if_due(
     prefix = "sao-luu-" + re.sub(r"[^\w.]", "-", settings.office)
     try:
         folder = _check_folder(agent, state)
-        for path in folder.glob(f".{prefix}-*.part"):  # left by a power cut
+        # A share may report another owner, so that open_durably would leave these files.
+        for path in folder.glob(f".{prefix}-*.part"):
             _delete_unless_open(path)
         with open_durably(folder / f"{prefix}-{now:%Y-%m-%d-%H%M%S}.zip") as output:
             for chunk in iter_backup(agent.places, settings, skipped=state.skipped):

@@ -4,19 +4,27 @@ from __future__ import annotations
 
 import errno
 import os
-import secrets
 import shutil
 import sqlite3
 import stat
 import sys
-from collections.abc import Callable, Container, Iterator, Mapping
-from contextlib import contextmanager, suppress
+import threading
+import time
+from collections.abc import Callable, Container, Mapping
+from contextlib import AbstractContextManager, suppress
 from dataclasses import dataclass
 from pathlib import Path
 from typing import IO, Final, TypeAlias
 
 from adapters.agent.file_names import MAX_NAME_LENGTH
-from axis.durable import create_folder, rename_patiently, sync_folder, write_durably
+from axis.durable import (
+    create_folder,
+    open_temporary_folder,
+    remove_abandoned_files,
+    rename_patiently,
+    sync_folder,
+    write_durably,
+)
 from axis.errors import AxisError
 from axis.trust.file_modes import restrict_to_owner_and_group
 
@@ -128,24 +136,42 @@ class AgentFolders:
         Windows the document folders inherit the clerks' permissions from it.
         """
         create_folder(self.staging)
-        for path in [*self.staging.iterdir(), self._scratch]:
+        # A running command may own a scratch folder. Those of earlier releases have no dot.
+        scratch, probes = self._scratch.glob("[!.]*"), self.home.glob("*/.doctor")
+        for path in [*self.staging.iterdir(), *scratch, *probes]:
             discard_path(path)
+        with suppress(OSError):
+            self._scratch.rmdir()  # another account's command may have created it
+
+    def remove_unused_bytes(self, needed: Container[str]) -> None:
+        """Delete the packages and attachments that a crash left without a job or a delivery.
+
+        Call this only while no agent is running. A command may be about to queue a recent file.
+        """
+        for path in self.bytes.glob("[0-9a-f]" * 64):
+            if path.name not in needed and time.time() - path.stat().st_mtime > 3600:
+                discard_path(path)
+
+    def remove_temporary_files(self, stop: threading.Event) -> None:
+        """Delete the temporary files of killed writers in all folders. The agent may be running."""
+        for folder, children, files in os.walk(self.home):
+            if stop.is_set():
+                return
+            children[:] = [name for name in children if not is_link(Path(folder, name))]
+            if any(name.endswith(".part") for name in files):
+                remove_abandoned_files(Path(folder))
 
     @property
     def _scratch(self) -> Path:
         return self.state / "scratch"
 
-    @contextmanager
-    def open_scratch_folder(self) -> Iterator[Path]:
-        """Yield a temporary folder whose files inherit the permissions of the state folder.
+    def open_scratch_folder(self) -> AbstractContextManager[Path]:
+        """Open a temporary folder whose files inherit the permissions of the state folder.
 
         On Windows, the files in a folder from ``tempfile`` stay closed to other accounts.
         """
-        (folder := self._scratch / secrets.token_hex(8)).mkdir(parents=True)
-        try:
-            yield folder
-        finally:
-            shutil.rmtree(folder, ignore_errors=True)
+        self._scratch.mkdir(parents=True, exist_ok=True)
+        return open_temporary_folder(self._scratch, mode=0o777)
 
     def explain_file_error(self, error: BaseException) -> AxisError | None:
         """Return a user-facing error for a file that is in use or a disk that is full, or None."""

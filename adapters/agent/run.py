@@ -164,12 +164,14 @@ class OfficeAgent(AgentContext):
             "watches": self._run_watch_loop,
             "sends": self._run_send_loop,
             "takes": self._run_receive_loop,
+            "cleans": self._run_cleanup_loop,
         }
         loops |= {"tracks": self._run_track_loop, "backs up": self._run_backup_loop}
         with lock_agent_folder(self.places), ExitStack() as stack:
             self.places.remove_unfinished()
-            with _log_errors("opening the spool"), self.open_spool():
-                pass  # threads that create a new spool at the same time would lock each other out
+            # Threads that create a new spool at the same time would lock each other out.
+            with _log_errors("opening the spool"), self.open_spool() as spool:
+                self.places.remove_unused_bytes(spool.collect_open_digests())
             if self.listening is not None:
                 from adapters.agent.vxp_serve import serve_vxp_api
 
@@ -277,6 +279,11 @@ class OfficeAgent(AgentContext):
                 while not stop.wait(self.settings.look_s):
                     back_up_if_due(self, spool, datetime.now(UTC), stop)
             stop.wait(self.settings.retry_most_s)
+
+    def _run_cleanup_loop(self, stop: threading.Event) -> None:
+        while not stop.is_set():
+            self.places.remove_temporary_files(stop)
+            stop.wait(3600)
 
     def _run_index_loop(self, stop: threading.Event) -> None:
         """Keep the data current that only the web mailbox needs."""

@@ -6,6 +6,7 @@ may use it: the running agent and commands.
 
 from __future__ import annotations
 
+import re
 import sqlite3
 import time
 from collections.abc import Iterator, Mapping, Sequence
@@ -340,6 +341,14 @@ class AgentSpool:
             if found is not None:
                 return True
         return False
+
+    def collect_open_digests(self) -> set[str]:
+        """Return every digest that a job or a delivery mentions, unless it is done."""
+        rows = self.connection.execute(
+            "select cast(value as text) from job where state <> 'done' "
+            "union all select cast(value as text) from delivery where state <> 'done'"
+        )
+        return {digest for (text,) in rows for digest in re.findall("[0-9a-f]{64}", text)}
 
     def list_page(
         self, kind: type[T], *, before: int | None = None, limit: int = 200

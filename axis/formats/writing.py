@@ -12,16 +12,19 @@ import csv
 import io
 import math
 import re
+import tempfile
 import textwrap
 from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
-from contextlib import contextmanager
+from contextlib import ExitStack, contextmanager
 from datetime import datetime, timedelta
 from functools import lru_cache
 from itertools import chain, islice
+from pathlib import Path
 from typing import IO, TYPE_CHECKING, Any, Final, Protocol
 
 import msgspec
 
+from axis.durable import open_temporary_folder
 from axis.formats.sanitizing import escape_nonprintable
 
 if TYPE_CHECKING:
@@ -138,7 +141,12 @@ def create_workbook(file: str | IO[bytes], *, constant_memory: bool = False) -> 
                 self.row_sizes.pop(row - 2, None)
             return super().set_row(row, height)
 
-    with xlsxwriter.Workbook(file, options) as book:
+    with ExitStack() as stack:
+        if constant_memory:
+            options["tmpdir"] = stack.enter_context(
+                open_temporary_folder(Path(tempfile.gettempdir()))
+            )
+        book = stack.enter_context(xlsxwriter.Workbook(file, options))
         book.worksheet_class = TextSafeWorksheet
         yield book
 

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import io
 import json
+import os
 import random
 import re
 import time
@@ -36,6 +37,7 @@ from axis.errors import AxisError
 from cli import axis
 from tests.support.agent import FORM, Office, is_done, jobs, states
 from tests.support.documents import document, package
+from tests.support.mailbox import open_mailbox, wait_for
 from tests.support.ports import REFUSING, free_port
 from tests.support.running_axis import gateway
 
@@ -310,3 +312,21 @@ def test_a_zip_based_document_is_unwrapped_once_and_never_taken_apart(
     remarks = lint_package(encode_package(envelope, contents))
     warned = [each.facts["got"] for each in remarks if each.code == "lint.attachment-zipped"]
     assert warned == [f"wrapped.{ending}"]
+
+
+def test_a_starting_agent_removes_leftovers_but_nothing_that_is_in_use(receiver: Office) -> None:
+    places, part = receiver.agent.places, ".ket-qua.txt.0123abcd.part"
+    folders = ".", "keys", "trust/crls", "outbox", "sent/2026/a", ".agent/bytes", ".agent/paper/a"
+    left = [*(places.home / name / part for name in folders), places.bytes / ("a" * 64)]
+    kept = [places.sent / "2026/a/scan.pdf.part", places.bytes / ("b" * 64)]
+    with receiver.open_spool() as spool:
+        spool.put(SpooledDelivery(id=str(uuid4()), state="gone", facts={"sha256": "b" * 64}))
+    for path in (*left, *kept):
+        path.parent.mkdir(parents=True, exist_ok=True)
+        path.touch()
+        os.utime(path, (0, 0))
+    receiver.agent.change_settings(poll_s=0.1)
+    with places.open_scratch_folder() as scratch:
+        with open_mailbox(receiver.home):
+            wait_for(lambda: not any(path.exists() for path in left))
+        assert all(path.exists() for path in (*kept, scratch))

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import hashlib
-import tempfile
 import time
 import zipfile
 from dataclasses import replace
@@ -16,7 +15,7 @@ from uuid import UUID
 import sqlalchemy as sa
 from msgspec import structs
 
-from axis.durable import open_durably
+from axis.durable import open_durably, open_temporary_folder
 from axis.errors import AxisError, Lang
 from axis.ledger.canonical import encode_canonical
 from axis.ledger.entry import format_entry_time
@@ -93,10 +92,10 @@ def create_audit_file(
     with (
         open_durably(path, is_exclusive=True) as output,
         zipfile.ZipFile(output, "w", zipfile.ZIP_DEFLATED, compresslevel=1) as archive,
-        tempfile.TemporaryDirectory(prefix=".audit-", dir=path.parent) as place,
+        open_temporary_folder(path.parent) as folder,
     ):
         # 2. Write the rows and their proofs.
-        tables = CsvTables(folder := Path(place), order.part_rows)
+        tables = CsvTables(folder, order.part_rows)
         with (folder / PROOFS_FILE).open("wb") as file:
             proofs = ProofWriter(file.write, settings, plan.signed, plan.boundaries)
             RowWriter(engine, directory, order, plan, tables, proofs).write(
