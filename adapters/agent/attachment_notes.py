@@ -14,6 +14,7 @@ from typing import Final
 
 import msgspec
 
+from adapters.agent.document_folders import find_delivery_folder
 from adapters.agent.folders import AgentFolders, write_file_atomically
 from adapters.agent.spool import AgentSpool, SpooledDelivery
 from adapters.client import Client, Delivery
@@ -114,15 +115,15 @@ class AttachmentNoteUpdater:
                 continue
             delivery = self._spool.find(SpooledDelivery, delivery_id)
             section = self.fetch_section(delivery_id)
-            if not section or delivery is None or delivery.target is None:
+            if not section or not (folder := find_delivery_folder(self._places, delivery)):
                 continue
-            path = self._places.inbox / delivery.target / INFO_FILE_NAME
+            path = folder / INFO_FILE_NAME
             try:
                 before = path.read_bytes()
                 if (after := before.partition(self._format_heading())[0] + section) != before:
                     write_file_atomically(path, after)
             except FileNotFoundError:
-                continue  # staff have moved the folder
+                continue  # staff have deleted the note
             except (OSError, AxisError):
                 log.warning(
                     "could not update the information file; will retry", extra={"id": delivery_id}

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import os
 from collections.abc import Callable
 from datetime import UTC, datetime
 from functools import wraps
@@ -297,13 +298,21 @@ def status(document: str, code: str, said: str | None, folder: Path, as_json: bo
     """
     from datetime import UTC, datetime
 
-    from adapters.agent.reporting import create_status_job, find_delivery, queue_status_job
+    from adapters.agent.reporting import (
+        create_status_job,
+        find_delivery,
+        find_folder_delivery,
+        queue_status_job,
+    )
     from adapters.agent.run import OfficeAgent
     from axis.envelope.values import StatusCode
 
     agent = OfficeAgent(folder)
     with agent.open_spool() as spool:
-        delivery = find_delivery(spool, document)
+        paths = (parent / document for parent in (agent.places.inbox, agent.places.home))
+        named = next(filter(os.path.isdir, paths), None)
+        delivery = find_folder_delivery(agent.places, spool, named) if named else None
+        delivery = delivery or find_delivery(spool, document)
         job = create_status_job(
             delivery,
             StatusCode(code),

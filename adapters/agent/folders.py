@@ -262,14 +262,24 @@ def is_link(path: Path) -> bool:
     return stat.S_ISLNK(status.st_mode) or getattr(status, "st_reparse_tag", 0) == _JUNCTION_TAG
 
 
-def open_regular_file(path: Path) -> IO[bytes]:
+def is_staff_link(folder: Path, home: Path) -> bool:
+    """Return whether a folder below ``home`` is a link, other than one of the main folders."""
+    main = (home / name for name in ("inbox", "sent", "rejected", "outbox", ".agent"))
+    return is_link(folder) and home in folder.parents and folder not in main
+
+
+def open_regular_file(path: Path, home: Path | None = None) -> IO[bytes]:
     """Open a file in a folder that clerks can write to. A link must not expose the key to them.
+
+    The file and its folder must not be links, nor any other folder between ``home`` and the file.
 
     Raises:
         FileNotFoundError: the file is missing, or is reached through a link.
     """
     file = path.open("rb")
-    if not os.path.samestat(os.fstat(file.fileno()), path.lstat()) or is_link(path.parent):
+    is_same = os.path.samestat(os.fstat(file.fileno()), path.lstat())
+    is_linked = is_link(path.parent) or (home and any(is_staff_link(p, home) for p in path.parents))
+    if is_linked or not is_same:
         file.close()
         raise FileNotFoundError(path)
     return file

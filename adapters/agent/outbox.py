@@ -50,7 +50,7 @@ _AGENT_REPORT_NAMES: Final = re.compile(
 )
 #: The package in a document's folder in ``sent``.
 SENT_PACKAGE_NAME: Final = "goi-tin-da-ky.edxml"
-_AGENT_PACKAGE_NAMES: Final = ("goi-tin.edxml", SENT_PACKAGE_NAME)
+AGENT_PACKAGE_NAMES: Final = ("goi-tin.edxml", SENT_PACKAGE_NAME)
 #: Suffixes that programs add to a name when they sign, copy, download or convert a file.
 _ADDED_SUFFIX: Final = re.compile(
     r"[\s._-]*(?:\(\d{1,2}\)"
@@ -234,7 +234,7 @@ def _exclude_generated_files(paths: Sequence[Path]) -> Sequence[Path]:
 
 def is_generated_by_agent(path: Path) -> bool:
     """Return whether the agent generated this file for an earlier document."""
-    return path.name in _AGENT_PACKAGE_NAMES or _is_report(path)
+    return path.name in AGENT_PACKAGE_NAMES or _is_report(path)
 
 
 def _is_report(path: Path) -> bool:

@@ -33,6 +33,7 @@ from adapters.agent.arrivals import follow_mailbox_item, is_repeated_offer, reco
 from adapters.agent.attachment_notes import AttachmentNoteUpdater, delete_attachment_summary
 from adapters.agent.backup import LAST_BACKUP_KEY
 from adapters.agent.compose import build_staff_note
+from adapters.agent.document_folders import find_delivery_folder, find_job_folder
 from adapters.agent.file_names import format_local_date, make_safe_file_name
 from adapters.agent.folders import (
     AgentFolders,
@@ -404,6 +405,8 @@ class InboxReceiver:
             is_reopened=delivery.is_reopened,
             names=self._find_names(envelope),
         ) + (self._notes.fetch_section(delivery.id) if files else b"")
+        # After a crash, the folder may exist, and staff may have moved it.
+        filed = None if delivery.is_reopened else find_delivery_folder(self._places, delivery)
         if delivery.target is None:
             name = find_unused_name(
                 self._places.inbox, _build_folder_name(envelope, delivery.facts, max_length)
@@ -412,7 +415,7 @@ class InboxReceiver:
             self._spool.put(delivery)
         assert delivery.target is not None  # noqa: S101  set above
         create_folder_atomically(
-            self._places.inbox / delivery.target,
+            filed or self._places.inbox / delivery.target,
             generated | files,
             making=self._places.staging,
             received=files,
@@ -446,8 +449,7 @@ class InboxReceiver:
         if subject := DocumentRegister(self._spool).find_subject(envelope):
             jobs = list(filter(None, [self._spool.find(SendJob, subject.id), *jobs]))
         for job in jobs:
-            folder = self._places.sent / job.target if job.target else None
-            if folder is not None and folder.is_dir():
+            if not job.is_refused and (folder := find_job_folder(self._places, job)):
                 sender = make_safe_file_name(
                     str(envelope.sender.organ_id), otherwise="noi-nhan", most=30
                 )
@@ -471,8 +473,7 @@ class InboxReceiver:
         """Save a delivery's receipts and queue an "arrived" (01) status report (step 5)."""
         announced = msgspec.convert(delivery.facts, prepare_struct_type(Delivery), strict=False)
         receipts = self._client.receipts(result or announced)
-        folder = self._places.inbox / delivery.target if delivery.target else None
-        if folder is not None and folder.is_dir():  # otherwise staff have moved it
+        if folder := find_delivery_folder(self._places, delivery):
             for name, proof in name_receipts(receipts, folder).items():
                 write_file_atomically(folder / name, proof)
         report = None

@@ -11,6 +11,7 @@ from msgspec.structs import replace
 
 from adapters.agent.attachment_notes import INFO_FILE_NAME
 from adapters.agent.compose import read_saved_envelope
+from adapters.agent.document_folders import find_delivery_folder, find_job_folder
 from adapters.agent.folders import AgentFolders
 from adapters.agent.outbox import SENT_PACKAGE_NAME
 from adapters.agent.register import DocumentRegister, RegisterEntry, ReportedStatus
@@ -30,7 +31,7 @@ _SHOWN_STATES: Final = frozenset({"shown", "offered", "agreed", "confirmed", "st
 def backfill_registers(spool: AgentSpool, places: AgentFolders, stop: threading.Event) -> None:
     """Index the whole spool once. An interrupted run continues at the next start.
 
-    Earlier incoming documents count as read, and get no incoming number. If staff have moved a
+    Earlier incoming documents count as read, and get no incoming number. If staff have removed a
     document's folder, its entry has only the details that the spool knows.
     """
     if spool.get_value(_DONE_KEY):
@@ -41,7 +42,8 @@ def backfill_registers(spool: AgentSpool, places: AgentFolders, stop: threading.
             return
         is_missing = delivery.state in _SHOWN_STATES and not register.find(delivery.entry_id)
         if delivery.target and is_missing:
-            _add_delivery(register, delivery, places.inbox / delivery.target)
+            folder = find_delivery_folder(places, delivery) or places.inbox / delivery.target
+            _add_delivery(register, delivery, folder)
     for job in spool.iter_all(SendJob):
         if stop.is_set():
             return
@@ -64,8 +66,10 @@ def backfill_weaknesses(spool: AgentSpool, places: AgentFolders, stop: threading
         if stop.is_set():
             return
         try:
-            note = read_file(places.inbox / (delivery.target or "") / INFO_FILE_NAME)
-        except (OSError, AxisError):  # staff have moved the folder
+            note = read_file(
+                (find_delivery_folder(places, delivery) or places.inbox) / INFO_FILE_NAME
+            )
+        except (OSError, AxisError):  # staff have removed the folder
             continue
         if (weak := read_noted_weakness(note)) in WEAKNESS_LABELS:
             with spool.transaction():
@@ -91,7 +95,7 @@ def _add_delivery(register: DocumentRegister, delivery: SpooledDelivery, folder:
 
 
 def _add_job(register: DocumentRegister, job: SendJob, places: AgentFolders) -> None:
-    folder = places.sent / (job.target or "")
+    folder = find_job_folder(places, job) or places.sent / (job.target or "")
     saved = places.bytes / (job.sha256 or job.came or job.id)
     envelope = read_saved_envelope(saved) or read_saved_envelope(folder / SENT_PACKAGE_NAME)
     known = DocumentSummary(document_id=job.document_id or "", subject=job.name)

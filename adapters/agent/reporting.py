@@ -8,13 +8,11 @@ the agent adds ``trang-thai-03-bi-tu-choi.txt`` with the reason.
 from __future__ import annotations
 
 import logging
-import os
 import re
-import time
 from collections.abc import Iterator
 from contextlib import suppress
 from datetime import datetime
-from operator import itemgetter
+from itertools import chain
 from pathlib import Path
 from typing import Any, Final
 from uuid import uuid4
@@ -24,7 +22,8 @@ import msgspec
 from adapters.agent import staff_notes
 from adapters.agent.arrivals import find_answer, list_incoming_changes
 from adapters.agent.compose import build_staff_note, save_package
-from adapters.agent.folders import AgentFolders, is_link, write_file_atomically
+from adapters.agent.document_folders import FolderScanner, read_folder_id
+from adapters.agent.folders import AgentFolders, write_file_atomically
 from adapters.agent.register import DocumentRegister, ReportedStatus
 from adapters.agent.spool import OPEN_JOB_STATES, AgentSpool, SendJob, SourceFile, SpooledDelivery
 from adapters.client.digests import hash_content
@@ -53,17 +52,8 @@ _STATUS_FILE_PATTERN: Final = re.compile(r"(0[1-6]|13|15|16)\.txt(?:\.txt)?", re
 STATUS_FILE_NAMES: Final = tuple(
     f"{code}{end}" for code in StatusCode for end in (".txt", ".txt.txt")
 )
-#: Folders that an earlier release created have the label "Mã giao nhận".
-_DELIVERY_ID_PATTERN: Final = re.compile(
-    r"^(?:Mã lượt chuyển phát|Mã giao nhận|Delivery): ([0-9a-f-]{36})\s*$", re.MULTILINE
-)
 MAX_COMMENT_LENGTH: Final = 2000
 _MAX_FILE_BYTES: Final = 1024 * 1024
-#: A folder changed less than this time (s) ago may change again without a new time stamp.
-_MTIME_GRANULARITY_S: Final = 5.0
-#: Scans of a large inbox are spaced out, so that they leave the processor to the web mailbox.
-_LARGE_INBOX_FOLDERS: Final = 2000
-_PAUSE_PER_SCAN: Final = 30
 
 
 def extract_status_fields(envelope: DocumentEnvelope, *, reporter: str) -> dict[str, Any]:
@@ -217,33 +207,32 @@ class StatusFileScanner:
         self._spool = spool
         self._settle_s = settle_s
         self._lang = lang
-        self._next_scan_at = 0.0
-        self._without: dict[str, int] = {}  #: modification times of folders without a request file
+        self._folders = FolderScanner(places.home, _list_status_files, ("sent", "rejected"))
 
     def scan(self, now_s: float) -> Iterator[tuple[SpooledDelivery, StatusCode, str, SourceFile]]:
         """Yield the status reports that staff have newly requested.
 
         ``now_s`` is in seconds since the epoch.
         """
+        if not self._folders.is_due:
+            return
         busy = {
-            source.path
+            (job.report_of, Path(source.path).name)
             for job in self._spool.list_due(SendJob, OPEN_JOB_STATES, float("inf"))
             for source in job.sources
         }
-        for path, code in self._list_request_files(now_s):
+        for path, code in chain.from_iterable(self._folders.scan(now_s).values()):
             try:
                 if now_s - path.stat().st_mtime < self._settle_s:
                     continue
-                source = SourceFile(
-                    path=str(path.relative_to(self._places.home)),
-                    sha256=hash_content(path).sha256.hex(),
-                )
-                if source.path in busy:
-                    continue
-                delivery = self._find_folder_delivery(path.parent)
-                if delivery is not None:
-                    yield delivery, code, _read_status_text(path), source
-                else:
+                if delivery := find_folder_delivery(self._places, self._spool, path.parent):
+                    if (delivery.id, path.name) not in busy:
+                        source = SourceFile(
+                            path=str(path.relative_to(self._places.home)),
+                            sha256=hash_content(path).sha256.hex(),
+                        )
+                        yield delivery, code, _read_status_text(path), source
+                elif self._places.inbox in path.parents[:2]:  # elsewhere, it is the staff's own
                     error = AxisError("agent.status-file", name=path.name, folder=path.parent.name)
                     self.write_refusal(path, code, error)
             except OSError as error:
@@ -263,54 +252,20 @@ class StatusFileScanner:
                     text, staff_notes.render_refusal_note(note, self._lang, head="unreported")
                 )
 
-    def _list_request_files(self, now_s: float) -> list[tuple[Path, StatusCode]]:
-        """Return the status request files, or nothing if it is too early for another scan."""
-        if time.monotonic() < self._next_scan_at:
-            return []
-        began = time.thread_time()
-        found = list(self._iter_request_files(now_s))
-        if len(self._without) > _LARGE_INBOX_FOLDERS:
-            self._next_scan_at = time.monotonic() + _PAUSE_PER_SCAN * (time.thread_time() - began)
-        return found
 
-    def _iter_request_files(self, now_s: float) -> Iterator[tuple[Path, StatusCode]]:
-        """Yield the status request files in ``inbox`` and its modified subfolders."""
-        inbox = self._places.inbox
-        yield from _list_status_files(inbox)
-        with os.scandir(inbox) as entries:
-            folders = [
-                (entry.name, entry) for entry in entries if entry.is_dir(follow_symlinks=False)
-            ]
-        self._without = {name: self._without[name] for name, _ in folders if name in self._without}
-        for name, entry in sorted(folders, key=itemgetter(0)):
-            try:
-                changed = os.lstat(entry).st_mtime_ns  # on NTFS, entry.stat() may be outdated
-                if self._without.get(name) == changed:
-                    continue
-                found = [] if is_link(inbox / name) else _list_status_files(inbox / name)
-            except OSError:
-                continue  # removed, or not readable
-            if not found and now_s - changed / 1e9 > _MTIME_GRANULARITY_S:
-                self._without[name] = changed
-            yield from found
-
-    def _find_folder_delivery(self, folder: Path) -> SpooledDelivery | None:
-        """Find the delivery that an inbox folder belongs to.
-
-        The folder name is tried first. A renamed folder is identified by its information file.
-        """
-        if folder == self._places.inbox:
-            return None
-        named = self._spool.list_by_field(SpooledDelivery, "target", folder.name)
-        shown = [delivery for delivery in named if delivery.state != "suspect"]
-        if shown:
-            return shown[0]
-        try:
-            text = (folder / "thong-tin.txt").read_text(encoding="utf-8-sig", errors="replace")
-        except OSError:
-            return None
-        found = _DELIVERY_ID_PATTERN.search(text)
-        return self._spool.find(SpooledDelivery, found[1]) if found else None
+def find_folder_delivery(
+    places: AgentFolders, spool: AgentSpool, folder: Path
+) -> SpooledDelivery | None:
+    """Find the delivery that a folder belongs to, by its content or else by its name."""
+    if key := read_folder_id(folder):
+        if delivery := spool.find(SpooledDelivery, key):
+            return delivery
+        found = spool.list_by_field(SpooledDelivery, "facts.sha256", key)
+    else:
+        is_in_place = folder.parent == places.inbox
+        found = spool.list_by_field(SpooledDelivery, "target", folder.name) if is_in_place else []
+    shown = (each for each in found if each.state != "suspect")
+    return max(shown, key=lambda each: each.target == folder.name, default=None)
 
 
 def scan_status_files(

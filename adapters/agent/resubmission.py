@@ -18,6 +18,7 @@ from msgspec.structs import replace
 
 from adapters.agent.catch_up import PERIODS_KEY, SYSTEM_KEY, WARNINGS_KEY, add_to_list, read_list
 from adapters.agent.compose import build_staff_note
+from adapters.agent.document_folders import find_job_folder
 from adapters.agent.folders import AgentFolders, is_link, open_regular_file, remove_path
 from adapters.agent.register import DocumentRegister
 from adapters.agent.retry import compute_retry_time
@@ -169,8 +170,9 @@ class PackageResubmitter:
 
     def _restore_file(self, job: SendJob, digest: str) -> bool:
         """Put a package or an attachment back into the spool. Return False if there is no copy."""
-        target, folder = self._places.bytes / digest, self._places.sent / str(job.target)
-        for path in () if target.exists() else (self._places.copies / digest, *folder.glob("*")):
+        target, copy = self._places.bytes / digest, self._places.copies / digest
+        folder = find_job_folder(self._places, job, force_scan=not copy.exists())
+        for path in () if target.exists() else (copy, *(folder.glob("*") if folder else ())):
             if path.is_file() and not is_link(path) and hash_content(path).sha256.hex() == digest:
                 with open_regular_file(path) as source, open_durably(target) as file:
                     shutil.copyfileobj(source, file, 1 << 20)

@@ -35,6 +35,7 @@ from adapters.agent.compose import (
     save_package,
     sign_if_unsigned,
 )
+from adapters.agent.document_folders import find_delivery_folder, find_job_folder
 from adapters.agent.file_names import format_local_date, make_safe_file_name
 from adapters.agent.folders import (
     AgentFolders,
@@ -310,11 +311,13 @@ class OutboxSender:
     def _finish_job(self, job: SendJob) -> None:
         """Create a job's result folder and remove its source files (steps 4 and 5)."""
         if job.report_of is not None:
+            job = self._follow_status_file(job)
             self._write_status_result(job)
         else:
             files = self._collect_result_files(job)
             folder = self._places.sent if job.state == "accepted" else self._places.rejected
-            if job.target is None:
+            filed = find_job_folder(self._places, job, force_scan=True)
+            if not filed and (job.target is None or (folder / job.target).exists()):
                 # Record the name first, so that after a crash the folder is not created twice.
                 day = format_local_date(job.made_at)
                 named = make_safe_file_name(
@@ -324,7 +327,9 @@ class OutboxSender:
                 job = replace(job, target=name)
                 self._spool.put(job)
             assert job.target is not None  # noqa: S101  set above
-            create_folder_atomically(folder / job.target, files, making=self._places.staging)
+            create_folder_atomically(
+                filed or folder / job.target, files, making=self._places.staging
+            )
         self._remove_source_files(job)
         reason = job.told if job.state == "refused" else None  # the problem has been resolved
         with self._spool.transaction():
@@ -364,7 +369,9 @@ class OutboxSender:
                 )
         if job.state == "refused":
             assert job.told is not None  # noqa: S101  a refusal has its reason
-            files["ly-do.txt"] = staff_notes.render_refusal_note(job.told, self._settings.lang)
+            files["ly-do.txt"] = staff_notes.render_refusal_note(
+                job.told, self._settings.lang, job_id=job.id
+            )
             if job.came is not None:
                 files["goi-tin.edxml"] = self._places.bytes / job.came
             repaired = offer_repair(files, job.told, self._settings, self._open_signer)
@@ -377,7 +384,7 @@ class OutboxSender:
             raise AxisError("agent.package-unknown", name=job.name)
         body = (self._places.bytes / job.sha256).read_bytes()
         receipts = self._client.receipts(sent, body=body)
-        if job.target and (folder := self._places.sent / job.target).is_dir():
+        if folder := find_job_folder(self._places, job):
             for name, proof in name_receipts(receipts, folder).items():  # it was resubmitted
                 write_file_atomically(folder / name, proof)
         files |= name_receipts(receipts)
@@ -389,14 +396,23 @@ class OutboxSender:
         )
         return earlier | files
 
+    def _follow_status_file(self, job: SendJob) -> SendJob:
+        """Return a status job with the current path of its file, which must not be sent again."""
+        if not job.sources or (path := self._places.home / job.sources[0].path).exists():
+            return job
+        delivery = self._spool.find(SpooledDelivery, str(job.report_of))
+        folder = find_delivery_folder(self._places, delivery, path.parent.name, force_scan=True)
+        moved = ((folder or path.parent) / path.name).relative_to(self._places.home)
+        return replace(job, sources=(replace(job.sources[0], path=str(moved)),))
+
     def _write_status_result(self, job: SendJob) -> None:
         """Save the outcome of sending a status report in the document's folder."""
         folder = (self._places.home / job.sources[0].path).parent if job.sources else None
         delivery = self._spool.find(SpooledDelivery, str(job.report_of))
         if folder is None and job.name != StatusCode.ARRIVED:
-            folder = self._places.inbox / delivery.target if delivery and delivery.target else None
+            folder = find_delivery_folder(self._places, delivery)
         if folder is None or not folder.is_dir():
-            return  # staff have moved it, or the agent created the report itself
+            return  # staff have removed it, or the agent created the report itself
         code = job.name
         if job.state == "accepted":
             entry = DocumentRegister(self._spool).find(delivery.entry_id) if delivery else None

@@ -314,7 +314,13 @@ class AgentSpool:
         self,
         kind: type[T],
         field: Literal[
-            "target", "document_id", "report_of", "sha256", "about.sign", "about.document_id"
+            "target",
+            "document_id",
+            "report_of",
+            "sha256",
+            "about.sign",
+            "about.document_id",
+            "facts.sha256",
         ],
         value: str,
     ) -> list[T]:

@@ -46,6 +46,7 @@ _LABELS: Final[Mapping[Lang, Mapping[str, str]]] = {
         "more": "Lỗi khác",
         "code": "Mã lỗi",
         "package": "Mã gói tin",
+        "job": "Mã lượt gửi",
         "at": "Thời điểm",
         "sha256": "SHA-256",
         "to": "Nơi nhận",
@@ -89,6 +90,7 @@ _LABELS: Final[Mapping[Lang, Mapping[str, str]]] = {
         "more": "Additional error",
         "code": "Code",
         "package": "Package",
+        "job": "Submission",
         "at": "Time",
         "sha256": "SHA-256",
         "to": "To",
@@ -213,7 +215,9 @@ def _describe_document(
         yield "recipient", f"{_format_office(code, names.get(code))}: {text}"
 
 
-def render_refusal_note(told: StaffNote, lang: Lang, *, head: str = "refused") -> bytes:
+def render_refusal_note(
+    told: StaffNote, lang: Lang, *, head: str = "refused", job_id: str | None = None
+) -> bytes:
     """Render the text that tells staff why a document was not sent or must not be used."""
     lines: list[tuple[str, str | None]] = [
         ("reason", told.text),
@@ -221,7 +225,7 @@ def render_refusal_note(told: StaffNote, lang: Lang, *, head: str = "refused") -
         ("code", told.code),
     ]
     lines += [("more", text) for text in told.more]
-    return _render_note(head, lines, lang)
+    return _render_note(head, [*lines, ("job", job_id)], lang)
 
 
 def render_blank_form(told: StaffNote, lang: Lang) -> bytes:

@@ -22,6 +22,7 @@ from msgspec.structs import replace
 
 from adapters.agent import staff_notes
 from adapters.agent.compose import build_staff_note
+from adapters.agent.document_folders import find_job_folder
 from adapters.agent.file_names import make_safe_file_name
 from adapters.agent.folders import (
     AgentFolders,
@@ -301,8 +302,7 @@ class DeliveryTracker:
             job = self._withdraw_notice(job)
         elif note is not None and (note != job.told or job.notice is None):
             job = self._write_notice(job, note, "unreported" if job.report_of else "undelivered")
-        folder = self._places.sent / job.target if job.target else None
-        if folder is not None and folder.is_dir():  # otherwise staff have moved it
+        if folder := find_job_folder(self._places, job):
             write_file_atomically(
                 folder / RESULT_FILE_NAME,
                 staff_notes.render_accepted_note(job, sent, names, lang, problem=note),
@@ -318,7 +318,7 @@ class DeliveryTracker:
         if job.shown_states == (states := {"failed" if job.is_lost else "unknown": 1}):
             return job  # staff may have removed the notice
         job = self._write_notice(job, told, head="lost")
-        if job.target and (folder := self._places.sent / job.target).is_dir():
+        if folder := find_job_folder(self._places, job):
             text = staff_notes.render_refusal_note(told, lang, head="lost")
             write_file_atomically(folder / RESULT_FILE_NAME, text)
         failed = {"state": DeliveryState.UNDELIVERABLE.value} if job.is_lost else {}

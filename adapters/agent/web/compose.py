@@ -261,7 +261,10 @@ def _forward(request: MailboxRequest) -> Response:
     )
     for file in next(filter(None, versions), []):
         with places.open_scratch_folder() as folder:
-            with open_regular_file(file.path) as source, open_durably(Path(folder, "copy")) as copy:
+            with (
+                open_regular_file(file.path, places.home) as source,
+                open_durably(Path(folder, "copy")) as copy,
+            ):
                 shutil.copyfileobj(source, copy)
             draft.add_file(Path(folder, "copy"), file.name)
     subject = f"Chuyển văn bản số {summary.sign}: {summary.subject}"
@@ -359,4 +362,4 @@ def _show_files(request: MailboxRequest) -> Response:
 def _serve_file(request: MailboxRequest) -> Response:
     files = get_draft(request).describe_files()
     name = request.http.path_params["name"]
-    return serve_document_file(files, name, inline=bool(request.text("view")))
+    return serve_document_file(request, files, name)

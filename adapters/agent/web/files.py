@@ -14,6 +14,7 @@ from starlette.responses import Response, StreamingResponse
 from adapters.agent.file_names import make_safe_file_name
 from adapters.agent.folders import is_link, open_regular_file
 from adapters.agent.outbox import FORM_SUFFIXES, is_generated_by_agent
+from adapters.agent.web.request import MailboxRequest
 from axis.envelope.filenames import format_content_disposition
 from axis.errors import AxisError
 
@@ -61,7 +62,7 @@ def _is_bookkeeping(path: Path) -> bool:
 
 
 def list_folder(folder: Path | None) -> list[Path]:
-    """Return the entries of a document's folder, or nothing if staff have moved it."""
+    """Return the entries of a document's folder, or nothing if staff have removed it."""
     if folder is None or is_link(folder) or not folder.is_dir():
         return []
     with suppress(FileNotFoundError):
@@ -69,7 +70,9 @@ def list_folder(folder: Path | None) -> list[Path]:
     return []
 
 
-def serve_document_file(files: Sequence[DocumentFile], name: str, *, inline: bool) -> Response:
+def serve_document_file(
+    request: MailboxRequest, files: Sequence[DocumentFile], name: str
+) -> Response:
     """Stream one of a document's files. Only a PDF file is ever shown instead of downloaded.
 
     Raises:
@@ -79,10 +82,10 @@ def serve_document_file(files: Sequence[DocumentFile], name: str, *, inline: boo
     if path is None:
         raise AxisError("agent.no-page")
     try:
-        file = open_regular_file(path)
+        file = open_regular_file(path, request.agent.places.home)
     except FileNotFoundError as error:
         raise AxisError("agent.no-page") from error
-    is_shown = inline and b"%PDF-" in file.read(1024)
+    is_shown = request.text("view") and b"%PDF-" in file.read(1024)
     return stream_file(file, name, "application/pdf" if is_shown else None)
 
 

@@ -12,6 +12,7 @@ from starlette.routing import Route
 
 from adapters.agent.arrivals import find_answer, list_incoming_changes, list_sent_statuses
 from adapters.agent.attachment_notes import read_attachment_reports
+from adapters.agent.document_folders import find_delivery_folder
 from adapters.agent.register import RegisterEntry
 from adapters.agent.reporting import (
     MAX_COMMENT_LENGTH,
@@ -105,7 +106,7 @@ def _show_document(request: MailboxRequest, error: AxisError | None = None) -> R
 def _serve_file(request: MailboxRequest) -> Response:
     files = list_incoming_files(request, request.get_entry("in"))
     name = request.http.path_params["name"]
-    return serve_document_file(files, name, inline=bool(request.text("view")))
+    return serve_document_file(request, files, name)
 
 
 def list_incoming_files(request: MailboxRequest, entry: RegisterEntry) -> list[DocumentFile]:
@@ -113,8 +114,7 @@ def list_incoming_files(request: MailboxRequest, entry: RegisterEntry) -> list[D
     if entry.is_paper:
         return Draft(request.agent.places, entry.id).describe_files()
     delivery = request.spool.find(SpooledDelivery, entry.delivery_id)
-    name = entry.folder or (delivery.target if delivery else None)
-    folder = request.agent.places.inbox / name if name else None
+    folder = find_delivery_folder(request.agent.places, delivery, entry.folder)
     return list_document_files(list_folder(folder), entry.summary.attachments)
 
 

@@ -5,6 +5,7 @@ from __future__ import annotations
 from starlette.responses import Response
 from starlette.routing import Route
 
+from adapters.agent.document_folders import find_job_folder
 from adapters.agent.register import RegisterEntry
 from adapters.agent.sending import list_unsent_items
 from adapters.agent.spool import SendJob
@@ -80,7 +81,7 @@ def _show_document(request: MailboxRequest, error: AxisError | None = None) -> R
 def _serve_file(request: MailboxRequest) -> Response:
     files = _list_files(request, request.get_entry("out"))
     name = request.http.path_params["name"]
-    return serve_document_file(files, name, inline=bool(request.text("view")))
+    return serve_document_file(request, files, name)
 
 
 def _list_files(request: MailboxRequest, entry: RegisterEntry) -> list[DocumentFile]:
@@ -88,8 +89,7 @@ def _list_files(request: MailboxRequest, entry: RegisterEntry) -> list[DocumentF
     places, job = request.agent.places, request.spool.find(SendJob, entry.id)
     if job is None:  # a document on paper
         return Draft(places, entry.id).describe_files()
-    parent = places.rejected if job.is_refused else places.sent
-    paths = list_folder(parent / job.target if job.target else None)
+    paths = list_folder(find_job_folder(places, job))
     if not paths and job.state != "done":
         paths = [places.home / source.path for source in job.sources]
     return list_document_files(paths, entry.summary.attachments)

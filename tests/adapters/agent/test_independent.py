@@ -81,7 +81,7 @@ def test_a_status_about_a_status_is_told_why(sender: Office, receiver: Office) -
     sender.drop("a.edxml", package(document(1)))
     sender.send(until=lambda: bool(sender.names("sent")))
     (shown,) = (sender.home / "sent").iterdir()
-    shown.rename(sender.home / "elsewhere")  # so that the status gets its own folder
+    shown.rename(sender.home.parent / "elsewhere")  # so that the status gets its own folder
     receiver.take(until=lambda: is_done(receiver))
     receiver.send(until=lambda: all(job.state == "done" for job in jobs(receiver)))
     sender.take(until=lambda: bool(sender.names("inbox")))

@@ -166,6 +166,25 @@ def test_everything_is_resubmitted_in_order_and_nothing_is_filed_twice(
     assert sender.names("rejected") == receiver.names("rejected") == []
 
 
+def test_a_package_and_its_attachment_are_resubmitted_from_a_moved_folder(
+    world: RestorableAxis, sender: Office
+) -> None:
+    world.back_up()
+    send_letter(sender, 1, LARGE)
+    original = sender.only("sent")
+    (year := sender.home / "sent/2026").mkdir()
+    before = read_proofs(original.rename(year / "báo cáo"))
+    shutil.rmtree(sender.home / ".agent/copies")
+    world.restore(whole_home=True)
+    send_all(sender)
+    world.resume()
+    sender.send(until=lambda: "vpcp" not in list_unrepaired_systems(world.axis))
+    send_all(sender)
+    assert list_accepted(world, "vpcp") == [job.sha256 for job in jobs(sender)]
+    assert sender.names("sent") == ["2026"]
+    assert read_proofs(year).keys() > before.keys()
+
+
 def test_a_package_that_cannot_be_resubmitted_is_reported_to_the_clerk_and_the_operator(
     world: RestorableAxis, sender: Office
 ) -> None:
