@@ -45,7 +45,8 @@ _SHOW_CERTIFICATES_STEP: Final = _NextStepTemplate(
 )
 
 _LINK_ALERTS: Final = (
-    *("down", "further-failure", "held", "offices", "policy", "refused", "undelivered", "unlisted"),
+    *("delayed", "down", "further-failure", "held", "offices", "policy"),
+    *("refused", "undelivered", "unlisted"),
 )
 _REVOKE_CHANGE_TEXTS: Final = BilingualText(
     vi="Mở trang của cơ quan để xem lịch sử và hủy thay đổi trước đó",

@@ -147,27 +147,36 @@ def status(context: click.Context, as_json: bool) -> None:
       axis peer status
       axis peer status --json
     """
-    from axis.services.peers.links import count_link_troubles, list_peer_links
+    from axis.services.peers.link_status import iter_link_findings, list_link_statuses
+    from axis.services.peers.links import count_link_troubles
 
     session: CommandSession = context.obj
-    links = list_peer_links(session.engine)
+    links = list_link_statuses(session.engine, datetime.now(UTC), vxp_only=False)
     rows = [
         {
-            "system_id": peer.system_id,
-            "link": "down" if peer.failed_at else "up" if peer.answered_at else "not tried",
-            "since": peer.failed_at or peer.answered_at,
-            "waiting": backlog.waiting,
-            "refused": backlog.refused,
-            "oldest": backlog.oldest,
-            "under_way": backlog.under_way,
-            "failure": peer.failure,
-            **count_link_troubles(session.engine, peer.system_id, datetime.now(UTC)),
+            "system_id": link.peer.system_id,
+            # Scripts read this after `axis peer run --once`, so it ignores the process.
+            "link": "down" if link.is_down else "up" if link.peer.answered_at else "not tried",
+            "since": link.peer.failed_at or link.peer.answered_at,
+            "waiting": link.outgoing.waiting,
+            "refused": link.outgoing.refused,
+            "oldest": link.outgoing.oldest,
+            "under_way": link.outgoing.under_way,
+            "failure": link.peer.failure,
+            **count_link_troubles(session.engine, link.peer.system_id, link.now),
+            "state": link.state.value,
+            "problems": [finding.name for finding in iter_link_findings(link)],
         }
-        for peer, backlog in links
+        for link in links
     ]
-    columns = ("system_id", "link", "since", "waiting", "refused", "oldest", "under_way", "failure")
+    state = "state" if is_table_output() else "link"
+    columns = "system_id", state, "since", "waiting", "refused", "oldest", "under_way", "failure"
     print_rows(rows, as_json=as_json, columns=(*columns, "held", "given_up", "duplicates"))
-    if any(peer.failed_at for peer, _ in links):
+    if is_table_output() and not as_json:
+        for finding in (finding for link in links for finding in iter_link_findings(link)):
+            for refusal in (alert.refusal for alert in finding.alerts):
+                print_message(f"{refusal.text(session.lang)}; {refusal.hint(session.lang)}")
+    if any(link.is_down for link in links):
         context.exit(1)
 
 

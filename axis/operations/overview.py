@@ -39,7 +39,12 @@ from axis.services.deliveries.totals import (
 )
 from axis.services.installation.alarms import list_alarms
 from axis.services.ledger.rollback import find_rollback
-from axis.services.peers.link_status import POLICY_NOTICE, LinkState, LinkStatus, list_link_statuses
+from axis.services.peers.link_status import (
+    LinkState,
+    LinkStatus,
+    iter_link_findings,
+    list_link_statuses,
+)
 from axis.services.peers.links import list_vxp_links
 from axis.services.reports.health import AxisHealth, ComponentState, load_axis_health
 from axis.services.search.unrouted import UnroutedPackage, list_unrouted_packages
@@ -94,13 +99,22 @@ class OverviewAlarm(NamedTuple):
 #: The findings that say the same as an alarm, by the alarm's code.
 _COVERING_TASKS: Final = {
     "doctor.parked-deliveries": ("stuck",),
-    "doctor.peer-down": ("link-down", "link-stopped"),
-    "doctor.peer-further-failure": ("refused", "held", "failed", "stuck"),
+    "doctor.peer-delayed": ("delayed",),
+    "doctor.peer-down": ("link-down", "link-stopped", "peer-down"),
+    "doctor.peer-further-failure": ("refused", "held", "failed", "unknown", "stuck"),
     "doctor.peer-held": ("held",),
     "doctor.peer-offices": ("sync",),
     "doctor.peer-policy": ("policy-missing", "policy-ending"),
-    "doctor.peer-refused": ("refused", "failed"),
+    "doctor.peer-refused": ("refused", "failed", "unknown"),
     "doctor.peer-undelivered": ("held",),
+}
+#: What a link's findings mean for the documents, unless they are a partial failure.
+_LINK_FLOWS: Final = {
+    "link-stopped": FlowState.CUT_OFF,
+    "link-down": FlowState.CUT_OFF,
+    "link-new": FlowState.UNKNOWN,
+    "policy-ending": FlowState.FLOWING,
+    "sync": FlowState.FLOWING,
 }
 #: The causes of the deliveries for which a link has findings of its own.
 _LINK_TASK_CAUSES: Final = frozenset({LinkCause.REFUSED, LinkCause.WAITING, UnroutedCause.HELD})
@@ -182,10 +196,12 @@ def load_overview(
     totals = count_stuck_deliveries(
         engine, chosen, settings, DeliveryGrouping.CAUSE, now=now, is_brief=True, unrouted=unrouted
     )
-    links = list_link_statuses(engine, now) if own is not None else []
+    sees_links = scope is None or own is not None
+    peers = list_link_statuses(engine, now, vxp_only=scope is not None) if sees_links else []
+    links = [link for link in peers if link.peer.vxp_system_id is not None]
     tasks = [
         *_iter_axis_tasks(engine, settings, health),
-        *(task for link in links for task in _iter_link_tasks(link, now, lang)),
+        *(task for link in peers for task in _iter_link_tasks(link, now, lang)),
         *_iter_office_tasks(connections),
         *_iter_delivery_tasks(totals, lang, has_links=bool(links)),
     ]
@@ -300,32 +316,20 @@ def _iter_axis_tasks(
 
 
 def _iter_link_tasks(link: LinkStatus, now: datetime, lang: Lang) -> Iterator[ProvinceTask]:
-    is_up, until, peer = link.state is LinkState.UP, link.unsigned_until, link.peer
-    down_at = peer.failed_at or peer.answered_at or peer.added_at
-    findings: Sequence[tuple[object, FlowState, str, object]] = (
-        (link.state is LinkState.STOPPED, FlowState.CUT_OFF, "link-stopped", None),
-        (link.state is LinkState.DOWN, FlowState.CUT_OFF, "link-down", down_at),
-        (link.state is LinkState.NOT_TRIED, FlowState.UNKNOWN, "link-new", None),
-        (link.outgoing.refused, FlowState.PARTIAL, "refused", link.outgoing.refused),
-        (link.held, FlowState.PARTIAL, "held", len(link.held)),
-        (is_up and link.is_delayed, FlowState.PARTIAL, "delayed", link.outgoing.oldest_unrefused),
-        (until is None, FlowState.PARTIAL, "policy-missing", None),
-        (
-            until and until - now < POLICY_NOTICE,
-            FlowState.FLOWING,
-            "policy-ending",
-            link.last_unsigned_day,
-        ),
-        (is_up and link.offices.failure, FlowState.FLOWING, "sync", None),
-    )
-    for is_found, flow, name, value in findings:
-        if is_found:
-            facts = (
-                {"at": describe_time(value, now, lang)}
-                if isinstance(value, datetime)
-                else {"count": value}
-            )
-            yield ProvinceTask(flow, name, link, peer.system_id, facts)
+    system_id = link.peer.system_id
+    for finding in iter_link_findings(link):
+        name, value = finding.name, finding.value
+        if link.peer.vxp_system_id is None:  # the other texts are about the national axis
+            name = "" if link.state is LinkState.NOT_TRIED else "peer-down"
+        if name in ("", "unlisted"):  # a remark needs no administrator
+            continue
+        facts: dict[str, object] = {"count": value}
+        if isinstance(value, datetime):
+            facts = {"at": describe_time(value, now, lang), "names": system_id}
+        if cause := finding.deliveries.cause if finding.deliveries else None:
+            facts["names"] = DELIVERY_CAUSES[cause].get_text(lang)
+        flow = _LINK_FLOWS.get(name, FlowState.PARTIAL)
+        yield ProvinceTask(flow, name, cause or link, system_id, facts)
 
 
 def _iter_office_tasks(found: ConnectionSnapshot) -> Iterator[ProvinceTask]:
@@ -352,6 +356,8 @@ def _iter_delivery_tasks(
     others = []
     for group in totals.groups:
         if group.code in FAILED_LINK_CAUSES and group.count.new and group.cause:
+            if has_links:  # their findings include these deliveries
+                continue
             facts = {"count": group.count.new, "names": group.cause.get_text(lang)}
             yield ProvinceTask(FlowState.PARTIAL, "failed", group.code, facts=facts)
         elif not has_links or group.code not in _LINK_TASK_CAUSES:

@@ -56,6 +56,14 @@ _TASK_TEXTS: Final = {
     "link-new": BilingualText(
         en="The national axis has not answered yet.", vi="Trục quốc gia chưa phản hồi."
     ),
+    "peer-down": BilingualText(
+        en="The link {names} has not worked since {at}.",
+        vi="Liên kết {names} không hoạt động từ {at}.",
+    ),
+    "unknown": BilingualText(
+        en="Deliveries that the national axis may not have received: {count}",
+        vi="Lượt chuyển phát chưa rõ Trục quốc gia đã nhận hay chưa: {count}",
+    ),
     "refused": BilingualText(
         en="Deliveries refused by the national axis: {count}",
         vi="Lượt chuyển phát bị Trục quốc gia từ chối: {count}",

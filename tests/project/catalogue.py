@@ -35,6 +35,7 @@ from axis.ledger.events import LedgerEvent
 from axis.operations.doctor.values import CheckStatus
 from axis.services.accounts.console_accounts import ConsoleAccountKind
 from axis.services.deliveries.reconciliation import DiscrepancyKind
+from axis.services.peers.link_status import LinkState
 from axis.store.access_log import SigninEvent
 from axis.trust.inspection.explain import InspectionOutcome
 from axis.trust.registry import CertificateState
@@ -83,6 +84,7 @@ BY_VARIABLE: Final = (
                 LedgerEvent,
                 ConsoleAccountKind,
                 CertificateState,
+                LinkState,
             ),
         )
         for value in kind

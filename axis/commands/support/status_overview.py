@@ -22,6 +22,8 @@ _NEXT_COMMANDS: Final = {
     "link-stopped": "axis peer status",
     "link-down": "axis peer status",
     "link-new": "axis peer status",
+    "peer-down": "axis peer status",
+    "unknown": "axis stuck --cause {detail}",
     "refused": "axis stuck --cause national-refused",
     "held": "axis peer held",
     "delayed": "axis stuck --system {link}",

@@ -35,7 +35,9 @@ AlarmKey = tuple[str, str]
 #: The codes of the alarms whose alert is sent as soon as they are raised.
 IMMEDIATE_ALARMS: Final = frozenset({"doctor.urgent-waiting"})
 #: What follows when the axis accepts no packages.
-_INTAKE_STOPPED: Final = frozenset({"doctor.peer-down", "doctor.system-quiet"})
+_INTAKE_STOPPED: Final = frozenset(
+    {"doctor.peer-delayed", "doctor.peer-down", "doctor.system-quiet"}
+)
 _LEDGER_STOPPED: Final = _INTAKE_STOPPED | {"doctor.witness-late", "notary.cosigners-overdue"}
 #: The alarms that follow from each cause, whose own alert is enough.
 CONSEQUENCES: Final[Mapping[str, frozenset[str]]] = {
@@ -46,7 +48,9 @@ CONSEQUENCES: Final[Mapping[str, frozenset[str]]] = {
     | {"doctor.backlog", "doctor.packages-unjudged", "doctor.untold"},
     "doctor.broker-alarm": _INTAKE_STOPPED | {"amqp.session-failing"},
     "doctor.system-without-account": frozenset({"amqp.session-failing"}),
-    "doctor.peer-down": frozenset({"doctor.peer-offices", "doctor.system-quiet"}),
+    "doctor.peer-down": frozenset(
+        {"doctor.peer-delayed", "doctor.peer-offices", "doctor.system-quiet"}
+    ),
     "doctor.list-ended": frozenset({"doctor.path-invalid", "doctor.packages-unjudged"}),
     "doctor.witness-late": frozenset({"notary.cosigners-overdue"}),
     # The national axis returns the lost packages of local senders before these resubmit them.

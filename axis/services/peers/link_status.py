@@ -1,8 +1,13 @@
-"""Summarise the state of each VXP link, quickly enough for every page view."""
+"""Judge the health of each link, quickly enough for every page view.
+
+The console, ``axis status`` and ``axis peer status`` show each finding at once. ``axis doctor`` and
+the alerts report its ``alerts``, which are empty during its grace period.
+"""
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections import Counter
+from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
 from datetime import datetime, timedelta
 from enum import StrEnum
@@ -10,14 +15,17 @@ from typing import Final
 
 import sqlalchemy as sa
 
+from axis.delivery.causes import FAILED_LINK_CAUSES, LinkCause
 from axis.delivery.values import Package
-from axis.services.peers.links import DUPLICATE_PERIOD, list_vxp_links
+from axis.errors import AxisError, Fact
+from axis.services.peers.links import DUPLICATE_PERIOD, list_peers, list_vxp_links
 from axis.services.peers.office_list import OfficeListState, get_office_list_state
+from axis.store.delivery_search import DeliveryCount, DeliveryFilter, FailureScope, count_by_cause
 from axis.store.engine import transaction
 from axis.store.lock import is_role_lock_held
 from axis.store.peers import PeerBacklog, PeerRecord, count_peer_backlog
 from axis.store.trust import select_signature_policies
-from axis.store.vxp_links import HeldItem, select_held_items
+from axis.store.vxp_links import HeldItem, HeldState, select_held_items
 from axis.store.vxp_summary import (
     count_unconfirmed_incoming,
     has_exchanged_documents,
@@ -29,6 +37,11 @@ from axis.trust.registry import SignaturePolicy
 LINK_PATIENCE: Final = timedelta(minutes=5)
 #: The end of a link's permission for unsigned packages is announced this early.
 POLICY_NOTICE: Final = timedelta(days=30)
+#: An ended delivery is reported for this long only, because its sender has been notified.
+_FAILURE_NOTICE: Final = timedelta(days=1)
+#: The reasons for holding a package that usually pass by themselves.
+_PASSING_CODES: Final = frozenset({"peer.no-answer", "peer.not-validated", "peer.awaits-earlier"})
+_MINUTE: Final = timedelta(minutes=1)
 
 
 class LinkState(StrEnum):
@@ -40,18 +53,54 @@ class LinkState(StrEnum):
     STOPPED = "stopped"  #: no process runs the links
 
 
+@dataclass(frozen=True, slots=True)
+class LinkFinding:
+    """One problem of a link."""
+
+    name: str
+    value: datetime | int | None = None  #: its start or deadline, or how many items it affects
+    alerts: Sequence[AxisError] = ()
+    deliveries: DeliveryFilter | None = None  #: selects the failed deliveries
+    held: Sequence[HeldItem] = ()  #: the held packages that are overdue
+
+
 @dataclass(frozen=True, slots=True, kw_only=True)
 class LinkStatus:
-    """The state and the backlog of a VXP link."""
+    """The state and the backlog of a link."""
 
     peer: PeerRecord
-    state: LinkState
+    is_running: bool  #: whether a process runs the links
     outgoing: PeerBacklog
-    incoming: int  #: deliveries from the link that local systems have not confirmed
+    incoming: int  #: deliveries from a VXP link that local systems have not confirmed
     held: Sequence[HeldItem]
     offices: OfficeListState
     unsigned_until: datetime | None  #: the end of its permission for unsigned packages
-    is_delayed: bool  #: an outgoing package has waited for a long time
+    causes: Sequence[DeliveryCount]  #: a VXP link's unfinished and recently failed deliveries
+    now: datetime
+
+    @property
+    def since(self) -> datetime:
+        """The start of the link's failure, or else its last sign of life."""
+        return self.peer.failed_at or self.peer.answered_at or self.peer.added_at
+
+    @property
+    def is_down(self) -> bool:
+        """Whether the last request failed or is long ago, whether or not a process runs now."""
+        return bool(self.peer.failed_at) or self.now - self.since > LINK_PATIENCE
+
+    @property
+    def state(self) -> LinkState:
+        """Whether the link works."""
+        if not (self.is_down or self.peer.answered_at):
+            return LinkState.NOT_TRIED  # the process starts only after the first link is added
+        if not self.is_running:
+            return LinkState.STOPPED
+        return LinkState.DOWN if self.is_down else LinkState.UP
+
+    @property
+    def is_delayed(self) -> bool:
+        """Whether an outgoing package has waited for a long time."""
+        return self.now - (self.outgoing.oldest_unrefused or self.now) > LINK_PATIENCE
 
     @property
     def last_unsigned_day(self) -> datetime | None:
@@ -59,9 +108,11 @@ class LinkStatus:
         return self.unsigned_until and self.unsigned_until - timedelta(seconds=1)
 
 
-def list_link_statuses(engine: sa.Engine, now: datetime) -> list[LinkStatus]:
-    """Return the status of each VXP link."""
-    peers = list_vxp_links(engine)
+def list_link_statuses(
+    engine: sa.Engine, now: datetime, *, vxp_only: bool = True
+) -> list[LinkStatus]:
+    """Return the status of each VXP link, or also of the links to other installations."""
+    peers = list_vxp_links(engine) if vxp_only else list_peers(engine)
     if not peers:
         return []
     is_running = is_role_lock_held(engine, "peers")
@@ -74,26 +125,92 @@ def list_link_statuses(engine: sa.Engine, now: datetime) -> list[LinkStatus]:
         return [
             LinkStatus(
                 peer=peer,
-                state=_derive_state(peer, now, is_running=is_running),
-                outgoing=(outgoing := count_peer_backlog(connection, peer.system_id)),
-                incoming=count_unconfirmed_incoming(connection, peer.system_id),
+                is_running=is_running,
+                outgoing=count_peer_backlog(connection, peer.system_id),
+                incoming=count_unconfirmed_incoming(connection, peer.system_id) if is_vxp else 0,
                 held=select_held_items(connection, peer.system_id),
                 offices=get_office_list_state(peer),
                 unsigned_until=ends.get(peer.system_id),
-                is_delayed=now - (outgoing.oldest_unrefused or now) > LINK_PATIENCE,
+                causes=count_by_cause(connection, _build_filter(peer, now)) if is_vxp else (),
+                now=now,
             )
             for peer in peers
+            for is_vxp in [peer.vxp_system_id is not None]
         ]
 
 
-def _derive_state(peer: PeerRecord, now: datetime, *, is_running: bool) -> LinkState:
-    # The process is started only after the first link has been added.
-    is_new = not (peer.answered_at or peer.failed_at) and now - peer.added_at < LINK_PATIENCE
-    if not (is_running or is_new):
-        return LinkState.STOPPED
-    if peer.failed_at or now - (peer.answered_at or peer.added_at) > LINK_PATIENCE:
-        return LinkState.DOWN
-    return LinkState.UP if peer.answered_at else LinkState.NOT_TRIED
+def _build_filter(peer: PeerRecord, now: datetime, cause: str | None = None) -> DeliveryFilter:
+    failures = FailureScope(ended_after=now - _FAILURE_NOTICE)
+    return DeliveryFilter(system_id=peer.system_id, cause=cause, failures=failures)
+
+
+def iter_link_findings(link: LinkStatus) -> Iterator[LinkFinding]:
+    """Yield the problems of a link. Only the connection is judged unless it is a VXP link."""
+    if link.state is LinkState.NOT_TRIED:
+        yield LinkFinding("link-new")
+    elif link.state is not LinkState.UP:
+        reason = link.peer.failure or "–"
+        if not link.is_running:
+            reason = f"its process is not running (last failure: {reason})"
+        lasted = link.now - link.since
+        alerts = _build_alerts(link, "doctor.peer-down", minutes=lasted // _MINUTE, reason=reason)
+        yield LinkFinding(
+            f"link-{link.state}", link.since, alerts if lasted > LINK_PATIENCE else ()
+        )
+    if link.peer.vxp_system_id is None:
+        return
+    # An outage has its own alert, so a package does not become overdue during it.
+    overdue_before = (link.peer.failed_at or link.now) - LINK_PATIENCE
+    yield from _judge_outgoing(link, overdue_before)
+    if link.held:
+        yield _judge_held_items(link, overdue_before)
+    if (link.unsigned_until or link.now) < link.now + POLICY_NOTICE:
+        name = "policy-ending" if link.unsigned_until else "policy-missing"
+        alerts = _build_alerts(link, "doctor.peer-policy", days=POLICY_NOTICE.days)
+        yield LinkFinding(name, link.last_unsigned_day, alerts)
+    if failure := link.offices.failure:
+        yield LinkFinding("sync", None, _build_alerts(link, "doctor.peer-offices", reason=failure))
+    if count := len(link.offices.unknown):
+        codes = ", ".join(link.offices.unknown[:5])
+        alerts = _build_alerts(link, "doctor.peer-unlisted", count=count, codes=codes)
+        yield LinkFinding("unlisted", count, alerts)
+
+
+def _judge_outgoing(link: LinkStatus, overdue_before: datetime) -> Iterator[LinkFinding]:
+    oldest, is_delayed = link.outgoing.oldest_unrefused, link.is_delayed
+    for group in link.causes:
+        count, cause = group.deliveries, group.key
+        if cause == LinkCause.UNKNOWN and (group.oldest or link.now) < overdue_before:
+            name, is_delayed = "unknown", is_delayed and group.oldest != oldest
+        elif cause in {LinkCause.REFUSED, *FAILED_LINK_CAUSES}:
+            name = "refused" if cause == LinkCause.REFUSED else "failed"
+        else:
+            continue
+        alerts = _build_alerts(link, "doctor.peer-refused", count=count, cause=cause)
+        yield LinkFinding(name, count, alerts, _build_filter(link.peer, link.now, cause))
+    if oldest and is_delayed and link.state is LinkState.UP:
+        alerts = _build_alerts(link, "doctor.peer-delayed", minutes=(link.now - oldest) // _MINUTE)
+        yield LinkFinding("delayed", oldest, alerts)
+
+
+def _judge_held_items(link: LinkStatus, overdue_before: datetime) -> LinkFinding:
+    alerts = []
+    late = [
+        item
+        for item in link.held
+        if item.state is HeldState.HELD
+        if item.refusal.code not in _PASSING_CODES or item.since < overdue_before
+    ]
+    if late:
+        ((reason, _),) = Counter(item.refusal.code for item in late).most_common(1)
+        alerts += _build_alerts(link, "doctor.peer-held", count=len(late), reason=reason)
+    if undelivered := [item for item in link.held if item.state is HeldState.UNDELIVERED]:
+        alerts += _build_alerts(link, "doctor.peer-undelivered", count=len(undelivered))
+    return LinkFinding("held", len(link.held), alerts, held=late + undelivered)
+
+
+def _build_alerts(link: LinkStatus, code: str, **facts: Fact) -> list[AxisError]:
+    return [AxisError(code, place=None, system=link.peer.system_id, **facts)]
 
 
 def list_possible_duplicates(
