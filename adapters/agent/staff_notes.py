@@ -9,7 +9,7 @@ from adapters.agent.spool import SendJob, StaffNote
 from adapters.client.redirection import ProvenRedirection
 from adapters.client.values import RecipientStatus, Submission
 from axis.bilingual import BilingualText, VietnameseFirstText, untranslated
-from axis.delivery.causes import DELIVERY_CAUSES, LINK_CAUSES
+from axis.delivery.causes import DELIVERY_CAUSES, OUTCOME_CAUSES
 from axis.delivery.doubts import DELIVERY_DOUBTS
 from axis.delivery.labels import DELIVERY_STATE_LABELS
 from axis.delivery.states import OPEN_STATES, DeliveryState
@@ -418,7 +418,7 @@ def _format_recipient(recipient: RecipientStatus, names: Mapping[str, str], lang
     state = words.in_language(lang) if words else recipient.state  # unknown state from a newer axis
     cause = DELIVERY_CAUSES.get(recipient.held_reason or "")
     details = [cause.get_text(lang) if cause else None, recipient.why]
-    if cause and recipient.held_reason in LINK_CAUSES:
+    if cause and recipient.held_reason in OUTCOME_CAUSES:
         state, details = cause.get_text(lang), [recipient.why]
     if any(details) and recipient.state not in OPEN_STATES | {DeliveryState.CONFIRMED}:
         state += f" ({': '.join(filter(None, details))})"

@@ -123,7 +123,11 @@ def fetch_verdict(
     if sha256 is not None:
         query["sha256"] = sha256
     response = yield ClientRequest(
-        method="GET", path=f"/v1/packages/{package_id}", query=query, wait_s=wait_s
+        method="GET",
+        path=f"/v1/packages/{package_id}",
+        query=query,
+        headers={"Prefer": "unknown-outcomes"},
+        wait_s=wait_s,
     )
     return response.read(Submission)
 

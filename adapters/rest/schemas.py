@@ -98,7 +98,7 @@ class DocumentRequest(ApiSchema, frozen=True):
 
     package_id: UUID
     kind: str  #: ``recall``, ``take-back``, ``removal``, ``update`` or ``replace``
-    outcome: str  #: ``pending``, ``stopped``, ``agreed``, ``refused`` or ``moot``
+    outcome: str  #: ``pending``, ``stopped``, ``agreed``, ``refused``, ``moot`` or ``unknown``
     concerns_update: bool  #: it recalls an update, and not the document
     overridden: bool  #: the sender has cancelled this recall or removal
     delivered: bool  #: the change has reached the office's mailbox
@@ -111,7 +111,8 @@ class DocumentRecipient(ApiSchema, frozen=True):
     addresses: list[str]
     office_id: str
     wanted: bool  #: whether the sender still wants the office to have the document
-    #: ``received``, ``in-transit``, ``stuck``, ``failed``, ``returned`` or ``recalled``
+    #: ``received``, ``in-transit``, ``stuck``, ``failed``, ``returned``, ``recalled`` or
+    #: ``unknown``
     reception: str
     version: UUID | None  #: the package with the latest version that the office has
     status_code: str | None  #: its furthest status, from 01 to 06

@@ -5,7 +5,7 @@ from __future__ import annotations
 import asyncio
 import logging
 from collections.abc import AsyncIterator, Mapping
-from typing import Final
+from typing import Any, Final
 from uuid import UUID
 
 import msgspec
@@ -151,10 +151,23 @@ async def get_package(call: RestRequest) -> ApiResponse:
         if found.document is None:
             return package
         state = serialize_document_state(found.document)
+        _adapt_to_earlier_agents(call, state)
         document = msgspec.convert(state, prepare_struct_type(Document))
         return msgspec.structs.replace(package, document=document)
 
     return make_json_response(await installation.in_thread(describe, verdict))
+
+
+def _adapt_to_earlier_agents(call: RestRequest, state: dict[str, Any]) -> None:
+    """Show an unknown outcome as an open one to agents up to 1.1.0, which fail on a new value."""
+    is_python = (call.get_header("user-agent") or "").startswith("axis-client/")
+    if is_python and call.get_preference("unknown-outcomes") is None:
+        for recipient in state["recipients"]:
+            if recipient["reception"] == "unknown":
+                recipient["reception"] = "in-transit"
+            for request in recipient["requests"]:
+                if request["outcome"] == "unknown":
+                    request["outcome"] = "pending"
 
 
 async def list_sent_packages(call: RestRequest) -> ApiResponse:

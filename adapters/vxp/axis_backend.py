@@ -31,6 +31,7 @@ from adapters.vxp.codes import to_vxp_error
 from adapters.vxp.errors import AttachmentsTooLargeError
 from adapters.vxp.inlining import check_inlined_size, make_inlined_response
 from adapters.vxp.signature import SignedParameters, verify_signed_headers
+from axis.delivery.causes import VXP_DOOR
 from axis.delivery.lanes import PriorityLane
 from axis.delivery.states import DeliveryEvent
 from axis.delivery.values import DeliveryWithBody, ListedDelivery
@@ -66,7 +67,7 @@ if TYPE_CHECKING:
 P = ParamSpec("P")
 R = TypeVar("R")
 
-API_NAME: Final = "vxp"
+API_NAME: Final = VXP_DOOR
 SENT_PAGE_SIZE: Final = 200
 RECEIVED_PAGE_SIZE: Final = 500
 DUPLICATE_ID_TEXT: Final = "Nơi gửi đã gửi một văn bản có cùng DocumentId trước đó"

@@ -22,7 +22,7 @@ from adapters.vxp.responses import (
     make_list_response,
     make_success_response,
 )
-from axis.delivery.causes import LINK_CAUSES, LinkCause
+from axis.delivery.causes import OUTCOME_CAUSES, LinkCause
 from axis.delivery.doubts import DELIVERY_DOUBTS
 from axis.delivery.states import DeliveryState
 from axis.errors import AxisError
@@ -190,7 +190,7 @@ def _build_recipient_fields(request: VxpRequest, recipient: RecipientState) -> d
     word, text = RECEIVE_STATUS_BY_STATE[recipient.state]
     if recipient.reason == "unconfirmed":
         text = UNCONFIRMED_EXPIRY_TEXT
-    if outcome := LINK_CAUSES.get(recipient.reason or ""):
+    if outcome := OUTCOME_CAUSES.get(recipient.reason or ""):
         text = outcome.vi[0].upper() + outcome.vi[1:]
         word = "initial" if recipient.reason in _NOT_HANDED_OVER_CAUSES else word
     if recipient.why:

@@ -15,6 +15,7 @@ from axis.delivery.references import DocumentMatch, build_ambiguity_error, narro
 from axis.delivery.status_rules import (
     NOT_HANDED_OVER_STATES,
     STOPPING_CHANGE_KINDS,
+    UNANSWERED_OUTCOMES,
     ChangeKind,
     ChangeOutcome,
     ChangeRequestRecord,
@@ -167,7 +168,7 @@ def _close_needless_requests(documents: DocumentSet, agreed: Sequence[ChangeRequ
 
 
 def _is_pending(request: ChangeRequestRecord) -> bool:
-    return request.outcome is ChangeOutcome.PENDING
+    return request.outcome in UNANSWERED_OUTCOMES
 
 
 def _list_requests(

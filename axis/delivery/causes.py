@@ -76,6 +76,8 @@ REPORTED_CAUSE: Final = LinkCause.REPORTED.value  #: kept for programs written a
 DUPLICATE_CAUSE: Final = "possible-duplicate"
 UNWANTED_COPY_CAUSE: Final = "possible-copy"
 NATIONAL_SENDER_CAUSE: Final = "national-sender"
+#: The cause of a recalled delivery whose fetch a restore may have lost.
+UNKNOWN_RECEPTION_CAUSE: Final = "reception-unknown"
 
 #: The outcomes in which the package has certainly not reached the office.
 UNREACHED_LINK_CAUSES: Final = frozenset(
@@ -323,6 +325,13 @@ DELIVERY_CAUSES: Final[Mapping[str, DeliveryCause]] = {
         next_en="no action is needed; the document will not be delivered",
         next_vi="không cần xử lý; văn bản sẽ không được chuyển đến nơi nhận",
     ),
+    UNKNOWN_RECEPTION_CAUSE: DeliveryCause(
+        owner=ResponsibleParty.SENDER,
+        en="recalled; it is unknown whether the recipient fetched it before the axis was restored",
+        vi="đã thu hồi; không rõ nơi nhận đã tải về trước khi Trục được khôi phục hay chưa",
+        next_en="unless the recipient answers the recall, ask it whether it has the document",
+        next_vi="nếu nơi nhận không trả lời yêu cầu thu hồi, cần hỏi họ đã có văn bản chưa",
+    ),
     "same-office": DeliveryCause(
         owner=ResponsibleParty.NOBODY,
         en="the office receives the same package under another address",
@@ -358,6 +367,14 @@ DELIVERY_CAUSES: Final[Mapping[str, DeliveryCause]] = {
 
 #: The API of the packages that a VXP link has downloaded. No request can claim it.
 VXP_LINK_DOOR: Final = "vxp-link"
+#: The API of the local systems that use VXP.
+VXP_DOOR: Final = "vxp"
+
+#: The causes whose text replaces the name of a delivery's state.
+OUTCOME_CAUSES: Final[Mapping[str, DeliveryCause]] = {
+    **LINK_CAUSES,
+    UNKNOWN_RECEPTION_CAUSE: DELIVERY_CAUSES[UNKNOWN_RECEPTION_CAUSE],
+}
 
 QUARANTINED_CAUSE: Final = "quarantined"
 EARLIER_VERSION_CAUSE: Final = "earlier-version"

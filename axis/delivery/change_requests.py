@@ -9,10 +9,11 @@ from typing import TYPE_CHECKING, Final, NamedTuple
 from uuid import UUID
 
 from axis.delivery.admission.routes import DeliveryRoute
+from axis.delivery.causes import UNKNOWN_RECEPTION_CAUSE
 from axis.delivery.document import is_recall, is_update
 from axis.delivery.document_set import DocumentSet
 from axis.delivery.reconciliation import build_route_to_holder
-from axis.delivery.states import DeliveryEvent, DeliveryState
+from axis.delivery.states import ABANDONED_STATES, DeliveryEvent, DeliveryState
 from axis.delivery.status_rules import (
     STOPPING_CHANGE_KINDS,
     ChangeKind,
@@ -65,6 +66,9 @@ def request_change(
     outcome = _get_initial_outcome(RequestedChange(kind, delivery))
     if documents.is_request_needless(kind, delivery):
         outcome = ChangeOutcome.MOOT
+    is_stopped, reason = outcome is ChangeOutcome.STOPPED, "recalled"
+    if _is_outcome_unknown(documents, RequestedChange(kind, delivery)):
+        outcome, reason = ChangeOutcome.UNKNOWN, UNKNOWN_RECEPTION_CAUSE
     request = ChangeRequestRecord(
         package_id=by_package,
         delivery_id=delivery.id,
@@ -75,9 +79,9 @@ def request_change(
         asked_at=now,
     )
     documents.put_request(request)
-    if outcome is ChangeOutcome.STOPPED and delivery.state is not DeliveryState.RECALLED:
+    if is_stopped and delivery.state is not DeliveryState.RECALLED:
         stopped = apply_event(
-            delivery, DeliveryEvent.RECALL, sealer=documents.sealer, now=now, reason="recalled"
+            delivery, DeliveryEvent.RECALL, sealer=documents.sealer, now=now, reason=reason
         )
         documents.changes.record(delivery, stopped)
         return request
@@ -106,7 +110,7 @@ def get_withdrawal_kind(change: Package) -> ChangeKind:
 
 
 def route_requests(
-    submission: PackageSubmission, requested: Iterable[RequestedChange]
+    submission: PackageSubmission, requested: Iterable[RequestedChange], documents: DocumentSet
 ) -> RequestRoutes:
     """Return routes by which a change also reaches the offices that now hold the document.
 
@@ -124,7 +128,7 @@ def route_requests(
     unlisted = {route.office_id for route in submission.admission.unlisted}
     added = {(str(route.address), route.office_id): route for route in submission.admission.added}
     holders: dict[str, str] = {}  #: by office, the address whose delivery follows its copy
-    asked = list(filter(_needs_notice, requested))
+    asked = [c for c in requested if _needs_notice(c) or _is_outcome_unknown(documents, c)]
     # An address keeps its route if the office there has a copy too.
     copies = {(change.target.address, change.target.office_id) for change in asked}
     kept = {route.address for route in addressed if (route.address, route.office_id) in copies}
@@ -169,6 +173,19 @@ def _needs_notice(change: RequestedChange) -> bool:
     return _get_initial_outcome(change) is ChangeOutcome.PENDING or (
         is_substitute and kind not in STOPPING_CHANGE_KINDS
     )
+
+
+def _is_outcome_unknown(documents: DocumentSet, change: RequestedChange) -> bool:
+    """Return whether a withdrawal finds no fetch, but a restore may have lost one."""
+    kind, target = change
+    is_doubtful = target.held_reason == UNKNOWN_RECEPTION_CAUSE  # also if a peer has reported it
+    if kind not in STOPPING_CHANGE_KINDS or not (
+        is_doubtful or documents.may_have_lost_fetch(target.package_id)
+    ):
+        return False
+    outcome = _get_initial_outcome(change)
+    has_failed = outcome is ChangeOutcome.MOOT and target.state in ABANDONED_STATES
+    return is_doubtful or has_failed or outcome is ChangeOutcome.STOPPED
 
 
 def omit_outside_requests(

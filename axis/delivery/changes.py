@@ -304,7 +304,7 @@ def _is_returned(documents: DocumentSet, delivery: Delivery) -> bool:
 def _plan_routes(plan: ChangePlan, documents: DocumentSet, submission: PackageSubmission) -> None:
     plan.requests = omit_outside_requests(submission, plan.requests)
     needed = [request for request in plan.requests if not documents.is_request_needless(*request)]
-    routes, plan.answering_offices = route_requests(submission, needed)
+    routes, plan.answering_offices = route_requests(submission, needed, documents)
     routed = {route.address for route in routes}
     listed = submission.forwarded_to or ()
     further = [

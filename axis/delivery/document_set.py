@@ -21,6 +21,7 @@ from axis.delivery.document import (
     is_update,
 )
 from axis.delivery.lanes import PriorityLane
+from axis.delivery.restores import LostPeriod
 from axis.delivery.states import ENDED_STATES, FINAL_STATES, OPEN_STATES, DeliveryState
 from axis.delivery.status_rules import (
     REFUSED_STATUS,
@@ -61,6 +62,7 @@ class DocumentSet:
         self.refused_at: dict[UUID, datetime] = {}  #: by delivery, the arrival of its last 02
         self.shared_changes: set[UUID] = set()  #: changes that concern several documents
         self.has_history = False  #: whether the four fields above have been loaded
+        self.lost_period: LostPeriod | None = None  #: for an event on an axis that was restored
         #: if only some offices were loaded, the addresses whose deliveries are complete
         self.loaded_addresses: Collection[str] | None = None
         self.arrived: dict[
@@ -294,6 +296,10 @@ class DocumentSet:
                 carrier.state, carrier.status_code, fetched=fetched, cause=carrier.held_reason
             )
         )
+
+    def may_have_lost_fetch(self, package_id: UUID) -> bool:
+        """Return whether a restore may have lost the record that an office fetched a package."""
+        return self.lost_period is not None and self.lost_period.covers(self.packages[package_id])
 
     def is_missing(self, delivery: Delivery) -> bool:
         """Return whether a delivery has failed, or its office has returned the document."""

@@ -20,13 +20,14 @@ from axis.delivery.causes import (
     CONTENT_DELETED_CAUSE,
     EXPIRED_PARKED_CAUSE,
     SUPERSEDED_CAUSE,
+    UNKNOWN_RECEPTION_CAUSE,
     UNREACHED_LINK_CAUSES,
     VXP_LINK_DOOR,
 )
 from axis.delivery.document import Document, get_due_date, is_recall, is_update
 from axis.delivery.document_set import DocumentSet
 from axis.delivery.progress import DocumentProgress, summarize_progress
-from axis.delivery.states import OPEN_STATES, DeliveryState
+from axis.delivery.states import ABANDONED_STATES, OPEN_STATES, DeliveryState
 from axis.delivery.status_rules import (
     REFUSED_STATUS,
     REGISTERED_STATUSES,
@@ -40,7 +41,7 @@ from axis.delivery.values import Delivery, Package
 #: If a change makes several requests to one recipient, the first of these outcomes stands for all.
 _OUTCOME_PRECEDENCE: Final = (
     *(ChangeOutcome.PENDING, ChangeOutcome.REFUSED, ChangeOutcome.AGREED),
-    *(ChangeOutcome.STOPPED, ChangeOutcome.MOOT),
+    *(ChangeOutcome.UNKNOWN, ChangeOutcome.STOPPED, ChangeOutcome.MOOT),
 )
 _STOPPED_STATES: Final = frozenset({DeliveryState.RECALLED, DeliveryState.UNDELIVERABLE})
 _ANSWER_CODES: Final = {ChangeOutcome.AGREED: "15", ChangeOutcome.REFUSED: "16"}
@@ -64,6 +65,7 @@ class ReceptionState(StrEnum):
     FAILED = "failed"  #: expired, refused by its system, or cancelled
     RETURNED = "returned"  #: with status 02
     RECALLED = "recalled"  #: stopped before it arrived, or given back with status 15
+    UNKNOWN = "unknown"  #: withdrawn, and a restore may have lost the record of its arrival
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -485,9 +487,23 @@ class DocumentReader:
                 return ReceptionState.STUCK, delivery
         if refusal is not None and not kept:
             return ReceptionState.RETURNED, refusal
+        if doubtful := [d for d in reversed(versions) if not is_wanted and self._is_in_doubt(d)]:
+            reported = next((d for d in doubtful if d.status_code), None)
+            reception = ReceptionState.RECEIVED if reported else ReceptionState.UNKNOWN
+            return reception, reported or doubtful[0]
         if kept and (is_wanted or kept[0].fetched_at is not None):
             return ReceptionState.FAILED, kept[0]
         return ReceptionState.RECALLED, versions[-1]
+
+    def _is_in_doubt(self, delivery: Delivery) -> bool:
+        """Return whether an office may have kept a withdrawn package from before a restore."""
+        outcomes = {r.outcome for r in self._documents.list_current_withdrawals(delivery)}
+        is_abandoned = delivery.state in ABANDONED_STATES and delivery.fetched_at is None
+        return ChangeOutcome.AGREED not in outcomes and (
+            delivery.held_reason == UNKNOWN_RECEPTION_CAUSE
+            or ChangeOutcome.UNKNOWN in outcomes
+            or (is_abandoned and ChangeOutcome.REFUSED in outcomes)
+        )
 
     def _find_due_date(self, deliveries: Sequence[Delivery]) -> date | None:
         documents = self._documents
@@ -515,12 +531,16 @@ class DocumentReader:
                 is_update(target) and target.id != first.package_id for target in targets
             )
             sent = self._list_change_deliveries(main)
+            # A status shows that the office has the package, so that only its answer is missing.
+            is_held = main.outcome is ChangeOutcome.UNKNOWN and any(
+                self._documents.get_delivery(record.delivery_id).status_code for record in records
+            )
             states.append(
                 RequestState(
                     package_id=main.package_id,
                     office_id=main.office_id,
                     kind=main.kind,
-                    outcome=main.outcome,
+                    outcome=ChangeOutcome.PENDING if is_held else main.outcome,
                     asked_at=main.asked_at,
                     answered_at=main.answered_at,
                     concerns_update=concerns_update,

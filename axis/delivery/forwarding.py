@@ -3,14 +3,14 @@
 from __future__ import annotations
 
 from collections import defaultdict
-from collections.abc import Collection, Mapping
+from collections.abc import Collection, Mapping, Sequence
 from contextlib import suppress
 from dataclasses import dataclass, replace
 from datetime import datetime
 from typing import Any, Final
 from uuid import UUID
 
-from axis.delivery.causes import DELIVERY_CAUSES, LinkCause
+from axis.delivery.causes import DELIVERY_CAUSES, UNKNOWN_RECEPTION_CAUSE, LinkCause
 from axis.delivery.document import is_change, is_update
 from axis.delivery.document_set import DocumentSet
 from axis.delivery.errors import DeliveryEndedError, TransitionRefusedError
@@ -21,9 +21,10 @@ from axis.delivery.operator_actions import (
     check_redirection,
     redirect_delivery,
 )
+from axis.delivery.restores import REPAIR_ROUTED_AT
 from axis.delivery.routing import NO_ROUTING_FACTS
 from axis.delivery.states import OPEN_STATES, DeliveryEvent, DeliveryState
-from axis.delivery.status_rules import ChangeOutcome
+from axis.delivery.status_rules import STOPPING_CHANGE_KINDS, ChangeOutcome
 from axis.delivery.transitions import apply_event
 from axis.delivery.values import Delivery
 from axis.directory.snapshot import Directory
@@ -97,7 +98,8 @@ def list_blocked_deliveries(
         waiting = [p for p in documents.list_packages(document) if p.id in queued]
         blocked.update(key for p in waiting[1:] if is_update(p) for key in queued[p.id])
     for request in documents.iter_requests() if reaches_all else ():
-        if request.outcome is ChangeOutcome.STOPPED and request.target_package_id in queued:
+        is_stopped = request.outcome in {ChangeOutcome.STOPPED, ChangeOutcome.UNKNOWN}
+        if is_stopped and request.target_package_id in queued:
             own = map(documents.get_delivery, queued.get(request.package_id, ()))
             blocked.update(d.id for d in own if d.office_id == request.office_id)
     return blocked
@@ -106,6 +108,20 @@ def list_blocked_deliveries(
 def is_being_withdrawn(documents: DocumentSet, delivery: Delivery) -> bool:
     """Return whether the sender is waiting for the withdrawal of a delivery."""
     return any(r.outcome is ChangeOutcome.PENDING for r in documents.list_withdrawals(delivery))
+
+
+def compute_routing_time(documents: DocumentSet, deliveries: Sequence[Delivery]) -> datetime:
+    """Return the time by which a peer tells a resend of one package from a retry.
+
+    After a restore, the peer may already have a package that is routed here for the first time,
+    so that is a repair. A withdrawal is not, because it must also apply after a repeated resend.
+    """
+    package = documents.packages[deliveries[0].package_id]
+    at = max(delivery.routed_at for delivery in deliveries)
+    if at > package.decided_at or not documents.may_have_lost_fetch(package.id):
+        return at
+    kinds = (r.kind for r in documents.iter_requests() if r.package_id == package.id)
+    return REPAIR_ROUTED_AT if STOPPING_CHANGE_KINDS.isdisjoint(kinds) else at
 
 
 def fetch_for_peer(documents: DocumentSet, delivery: Delivery, now: datetime) -> Delivery:
@@ -118,21 +134,27 @@ def fetch_for_peer(documents: DocumentSet, delivery: Delivery, now: datetime) ->
     return apply_peer_event(documents, delivery, DeliveryEvent.FETCH, now, body=digest)
 
 
-def recall_forwarded_delivery(documents: DocumentSet, delivery: Delivery, now: datetime) -> None:
+def recall_forwarded_delivery(
+    documents: DocumentSet, delivery: Delivery, now: datetime, *, is_unknown: bool = False
+) -> None:
     """Recall a delivery that was fetched for forwarding but has not reached an office.
+
+    With ``is_unknown``, the peer was restored, and cannot tell whether the office has it.
 
     Raises:
         DeliveryEndedError, TransitionRefusedError: it has already ended in another way.
     """
-    taken_back = _take_back(documents, delivery, "recalled", now)
-    apply_peer_event(documents, taken_back, DeliveryEvent.RECALL, now, reason="recalled")
+    reason = UNKNOWN_RECEPTION_CAUSE if is_unknown else "recalled"
+    outcome = ChangeOutcome.UNKNOWN if is_unknown else ChangeOutcome.STOPPED
+    taken_back = _take_back(documents, delivery, reason, now)
+    apply_peer_event(documents, taken_back, DeliveryEvent.RECALL, now, reason=reason)
     for request in documents.list_withdrawals(delivery):
         # The request is moot already if the peer reported first that it has withheld the change.
         is_withheld = (
             request.outcome is ChangeOutcome.MOOT and request.asked_at >= delivery.routed_at
         )
         if is_withheld or request.outcome is ChangeOutcome.PENDING:
-            documents.put_request(replace(request, outcome=ChangeOutcome.STOPPED))
+            documents.put_request(replace(request, outcome=outcome))
 
 
 def follow_peer_redirection(
@@ -180,7 +202,8 @@ def apply_peer_outcome(
     # If it has ended here meanwhile (given up or expired), both final states stay recorded.
     with suppress(DeliveryEndedError, TransitionRefusedError):
         if event is DeliveryEvent.RECALL:
-            recall_forwarded_delivery(documents, delivery, now)
+            is_unknown = reason == UNKNOWN_RECEPTION_CAUSE
+            recall_forwarded_delivery(documents, delivery, now, is_unknown=is_unknown)
         else:
             apply_peer_event(documents, delivery, event, now, body=body, reason=reason, why=why)
 

@@ -167,7 +167,8 @@ class _DocumentCheck:
         if delivery.carried_by and documents.get_carrier(delivery).carried_by:
             yield DeliveryInvariant.REST, delivery
         is_stopped = any(
-            r.outcome is ChangeOutcome.STOPPED and r.cancelled_at is None for r in withdrawals
+            r.outcome in {ChangeOutcome.STOPPED, ChangeOutcome.UNKNOWN} and r.cancelled_at is None
+            for r in withdrawals
         )
         if is_stopped and delivery.state in UNDELIVERED_STATES | _HANDED_OVER_STATES:
             yield DeliveryInvariant.RECALL_STOPS, delivery

@@ -49,4 +49,5 @@ REQUEST_OUTCOME_LABELS: Final[Mapping[ChangeOutcome, BilingualLabel]] = {
     ChangeOutcome.AGREED: BilingualLabel(en="agreed (15)", vi="đã đồng ý (15)"),
     ChangeOutcome.REFUSED: BilingualLabel(en="declined (16)", vi="không đồng ý (16)"),
     ChangeOutcome.MOOT: BilingualLabel(en="no answer needed", vi="không cần trả lời"),
+    ChangeOutcome.UNKNOWN: BilingualLabel(en="outcome unknown", vi="không rõ kết quả"),
 }

@@ -33,6 +33,7 @@ from axis.delivery.reconciliation import (
 from axis.delivery.states import DeliveryState
 from axis.delivery.status_rules import ChangeKind
 from axis.delivery.submission import PackageSubmission
+from axis.delivery.transitions import TIMESTAMP_STEP
 from axis.delivery.values import Delivery, Package
 from axis.delivery.versions import list_current_packages
 
@@ -59,6 +60,24 @@ def find_stub(
             if is_overtaken or is_updated or is_awaited:
                 return stub
     return None
+
+
+def place_repair(
+    documents: DocumentSet, new: Document, package: Package, submission: PackageSubmission
+) -> Package:
+    """Return a repaired original, dated before the changes that have overtaken its repair.
+
+    Otherwise it would count as a corrected document, to which an earlier recall does not apply.
+    """
+    if (period := documents.lost_period) is None:
+        return package
+    documents.lost_period = replace(period, repairs={*period.repairs, package.id})
+    stub = find_stub(documents, new, replace(package, received_at=period.since), submission)
+    if stub is None or documents.find_same_document(new) or not is_real_document_number(new.sign):
+        return package
+    times = (documents.packages[key].received_at for key in (*stub.package_ids, *stub.change_ids))
+    earlier = [at - TIMESTAMP_STEP for at in times if at >= period.since]
+    return replace(package, received_at=min([package.received_at, *earlier]))
 
 
 def list_awaiting_routes(

@@ -228,6 +228,7 @@ def _follow_moves(documents: DocumentSet) -> None:
         if office_id is None or request.outcome not in {
             ChangeOutcome.PENDING,
             ChangeOutcome.STOPPED,
+            ChangeOutcome.UNKNOWN,
         }:
             continue
         if not _stays_asked(documents, request):

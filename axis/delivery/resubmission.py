@@ -33,7 +33,7 @@ from axis.delivery.originals import add_current_updates, build_pending_route, li
 from axis.delivery.reconciliation import build_route_to_holder, ensure_delivery, reopen_delivery
 from axis.delivery.references import list_request_targets
 from axis.delivery.states import ENDED_STATES, DeliveryState
-from axis.delivery.status_rules import ChangeOutcome, ChangeRequestRecord
+from axis.delivery.status_rules import UNANSWERED_OUTCOMES, ChangeOutcome, ChangeRequestRecord
 from axis.delivery.transitions import TIMESTAMP_STEP
 from axis.delivery.values import Delivery, Package
 from axis.delivery.versions import VersionChain, index_version_chains, list_current_packages
@@ -45,7 +45,12 @@ MAX_CLOCK_SKEW: Final = timedelta(minutes=1)
 REFUSED_AGAIN_REASON: Final = "resubmission-refused"
 
 _CANCELLING_DECISIONS: Final = {DecisionKind.ADD, DecisionKind.RESEND}
-_SETTLED_OUTCOMES: Final = {ChangeOutcome.STOPPED, ChangeOutcome.AGREED, ChangeOutcome.MOOT}
+_SETTLED_OUTCOMES: Final = {
+    ChangeOutcome.STOPPED,
+    ChangeOutcome.UNKNOWN,
+    ChangeOutcome.AGREED,
+    ChangeOutcome.MOOT,
+}
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -319,7 +324,7 @@ def _renew_withdrawals(documents: DocumentSet, resent: Resubmission, now: dateti
             now=now,
             office_id=request.office_id,
         )
-        if repeated.outcome is ChangeOutcome.PENDING:
+        if repeated.outcome in UNANSWERED_OUTCOMES:
             _deliver_request(documents, change, repeated, target, now)
 
 

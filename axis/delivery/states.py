@@ -164,6 +164,9 @@ FINAL_STATES: Final = frozenset(
 #: Final states in which the bytes are no longer handed out.
 ENDED_STATES: Final = FINAL_STATES - {DeliveryState.CONFIRMED}
 
+#: Final states in which the axis has given up without a word from the recipient's system.
+ABANDONED_STATES: Final = frozenset({DeliveryState.EXPIRED, DeliveryState.UNDELIVERABLE})
+
 
 def get_next_state(state: DeliveryState, event: DeliveryEvent) -> DeliveryState:
     """Return the state that a delivery enters after the given event.

@@ -115,6 +115,11 @@ class ChangeOutcome(StrEnum):
     AGREED = "agreed"  #: 15
     REFUSED = "refused"  #: 16
     MOOT = "moot"  #: the delivery had already ended for another reason
+    UNKNOWN = "unknown"  #: a restore may have lost the receiver's fetch; it can still answer
+
+
+#: The outcomes that an answer settles.
+UNANSWERED_OUTCOMES: Final = frozenset({ChangeOutcome.PENDING, ChangeOutcome.UNKNOWN})
 
 
 class ChangeKind(StrEnum):
@@ -141,6 +146,7 @@ ANSWER_RULES: Final[Mapping[ChangeOutcome | None, Mapping[str, StatusRuleResult]
     ChangeOutcome.AGREED: {"15": _REPEAT, "16": "status.answered-before"},
     ChangeOutcome.REFUSED: {"15": "status.answered-before", "16": _REPEAT},
     ChangeOutcome.MOOT: {"15": _REPEAT, "16": _REPEAT},
+    ChangeOutcome.UNKNOWN: {"15": _ADVANCE, "16": _ADVANCE},
 }
 
 #: States in which a receiver cannot have the document, unless it has already reported a status.
@@ -232,7 +238,7 @@ def evaluate_change_answer(
         AxisError: ``status.no-request``: there is no request to answer.
         AxisError: ``status.answered-before``: the receiver already gave the opposite answer.
     """
-    pending = [request for request in requests if request.outcome is ChangeOutcome.PENDING]
+    pending = [request for request in requests if request.outcome in UNANSWERED_OUTCOMES]
     same = ChangeOutcome.AGREED if comes == "15" else ChangeOutcome.REFUSED
     known = [
         request

@@ -16,7 +16,7 @@ from typing import Final
 from uuid import UUID
 
 from axis.delivery.answers import apply_answer, match_answer
-from axis.delivery.causes import VXP_LINK_DOOR
+from axis.delivery.causes import UNKNOWN_RECEPTION_CAUSE, VXP_LINK_DOOR
 from axis.delivery.change_requests import RequestedChange, request_change, route_requests
 from axis.delivery.decisions import record_decision
 from axis.delivery.document import (
@@ -146,7 +146,7 @@ def route_status(
     """Return a status's submission with routes to all offices that it asks for a document."""
     if match is None or not match.recalled:
         return submission
-    routes = route_requests(submission, _list_take_backs(documents, match)).routes
+    routes = route_requests(submission, _list_take_backs(documents, match), documents).routes
     return replace(submission, admission=replace(submission.admission, routes=routes))
 
 
@@ -174,7 +174,9 @@ def apply_status(
     if match.request is not None and advances:
         apply_answer(documents, match.request, package, submission.senders, now)
     take_backs = _list_take_backs(documents, match)
-    answering = route_requests(submission, take_backs).answering_offices if take_backs else {}
+    answering = (
+        route_requests(submission, take_backs, documents).answering_offices if take_backs else {}
+    )
     for recalled in match.recalled if match.is_whole else ():
         record_decision(documents, recalled, DecisionKind.RECALL, package)
     for kind, target in take_backs:
@@ -207,6 +209,10 @@ def build_status_entry(status: Package, about: Delivery, now: datetime) -> Ledge
         document=status.document_id,
         weak=status.weak if status.door == VXP_LINK_DOOR else None,
     )
+
+
+def _may_be_fetched(delivery: Delivery) -> bool:
+    return delivery.fetched_at is not None or delivery.held_reason == UNKNOWN_RECEPTION_CAUSE
 
 
 def _list_take_backs(documents: DocumentSet, match: StatusMatch) -> list[RequestedChange]:
@@ -252,7 +258,7 @@ class _StatusMatcher:
         A recall or update may have the DocumentId and number of its document.
         """
         packages, number = self.documents.packages, self.status.response_for.code
-        own = [d for d in own if d.fetched_at or d.state not in NOT_HANDED_OVER_STATES] or own
+        own = [d for d in own if _may_be_fetched(d) or d.state not in NOT_HANDED_OVER_STATES] or own
         own = [d for d in own if packages[d.package_id].sign == number] or own
         if self.status.status_code is not StatusCode.ARRIVED:
             own = [d for d in own if not is_recall(packages[d.package_id])] or own
@@ -260,6 +266,7 @@ class _StatusMatcher:
             own,
             key=lambda d: (
                 d.fetched_at is not None,
+                d.held_reason != UNKNOWN_RECEPTION_CAUSE,
                 not is_recall(packages[d.package_id]),
                 not is_change(packages[d.package_id]),
             ),
@@ -330,7 +337,7 @@ class _StatusMatcher:
                 delivery.status_code,
                 comes=self.status.status_code.value,
                 state=delivery.state,
-                fetched=delivery.fetched_at is not None,
+                fetched=_may_be_fetched(delivery),
                 document_id=self.status.response_for.name,
                 reporter=self.status.sender.organ_id,
                 is_national=self._may_lack_statuses(delivery),

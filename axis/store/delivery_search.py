@@ -17,7 +17,11 @@ from axis.delivery.document_set import DocumentSet
 from axis.delivery.lanes import PriorityLane
 from axis.delivery.selection import Selection
 from axis.delivery.states import DeliveryState
-from axis.delivery.status_rules import STOPPING_CHANGE_KINDS, ChangeKind, ChangeOutcome
+from axis.delivery.status_rules import (
+    STOPPING_CHANGE_KINDS,
+    UNANSWERED_OUTCOMES,
+    ChangeKind,
+)
 from axis.delivery.values import Delivery
 from axis.delivery.versions import index_version_chains
 from axis.store.bulk import is_postgresql
@@ -212,7 +216,7 @@ def select_unanswered_requests(
         .add_columns(rank.label("rank"))
         .join_from(CHANGE_REQUEST, first.id.table, first.id == request.delivery_id)
         .join(DELIVERY, c.id == sa.func.coalesce(current, first.id))
-        .where(request.outcome == ChangeOutcome.PENDING.value, *conditions)
+        .where(request.outcome.in_(sorted(map(str, UNANSWERED_OUTCOMES))), *conditions)
         .subquery()
     )
     query = (

@@ -1,4 +1,4 @@
-"""Store contradicting checkpoints, and the list of what is missing after a restore."""
+"""Store contradicting checkpoints, gaps, and the list of what is missing after a restore."""
 
 from __future__ import annotations
 
@@ -10,8 +10,19 @@ from uuid import UUID
 
 import sqlalchemy as sa
 
+from axis.delivery.causes import UNKNOWN_RECEPTION_CAUSE
+from axis.delivery.restores import REPAIR_FACT, REPAIR_PERIOD, LostPeriod
+from axis.delivery.states import DeliveryState
+from axis.delivery.status_rules import ChangeOutcome
+from axis.delivery.values import Package
+from axis.ledger.entry import StoredLedgerEntry, parse_leaf
+from axis.ledger.gap import GapStatement, read_gap
+from axis.ledger.logs import get_segment
 from axis.store.bulk import build_upsert, upsert_rows
-from axis.store.tables.delivery import PACKAGE
+from axis.store.ledger import find_entry_by_index, list_logs
+from axis.store.ledger_pages import list_entries_about
+from axis.store.tables.delivery import DELIVERY, PACKAGE
+from axis.store.tables.delivery_tracking import CHANGE_REQUEST
 from axis.store.tables.ledger import LEDGER_CHECKPOINT
 from axis.store.tables.peers import PEER_SEND
 from axis.store.tables.recovery import LEDGER_CONTRADICTION, LEDGER_HOLDER, RECOVERY_ITEM
@@ -109,6 +120,46 @@ def select_items(
     return [RecoveryItem(*row) for row in connection.execute(query)]
 
 
+def select_gaps(connection: sa.Connection) -> list[tuple[GapStatement, StoredLedgerEntry]]:
+    """Return each gap with its entry, oldest first."""
+    gaps = []
+    for log in filter(get_segment, list_logs(connection)):
+        entry = find_entry_by_index(connection, log, 0)
+        if entry is not None and (gap := read_gap(parse_leaf(entry.leaf), log)):
+            gaps.append((gap, entry))
+    return gaps
+
+
+def find_lost_period(connection: sa.Connection, packages: Collection[Package]) -> LostPeriod | None:
+    """Return the period of the latest gap, if any, with what is known about some packages.
+
+    Earlier gaps add nothing, because the latest one casts doubt on every package before it.
+    """
+    if not (gaps := select_gaps(connection)):
+        return None
+    gap = gaps[-1][0]
+    later, limit = [p for p in packages if p.received_at > gap.until], gap.until + REPAIR_PERIOD
+    times = _select_repair_times(connection, gap.log, {package.system_id for package in packages})
+    entries = list_entries_about(connection, [(p.id, None) for p in later]) if later else ()
+    return LostPeriod(
+        since=gap.since,
+        until=gap.until,
+        repair_ends={system_id: min(at or limit, limit) for system_id, at in times.items()},
+        repairs={e.package_id for e in entries if REPAIR_FACT in (parse_leaf(e.leaf).facts or ())},
+    )
+
+
+def _select_repair_times(
+    connection: sa.Connection, log: int, system_ids: Collection[str]
+) -> dict[str, datetime | None]:
+    """Return when the item of each system or link for a gap was closed, or None if it is open."""
+    c = RECOVERY_ITEM.c
+    query = sa.select(c.system_id, c.closed_at).where(
+        c.log == log, c.system_id.in_(system_ids), c.kind != ItemKind.DOCUMENT.value
+    )
+    return {row.system_id: row.closed_at for row in connection.execute(query)}
+
+
 def select_stored_packages(
     connection: sa.Connection,
     *,
@@ -131,3 +182,15 @@ def mark_possible_duplicates(connection: sa.Connection, since: datetime) -> None
     c = PEER_SEND.c
     is_counted = (c.started_at >= since) & (c.duplicates == 0) & ~c.is_refused
     connection.execute(sa.update(PEER_SEND).where(is_counted).values(duplicates=1))
+
+
+def mark_stops_unknown(connection: sa.Connection, since: datetime) -> None:
+    """Record that the offices may have the packages that withdrawals have stopped since a time."""
+    c, d = CHANGE_REQUEST.c, DELIVERY.c
+    is_stop = (c.outcome == ChangeOutcome.STOPPED.value) & (c.asked_at >= since)
+    stopped = sa.update(DELIVERY).where(
+        d.id.in_(sa.select(c.delivery_id).where(is_stop)), d.state == DeliveryState.RECALLED.value
+    )
+    connection.execute(stopped.values(held_reason=UNKNOWN_RECEPTION_CAUSE))
+    requests = sa.update(CHANGE_REQUEST).where(is_stop)
+    connection.execute(requests.values(outcome=ChangeOutcome.UNKNOWN.value))

@@ -44,6 +44,9 @@ STATE_LABELS: Final = {
         vi="Đã thu hồi trước khi đến", en="Recalled before delivery", style="confirmed"
     ),
     "pending": StateLabel(vi="Chờ nơi nhận trả lời", en="Awaiting an answer", style="held"),
+    "unknown": StateLabel(
+        vi="Không rõ đã đến hay chưa", en="Unknown whether delivered", style="held"
+    ),
     "moot": StateLabel(vi="Không cần trả lời", en="No answer needed", style="ended"),
     "paper": StateLabel(vi="Gửi bản giấy", en="Sent on paper", style="confirmed"),
     "cancelled": StateLabel(vi="Đã hủy do nhập nhầm", en="Entered by mistake", style="ended"),

@@ -18,7 +18,7 @@ from adapters.agent.arrivals import (
 from adapters.agent.register import DocumentRegister, RegisterEntry, ReportedStatus
 from adapters.agent.spool import AgentSpool, SendJob
 from axis.bilingual import BilingualText
-from axis.delivery.causes import LINK_CAUSES
+from axis.delivery.causes import OUTCOME_CAUSES, UNKNOWN_RECEPTION_CAUSE
 from axis.delivery.document_state import ReceptionState
 from axis.delivery.doubts import DELIVERY_DOUBTS
 from axis.delivery.states import DeliveryState
@@ -41,16 +41,25 @@ _STATE_BY_RECEPTION: Final[Mapping[str, str]] = {
     ReceptionState.FAILED: "failed",
     ReceptionState.RETURNED: "02",
     ReceptionState.RECALLED: "recalled",
+    ReceptionState.UNKNOWN: "unknown",
 }
 _STATE_BY_OUTCOME: Final[Mapping[str, str]] = {
     ChangeOutcome.AGREED: "15",
     ChangeOutcome.REFUSED: "16",
 }
 #: States that are listed before all others.
-_PROBLEM_STATES: Final = ("failed", "02", "16", "blocked", "pending")
+_PROBLEM_STATES: Final = ("failed", "02", "16", "blocked", "pending", "unknown")
 _STATE_AFTER_CHANGE: Final = {"recall": "recalled", "replace": "replaced"}
 #: The states of an outgoing recall in which a recipient has yet to answer it.
-_UNANSWERED_STATES: Final = {"queued", "accepted", "moving", "blocked", "delivered", "pending"}
+_UNANSWERED_STATES: Final = {
+    "queued",
+    "accepted",
+    "moving",
+    "blocked",
+    "delivered",
+    "pending",
+    "unknown",
+}
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -164,7 +173,7 @@ def _list_reported_states(spool: AgentSpool, entry: RegisterEntry, job: SendJob)
 
 def _name_reception(recipient: Mapping[str, Any]) -> str:
     if recipient["reception"] != ReceptionState.RECEIVED:
-        return _STATE_BY_RECEPTION[recipient["reception"]]
+        return _STATE_BY_RECEPTION.get(recipient["reception"], "unknown")
     for request in recipient["requests"]:
         is_agreed = request["outcome"] == ChangeOutcome.AGREED and not request["withdrawn"]
         if request["kind"] == ChangeKind.REPLACE and is_agreed:
@@ -182,11 +191,12 @@ def _describe_delivery(delivery: Mapping[str, Any]) -> RecipientProgress:
     confirmed_at = delivery.get("confirmed_at")
     state = _STATE_BY_DELIVERY.get(delivery["state"], "moving")
     cause = delivery.get("reason") or ""
+    state = "unknown" if cause == UNKNOWN_RECEPTION_CAUSE else state
     return RecipientProgress(
         code=delivery["address"],
         state=state,
         comment=delivery.get("why") or "",
-        cause=cause if state in _PROBLEM_STATES or cause in LINK_CAUSES else "",
+        cause=cause if state in _PROBLEM_STATES or cause in OUTCOME_CAUSES else "",
         at=datetime.fromisoformat(confirmed_at) if confirmed_at else None,
     )
 

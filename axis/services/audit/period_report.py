@@ -21,7 +21,6 @@ from axis.services.audit.report import (
     build_audit_document,
 )
 from axis.services.ledger.checkpoints import resolve_period_log
-from axis.services.ledger.gaps import select_gaps
 from axis.services.reports.locations import OfficeSnapshot, get_office_snapshot, make_lineage_lookup
 from axis.services.reports.presentation import complete_letterhead
 from axis.services.reports.scope import limit_report_scope, resolve_report_scope
@@ -35,6 +34,7 @@ from axis.store.checkpoints import (
 )
 from axis.store.directory import load_directory
 from axis.store.engine import transaction
+from axis.store.recovery import select_gaps
 from axis.store.tasks import TaskFilter
 
 

@@ -22,6 +22,7 @@ from axis.services.documents.migration import adopt_packages
 from axis.store.delivery_changes import save_changes
 from axis.store.documents import LoadDepth, LoadScope, load_document_set, load_history
 from axis.store.peers import select_vxp_link_ids
+from axis.store.recovery import find_lost_period
 
 WHOLE_DOCUMENTS: Final = LoadScope()
 
@@ -45,7 +46,15 @@ def load_documents(
         adopt_packages(connection, [package.id for package in orphans])
         documents = DocumentSet(sealer)
         load_document_set(connection, documents, ids, scope)
+    if documents.has_history:
+        documents.lost_period = find_lost_period(connection, documents.packages.values())
     return documents
+
+
+def load_event_history(connection: sa.Connection, documents: DocumentSet) -> None:
+    """Add what withdrawals and the planner need to documents that were loaded without it."""
+    load_history(connection, documents)
+    documents.lost_period = find_lost_period(connection, documents.packages.values())
 
 
 def load_documents_for_offices(
@@ -84,7 +93,7 @@ def save_link_event(
     ``screened`` are deliveries that the link has released, and that must not return to quarantine.
     """
     if not documents.has_history and is_planning_needed(documents):
-        load_history(connection, documents)
+        load_event_history(connection, documents)
     documents.screened.update(screened)
     plan_deliveries(documents, now)
     save_event(connection, documents)

@@ -15,12 +15,13 @@ from axis.ledger.checkpoint import Checkpoint, verify_checkpoint
 from axis.ledger.gap import GapStatement
 from axis.ledger.note import VerifierKey
 from axis.ledger.tiles import LedgerTile, iter_new_tiles
-from axis.services.ledger.gaps import list_gaps, select_gaps
+from axis.services.ledger.gaps import list_gaps
 from axis.services.ledger.receipts import ReceiptSource
 from axis.services.ledger.tilefolder import TileFolder
 from axis.services.ledger.tilesource import TileSource, ZipTileSource
 from axis.settings import Settings
 from axis.store.engine import open_read_connection
+from axis.store.recovery import select_gaps
 
 _BATCH_SIZE = 64
 

@@ -2,14 +2,14 @@
 
 from __future__ import annotations
 
-from datetime import datetime, timedelta
-from typing import Final
+from datetime import datetime
 from uuid import UUID
 
 import sqlalchemy as sa
 
+from axis.delivery.restores import REPAIR_PERIOD as REPAIR_PERIOD  # noqa: PLC0414
 from axis.ledger.checkpoint import Checkpoint
-from axis.ledger.entry import LedgerLeaf, StoredLedgerEntry, parse_leaf
+from axis.ledger.entry import LedgerLeaf, parse_leaf
 from axis.ledger.gap import GapStatement, read_gap
 from axis.ledger.logs import get_segment, parse_log_number
 from axis.ledger.merkle import build_inclusion_proof, hash_leaf, verify_inclusion
@@ -17,21 +17,9 @@ from axis.ledger.tiles import TILE_WIDTH, LedgerTile, TileNodes, parse_bundle
 from axis.services.ledger.rollback import find_first_open_log, find_stop, list_open_contradictions
 from axis.services.ledger.tilesource import TileSource
 from axis.store.engine import open_read_connection
-from axis.store.ledger import find_entry_by_index, list_logs
+from axis.store.ledger import list_logs
 from axis.store.packages import find_package
-
-#: For this long after a gap, an accepted package may be a resubmission from its period.
-REPAIR_PERIOD: Final = timedelta(days=30)
-
-
-def select_gaps(connection: sa.Connection) -> list[tuple[GapStatement, StoredLedgerEntry]]:
-    """Return each gap with its entry, oldest first."""
-    gaps = []
-    for log in filter(get_segment, list_logs(connection)):
-        entry = find_entry_by_index(connection, log, 0)
-        if entry is not None and (gap := read_gap(parse_leaf(entry.leaf), log)):
-            gaps.append((gap, entry))
-    return gaps
+from axis.store.recovery import select_gaps
 
 
 def list_gaps(engine: sa.Engine) -> list[GapStatement]:

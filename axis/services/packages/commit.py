@@ -17,9 +17,9 @@ from uuid import UUID
 import sqlalchemy as sa
 from sqlalchemy.exc import IntegrityError
 
-from axis.broker.notices import DeliveryNotice, VerdictResult
+from axis.broker.notices import DeliveryNotice, IntakeNotice, VerdictResult
 from axis.delivery.admission.admit import EDXML_TYPES
-from axis.delivery.causes import VXP_LINK_DOOR
+from axis.delivery.causes import VXP_DOOR, VXP_LINK_DOOR
 from axis.delivery.change_targets import list_referenced_documents
 from axis.delivery.document_set import DocumentSet
 from axis.delivery.events import PackageResubmissions, process_event
@@ -257,7 +257,7 @@ class _BatchProgress:
                 received_at=item.notice.received_at,
                 forwarded_to=item.notice.forwarded_to,
                 routed_at=item.notice.routed_at,
-                is_repair=item.notice.is_repair,
+                is_repair=_is_repair(documents, item.notice),
             )
             for item in resent
         ]
@@ -492,6 +492,13 @@ def _build_plain_records(
         return build_refused_records(validated, validated.refusal, sealer, now=now)
     assert validated.admission is not None  # noqa: S101  a package is refused or admitted
     return build_accepted_records(validated, validated.admission, sealer, now=now)
+
+
+def _is_repair(documents: DocumentSet, notice: IntakeNotice) -> bool:
+    """Return whether a submission is marked as a repair, or may be one that VXP cannot mark."""
+    if notice.door == VXP_DOOR and documents.lost_period is not None:
+        return documents.lost_period.is_repairing(notice.system_id, notice.received_at)
+    return notice.is_repair
 
 
 def _is_change(validated: ValidatedPackage) -> bool:

@@ -4,13 +4,14 @@ from __future__ import annotations
 
 from collections import Counter
 from collections.abc import Sequence
+from dataclasses import replace
 from datetime import datetime
 
 import sqlalchemy as sa
 
 from axis.delivery.document_set import DocumentSet
 from axis.delivery.events import PackageArrival, process_events
-from axis.delivery.originals import find_stub
+from axis.delivery.originals import find_stub, place_repair
 from axis.ledger.entry import EntrySealer
 from axis.services.documents.events import load_documents
 from axis.services.documents.migration import adopt_packages
@@ -44,6 +45,9 @@ def prepare_originals(
     has_stubs = any(document.fingerprint is None for document in known)
     documents = load_documents(connection, sealer, [document.id for document in known])
 
+    if has_stubs:
+        batch = [(item, _place_if_repair(documents, item, records)) for item, records in batch]
+
     def needs_rules(validated: ValidatedPackage, records: PackageRecords) -> bool:
         if (document := records.document) is None:
             return False
@@ -64,6 +68,15 @@ def prepare_originals(
             validated, result, sealer, records.package.decided_at
         )
     return prepared, documents
+
+
+def _place_if_repair(
+    documents: DocumentSet, validated: ValidatedPackage, records: PackageRecords
+) -> PackageRecords:
+    if records.document is None or not (submission := validated.to_submission()).is_repair:
+        return records
+    package = place_repair(documents, records.document, records.package, submission)
+    return replace(records, package=package)
 
 
 def _build_arrival(

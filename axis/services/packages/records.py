@@ -22,6 +22,7 @@ from axis.delivery.events import PackageArrival
 from axis.delivery.ids import derive_delivery_id
 from axis.delivery.lanes import PriorityLane
 from axis.delivery.replies import list_answered_names
+from axis.delivery.restores import REPAIR_FACT
 from axis.delivery.states import DeliveryState
 from axis.delivery.statuses import build_status_entry
 from axis.delivery.values import Delivery, Package
@@ -166,7 +167,7 @@ def _build_acceptance_facts(
     """Return the public fields for the ledger entry that records a package's acceptance.
 
     They name the revocation lists that were used, the ledger entry of the sending peer, and a
-    tolerated problem with the signature.
+    tolerated problem with the signature. They also mark a repair.
     """
     facts: dict[str, str | int] = {}
     if admission.lists:
@@ -178,6 +179,8 @@ def _build_acceptance_facts(
             facts |= {"relayed": DOC_ID_PREFIX + doc_id, "converted": source}
     if admission.signature_problem:
         facts["signature"] = admission.signature_problem
+    if validated.notice.is_repair:
+        facts[REPAIR_FACT] = 1
     return facts or None
 
 

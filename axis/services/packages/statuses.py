@@ -26,11 +26,11 @@ from axis.envelope.types.registry import TypeRegistry
 from axis.envelope.values import StatusEnvelope
 from axis.errors import AxisError
 from axis.ledger.entry import EntrySealer
-from axis.services.documents.events import load_documents
+from axis.services.documents.events import load_documents, load_event_history
 from axis.services.packages.records import build_arrival, build_arrival_records
 from axis.services.packages.validation import ValidatedPackage
 from axis.store.document_references import find_known_documents, find_named_packages
-from axis.store.documents import LoadDepth, LoadScope, load_history
+from axis.store.documents import LoadDepth, LoadScope
 from axis.store.recording import PackageRecords
 
 
@@ -109,7 +109,7 @@ def _load_reported_documents(
         )
         for request in documents.iter_requests()
     ):
-        load_history(connection, documents)
+        load_event_history(connection, documents)
     return documents
 
 

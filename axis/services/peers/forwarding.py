@@ -26,6 +26,7 @@ from axis.delivery.errors import DeliveryEndedError, DeliveryUnknownError, Trans
 from axis.delivery.forwarding import (
     PeerDeliveryReport,
     apply_peer_outcome,
+    compute_routing_time,
     fetch_for_peer,
     follow_peer_redirection,
     is_being_withdrawn,
@@ -74,6 +75,7 @@ from axis.store.peers import (
     save_peer_refusal,
     select_vxp_link_ids,
 )
+from axis.store.recovery import find_lost_period
 
 log = logging.getLogger(__name__)
 
@@ -210,9 +212,10 @@ def begin_forwarding(
         )
         acceptance = sealer.entry_id(LedgerEvent.SUBMISSION_ACCEPTANCE, bundle.package_id)
         logged = find_entry_by_id(connection, acceptance)
+        documents.lost_period = find_lost_period(connection, documents.packages.values())
         headers = PeerHeaders(
             forwarded_to=tuple(delivery.address for delivery in fetched),
-            routed_at=max(delivery.routed_at for delivery in fetched),
+            routed_at=compute_routing_time(documents, fetched),
             reports_for=_find_reported_address(connection, documents.packages[bundle.package_id]),
         )
     return OutgoingPeerPackage(

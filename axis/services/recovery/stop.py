@@ -51,6 +51,7 @@ from axis.store.recovery import (
     find_position_before,
     insert_items,
     mark_possible_duplicates,
+    mark_stops_unknown,
 )
 
 #: The maximum number of contradicting checkpoints that a statement names. All stay in the database.
@@ -152,8 +153,10 @@ def resume_service(engine: sa.Engine, settings: Settings, gap: GapStatement, *, 
                 if system.state is not SystemState.CLOSED
             ],
         )
-        # An axis that ran on before the loss was noticed may have repeated forgotten uploads.
+        # An axis that ran on before the loss was noticed may have repeated forgotten uploads,
+        # and stopped deliveries whose fetches it had forgotten.
         mark_possible_duplicates(connection, gap.since)
+        mark_stops_unknown(connection, gap.since)
 
 
 def _record_lost_key_changes(

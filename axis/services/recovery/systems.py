@@ -12,7 +12,6 @@ import sqlalchemy as sa
 from axis.errors import AxisError
 from axis.ledger.gap import GapStatement
 from axis.ledger.logs import parse_log_number
-from axis.services.ledger.gaps import select_gaps
 from axis.services.ledger.receipts import ReceiptSource
 from axis.services.ledger.rollback import find_stop, record_contradiction, record_objection
 from axis.services.recovery.items import find_missing_digests, make_item
@@ -25,6 +24,7 @@ from axis.store.recovery import (
     save_held_checkpoint,
     save_item,
     select_contradictions,
+    select_gaps,
     select_items,
 )
 

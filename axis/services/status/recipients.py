@@ -22,7 +22,7 @@ from axis.delivery.document_state import (
 )
 from axis.delivery.reach import SystemReachability
 from axis.delivery.states import FINAL_STATES, DeliveryState
-from axis.delivery.status_rules import STOPPING_CHANGE_KINDS, ChangeOutcome
+from axis.delivery.status_rules import STOPPING_CHANGE_KINDS, UNANSWERED_OUTCOMES
 from axis.delivery.values import Delivery, Package
 from axis.directory.snapshot import Directory
 from axis.errors import Lang
@@ -138,7 +138,7 @@ class RecipientReporter:
         if delivery is not None and is_pending:
             due_at = self._deadlines.compute_deadline(delivery.lane, delivery.routed_at)
         is_asked = any(
-            request.kind in STOPPING_CHANGE_KINDS and request.outcome is ChangeOutcome.PENDING
+            request.kind in STOPPING_CHANGE_KINDS and request.outcome in UNANSWERED_OUTCOMES
             for request in recipient.requests
         )
         text = describe_recipient(recipient, state, self.lang)

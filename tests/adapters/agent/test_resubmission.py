@@ -12,6 +12,7 @@ from contextlib import ExitStack, suppress
 from datetime import UTC, datetime
 from pathlib import Path
 
+import httpx
 import pytest
 
 from adapters.agent.spool import AgentSpool
@@ -74,6 +75,13 @@ def list_accepted(world: RestorableAxis, system: str) -> list[str]:
 def list_states(world: RestorableAxis, system: str) -> set[str]:
     with world.client(system) as client:
         return {state for each in client.sent() for state in each.recipient_states}
+
+
+def read_outgoing(office: Office) -> list[list[str]]:
+    """Return the states that the mailbox shows for each sent package."""
+    track(office)
+    with office.agent.open_spool() as spool:
+        return [list(load_outgoing_progress(spool, e).counts) for e in list_entries(office, "out")]
 
 
 def read_proofs(folder: Path) -> dict[Path, bytes]:
@@ -214,9 +222,7 @@ def test_a_package_that_cannot_be_resubmitted_is_reported_to_the_clerk_and_the_o
     for number in 1, 2:
         assert "agent.package-lost" in text_of(sender, f"sent/* {number}/ket-qua.txt")
         assert "agent.package-lost" in text_of(sender, f"rejected/* {number} - */ly-do.txt")
-    with sender.agent.open_spool() as spool:
-        shown = [load_outgoing_progress(spool, e).counts for e in list_entries(sender, "out")]
-    assert [list(counts) for counts in shown] == [["failed"]] * 2 + [["moving"]] * 2
+    assert read_outgoing(sender) == [["failed"]] * 2 + [["moving"]] * 2
 
 
 @pytest.mark.parametrize("order", ["axis first", "mailbox first", "backup after the gap"])
@@ -307,7 +313,8 @@ def test_lost_content_does_not_bring_a_recalled_letter_back(
         assert not client.recovery().missing
 
 
-@pytest.mark.parametrize("is_letter_kept", [pytest.param(False, marks=pytest.mark.slow), True])
+@pytest.mark.slow
+@pytest.mark.parametrize("is_letter_kept", [False, True])
 def test_a_lost_resend_is_repeated_or_reported(
     world: RestorableAxis, sender: Office, is_letter_kept: bool
 ) -> None:
@@ -402,13 +409,21 @@ def test_a_recall_does_not_overtake_its_letter(
     world.resume()
     send_all(sender)
     assert list_accepted(world, "vpcp") == [job.sha256 for job in reversed(jobs(sender))]
+    assert read_outgoing(sender) == [["unknown"], ["unknown"]]
+    path = f"{world.url}/v1/packages/{jobs(sender)[-1].package_id}"
+    for agent, shown in (
+        ("curl", ("unknown",) * 2),
+        ("axis-client/1.1.0", ("in-transit", "pending")),
+    ):
+        headers = {"Authorization": f"Bearer {world.tokens['vpcp']}", "User-Agent": agent}
+        (recipient,) = httpx.get(path, headers=headers).json()["document"]["recipients"]
+        assert (recipient["reception"], recipient["requests"][0]["outcome"]) == shown
     work([sender, receiver], until=lambda: len(receiver.names("inbox")) == 2)
     assert read_incoming(receiver) == [("new", "03", 1), ("recall", "unread", None)]
-    # The recall has stopped a letter that the recipient had, so its statuses may be refused.
     assert list_states(world, "vpcp") == {"recalled", "confirmed"}
-    send_all(receiver)
-    lost = list_lost_documents(world.axis)
-    assert len(list_accepted(world, "nghean")) + len(lost) == len(jobs(receiver))
+    work([sender, receiver], until=lambda: read_outgoing(sender) == [["03"], ["pending"]])
+    assert list_lost_documents(world.axis) == []
+    assert len(list_accepted(world, "nghean")) == len(jobs(receiver))
 
 
 @pytest.mark.slow

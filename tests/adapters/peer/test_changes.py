@@ -17,10 +17,12 @@ from axis.envelope.values import (
     StatusCode,
 )
 from axis.envelope.writer import encode_package
+from axis.ledger.events import LedgerEvent
 from axis.services.deliveries.actions import apply_operator_action
 from tests.adapters.peer.actions import assign, outcomes, recall, refusals, take
-from tests.adapters.peer.axes import PROVINCE, ask_now, delivery, letter, send
+from tests.adapters.peer.axes import PROVINCE, ask_now, delivery, entries, facts, letter, send
 from tests.support.documents import G22, H14, H41, document, package, status
+from tests.support.restorable_axis import state_gap
 
 G17 = "000.00.00.G17"
 
@@ -210,3 +212,27 @@ def test_office_that_has_moved_to_the_other_axis_finishes_and_returns_earlier_do
     assert len(take(province)) == 1
     report(StatusCode.CHANGE_AGREED)
     assert outcomes(nation, asked) == ["agreed"]
+
+
+@pytest.mark.slow
+def test_restored_axes_pass_on_repairs_and_unknown_outcomes(axes):
+    nation, province = axes
+    for axis in axes:
+        state_gap(axis.installation, since=datetime.now(UTC))
+    with nation.at_work(), province.at_work():
+        original = letter(nation)
+        first = send(nation, original)
+        nation.link()
+        with province.running.client("nghean") as receiver:
+            (forwarded,) = receiver.waiting().items
+        (acceptance,) = entries(province, forwarded, LedgerEvent.SUBMISSION_ACCEPTANCE)
+        assert facts(acceptance)["repair"] == 1
+        second = recall(nation, document(1))
+        nation.link()
+        assert original not in take(province)
+        assert open_at_province(nation) == 0
+        assert outcomes(nation, second) == ["unknown"]
+        assert delivery(nation, first).held_reason == "reception-unknown"
+        send(nation, original)
+        nation.link()
+        assert take(province) == [original]

@@ -15,6 +15,7 @@ import sqlalchemy as sa
 
 from axis import VIETNAM_TIMEZONE
 from axis.delivery.document import is_change
+from axis.delivery.restores import REPAIR_PERIOD
 from axis.delivery.values import Package
 from axis.envelope.errors import EnvelopeError
 from axis.errors import AxisError
@@ -50,7 +51,7 @@ from axis.services.audit.evidence.statement import (
     Omission,
 )
 from axis.services.audit.evidence.xades import sign_digests
-from axis.services.ledger.gaps import REPAIR_PERIOD, list_gaps
+from axis.services.ledger.gaps import list_gaps
 from axis.services.ledger.receipts import ReceiptSource
 from axis.services.ledger.signing import get_log_origin, load_current_signer
 from axis.services.ledger.timestamping import request_timestamp

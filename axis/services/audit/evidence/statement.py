@@ -14,7 +14,7 @@ from typing import Final
 import msgspec
 
 from axis.bilingual import BilingualText
-from axis.delivery.causes import LINK_CAUSES
+from axis.delivery.causes import OUTCOME_CAUSES
 from axis.ledger.events import LedgerEvent
 
 _PENDING: Final = BilingualText(en="waiting to be fetched", vi="đang chờ nơi nhận tải về")
@@ -22,7 +22,7 @@ _PENDING: Final = BilingualText(en="waiting to be fetched", vi="đang chờ nơi
 #: The state in which an event leaves a delivery, by its reason or else by the event itself. Other
 #: events do not change the state.
 OUTCOME_TEXTS: Final[Mapping[str, BilingualText]] = {
-    **{code: BilingualText(en=cause.en, vi=cause.vi) for code, cause in LINK_CAUSES.items()},
+    **{code: BilingualText(en=cause.en, vi=cause.vi) for code, cause in OUTCOME_CAUSES.items()},
     LedgerEvent.CONTENT_HANDOVER: BilingualText(en="received", vi="đã nhận"),
     LedgerEvent.CONTENT_FETCH: BilingualText(
         en="fetched but not confirmed", vi="đã tải về, chưa xác nhận"

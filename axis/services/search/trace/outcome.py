@@ -18,7 +18,7 @@ from axis.delivery.document_state import (
 )
 from axis.delivery.doubts import DELIVERY_DOUBTS
 from axis.delivery.labels import BUSINESS_STATUS_LABELS, REQUEST_OUTCOME_LABELS
-from axis.delivery.status_rules import ChangeKind, ChangeOutcome
+from axis.delivery.status_rules import UNANSWERED_OUTCOMES, ChangeKind, ChangeOutcome
 from axis.delivery.values import Package
 from axis.envelope.types.rules import BilingualLabel
 from axis.errors import Lang
@@ -43,6 +43,10 @@ RECEPTION_LABELS: Final[Mapping[ReceptionState, BilingualLabel]] = {
     ReceptionState.FAILED: BilingualLabel(en="not delivered", vi="không chuyển phát được"),
     ReceptionState.RETURNED: BilingualLabel(en="returned the document", vi="đã trả lại văn bản"),
     ReceptionState.RECALLED: BilingualLabel(en="withdrawn", vi="đã thu hồi"),
+    ReceptionState.UNKNOWN: BilingualLabel(
+        en="may have received the document before the axis was restored",
+        vi="có thể đã nhận văn bản trước khi Trục được khôi phục",
+    ),
 }
 
 _REQUEST_LABELS: Final[Mapping[ChangeKind, BilingualLabel]] = {
@@ -65,6 +69,9 @@ _OTHER_VERSION: Final = BilingualLabel(
 _RECEIVED_COUNT: Final = BilingualLabel(
     en="Recipients that now have the document: {} of {}.", vi="{}/{} nơi nhận đang có văn bản."
 )
+_UNKNOWN_COUNT: Final = BilingualLabel(
+    en="{} more may have it.", vi="{} nơi nhận khác có thể đang có văn bản."
+)
 _ANSWER_COUNTS: Final = BilingualLabel(en="Answers: {}.", vi="Kết quả: {}.")
 _RECALL_REQUESTED: Final = BilingualLabel(en="Recall requested: {}", vi="Đề nghị thu hồi: {}")
 _VERSION: Final = BilingualLabel(
@@ -85,7 +92,7 @@ def summarize_withdrawal(state: DocumentState | None, lang: Lang) -> str | None:
     if state is None:
         return None
     is_recall = state.outcome in {DocumentOutcome.RECALLED, DocumentOutcome.PARTLY_RECALLED}
-    if is_recall and {ChangeOutcome.PENDING, ChangeOutcome.REFUSED} & _list_answers(state).keys():
+    if is_recall and {*UNANSWERED_OUTCOMES, ChangeOutcome.REFUSED} & _list_answers(state).keys():
         return _RECALL_REQUESTED.in_language(lang).format(_count_answers(state, lang))
     return describe_withdrawal(state.outcome, lang)
 
@@ -108,6 +115,8 @@ def describe_outcome(state: DocumentState, lang: Lang) -> list[str]:
     ]
     received = receptions.count(ReceptionState.RECEIVED)
     sentences.append(_RECEIVED_COUNT.in_language(lang).format(received, len(receptions)))
+    if unknown := receptions.count(ReceptionState.UNKNOWN):
+        sentences.append(_UNKNOWN_COUNT.in_language(lang).format(unknown))
     if state.outcome not in {DocumentOutcome.RECALLED, DocumentOutcome.REPLACED}:
         if state.version is not state.packages[0]:
             sent = _format_day(state.version)

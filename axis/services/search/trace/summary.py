@@ -7,7 +7,7 @@ from collections.abc import Callable, Iterable, Iterator, Mapping
 from typing import Final
 
 from axis.bilingual import BilingualText
-from axis.delivery.causes import LINK_CAUSES
+from axis.delivery.causes import OUTCOME_CAUSES
 from axis.delivery.labels import DELIVERY_STATE_LABELS
 from axis.delivery.progress import DocumentProgress
 from axis.delivery.states import DeliveryState
@@ -41,8 +41,8 @@ PROGRESS_LABELS: Final[Mapping[DocumentProgress, BilingualText]] = {
 
 
 def name_delivery_state(state: DeliveryState, cause: str | None, lang: Lang) -> str:
-    """Return the name of a delivery's state. Over a VXP link, this is the name of its outcome."""
-    outcome = LINK_CAUSES.get(cause or "")
+    """Return the name of a delivery's state, or the text of a cause that replaces it."""
+    outcome = OUTCOME_CAUSES.get(cause or "")
     return outcome.get_text(lang) if outcome else DELIVERY_STATE_LABELS[state].in_language(lang)
 
 

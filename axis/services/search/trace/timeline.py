@@ -12,7 +12,7 @@ from uuid import UUID
 from axis.bilingual import BilingualText, untranslated
 from axis.delivery.causes import (
     DUPLICATE_CAUSE,
-    LINK_CAUSES,
+    OUTCOME_CAUSES,
     UNWANTED_COPY_CAUSE,
     describe_reason,
 )
@@ -148,7 +148,7 @@ TEXTS_BY_REASON: Final[Mapping[str, BilingualText]] = {
     ),
     **{
         code: BilingualText(en=f"{{to}}: {cause.en}{{note}}", vi=f"{{to}}: {cause.vi}{{note}}")
-        for code, cause in LINK_CAUSES.items()
+        for code, cause in OUTCOME_CAUSES.items()
     },
     **{
         code: BilingualText(en=f"{{to}}: {doubt.en}", vi=f"{{to}}: {doubt.vi}")

@@ -178,7 +178,9 @@ def ask_without_stopping(patch):
 
 
 def forget_the_holders(patch):
-    patch.setattr(changes, "route_requests", lambda s, _: change_requests.route_requests(s, ()))
+    patch.setattr(
+        changes, "route_requests", lambda s, _, d: change_requests.route_requests(s, (), d)
+    )
 
 
 def forget_agreements(patch):
