@@ -129,6 +129,14 @@ def find_certificate_by_prefix(connection: sa.Connection, digest: str) -> Regist
     return found[0]
 
 
+def find_certificate_der(connection: sa.Connection, sha256: bytes) -> bytes | None:
+    """Look up a registered certificate by SHA-256 and return its DER bytes, or None."""
+    der: bytes | None = connection.scalar(
+        sa.select(CERTIFICATE.c.der).where(CERTIFICATE.c.sha256 == sha256)
+    )
+    return der
+
+
 def select_certificate_ders(
     connection: sa.Connection, digests: Sequence[bytes]
 ) -> dict[bytes, bytes]:
