@@ -9,18 +9,13 @@ from itertools import repeat
 
 import sqlalchemy as sa
 
-from axis.broker.connection import open_channel, open_connection
-from axis.broker.publisher import NoticePublisher
-from axis.broker.topology import declare_topology
 from axis.delivery.values import Package
 from axis.errors import AxisError
-from axis.services.packages.backpressure import IntakeBackpressure
-from axis.services.packages.intake import SubmissionTicket, submit_package
-from axis.services.packages.ledger_health import LedgerHealth
+from axis.services.packages.intake import SubmissionTicket
+from axis.services.packages.intake_connection import IntakeConnection
 from axis.services.packages.peer_headers import NO_PEER_HEADERS, PeerHeaders
 from axis.services.packages.waiting import record_pending_packages, wait_for_verdicts
 from axis.settings import Settings
-from axis.store.bodies import open_configured_body_store
 from axis.store.directory import load_directory
 from axis.store.engine import transaction
 
@@ -99,26 +94,10 @@ async def _submit_packages(
     door: str,
     origins: Iterable[tuple[PeerHeaders, str | None]],
 ) -> list[SubmissionTicket]:
-    bodies = open_configured_body_store(settings)
-    async with open_connection(settings.amqp.url, name="axis send") as connection:
-        channel = await open_channel(connection, confirms=True)
-        await declare_topology(channel)
-        publisher = NoticePublisher(channel, window=1, timeout_s=settings.amqp.publish_timeout_s)
-        backpressure = IntakeBackpressure(
-            channel, bodies.root, settings.intake, ledger=LedgerHealth(engine, settings)
-        )
+    async with IntakeConnection(engine, settings, name="axis send") as intake:
         return [
-            await submit_package(
-                chunks,
-                system_id=system_id,
-                door=door,
-                peer=peer,
-                relayed=relayed,
-                now=clock(),
-                bodies=bodies,
-                publisher=publisher,
-                max_bytes=settings.limits.package_bytes,
-                backpressure=backpressure,
+            await intake.submit(
+                chunks, system_id=system_id, door=door, peer=peer, relayed=relayed, now=clock()
             )
             for (system_id, chunks), (peer, relayed) in zip(packages, origins, strict=False)
         ]
