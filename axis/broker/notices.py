@@ -39,6 +39,7 @@ class IntakeNotice(msgspec.Struct, frozen=True, kw_only=True, tag="intake", tag_
     routed_at: datetime | None = None  #: when the peer last routed it to these addresses
     reports_for: str | None = None  #: for a status, the address to which the peer has applied it
     former_office: str | None = None  #: a local office that sent it over a VXP link before its move
+    sent_at: datetime | None = None  #: for a download of a VXP link, when the other axis got it
     stored: bool = True  #: false if the body was over the size limit and not kept
     content: bytes | None = None  #: a small body, which the relay must store
     checksum: bytes | None = None  #: of a stored body; see :mod:`axis.trust.inspection.files`

@@ -12,6 +12,7 @@ from axis.bilingual import BilingualText
 from axis.delivery.causes import DUPLICATE_CAUSE, UNWANTED_COPY_CAUSE
 
 UNANSWERED_CONFIRMATION_DOUBT: Final = "unanswered-confirmation"
+OVERTAKEN_DOUBT: Final = "possibly-overtaken"
 NEW_FILE_DOUBT: Final = "possible-new-file"
 
 DELIVERY_DOUBTS: Final[Mapping[str, BilingualText]] = {
@@ -26,6 +27,10 @@ DELIVERY_DOUBTS: Final[Mapping[str, BilingualText]] = {
     UNANSWERED_CONFIRMATION_DOUBT: BilingualText(
         en="may arrive twice if the office has changed its registration at the national axis",
         vi="có thể đến hai lần nếu cơ quan đã đổi đăng ký tại Trục quốc gia",
+    ),
+    OVERTAKEN_DOUBT: BilingualText(
+        en="may arrive through the national axis after its own recall or update",
+        vi="có thể đến qua Trục quốc gia sau văn bản thu hồi hoặc cập nhật",
     ),
     NEW_FILE_DOUBT: BilingualText(
         en="taken for the file that the office has given back; send a correction as a new file",

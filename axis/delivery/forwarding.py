@@ -63,8 +63,8 @@ def list_blocked_deliveries(
     update, which proves to the peer that the sender has added the office. Otherwise, an update
     waits for the earlier packages of its document, because the peer orders them by their arrival.
 
-    With ``reaches_all``, the peer gives a package to every office that it names. A recall then also
-    waits if it has stopped the package only for some of them.
+    With ``reaches_all``, the peer gives a package to every office that it names, and needs no
+    proof. A recall then also waits if it has stopped the package only for some of them.
     """
     requests = [
         request
@@ -81,7 +81,8 @@ def list_blocked_deliveries(
         update = documents.find_delivery_to(added_by, delivery.address) if added_by else None
         package = documents.packages[delivery.package_id]
         awaits_update = (
-            update is not None
+            not reaches_all
+            and update is not None
             and update.id in unaccepted
             and (
                 not is_change(package)

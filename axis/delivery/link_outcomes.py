@@ -13,7 +13,8 @@ from dataclasses import replace
 from datetime import datetime
 from typing import Final
 
-from axis.delivery.causes import FAILED_LINK_CAUSES, LinkCause
+from axis.delivery.causes import FAILED_LINK_CAUSES, UNREACHED_LINK_CAUSES, LinkCause
+from axis.delivery.document import is_update
 from axis.delivery.document_set import DocumentSet
 from axis.delivery.doubts import DELIVERY_DOUBTS
 from axis.delivery.errors import DeliveryEndedError, TransitionRefusedError
@@ -27,6 +28,7 @@ from axis.ledger.events import LedgerEvent
 _STOPPED_STATES: Final = frozenset(
     {DeliveryState.RECALLED, DeliveryState.UNDELIVERABLE, DeliveryState.EXPIRED}
 )
+_UNSENT_CAUSES: Final = UNREACHED_LINK_CAUSES | {LinkCause.SENDING, LinkCause.UNKNOWN}
 
 
 def mark_waiting_deliveries(documents: DocumentSet, links: Collection[str]) -> None:
@@ -108,8 +110,11 @@ def record_link_failure(
 ) -> None:
     """End a delivery that the link has given up, or that the national axis reports as failed."""
     if _is_pending(delivery):
+        is_unknown = delivery.held_reason == LinkCause.UNKNOWN
         delivery = _resume(documents, delivery, now)
         event = DeliveryEvent.REFUSE
+        if is_unknown:  # an earlier upload may have reached the office
+            event, cause = DeliveryEvent.EXPIRE, LinkCause.UNCONFIRMED
         apply_peer_event(documents, delivery, event, now, reason=cause.value, why=why or None)
 
 
@@ -123,7 +128,15 @@ def record_reception(
 
 
 def confirm_by_status(documents: DocumentSet, delivery: Delivery, now: datetime) -> None:
-    """Confirm a delivery over the link, about which its recipient has sent a status."""
+    """Confirm a delivery over the link, about which its recipient has sent a status.
+
+    A status may be about an earlier version, so it proves nothing for one that was not handed over.
+    """
+    package = documents.packages[delivery.package_id]
+    owner = documents.get_owner(package.id)
+    is_later = is_update(package) or (owner is not None and owner.package_ids[0] != package.id)
+    if is_later and (delivery.fetched_at is None or delivery.held_reason in _UNSENT_CAUSES):
+        return
     if not documents.may_have_only_update(delivery):
         if delivery.status_code in REGISTERED_STATUSES:  # a lesser one may be about the recall
             delivery = record_unwanted_copy(documents, delivery, now)
@@ -138,7 +151,7 @@ def record_unwanted_copy(documents: DocumentSet, delivery: Delivery, now: dateti
     if delivery.state not in _STOPPED_STATES or delivery.fetched_at is not None:
         return delivery
     for request in documents.list_current_withdrawals(delivery):
-        if request.outcome is ChangeOutcome.STOPPED:
+        if request.outcome in {ChangeOutcome.STOPPED, ChangeOutcome.UNKNOWN}:
             documents.put_request(replace(request, outcome=ChangeOutcome.PENDING))
     digest, reason = documents.packages[delivery.package_id].digest, LinkCause.HANDED_OVER.value
     opened = replace(delivery, state=DeliveryState.ROUTED, ended_at=None)

@@ -2,30 +2,59 @@
 
 from __future__ import annotations
 
+from collections.abc import Iterable
 from dataclasses import replace
-from datetime import datetime
+from datetime import datetime, timedelta
 from typing import Final
+from uuid import UUID
 
 from axis.delivery.admission.admit import AdmissionResult
-from axis.delivery.causes import LinkCause
+from axis.delivery.causes import DUPLICATE_CAUSE, VXP_LINK_DOOR, LinkCause
 from axis.delivery.change_requests import request_change
 from axis.delivery.decisions import record_decision
-from axis.delivery.document import DecisionKind, is_recall
+from axis.delivery.document import DecisionKind, Document, is_real_document_number, is_recall
 from axis.delivery.document_set import DocumentSet
-from axis.delivery.link_outcomes import record_unwanted_copy
+from axis.delivery.doubts import NEW_FILE_DOUBT
+from axis.delivery.link_outcomes import record_link_note, record_unwanted_copy
 from axis.delivery.reconciliation import build_route_to_holder, reopen_delivery
-from axis.delivery.rerouting import to_delivery_route
-from axis.delivery.routing import RoutingResult
+from axis.delivery.rerouting import find_current_route, to_delivery_route
+from axis.delivery.routing import RoutingFacts, RoutingResult
 from axis.delivery.states import DeliveryEvent, DeliveryState
-from axis.delivery.status_rules import REFUSED_STATUS, ChangeKind, ChangeOutcome
-from axis.delivery.transitions import apply_event
+from axis.delivery.status_rules import (
+    REFUSED_STATUS,
+    ChangeKind,
+    ChangeOutcome,
+    ChangeRequestRecord,
+)
+from axis.delivery.submission import PackageSubmission
+from axis.delivery.transitions import TIMESTAMP_STEP, apply_event
 from axis.delivery.values import Delivery, Package
+from axis.directory.moves import is_outside_office
+from axis.directory.snapshot import Directory
 from axis.envelope.values import DocumentEnvelope, ReceiverType
 
 #: The ledger's reason for a delivery that passes from the link to a local system.
 MOVED_REASON: Final = "moved-here"
+_MAX_CLOCK_SKEW: Final = timedelta(minutes=10)  #: of a sender's system
 _SENT_STATES: Final = frozenset({DeliveryState.FETCHED, DeliveryState.CONFIRMED})
 _CANCELLED_STATES: Final = frozenset({DeliveryState.RECALLED, DeliveryState.UNDELIVERABLE})
+
+
+def take_over_deliveries(
+    documents: DocumentSet,
+    ids: Iterable[UUID],
+    directory: Directory,
+    facts: RoutingFacts,
+    now: datetime,
+) -> None:
+    """Take over those deliveries of a returned upload whose offices have moved here."""
+    for before in map(documents.get_delivery, ids) if not documents.purged else ():
+        route = find_current_route(before, directory, now, facts)
+        is_local = not is_outside_office(directory, route.delivery.office_id, now)
+        if is_local and directory.is_peer(before.system_id):
+            after = take_over_delivery(documents, before, route, now)
+            if after.status_code and after.system_id != before.system_id:
+                record_link_note(documents, after, DUPLICATE_CAUSE, now)
 
 
 def take_over_delivery(
@@ -71,7 +100,7 @@ def follow_unwanted_copy(
         if request.outcome is ChangeOutcome.AGREED and (request.answered_at or now) < sent_at:
             unanswered = replace(request, answered_at=None, answer_package_id=None)
             documents.put_request(replace(unanswered, outcome=ChangeOutcome.PENDING, asked_at=now))
-        elif request.outcome is not ChangeOutcome.STOPPED:
+        elif request.outcome not in {ChangeOutcome.STOPPED, ChangeOutcome.UNKNOWN}:
             continue
         for notice in documents.list_deliveries([documents.packages[request.package_id]]):
             is_earlier = notice.fetched_at is not None and notice.fetched_at < sent_at
@@ -87,23 +116,66 @@ def follow_unwanted_copy(
     return record_unwanted_copy(documents, linked, now) != linked
 
 
-def stop_returned_copies(documents: DocumentSet, original: Package, now: datetime) -> None:
-    """Stop a national document for the offices that have given it back without having it here."""
-    document = documents.get_owner(original.id)
-    recalls = [
-        key
-        for key in (document.change_ids if document else ())
-        if is_recall(documents.packages[key])
-    ]
-    agreed = {
-        request.office_id: request.package_id
+def date_delayed_package(
+    others: Iterable[Package], sent_at: datetime, arrival: datetime
+) -> datetime:
+    """Return the time that places a package before what its sender has since submitted here.
+
+    The packages from the national axis arrive in the order of its list, and keep that order.
+    """
+    local = (package for package in others if package.door != VXP_LINK_DOOR)
+    later = (p for p in local if p.status_code is None and p.received_at >= sent_at)
+    return min([arrival, *(package.received_at - TIMESTAMP_STEP for package in later)])
+
+
+def list_agreed_recalls(
+    documents: DocumentSet, document: Document | None
+) -> dict[str, ChangeRequestRecord]:
+    """Return by office the agreements to give back a document that this axis has not carried."""
+    changes = (*document.change_ids, *document.package_ids) if document else ()
+    recalls = {key for key in changes if is_recall(documents.packages[key])}
+    return {
+        request.office_id: request
         for request in documents.iter_requests()
         if request.outcome is ChangeOutcome.AGREED and request.target_package_id in recalls
     }
+
+
+def may_repeat_returned_file(
+    documents: DocumentSet, stub: Document, submission: PackageSubmission
+) -> bool:
+    """Return whether an original may be the file from before a move that an office has given back.
+
+    This axis has never seen that file. It is another one if its first hop is later than the recall.
+    """
+    envelope, agreed = submission.admission.envelope, list_agreed_recalls(documents, stub)
+    if not (agreed and submission.vxp_links and isinstance(envelope, DocumentEnvelope)):
+        return False
+    recalled_at = min(documents.packages[r.package_id].received_at for r in agreed.values())
+    hops = (hop for hop in envelope.trace[:1] if hop.organ_id == envelope.sender.organ_id)
+    times = filter(None, (hop.timestamp.at for hop in hops if hop.timestamp))
+    is_new = any(recalled_at < at < submission.received_at + _MAX_CLOCK_SKEW for at in times)
+    return is_real_document_number(envelope.sign) and not is_new
+
+
+def stop_returned_copies(documents: DocumentSet, original: Package, now: datetime) -> None:
+    """Stop a document for the offices that have given it back without having got it here."""
+    agreed = list_agreed_recalls(documents, documents.get_owner(original.id))
     for delivery in documents.list_deliveries([original]):
-        if delivery.id in documents.changes.added and (key := agreed.get(delivery.office_id)):
-            record_decision(documents, delivery, DecisionKind.RECALL, documents.packages[key])
-            request_change(documents, delivery.id, kind=ChangeKind.RECALL, by_package=key, now=now)
+        is_first_file = delivery.id in documents.arrived
+        is_new = is_first_file or delivery.id in documents.changes.added
+        if is_new and not is_recall(original) and (answer := agreed.get(delivery.office_id)):
+            recall = documents.packages[answer.package_id]
+            record_decision(documents, delivery, DecisionKind.RECALL, recall, now)
+            request_change(documents, delivery.id, kind=answer.kind, by_package=recall.id, now=now)
+            # With its answer, the recall also stands against further resubmissions.
+            documents.put_request(
+                replace(answer, delivery_id=delivery.id, target_package_id=original.id)
+            )
+            if is_first_file:
+                record_link_note(
+                    documents, documents.get_delivery(delivery.id), NEW_FILE_DOUBT, now
+                )
 
 
 def repeat_requests(

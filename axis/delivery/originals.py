@@ -23,6 +23,7 @@ from axis.delivery.document import (
     is_update,
 )
 from axis.delivery.document_set import DocumentSet
+from axis.delivery.moves import date_delayed_package, may_repeat_returned_file, stop_returned_copies
 from axis.delivery.reconciliation import (
     SENT_AGAIN_REASON,
     add_address,
@@ -33,7 +34,6 @@ from axis.delivery.reconciliation import (
 from axis.delivery.states import DeliveryState
 from axis.delivery.status_rules import ChangeKind
 from axis.delivery.submission import PackageSubmission
-from axis.delivery.transitions import TIMESTAMP_STEP
 from axis.delivery.values import Delivery, Package
 from axis.delivery.versions import list_current_packages
 
@@ -57,7 +57,8 @@ def find_stub(
                 is_update(change) and change.document_id != new.name for change in changes
             )
             is_awaited = bool(list_awaiting_routes(stub, submission.admission.unnamed))
-            if is_overtaken or is_updated or is_awaited:
+            is_returned = may_repeat_returned_file(documents, stub, submission)
+            if is_overtaken or is_updated or is_awaited or is_returned:
                 return stub
     return None
 
@@ -72,12 +73,22 @@ def place_repair(
     if (period := documents.lost_period) is None:
         return package
     documents.lost_period = replace(period, repairs={*period.repairs, package.id})
-    stub = find_stub(documents, new, replace(package, received_at=period.since), submission)
+    return place_before_changes(documents, new, package, submission, period.since)
+
+
+def place_before_changes(
+    documents: DocumentSet,
+    new: Document,
+    package: Package,
+    submission: PackageSubmission,
+    since: datetime,
+) -> Package:
+    """Return a delayed original, dated before the changes of it that have arrived since a time."""
+    stub = find_stub(documents, new, replace(package, received_at=since), submission)
     if stub is None or documents.find_same_document(new) or not is_real_document_number(new.sign):
         return package
-    times = (documents.packages[key].received_at for key in (*stub.package_ids, *stub.change_ids))
-    earlier = [at - TIMESTAMP_STEP for at in times if at >= period.since]
-    return replace(package, received_at=min([package.received_at, *earlier]))
+    changes = (documents.packages[key] for key in (*stub.package_ids, *stub.change_ids))
+    return replace(package, received_at=date_delayed_package(changes, since, package.received_at))
 
 
 def list_awaiting_routes(
@@ -111,12 +122,16 @@ def apply_original(
     if document is None:
         documents.add_document(new)
         return
+    is_returned = document.is_stub and may_repeat_returned_file(documents, document, submission)
     if document.is_stub:
         if not admission.from_peer:
             awaiting = _list_added_offices(documents, document)
         fill_stub(documents, document, new)
     documents.link(document, package.id, is_part=True)
     given = _record_addressees(documents, document, new, deliveries, submission, now)
+    if is_returned:
+        stop_returned_copies(documents, package, now)
+        given &= {d.address for d in deliveries if documents.get_address(d).is_wanted}
     _apply_overtaking_changes(documents, document, package, deliveries, now)
     for route in awaiting:
         ensure_delivery(documents, package, route, now)

@@ -7,10 +7,12 @@ from dataclasses import replace
 from datetime import datetime
 
 import sqlalchemy as sa
+from msgspec import structs
 
 from axis.delivery.change_targets import list_referenced_documents
 from axis.delivery.document_set import DocumentSet
 from axis.delivery.events import process_events
+from axis.delivery.moves import date_delayed_package
 from axis.envelope.values import DocumentEnvelope
 from axis.ledger.entry import EntrySealer
 from axis.services.documents.events import load_documents
@@ -43,5 +45,8 @@ def prepare_change(
     ids = {document.id for document in known}.union(*named.values())
     documents = load_documents(connection, sealer, ids)
     documents.references = named
+    if sent_at := validated.notice.sent_at:
+        at = date_delayed_package(documents.packages.values(), sent_at, submission.received_at)
+        validated = replace(validated, notice=structs.replace(validated.notice, received_at=at))
     (result,) = process_events(documents, [build_arrival(validated, sealer)], now)
     return build_arrival_records(validated, result, sealer, now), documents

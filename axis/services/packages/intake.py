@@ -110,6 +110,7 @@ async def submit_package(
         routed_at=peer.routed_at,
         reports_for=peer.reports_for,
         former_office=peer.former_office,
+        sent_at=peer.sent_at,
         stored=stored,
         content=content,
         checksum=checksum.finish() if body.size_bytes > MAX_PIPED_BYTES else None,

@@ -11,7 +11,7 @@ import sqlalchemy as sa
 
 from axis.delivery.document_set import DocumentSet
 from axis.delivery.events import PackageArrival, process_events
-from axis.delivery.originals import find_stub, place_repair
+from axis.delivery.originals import find_stub, place_before_changes, place_repair
 from axis.ledger.entry import EntrySealer
 from axis.services.documents.events import load_documents
 from axis.services.documents.migration import adopt_packages
@@ -46,7 +46,7 @@ def prepare_originals(
     documents = load_documents(connection, sealer, [document.id for document in known])
 
     if has_stubs:
-        batch = [(item, _place_if_repair(documents, item, records)) for item, records in batch]
+        batch = [(item, _place_if_delayed(documents, item, records)) for item, records in batch]
 
     def needs_rules(validated: ValidatedPackage, records: PackageRecords) -> bool:
         if (document := records.document) is None:
@@ -70,12 +70,17 @@ def prepare_originals(
     return prepared, documents
 
 
-def _place_if_repair(
+def _place_if_delayed(
     documents: DocumentSet, validated: ValidatedPackage, records: PackageRecords
 ) -> PackageRecords:
-    if records.document is None or not (submission := validated.to_submission()).is_repair:
+    """Date a repair, or what an office has sent through the national axis before it moved here."""
+    if (new := records.document) is None:
         return records
-    package = place_repair(documents, records.document, records.package, submission)
+    package, submission = records.package, validated.to_submission()
+    if submission.is_repair:
+        package = place_repair(documents, new, package, submission)
+    elif sent_at := validated.notice.sent_at:
+        package = place_before_changes(documents, new, package, submission, sent_at)
     return replace(records, package=package)
 
 

@@ -22,6 +22,7 @@ class PeerHeaders(NamedTuple):
     routed_at: datetime | None = None
     reports_for: str | None = None
     former_office: str | None = None  #: no request can set this
+    sent_at: datetime | None = None  #: nor this
 
 
 NO_PEER_HEADERS: Final = PeerHeaders()
