@@ -28,6 +28,14 @@ def find_last_time_outside(
     return from_micros(max(ends)) if ends else None
 
 
+def is_moving(
+    directory: Directory, office_id: str, link_id: str, at: datetime, now: datetime
+) -> bool:
+    """Return whether an office's registration may have been elsewhere at a time, or since."""
+    last = find_last_time_outside(directory, [office_id], [link_id], now)
+    return last is not None and at <= last + REGISTRATION_PERIOD
+
+
 def is_outside_code(directory: Directory, code: str, at: datetime) -> bool:
     """Return whether a code leads to a known office that another axis serves."""
     try:

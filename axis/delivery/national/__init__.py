@@ -1,0 +1,1 @@
+"""Decide what a link to the national axis uploads, delivers, confirms and doubts."""
