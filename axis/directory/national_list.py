@@ -73,6 +73,11 @@ def index_by_code(rows: Iterable[ListedOffice]) -> dict[str, ListedOffice]:
     return {get_code_key(code): row for row in rows for code in row.codes}
 
 
+def list_codes(rows: Iterable[ListedOffice]) -> list[str]:
+    """Return every valid code that a list mentions, also in rows that cannot be used."""
+    return list(filter(None, (_clean_code(code) for row in rows for code in row.codes)))
+
+
 def rank_row(row: ListedOffice) -> tuple[int, int, ListedOffice]:
     """Return a sort key by which the row with the preferred code of an office comes first."""
     return SCHEME_PREFERENCE[guess_code_scheme(row.code)], len(row.code), row

@@ -12,11 +12,11 @@ down_revision = "0048_cancelled_withdrawals"
 branch_labels = None
 depends_on = None
 
-#: Earlier releases left an upload unchecked if it had no local recipient.
+#: Earlier releases left an upload unchecked if it was refused or had no local recipient.
 _MARK_CHECKED = """
-update peer_send set is_checked = true where not is_checked and not exists (
+update peer_send set is_checked = true where not is_checked and (is_refused or not exists (
   select 1 from delivery d
-  where d.package_id = peer_send.package_id and coalesce(d.system_id, '') != peer_send.system_id)
+  where d.package_id = peer_send.package_id and coalesce(d.system_id, '') != peer_send.system_id))
 """
 
 

@@ -2,12 +2,13 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Sequence
+from collections.abc import Collection, Iterable, Mapping, Sequence
 from datetime import datetime
 
 from axis.delivery.admission.routes import DeliveryRoute
 from axis.directory.groups import OfficeGroups, is_group_address
 from axis.directory.moves import list_code_keys
+from axis.directory.national_list import get_code_key
 from axis.directory.snapshot import Directory
 from axis.envelope.values import BusinessType, DocumentEnvelope, Envelope, StatusEnvelope
 from axis.errors import AxisError
@@ -27,6 +28,25 @@ def check_national_transport(
     for address in envelope.addresses:
         if is_group_address(directory, groups, address):
             raise AxisError("recipient.local-group", group=address, address=outside.address)
+
+
+def check_national_list(
+    envelope: Envelope, routes: Iterable[DeliveryRoute], delisted: Mapping[str, Collection[str]]
+) -> None:
+    """Refuse a document for outside offices if it names a code that has left the national list.
+
+    ``delisted`` has the keys of those codes by link. A recall or status passes, because it also has
+    an effect here.
+
+    Raises:
+        AxisError: ``recipient.delisted``.
+    """
+    if not (delisted and isinstance(envelope, DocumentEnvelope)) or _is_recall(envelope):
+        return
+    codes = dict.fromkeys((*envelope.addresses, *envelope.added))
+    for link_id in sorted(delisted.keys() & {route.system_id for route in routes}):
+        if gone := [code for code in codes if get_code_key(code) in delisted[link_id]]:
+            raise AxisError("recipient.delisted", address=", ".join(gone[:20]))
 
 
 def check_national_attachments(

@@ -24,6 +24,7 @@ from axis.store.peers import select_peers, select_vxp_link_ids
 from axis.store.reference_versions import select_all_versions
 from axis.store.trust import load_certificate_registry, select_registry_version
 from axis.store.types import load_type_registry, select_types_version
+from axis.store.vxp_codes import select_delisted_codes
 from axis.trust.material import TrustFolder, TrustMaterial
 
 
@@ -90,6 +91,7 @@ class ReferenceDataCache:
                 types=self._load_types(connection, versions[2]),
                 blocked=frozenset(block.sha256 for block in list_file_blocks(connection)),
                 vxp_links=select_vxp_link_ids(connection),
+                delisted=select_delisted_codes(connection),
                 is_upgraded=find_upgrade_time(connection) is not None,
             )
             self._versions = versions

@@ -2,12 +2,13 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Mapping
+from collections.abc import Collection, Iterable, Mapping
 from dataclasses import dataclass, field, replace
 from datetime import date, datetime, timedelta
 
 from axis.broker.notices import IntakeNotice
 from axis.delivery.admission.admit import NO_UPLOADS, AdmissionResult, UploadIndex, admit_package
+from axis.delivery.admission.national import check_national_list
 from axis.delivery.admission.policy import ALLOW_ALL_POLICY, SendingPolicy
 from axis.delivery.change_targets import list_referenced_receivers
 from axis.delivery.references import to_number_reference
@@ -44,6 +45,8 @@ class ReferenceData:
     moved_on: date | None = None  #: local offices may report on unknown documents up to this date
     blocked: frozenset[bytes] = frozenset()  #: SHA-256 of the files that an operator has blocked
     vxp_links: frozenset[str] = frozenset()  #: the systems that are links to the national axis
+    #: by link, the keys of the codes that have left the national list
+    delisted: Mapping[str, Collection[str]] = field(default_factory=dict)
     is_upgraded: bool = False  #: the installation was in use before it inspected attachments
 
 
@@ -135,12 +138,18 @@ def validate_package(
             vxp_links=reference.vxp_links,
             former_office=notice.former_office,
         )
+        routes = (*admission.routes, *admission.added)
+        check_national_list(admission.envelope, routes, reference.delisted)
     except AxisError as error:
         return ValidatedPackage(
             notice=notice, inspection=inspection, admission=None, refusal=error.refusal
         )
     validated = ValidatedPackage(
-        notice=notice, inspection=inspection, admission=admission, refusal=None
+        notice=notice,
+        inspection=inspection,
+        admission=admission,
+        refusal=None,
+        vxp_links=reference.vxp_links,
     )
     envelope, directory = admission.envelope, reference.directory
     is_revision = isinstance(envelope, CustomMessage) and envelope.order_key is not None
@@ -179,7 +188,7 @@ def _add_move_history(
         return validated
     if not isinstance(status, StatusEnvelope):
         at = find_last_time_outside(reference.directory, senders, links, now)
-        return replace(validated, moved_at=at, vxp_links=links)
+        return replace(validated, moved_at=at)
     issued_on = to_number_reference(status.response_for).issued_on
 
     def find_move(office_ids: Iterable[str]) -> datetime | None:
@@ -190,7 +199,7 @@ def _add_move_history(
     moved_at = find_move(senders)
     is_old = bool(issued_on and reference.moved_on and issued_on <= reference.moved_on)
     is_old |= bool(moved_at and find_move(validated.offices[status.addresses[0]]))
-    return replace(validated, is_before_move=is_old, moved_at=moved_at, vxp_links=links)
+    return replace(validated, is_before_move=is_old, moved_at=moved_at)
 
 
 def _check_api(notice: IntakeNotice, envelope: Envelope, reference: ReferenceData) -> None:

@@ -117,3 +117,13 @@ PEER_RECEIVED_ITEM = sa.Table(
     sa.Index("ix_peer_received_package", "package_id"),
 )
 add_index(PEER_RECEIVED_ITEM, "ix_peer_received_watched", "system_id", where="is_watched")
+
+#: One row for each code that the office list of a VXP link has had.
+PEER_LISTED_CODE = sa.Table(
+    "peer_listed_code",
+    METADATA,
+    sa.Column("system_id", sa.String(64), primary_key=True),
+    sa.Column("code", sa.String(64), primary_key=True),
+    sa.Column("has_left", sa.Boolean, nullable=False),  # the latest list lacks it
+)
+add_index(PEER_LISTED_CODE, "ix_peer_listed_code_left", "system_id", where="has_left")
