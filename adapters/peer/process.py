@@ -32,6 +32,7 @@ from axis.ledger.entry import EntrySealer
 from axis.ledger.errors import NotaryBusyError
 from axis.services.installation.resources import open_body_store, open_database, open_sealer
 from axis.services.ledger.signing import get_log_origin
+from axis.services.packages.intake_connection import IntakeConnection, PackageSubmitter
 from axis.services.peers.links import (
     DatabaseUnavailableError,
     hold_link_lock,
@@ -131,11 +132,13 @@ class PeerLinkManager:
                 raise result
         return sum(result for result in progressed if isinstance(result, int))
 
-    async def _run_direction_once(self, peer: PeerRecord, way: LinkDirection) -> int:
+    async def _run_direction_once(
+        self, peer: PeerRecord, way: LinkDirection, submit: PackageSubmitter | None = None
+    ) -> int:
         now = self._clock()
         try:
             if peer.vxp_system_id:
-                progressed = await self._run_vxp_once(peer, way)
+                progressed = await self._run_vxp_once(peer, way, submit)
             else:
                 async with self.create_client(peer) as client:
                     if way is LinkDirection.BACK:
@@ -155,7 +158,9 @@ class PeerLinkManager:
             await self._record_link_state(peer, way, None, self._clock())
         return progressed
 
-    async def _run_vxp_once(self, peer: PeerRecord, way: LinkDirection) -> int:
+    async def _run_vxp_once(
+        self, peer: PeerRecord, way: LinkDirection, submit: PackageSubmitter | None
+    ) -> int:
         sender = VxpSender(
             engine=self._engine,
             bodies=self._bodies,
@@ -169,6 +174,7 @@ class PeerLinkManager:
             settings=self._settings,
             system_id=peer.system_id,
             clock=self._clock,
+            submit=submit,
             connection_key=sha256(repr(_strip_link_state(peer)).encode()).hexdigest(),
         )
         run = {
@@ -183,12 +189,19 @@ class PeerLinkManager:
     async def _run_direction(
         self, peer: PeerRecord, way: LinkDirection, stop: asyncio.Event
     ) -> None:
+        name = f"axis link {peer.system_id}"
+        async with IntakeConnection(self._engine, self._settings, name=name) as intake:
+            await self._repeat_rounds(peer, way, intake.submit, stop)
+
+    async def _repeat_rounds(
+        self, peer: PeerRecord, way: LinkDirection, submit: PackageSubmitter, stop: asyncio.Event
+    ) -> None:
         is_slow = way in {LinkDirection.INCOMING, LinkDirection.OFFICES}
         pause_s = idle_s = self._settings.peer.poll_s if is_slow else IDLE_PAUSE_S
         while not stop.is_set():
             began = time.monotonic()
             try:
-                progressed = await self._run_direction_once(peer, way)
+                progressed = await self._run_direction_once(peer, way, submit)
             except Exception as error:
                 pause_s = min(pause_s * 2, self._settings.peer.retry_most_s)
                 log.warning(
@@ -285,7 +298,7 @@ def refuse_held_item(
             asyncio.run(report())
     except VxpRefusedError as error:
         raise AxisError("peer.report-refused", reason=str(error)) from error
-    record_refusal(engine, item, datetime.now(UTC))
+    record_refusal(engine, item, datetime.now(UTC), is_reported=is_reported)
 
 
 def _select_proxy(settings: Settings, peer: PeerRecord) -> str:

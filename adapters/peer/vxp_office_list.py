@@ -12,7 +12,7 @@ from typing import TYPE_CHECKING, Final
 from adapters.vxp.client import VxpClient
 from axis.directory.national_list import ListedOffice
 from axis.errors import AxisError
-from axis.services.peers import office_list, vxp_held
+from axis.services.peers import office_list
 from axis.services.peers.office_list import OfficeListState
 from axis.settings import Settings
 
@@ -20,10 +20,8 @@ if TYPE_CHECKING:
     import sqlalchemy as sa
 
 
-#: The office list is read at most this often for unknown senders, and after a failure.
+#: The office list is read at most this often for unknown offices, and after a failure.
 MIN_SYNC_INTERVAL: Final = timedelta(minutes=5)
-#: Refusals after which a newer office list may help.
-_DIRECTORY_CODES: Final = frozenset({"sender.unknown-office", "sender.not-of-system"})
 
 
 @dataclass(slots=True, kw_only=True)
@@ -46,8 +44,7 @@ class VxpOfficeListReceiver:
         last = office_list.get_office_list_state(link)
         is_corrected = last.failure and last.failed_key != self.connection_key
         if last.tried_at is not None and not is_corrected:
-            held = await asyncio.to_thread(vxp_held.list_held_items, engine, system_id)
-            waiting = [item.since for item in held if item.refusal.code in _DIRECTORY_CODES]
+            waiting = await asyncio.to_thread(office_list.list_waiting_times, engine, system_id)
             interval = timedelta(hours=self.settings.peer.offices_every_h)
             if last.failure or waiting:  # the longer a package waits, the less a new list will help
                 age = min((now - since for since in waiting), default=timedelta(0))

@@ -32,23 +32,23 @@ from adapters.vxp.client import (
 )
 from adapters.vxp.inlining import check_inlined_size, iter_inlined_file
 from adapters.vxp.kinds import VXP_MESSAGE_TYPES, to_vxp_message_type
-from axis.delivery.causes import FAILED_LINK_CAUSES, VXP_LINK_DOOR, LinkCause
+from axis.delivery.causes import VXP_LINK_DOOR, LinkCause
 from axis.delivery.link_outcomes import begin_upload
+from axis.delivery.national.reports import LinkReport
+from axis.delivery.national.uploads import RefusedParty, SentRow, UploadFailure
 from axis.delivery.refusals import is_permanent_refusal_code
 from axis.errors import AxisError
 from axis.ledger.entry import EntrySealer
 from axis.services.peers import forwarding, vxp_progress, vxp_sending
 from axis.services.peers.links import DatabaseUnavailableError
-from axis.services.peers.vxp_identity import read_meaning
-from axis.services.peers.vxp_progress import LinkReport
-from axis.services.peers.vxp_sending import PackageToSend, SentRow
+from axis.services.peers.vxp_identity import read_envelope, read_meaning
+from axis.services.peers.vxp_sending import PackageToSend
 
 if TYPE_CHECKING:
     import sqlalchemy as sa
 
     from axis.store.bodies import BodyStore
     from axis.store.peers import ForwardedDelivery, ForwardingBundle
-    from axis.store.vxp_links import SendRecord
 
 log = logging.getLogger(__name__)
 
@@ -62,9 +62,11 @@ _PERMANENT_NUMBERS: Final = frozenset({codes.ERROR_INVALID_FILE, codes.ERROR_INV
 _DOUBTFUL_NUMBERS: Final = frozenset(
     {codes.ERROR_INTERNAL, codes.ERROR_PROCESSING_FAILED, *map(str, range(500, 600))}
 )
-_ADDRESS_NUMBERS: Final = frozenset(
-    {codes.ERROR_RECIPIENT_UNKNOWN, codes.ERROR_SENDER_UNKNOWN, codes.ERROR_RECIPIENT_LOCKED}
-)
+_REFUSED_PARTIES: Final = {
+    codes.ERROR_SENDER_UNKNOWN: RefusedParty.SENDER,
+    codes.ERROR_RECIPIENT_UNKNOWN: RefusedParty.RECIPIENT,
+    codes.ERROR_RECIPIENT_LOCKED: RefusedParty.RECIPIENT,
+}
 #: Another installation of this software ends its description with the code of the error.
 _OWN_CODE: Final = re.compile(r"\[([a-z-]+\.[a-z0-9-]+)\]$")
 
@@ -137,11 +139,10 @@ class VxpSender:
             is_absent = cause is not LinkCause.UNKNOWN and not (
                 item.last and item.last.may_have_copy
             )
-            record = partial(vxp_sending.record_outcome, is_absent=is_absent, now=now)
-            await asyncio.to_thread(
-                record, engine, self.sealer, system_id, bundle, cause, _describe_error(error)
-            )
-            if cause in FAILED_LINK_CAUSES or cause is LinkCause.RETURNED:
+            party = _REFUSED_PARTIES.get(str(error.facts.get("number")))
+            why = _describe_error(error)
+            failure = UploadFailure(cause=cause, why=why, is_absent=is_absent, party=party)
+            if await asyncio.to_thread(self._record_failure, bundle, failure, now):
                 return True
             if isinstance(error, VxpUnreachableError):
                 raise
@@ -149,7 +150,7 @@ class VxpSender:
                 await client.check_link()  # if this works, the trouble concerns only this package
             refusal = forwarding.PeerRefusal(
                 code=error.code,
-                title=_describe_error(error),
+                title=why,
                 hint=error.refusal.hint(),
                 absent=is_absent,
             )
@@ -158,6 +159,17 @@ class VxpSender:
             )
             return False
         return True
+
+    def _record_failure(
+        self, bundle: ForwardingBundle, failure: UploadFailure, now: datetime
+    ) -> bool:
+        read, envelope = partial(self.bodies.read, bundle.digest), None
+        if failure.cause is LinkCause.REFUSED:
+            envelope = read_envelope(read, self.package_bytes)
+        named = envelope.addresses if envelope else ()
+        return vxp_sending.record_upload_failure(
+            self.engine, self.sealer, self.system_id, bundle, failure, named, now
+        )
 
     async def _send(
         self,
@@ -178,17 +190,10 @@ class VxpSender:
         outgoing = await asyncio.to_thread(begin, engine, sealer, self.system_id, bundle)
         if outgoing is None:
             return
-        doc_id = None
-        if record is not None and record.is_uncertain:
-            find = vxp_sending.find_lost_doc_id
-            doc_id = await asyncio.to_thread(find, engine, package, record, rows)
-            if not (rows or record.is_checked):  # no sent list shows who has received it
-                note = vxp_sending.record_unreturned_copies
-                await asyncio.to_thread(note, engine, sealer, record, self.clock())
-            elif await asyncio.to_thread(self._has_taken_copy, record, outgoing.bundle):
-                doc_id = None
-        elif record is not None and await self._is_still_waiting(client, item, outgoing.bundle):
-            doc_id = record.doc_id
+        if record and record.doc_id and not record.is_uncertain:
+            rows = await _read_sent_list(client, package.kind, record.doc_id)
+        resume = partial(vxp_sending.resume_upload, engine, sealer, item)
+        doc_id = await asyncio.to_thread(resume, outgoing.bundle.deliveries, rows, self.clock())
         if record is None or doc_id is None:
             with SpooledTemporaryFile(SPOOLED_BYTES) as file:
                 digest, meaning = await asyncio.to_thread(self._write_file, item, file)
@@ -217,31 +222,6 @@ class VxpSender:
         await asyncio.to_thread(
             vxp_sending.record_doc_id, engine, sealer, outgoing, record, doc_id, now=self.clock()
         )
-
-    def _has_taken_copy(self, last: SendRecord, bundle: ForwardingBundle) -> bool:
-        """Return whether the link has downloaded an upload for an office that has moved back."""
-        moved = vxp_sending.list_moved_back(self.engine, bundle.deliveries, self.clock())
-        return bool(moved) and not vxp_sending.has_waiting_copies(self.engine, last, moved, None)
-
-    async def _is_still_waiting(
-        self, client: VxpClient, item: PackageToSend, bundle: ForwardingBundle
-    ) -> bool:
-        """Return whether offices that have moved back will get the last upload anyway."""
-        engine, last, deliveries = self.engine, item.last, bundle.deliveries
-        if last is None or last.doc_id is None:
-            return False
-        if not await asyncio.to_thread(
-            vxp_sending.list_moved_back, engine, deliveries, self.clock()
-        ):
-            return False
-        waiting = [
-            row["toCode"]
-            for row in await _list_sent(client, item.package.kind, last.doc_id)
-            if row.get("senderDocId") == last.doc_id and row.get("toCode")
-            if row.get("receiveStatus", "").lower() == WAITING_WORD
-        ]
-        check = vxp_sending.has_waiting_copies
-        return await asyncio.to_thread(check, engine, last, deliveries, waiting)
 
     def _write_file(self, item: PackageToSend, file: IO[bytes]) -> tuple[bytes, bytes | None]:
         """Write a package with its attachments, and return the digests of its bytes and meaning."""
@@ -286,16 +266,22 @@ async def _list_sent(
     return []
 
 
-async def _read_sent_list(client: VxpClient, kind: str | None) -> list[SentRow]:
+async def _read_sent_list(
+    client: VxpClient, kind: str | None, doc_id: str | None = None
+) -> list[SentRow]:
     names, wanted = (
         ("senderDocId", "fromCode", "toCode", "notation", "title"),
         to_vxp_message_type(kind),
     )
     return [
         SentRow._make(
-            (*(row.get(name, "") for name in names), parse_vxp_time(row.get("sentTime", "")))
+            (
+                *(row.get(name, "") for name in names),
+                parse_vxp_time(row.get("sentTime", "")),
+                row.get("receiveStatus", "").lower() == WAITING_WORD,
+            )
         )
-        for row in await _list_sent(client, kind)
+        for row in await _list_sent(client, kind, doc_id)
         if row.get("senderDocId")
         and row.get("messageType", wanted).lower() == wanted
         and row.get("sendStatus", "").lower() not in FAILED_WORDS
@@ -326,7 +312,7 @@ def _is_certain(error: AxisError) -> bool:
     if not isinstance(error, VxpRefusedError):
         return isinstance(error, VxpUnreachableError)
     number, status = error.facts["number"], error.facts["status"]
-    is_known = status in REFUSING_STATUSES or number in _PERMANENT_NUMBERS | _ADDRESS_NUMBERS
+    is_known = status in REFUSING_STATUSES or number in {*_PERMANENT_NUMBERS, *_REFUSED_PARTIES}
     return is_known or (status == HTTPStatus.OK and number not in _DOUBTFUL_NUMBERS)
 
 

@@ -15,6 +15,7 @@ from axis.delivery.causes import QUEUE_REJECTS_CAUSE, UNREPORTED_FAILURE_CAUSE, 
 from axis.delivery.deadlines import LateThresholds
 from axis.delivery.document_set import DocumentSet
 from axis.delivery.lanes import PriorityLane
+from axis.delivery.national.records import CLOSED_HELD_STATES, HeldState
 from axis.delivery.selection import Selection
 from axis.delivery.states import DeliveryState
 from axis.delivery.status_rules import (
@@ -45,7 +46,6 @@ from axis.store.tables.directory import OFFICE_CODE, SYSTEM_OFFICE
 from axis.store.tables.documents import DOCUMENT_LINK
 from axis.store.tables.peers import PEER, PEER_HELD_ITEM, PEER_REFUSAL
 from axis.store.visibility import build_id_filter, build_membership_filter
-from axis.store.vxp_links import HeldState
 
 #: Distinguishes a cause from a system id, which cannot contain a colon.
 _CAUSE_KEY_PREFIX = "cause:"
@@ -63,6 +63,8 @@ class FailureScope:
     with_cancelled: bool = False  #: whether deliveries cancelled by an operator are included
     #: bounds the search for cancelled deliveries, which have no index of their own
     routed_after: datetime | None = None
+    #: whether to add, at any age, the failures that their national senders have not been told of
+    with_unreported: bool = False
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -303,10 +305,18 @@ def select_unreported_failures(connection: sa.Connection, ids: Collection[UUID])
 
 
 def _build_unreported_filter() -> sa.ColumnElement[bool]:
-    held = PEER_HELD_ITEM.c
-    unreported = sa.select(held.package_id).where(held.state == HeldState.UNDELIVERED.value)
+    held, c = PEER_HELD_ITEM.c, DELIVERY.c
+    is_open = held.state.not_in(CLOSED_HELD_STATES)
+    is_named = sa.exists().where(
+        is_open,
+        held.package_id == c.package_id,
+        (", " + held.recipients + ",").contains(", " + c.address + ","),
+        # A held copy that was handed back only waits for its office's registration.
+        (held.state == HeldState.UNDELIVERED.value) | (c.held_reason != LinkCause.RETURNED.value),
+    )
+    packages = sa.select(held.package_id).where(is_open, held.package_id.is_not(None))
     failed = (*FAILED_STATE_VALUES, DeliveryState.UNDELIVERABLE.value)
-    return DELIVERY.c.state.in_(failed) & DELIVERY.c.package_id.in_(unreported)
+    return c.state.in_(failed) & c.package_id.in_(packages) & is_named
 
 
 def count_unfetched_deliveries(connection: sa.Connection, late: LateThresholds) -> dict[str, int]:
@@ -376,15 +386,18 @@ def build_failure_conditions(chosen: DeliveryFilter) -> list[list[sa.ColumnEleme
         request.cancelled_at.is_(None),
     )
     shared = [*_build_shared_conditions(chosen), ~is_withdrawn]
+    unreported = [[_build_unreported_filter(), *shared]] if scope.with_unreported else []
+    if unreported:
+        shared.append(~_build_unreported_filter())
     if scope.ended_after is not None:
         shared.append(c.ended_at > scope.ended_after)
     failed = [build_state_filter(FAILED_STATE_VALUES), *shared]
     if not scope.with_cancelled:
-        return [failed]
+        return [failed, *unreported]
     cancelled = [c.state == DeliveryState.UNDELIVERABLE.value, *shared]
     if scope.routed_after is not None:
         cancelled.append(c.routed_at > scope.routed_after)
-    return [failed, cancelled]
+    return [failed, cancelled, *unreported]
 
 
 def _build_shared_conditions(chosen: DeliveryFilter) -> list[sa.ColumnElement[bool]]:

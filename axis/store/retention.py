@@ -10,6 +10,7 @@ from uuid import UUID
 
 import sqlalchemy as sa
 
+from axis.delivery.national.records import CLOSED_HELD_STATES
 from axis.store.deliveries import UNFINISHED_STATE_VALUES
 from axis.store.engine import open_pooled_connection
 from axis.store.tables.delivery import DELIVERY, PACKAGE
@@ -17,7 +18,6 @@ from axis.store.tables.delivery_tracking import BODY_PURGE, LEGAL_HOLD
 from axis.store.tables.detached_attachments import PART
 from axis.store.tables.documents import DOCUMENT_LINK
 from axis.store.tables.peers import PEER_HELD_ITEM
-from axis.store.vxp_links import CLOSED_HELD_STATES
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

@@ -2,74 +2,25 @@
 
 from __future__ import annotations
 
-from collections.abc import Collection, Mapping, Sequence
-from dataclasses import asdict, dataclass
+from collections.abc import Collection, Sequence
+from dataclasses import asdict
 from datetime import datetime
-from enum import StrEnum
 from typing import Any, Final
 from uuid import UUID
 
 import msgspec
 import sqlalchemy as sa
 
+from axis.delivery.causes import LinkCause
+from axis.delivery.national.records import CLOSED_HELD_STATES, HeldItem, HeldState, SendRecord
 from axis.delivery.values import Package
 from axis.errors import Refusal
 from axis.store.bulk import upsert_rows
-from axis.store.tables.delivery import PACKAGE
+from axis.store.tables.delivery import DELIVERY, PACKAGE
 from axis.store.tables.peers import PEER, PEER_HELD_ITEM, PEER_SEND
 from axis.structs import prepare_struct_type
 
-
-@dataclass(frozen=True, slots=True, kw_only=True)
-class SendRecord:
-    """The last attempt to send a package over a link."""
-
-    package_id: UUID
-    system_id: str
-    digest: bytes  #: of the file that was sent, with any detached attachments inside it
-    doc_id: str | None  #: the id that the other axis gave to its latest known copy
-    started_at: datetime
-    is_uncertain: bool  #: the attempt has no answer, so the other axis may have a copy
-    duplicates: int  #: how often it was sent although the other axis may have had it
-    meaning: bytes | None = None  #: the digest by which a rebuilt copy is recognised
-    is_refused: bool = False  #: the attempt has certainly left no copy
-    is_checked: bool = False  #: its copies for local offices have come back, or are recorded
-
-    @property
-    def may_have_copy(self) -> bool:
-        """Whether this attempt or an earlier one may have left a copy at the other axis."""
-        return bool(self.is_uncertain or self.doc_id or self.duplicates)
-
-
-class HeldState(StrEnum):
-    """What happens next to an incoming package that has not reached its offices."""
-
-    HELD = "held"  #: it is unconfirmed at the other axis, and the link tries it again
-    UNDELIVERED = "undelivered"  #: it was confirmed, and a delivery has failed since
-    REFUSED = "refused"  #: an operator has given it up
-    RETURNED = "returned"  #: the other axis gives it to the system of an office that has moved
-
-
-#: The states in which nobody needs to act.
-CLOSED_HELD_STATES: Final = (HeldState.REFUSED.value, HeldState.RETURNED.value)
-
-
-@dataclass(frozen=True, slots=True, kw_only=True)
-class HeldItem:
-    """An incoming package that has not reached its offices."""
-
-    system_id: str
-    doc_id: str
-    sender: str
-    recipients: str
-    refusal: Refusal
-    tries: int
-    since: datetime
-    again_at: datetime  #: the next attempt, or the time of the operator's refusal
-    state: HeldState = HeldState.HELD
-    digest: bytes | None = None  #: of its bytes in the body store, if they could be downloaded
-    package_id: UUID | None = None
-    header: Mapping[str, Any] | None = None  #: the fields of a ``Package`` that its bytes give
+_IDS_PER_QUERY: Final = 5000
 
 
 def save_send_record(connection: sa.Connection, record: SendRecord) -> None:
@@ -102,6 +53,16 @@ def select_send_records(
         c.system_id == system_id, c.started_at >= since if since else wanted
     )
     return [SendRecord(**row._asdict()) for row in connection.execute(query)]
+
+
+def select_unchecked_uploads(
+    connection: sa.Connection, system_id: str, before: datetime
+) -> list[SendRecord]:
+    """Return the uploads before a time whose copies for local offices are still awaited."""
+    c = PEER_SEND.c
+    wanted = sa.text("not is_checked"), c.system_id == system_id, c.started_at <= before
+    rows = connection.execute(sa.select(PEER_SEND).where(*wanted))
+    return [SendRecord(**row._asdict()) for row in rows]
 
 
 def select_known_doc_ids(connection: sa.Connection, system_id: str, ids: Sequence[str]) -> set[str]:
@@ -140,6 +101,15 @@ def find_first_upload_time(
     return first
 
 
+def find_latest_refusal_time(connection: sa.Connection, system_id: str) -> datetime | None:
+    """Return when the youngest delivery was routed that the other axis keeps refusing."""
+    c = DELIVERY.c
+    is_parked = sa.text("delivery.state in ('held', 'parked')")  # that of a partial index
+    wanted = is_parked, c.system_id == system_id, c.held_reason == LinkCause.REFUSED.value
+    latest: datetime | None = connection.scalar(sa.select(sa.func.max(c.routed_at)).where(*wanted))
+    return latest
+
+
 def count_possible_duplicates(connection: sa.Connection, system_id: str, since: datetime) -> int:
     """Count the packages since a time that the other axis may have twice."""
     c = PEER_SEND.c
@@ -163,6 +133,22 @@ def select_held_items(
     query = (
         query if with_refused else query.where(PEER_HELD_ITEM.c.state.not_in(CLOSED_HELD_STATES))
     )
+    return _read_held_items(connection, query)
+
+
+def lock_held_items(
+    connection: sa.Connection, system_id: str, doc_ids: Collection[str]
+) -> dict[str, HeldItem]:
+    """Lock and return the held, refused and returned packages among some ids."""
+    c, ids, found = PEER_HELD_ITEM.c, sorted(doc_ids), list[HeldItem]()
+    for start in range(0, len(ids), _IDS_PER_QUERY):
+        wanted = c.system_id == system_id, c.doc_id.in_(ids[start : start + _IDS_PER_QUERY])
+        query = sa.select(PEER_HELD_ITEM).where(*wanted).order_by(c.doc_id)
+        found += _read_held_items(connection, query.with_for_update())
+    return {item.doc_id: item for item in sorted(found, key=lambda item: item.since)}
+
+
+def _read_held_items(connection: sa.Connection, query: sa.Select[Any]) -> list[HeldItem]:
     return [
         HeldItem(
             **row._asdict()

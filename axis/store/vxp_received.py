@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 from collections.abc import Collection, Iterable, Sequence
-from dataclasses import dataclass
 from datetime import datetime
 from itertools import islice
 from typing import Any, Final
@@ -12,6 +11,7 @@ from uuid import UUID
 import msgspec
 import sqlalchemy as sa
 
+from axis.delivery.national.records import OfficeCopy, ReceivedItem
 from axis.delivery.states import DeliveryState
 from axis.errors import Refusal
 from axis.store.bulk import upsert_rows
@@ -25,46 +25,30 @@ _IDS_PER_QUERY: Final = 5000
 _FAILED_STATES: Final = (DeliveryState.REFUSED, DeliveryState.EXPIRED, DeliveryState.UNDELIVERABLE)
 
 
-@dataclass(frozen=True, slots=True, kw_only=True)
-class ReceivedItem:
-    """An id of the other axis, and the package here that stands for it."""
-
-    system_id: str
-    doc_id: str
-    sender: str
-    recipients: tuple[str, ...]  #: the offices for which it was listed; empty means all
-    created_at: datetime | None  #: according to the other axis
-    meaning: bytes  #: the digest of its meaning, or of its bytes if they cannot be read
-    digest: bytes  #: of the bytes that were submitted, which may be those of an earlier copy
-    package_id: UUID
-    seen_at: datetime  #: a delivery that is older than this time may be started again
-    is_new_copy: bool  #: it is the first copy of a known package for its recipients
-    submitted_at: datetime
-    decided_at: datetime | None = None  #: when the relay committed the effect of that submission
-    refusal: Refusal | None = None
-    is_settled: bool = False  #: its effect is durable, so it may be confirmed
-    reported_at: datetime | None = None  #: when it was last confirmed
-    is_watched: bool = False  #: it must still be confirmed, or one of its deliveries may fail
-
-
 def save_received_items(connection: sa.Connection, items: Sequence[ReceivedItem]) -> None:
     """Insert or replace items."""
     rows = [
         {name: getattr(item, name) for name in ReceivedItem.__slots__}
         | {"refusal": msgspec.to_builtins(item.refusal), "recipients": list(item.recipients)}
+        | {"copies": msgspec.to_builtins(item.copies)}
         for item in items
     ]
-    upsert_rows(connection, PEER_RECEIVED_ITEM, rows)
+    if rows:
+        upsert_rows(connection, PEER_RECEIVED_ITEM, rows)
 
 
 def find_received_items(
     connection: sa.Connection, system_id: str, doc_ids: Iterable[str]
 ) -> dict[str, ReceivedItem]:
-    """Return the known items among some ids."""
-    ids, found = iter(doc_ids), list[ReceivedItem]()
-    while batch := list(islice(ids, _IDS_PER_QUERY)):
-        found += _select(connection, _C.system_id == system_id, _C.doc_id.in_(batch))
-    return {item.doc_id: item for item in found}
+    """Return the known items among some ids, oldest first."""
+    return {i.doc_id: i for i in _select_by(connection, system_id, _C.doc_id, doc_ids)}
+
+
+def select_items_by_package(
+    connection: sa.Connection, system_id: str, package_ids: Iterable[UUID]
+) -> list[ReceivedItem]:
+    """Return all items that stand for some packages, oldest first."""
+    return _select_by(connection, system_id, _C.package_id, package_ids)
 
 
 def select_items_by_meaning(
@@ -92,40 +76,18 @@ def has_received_for(
 
 
 def select_watched_items(connection: sa.Connection, system_id: str) -> list[ReceivedItem]:
-    """Return the watched items whose packages have a failed delivery, oldest first.
+    """Return the watched items that are unsettled or have a failed delivery, oldest first.
 
-    A confirmed item is watched only while its package has a failed or an unfinished delivery.
+    A settled item is watched only while its package has a failed or an unfinished delivery.
     """
-    failed = [state.value for state in _FAILED_STATES]
-    watched = sa.text("is_watched"), _C.system_id == system_id
-    is_done = _C.reported_at.is_not(None) & ~_has_delivery([*failed, *UNFINISHED_STATE_VALUES])
-    connection.execute(
-        sa.update(PEER_RECEIVED_ITEM).where(*watched, is_done).values(is_watched=False)
-    )
-    return _select(connection, *watched, _has_delivery(failed))
+    connection.execute(_STOP_WATCHING, {"link": system_id})
+    return _select(connection, _IS_WATCHED, _NEEDS_REVIEW, link=system_id)
 
 
-def select_watched_copies(
-    connection: sa.Connection, system_id: str, package_id: UUID
-) -> list[ReceivedItem]:
-    """Return the watched items of a package, oldest first."""
-    watched = sa.text("is_watched"), _C.system_id == system_id
-    return _select(connection, *watched, _C.package_id == package_id)
-
-
-def select_unconfirmed_items(connection: sa.Connection, system_id: str) -> list[ReceivedItem]:
-    """Return the items whose confirmation is not recorded, oldest first."""
-    watched = sa.text("is_watched"), _C.system_id == system_id
-    return _select(connection, *watched, _C.reported_at.is_(None))
-
-
-def update_received_items(
-    connection: sa.Connection, system_id: str, doc_ids: Collection[str], **values: Any
-) -> None:
-    """Set fields of some items."""
-    if doc_ids:
-        query = sa.update(PEER_RECEIVED_ITEM).where(_C.system_id == system_id)
-        connection.execute(query.where(_C.doc_id.in_(doc_ids)).values(values))
+def watch_packages(connection: sa.Connection, package_ids: Collection[UUID]) -> None:
+    """Watch the items of some packages again, because deliveries of them have started."""
+    query = sa.update(PEER_RECEIVED_ITEM).where(_C.package_id.in_(package_ids), ~_C.is_watched)
+    connection.execute(query.values(is_watched=True))
 
 
 def mark_items_decided(
@@ -154,8 +116,28 @@ def _has_delivery(states: Sequence[str]) -> sa.ColumnElement[bool]:
     return sa.exists().where(DELIVERY.c.package_id == _C.package_id, DELIVERY.c.state.in_(states))
 
 
+_IS_WATCHED: Final = sa.and_(sa.text("is_watched"), _C.system_id == sa.bindparam("link"))
+_NEEDS_REVIEW: Final = (
+    ~_C.is_settled | _C.reported_at.is_(None) | _has_delivery([s.value for s in _FAILED_STATES])
+)
+_STOP_WATCHING: Final = (
+    sa.update(PEER_RECEIVED_ITEM)
+    .where(_IS_WATCHED, ~_NEEDS_REVIEW, ~_has_delivery(UNFINISHED_STATE_VALUES))
+    .values(is_watched=False)
+)
+
+
+def _select_by(
+    connection: sa.Connection, system_id: str, column: sa.ColumnElement[Any], values: Iterable[Any]
+) -> list[ReceivedItem]:
+    pending, found = iter(values), list[ReceivedItem]()
+    while batch := list(islice(pending, _IDS_PER_QUERY)):
+        found += _select(connection, _C.system_id == system_id, column.in_(batch))
+    return sorted(found, key=lambda item: (item.seen_at, item.doc_id))
+
+
 def _select(
-    connection: sa.Connection, *conditions: sa.ColumnElement[bool] | sa.TextClause
+    connection: sa.Connection, *conditions: sa.ColumnElement[bool], **parameters: str
 ) -> list[ReceivedItem]:
     query = sa.select(PEER_RECEIVED_ITEM).where(*conditions).order_by(_C.seen_at, _C.doc_id)
     return [
@@ -165,7 +147,9 @@ def _select(
                 "recipients": tuple(row.recipients),
                 "refusal": row.refusal
                 and msgspec.convert(row.refusal, prepare_struct_type(Refusal)),
+                "copies": row.copies
+                and tuple(msgspec.convert(c, prepare_struct_type(OfficeCopy)) for c in row.copies),
             }
         )
-        for row in connection.execute(query)
+        for row in connection.execute(query, parameters)
     ]

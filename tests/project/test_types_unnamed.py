@@ -30,7 +30,7 @@ MAY = {
     "adapters/agent/compose.py": "makes edXML of a folder's files",
     "adapters/rest/composing.py": "makes edXML of a form in JSON",
     "adapters/vxp/kinds.py": "the two types that VXP knows by its words",
-    "axis/services/peers/vxp_sending.py": "VXP lists a status without its subject",
+    "axis/delivery/national/uploads.py": "VXP lists a status without its subject",
     "adapters/portal/packages.py": "writer of the packages that carry Portal calls",
     "axis/services/packages/dossier_calls.py": "applies the rules that only Portal calls have",
     "axis/store/dossiers.py": "queries for those rules and for the forwarder",

@@ -18,11 +18,11 @@ from adapters.peer.check.observations import Observations, Probe, Row, Upload
 from adapters.peer.check.packages import CHECK_LIMITS
 from adapters.peer.vxp_words import FAILED_WORDS, RECEIVED_WORDS
 from adapters.vxp.client import VxpRefusedError, parse_vxp_time
+from axis.delivery.national.uploads import MAX_CLOCK_SKEW
 from axis.directory.national_list import get_code_key
 from axis.envelope.meaning import list_differences
 from axis.envelope.package import parse_package
 from axis.errors import AxisError
-from axis.services.peers.vxp_sending import MAX_CLOCK_SKEW
 from axis.trust.verify import verify_package_signature
 
 _EXPECTED_NUMBERS: Final = {

@@ -14,7 +14,7 @@ from uuid import UUID
 import sqlalchemy as sa
 
 from axis.delivery.backoff import NotificationHealth
-from axis.delivery.causes import FAILURE_CAUSES, UNREPORTED_FAILURE_CAUSE
+from axis.delivery.causes import FAILURE_CAUSES
 from axis.delivery.deadlines import DeliveryDeadlines, LateThresholds
 from axis.delivery.progress import DocumentProgress
 from axis.delivery.values import Package
@@ -150,9 +150,10 @@ def build_report_filter(
     rejects notices. An overdue delivery is omitted if its office has registered the document.
 
     Deliveries that were refused or expired within ``FAILURE_REPORT_PERIOD``, or within a selected
-    period, are added. Cancelled deliveries are added only for the cause ``given-up``. A filter
-    for one document selects all its failures, regardless of their age. Do not use the result to
-    select deliveries for an action.
+    period, are added. Cancelled deliveries are added only for the cause ``given-up``. A failure
+    that its national sender has not been told of is always added. A filter for one document
+    selects all its failures, regardless of their age. Do not use the result to select deliveries
+    for an action.
     """
     if chosen.is_default:
         chosen = replace(chosen, in_need=compute_late_thresholds(settings, now))
@@ -165,7 +166,8 @@ def build_report_filter(
     lifetime = timedelta(days=max(clock.expire_express_days, clock.expire_normal_days))
     failures = FailureScope(
         ended_after=since,
-        with_cancelled=not chosen.causes.isdisjoint({"given-up", UNREPORTED_FAILURE_CAUSE}),
+        with_cancelled="given-up" in chosen.causes,
+        with_unreported=True,
         # Only a delivery that has not expired can be cancelled. The factor allows for downtime.
         routed_after=since - 2 * lifetime,
     )

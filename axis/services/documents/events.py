@@ -13,6 +13,7 @@ from uuid import UUID
 
 import sqlalchemy as sa
 
+from axis.delivery.causes import VXP_LINK_DOOR
 from axis.delivery.document_set import DocumentSet
 from axis.delivery.link_outcomes import mark_waiting_deliveries
 from axis.delivery.planner import is_planning_needed, plan_deliveries
@@ -23,6 +24,7 @@ from axis.store.delivery_changes import save_changes
 from axis.store.documents import LoadDepth, LoadScope, load_document_set, load_history
 from axis.store.peers import select_vxp_link_ids
 from axis.store.recovery import find_lost_period
+from axis.store.vxp_received import watch_packages
 
 WHOLE_DOCUMENTS: Final = LoadScope()
 
@@ -76,9 +78,13 @@ def load_documents_for_offices(
 
 def save_event(connection: sa.Connection, documents: DocumentSet) -> None:
     """Save the effects of events, in the transaction in which their documents were loaded."""
-    if documents.changes.list_opened():
+    opened = {documents.get_delivery(key).package_id for key in documents.changes.list_opened()}
+    if opened:
         mark_waiting_deliveries(documents, select_vxp_link_ids(connection))
     save_changes(connection, documents.changes)
+    packages = filter(None, map(documents.packages.get, opened))
+    if national := [package.id for package in packages if package.door == VXP_LINK_DOOR]:
+        watch_packages(connection, national)  # their senders cannot see a failure
 
 
 def save_link_event(

@@ -16,6 +16,7 @@ from typing import Final
 import sqlalchemy as sa
 
 from axis.delivery.causes import FAILED_LINK_CAUSES, LinkCause
+from axis.delivery.national.records import HeldItem, HeldState
 from axis.delivery.values import Package
 from axis.errors import AxisError, Fact
 from axis.services.peers.links import DUPLICATE_PERIOD, list_peers, list_vxp_links
@@ -25,7 +26,7 @@ from axis.store.engine import transaction
 from axis.store.lock import is_role_lock_held
 from axis.store.peers import PeerBacklog, PeerRecord, count_peer_backlog
 from axis.store.trust import select_signature_policies
-from axis.store.vxp_links import HeldItem, HeldState, select_held_items
+from axis.store.vxp_links import select_held_items
 from axis.store.vxp_summary import (
     count_unconfirmed_incoming,
     has_exchanged_documents,

@@ -15,6 +15,7 @@ import sqlalchemy as sa
 
 from axis.bilingual import BilingualText
 from axis.delivery.causes import VXP_LINK_DOOR
+from axis.delivery.national.records import CLOSED_HELD_STATES, HeldState
 from axis.delivery.reach import LastSystemActivity
 from axis.directory.records import get_code_at
 from axis.directory.snapshot import Directory
@@ -37,12 +38,7 @@ from axis.store.peers import (
 from axis.store.review import review_change
 from axis.store.systems import save_last_requests
 from axis.store.trust import save_signature_policy, select_weak_system_ids
-from axis.store.vxp_links import (
-    CLOSED_HELD_STATES,
-    HeldState,
-    count_possible_duplicates,
-    select_held_items,
-)
+from axis.store.vxp_links import count_possible_duplicates, select_held_items
 from axis.trust.effects import RightChange
 from axis.trust.registry import SignaturePolicy
 

@@ -17,7 +17,12 @@ from axis.directory.national_changes import (
     OfficeListContext,
     plan_listed_offices,
 )
-from axis.directory.national_list import ListedOffice, clean_office_list, list_unknown_codes
+from axis.directory.national_list import (
+    ListedOffice,
+    clean_office_list,
+    list_codes,
+    list_unknown_codes,
+)
 from axis.directory.values import to_micros
 from axis.errors import AxisError
 from axis.store.directory import load_latest_directory
@@ -25,7 +30,8 @@ from axis.store.directory_changes import update_directory
 from axis.store.directory_groups import load_office_groups
 from axis.store.engine import transaction
 from axis.store.peers import PeerRecord, select_offices_freed_after, select_peers
-from axis.store.vxp_links import save_office_list_state
+from axis.store.vxp_codes import save_listed_codes
+from axis.store.vxp_links import find_latest_refusal_time, save_office_list_state, select_held_items
 from axis.structs import prepare_struct_type
 from axis.trust.roles import requires_approval
 
@@ -35,6 +41,8 @@ MIN_LIST_SHARE: Final = 0.9
 OFFICES_PER_CHANGE: Final = 2000
 #: The stored result names at most this many offices for each reason.
 MAX_REPORTED_CODES: Final = 100
+#: Refusals after which a newer office list may help.
+_DIRECTORY_CODES: Final = frozenset({"sender.unknown-office", "sender.not-of-system"})
 
 
 class UnappliedDifferences(msgspec.Struct, frozen=True, kw_only=True):
@@ -73,6 +81,14 @@ def load_link(engine: sa.Engine, system_id: str) -> PeerRecord:
 def load_office_list_state(engine: sa.Engine, system_id: str) -> OfficeListState:
     """Read the result of a link's last synchronisation from the database."""
     return get_office_list_state(load_link(engine, system_id))
+
+
+def list_waiting_times(engine: sa.Engine, system_id: str) -> list[datetime]:
+    """Return since when packages are held or refused for a reason that a newer list may settle."""
+    with transaction(engine) as connection:
+        held = select_held_items(connection, system_id)
+        times = [item.since for item in held if item.refusal.code in _DIRECTORY_CODES]
+        return list(filter(None, (*times, find_latest_refusal_time(connection, system_id))))
 
 
 def record_office_list_failure(
@@ -151,6 +167,7 @@ def apply_office_list(
     )
     with transaction(engine) as connection:
         save_office_list_state(connection, system_id, state)
+        save_listed_codes(connection, system_id, list_codes(listed))
     return state
 
 

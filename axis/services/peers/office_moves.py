@@ -11,6 +11,7 @@ from typing import Final
 import sqlalchemy as sa
 
 from axis.bilingual import BilingualText
+from axis.delivery.national.records import HeldState
 from axis.directory.codes import list_code_spellings
 from axis.directory.inheritance import find_inherited_offices
 from axis.directory.national_changes import DifferenceReason
@@ -26,7 +27,7 @@ from axis.store.directory_changes import check_agent_systems, update_directory
 from axis.store.engine import transaction
 from axis.store.peers import count_move_traffic
 from axis.store.trust import select_signature_policies
-from axis.store.vxp_links import HeldState, select_held_items
+from axis.store.vxp_links import select_held_items
 from axis.trust.registry import SignaturePolicy
 
 __all__ = ["OfficeMove", "move_offices", "preview_office_move"]

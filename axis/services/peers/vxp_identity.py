@@ -4,11 +4,14 @@ from __future__ import annotations
 
 import logging
 import threading
+from collections.abc import Callable
 from typing import IO, Final
 
 from axis.envelope.conforming import conform_package
 from axis.envelope.limits import PackageLimits
 from axis.envelope.meaning import compute_meaning_digest
+from axis.envelope.package import parse_package
+from axis.envelope.values import Envelope
 from axis.errors import AxisError
 
 log = logging.getLogger(__name__)
@@ -27,6 +30,16 @@ def read_meaning(file: IO[bytes], package_bytes: int) -> bytes | None:
             return None
         except Exception:  # one malformed package must not stop the link
             log.exception("could not read the meaning of a package")
+            return None
+
+
+def read_envelope(read: Callable[[], bytes], package_bytes: int) -> Envelope | None:
+    """Return the header of a package, or None if it cannot be read."""
+    with _READING:
+        try:
+            limits = PackageLimits(package_bytes=package_bytes)
+            return parse_package(read(), limits, lean=True).envelope
+        except AxisError:
             return None
 
 

@@ -1,247 +1,182 @@
-"""Submit the packages that a VXP link has downloaded, and decide what to tell the other axis.
+"""Submit the packages that a VXP link has downloaded, and record their effects.
 
-A package is confirmed only if the relay has committed the effect of this very download, and every
-office for which it was listed has a delivery here. A copy with the meaning of an earlier package is
-a resubmission of that package, whatever its bytes are. All functions raise
-DatabaseUnavailableError if the database cannot be reached.
+A copy counts as routed only if the relay has committed the effect of this very download. All
+functions raise DatabaseUnavailableError if the database cannot be reached.
 """
 
 from __future__ import annotations
 
-import time
+import asyncio
 from collections import defaultdict
-from collections.abc import AsyncIterable, AsyncIterator, Callable, Collection, Iterable, Sequence
+from collections.abc import AsyncIterable, AsyncIterator, Callable, Collection, Mapping, Sequence
 from dataclasses import dataclass, replace
-from datetime import UTC, datetime, timedelta
+from datetime import datetime, timedelta
+from functools import partial
 from typing import Final
 
 import sqlalchemy as sa
 
 from axis.delivery.causes import VXP_LINK_DOOR
-from axis.delivery.document import is_change
-from axis.delivery.ids import derive_package_id
-from axis.delivery.states import FINAL_STATES
+from axis.delivery.national.downloads import must_wait_behind
+from axis.delivery.national.records import LinkDownload, ReceivedItem
+from axis.delivery.national.submissions import (
+    KnownPackages,
+    ReadDownload,
+    apply_verdict,
+    plan_submissions,
+)
 from axis.delivery.status_rules import SENDER_STATUSES
-from axis.delivery.values import Delivery, Package
-from axis.directory.codes import list_code_spellings
-from axis.directory.moves import is_outside_code, is_outside_office
-from axis.directory.snapshot import Directory
+from axis.delivery.values import Package
 from axis.envelope.limits import PackageLimits
 from axis.envelope.meaning import list_differences
-from axis.envelope.package import parse_package
-from axis.envelope.values import DocumentEnvelope, Envelope, StatusEnvelope
-from axis.errors import AxisError, Refusal
+from axis.envelope.values import DocumentEnvelope, StatusEnvelope
+from axis.errors import AxisError
 from axis.services.installation.resources import open_sealer
+from axis.services.packages.intake_connection import PackageSubmitter
 from axis.services.packages.peer_headers import PeerHeaders, format_download_name
-from axis.services.packages.sending import send_packages
-from axis.services.peers.vxp_moves import (
-    find_former_office,
-    select_listed,
-    take_over_returned_package,
-)
+from axis.services.peers.vxp_downloads import load_package_routes, write_downloads
+from axis.services.peers.vxp_identity import read_envelope
+from axis.services.peers.vxp_moves import find_former_office, take_over_returned_package
 from axis.settings import Settings
-from axis.store.bodies import BodyStore, open_configured_body_store
-from axis.store.deliveries import list_package_deliveries
+from axis.store.bodies import BodyStore
 from axis.store.directory import load_latest_directory
 from axis.store.engine import transaction
 from axis.store.packages import find_packages, find_packages_by_reference
 from axis.store.trust import select_signature_policies
 from axis.store.vxp_links import find_first_upload_time, find_sent_package_id, select_send_records
-from axis.store.vxp_received import (
-    ReceivedItem,
-    find_received_items,
-    save_received_items,
-    select_items_by_meaning,
-)
+from axis.store.vxp_received import find_received_items, select_items_by_meaning
 from axis.trust.registry import SignaturePolicy
 
-NOT_SERVED_CODE: Final = "peer.not-served"
-TRANSFER_CODES: Final = frozenset({"peer.no-answer", "peer.refused"})
 #: Besides the sender, number and subject, a copy of our own package has these fields unchanged.
 _IDENTIFYING_FIELDS: Final = frozenset(
     {"To", "StatusCode", "Bussiness/BussinessDocType", "Attachment/ContentTransferEncoded"}
 )
 _VERDICT_TIMEOUT_S: Final = 60.0
-_POLL_INTERVAL_S: Final = 0.05
-#: The relay may need this long to see a change of the directory.
-_DIRECTORY_DELAY: Final = timedelta(seconds=10)
+_FIRST_POLL_S: Final = 0.02
 _MAX_UPLOAD_TIME: Final = timedelta(hours=1)
-_LONG_AGO: Final = datetime(2000, 1, 1, tzinfo=UTC)
-
-
-@dataclass(frozen=True, slots=True, kw_only=True)
-class ListedItem:
-    """An entry of the other axis's list of unconfirmed packages."""
-
-    doc_id: str
-    sender: str
-    recipients: tuple[str, ...]
-    created_at: datetime | None
 
 
 @dataclass(frozen=True, slots=True)
-class DownloadedItem:
-    """A listed package with its bytes."""
+class DownloadedFile:
+    """An id with its bytes."""
 
-    item: ListedItem
-    digests: Sequence[bytes]  #: of the bytes, and of them without a line break that was appended
+    read: ReadDownload
     chunks: AsyncIterable[bytes]
-    #: it was accepted in an earlier round, so it must not reopen a delivery that has ended since
-    is_repeated: bool = False
-    meaning: bytes | None = None
     #: the digest and the bytes that were downloaded, if the package has been converted
     original: tuple[bytes, AsyncIterable[bytes]] | None = None
 
-    @property
-    def identity(self) -> bytes:
-        """The digest that all copies of the package have in common."""
-        return self.meaning or self.digests[-1]
 
+@dataclass(frozen=True, slots=True, kw_only=True)
+class DownloadSubmitter:
+    """A service that takes one link's downloads through the relay."""
 
-def find_settled_items(
-    engine: sa.Engine, system_id: str, items: Sequence[ListedItem]
-) -> dict[str, ReceivedItem]:
-    """Return the records of the listed packages that have already had their effect."""
-    with transaction(engine) as connection:
-        known = find_received_items(connection, system_id, (item.doc_id for item in items))
-    return {
-        item.doc_id: record
-        for item in items
-        if (record := known.get(item.doc_id)) and record.is_settled
-        if record.sender == item.sender and item.created_at in {None, record.created_at}
-        if set(item.recipients) <= set(record.recipients)
-    }
+    engine: sa.Engine
+    settings: Settings
+    bodies: BodyStore
+    system_id: str
+    submit: PackageSubmitter
+    clock: Callable[[], datetime]
 
+    async def submit_files(self, files: Sequence[DownloadedFile]) -> list[LinkDownload]:
+        """Submit packages in order, and return their ids as the caller must save them.
 
-def accept_downloads(
-    engine: sa.Engine,
-    settings: Settings,
-    system_id: str,
-    downloads: Sequence[DownloadedItem],
-    *,
-    clock: Callable[[], datetime],
-) -> list[Refusal | None]:
-    """Submit packages in order, and return for each the reason why it must not be confirmed.
+        Raises:
+            AxisError: the intake is busy or unavailable; submit all of them again.
+        """
+        results: list[LinkDownload] = []
+        while files:
+            count, planned, submissions = await asyncio.to_thread(self._record_plan, files)
+            batch, files = {each.read.digests[0]: each for each in files[:count]}, files[count:]
+            for record, headers in submissions:
+                await self._publish(record, headers, batch.get(record.digest))
+            verdicts = await self._wait_for_verdicts([record.doc_id for record, _ in submissions])
+            results += await asyncio.to_thread(self._apply_verdicts, planned, verdicts)
+        return results
 
-    Raises:
-        AxisError: the intake is busy or unavailable; submit all of them again.
-    """
-    if not downloads:
-        return []
-    bodies = open_configured_body_store(settings)
-    # 1. Record each id before it is submitted, so that a crash leaves it with the same package.
-    with transaction(engine) as connection:
-        records = _plan_submissions(connection, bodies, system_id, downloads, clock())
-        save_received_items(connection, records)
-        groups: dict[bytes, list[ReceivedItem]] = defaultdict(list)
-        for record in (record for record in records if record.decided_at is None):
-            groups[record.meaning].append(record)
-        headers = [
-            _build_headers(group, _vouch_for_sender(connection, bodies, settings, group[0]))
-            for group in groups.values()
-        ]
-    # 2. Submit each package once for all its copies. The relay marks the first of them.
-    firsts = [group[0] for group in groups.values()]
-    by_digest = {each.digests[0]: each for each in downloads[: len(records)]}
-    submissions: list[tuple[AsyncIterable[bytes], PeerHeaders, str | None]] = []
-    for record, header in zip(firsts, headers, strict=True):
-        each = by_digest.get(record.digest)
-        source, original = each.original if each and each.original else (None, None)
-        if original is not None:  # it is recorded as a refused package, and is thus kept
-            submissions.append((original, header, None))
-        chunks = each.chunks if each else _read_body(bodies, record.digest)
-        submissions.append((chunks, header, format_download_name(record.doc_id, source)))
-    until = time.monotonic() + _VERDICT_TIMEOUT_S
-    if firsts:
-        send_packages(
-            engine,
-            settings,
-            [(system_id, chunks) for chunks, _, _ in submissions],
-            timeout_s=_VERDICT_TIMEOUT_S,
-            clock=clock,
-            door=VXP_LINK_DOOR,
-            headers=[header for _, header, _ in submissions],
-            relayed=[name for _, _, name in submissions],
-        )
-    verdicts = {r.meaning: r for r in _wait_for_decisions(engine, system_id, firsts, until)}
-    # 3. Record the effects. Only then may the packages be confirmed.
-    with transaction(engine) as connection:
-        directory, results = load_latest_directory(connection), []
+    def _record_plan(
+        self, files: Sequence[DownloadedFile]
+    ) -> tuple[int, list[LinkDownload], list[tuple[ReceivedItem, PeerHeaders]]]:
+        """Return the number of files in the next batch, its stored ids and its submissions."""
+        reads, now = [each.read for each in files], self.clock()
+        with transaction(self.engine) as connection:
+            directory, known = load_latest_directory(connection), self._load(connection, reads)
+            planned, submissions = plan_submissions(reads, known, directory, now)
+            saved = write_downloads(connection, planned, now)
+            if len(saved) < len(planned):  # an operator has acted, so the next round plans again
+                return len(files), [], []
+            headers = []
+            for record, codes, routed_at in submissions:
+                former = _vouch_for_sender(connection, self.bodies, self.settings, record)
+                at = record.created_at or record.seen_at
+                headers.append(
+                    (record, PeerHeaders(codes, routed_at, former_office=former, sent_at=at))
+                )
+        return len(planned), saved, headers
+
+    def _load(self, connection: sa.Connection, reads: Sequence[ReadDownload]) -> KnownPackages:
+        keys = {key for read in reads for key in (*read.digests, read.meaning)}
+        sent = select_send_records(connection, self.system_id, digests=keys)
+        records = select_items_by_meaning(connection, self.system_id, keys)
+        received = defaultdict(list)
         for record in records:
-            verdict = record if record.decided_at else verdicts.get(record.meaning, record)
-            decided = replace(record, decided_at=verdict.decided_at, refusal=verdict.refusal)
-            results.append(_settle(connection, bodies, settings, directory, decided, clock()))
-        # A verdict that comes late must not be overwritten.
-        save_received_items(connection, [record for record in results if record.decided_at])
-    rest = accept_downloads(engine, settings, system_id, downloads[len(records) :], clock=clock)
-    return [record.refusal for record in results] + rest
-
-
-def _plan_submissions(
-    connection: sa.Connection,
-    bodies: BodyStore,
-    system_id: str,
-    downloads: Sequence[DownloadedItem],
-    now: datetime,
-) -> list[ReceivedItem]:
-    """Return the records of the first downloads, as far as these can be validated together."""
-    keys = {key for each in downloads for key in (*each.digests, each.identity)}
-    sent = select_send_records(connection, system_id, digests=keys)
-    own = {key: record for record in sent for key in (record.digest, record.meaning)}
-    history: dict[bytes, list[ReceivedItem]] = defaultdict(list)
-    for record in select_items_by_meaning(connection, system_id, keys):
-        history[record.meaning].append(record)
-    packages = find_packages(connection, {r.package_id for rs in history.values() for r in rs})
-    directory, records = load_latest_directory(connection), list[ReceivedItem]()
-    for each in downloads:
-        item, copies = each.item, history[each.identity]
-        before = next((r for r in copies if r.doc_id == item.doc_id), None)
-        usable = dict.fromkeys(
-            r.digest
-            for r in sorted(copies, key=lambda r: r.decided_at is None)
-            if r.decided_at is None
-            or (r.package_id in packages and packages[r.package_id].accepted)
+            received[record.meaning].append(record)
+        packages = find_packages(connection, {record.package_id for record in records})
+        return KnownPackages(
+            uploads={key: r.package_id for r in sent for key in (r.digest, r.meaning) if key},
+            received=received,
+            accepted={key for key, package in packages.items() if package.accepted},
+            stored=set(filter(self.bodies.has, {record.digest for record in records})),
         )
-        together = [r for r in records if r.meaning == each.identity]
-        digest = (
-            together[0].digest if together else next(filter(bodies.has, usable), each.digests[0])
-        )
-        is_new_copy = bool(copies) and not any(_shares_recipient(r, item) for r in copies)
-        # An outside office for which an id is no longer listed gets it from the other axis.
-        former = [
-            code
-            for code in (before.recipients if before else ())
-            if not (item.recipients and is_outside_code(directory, code, now))
-        ]
-        record = ReceivedItem(
-            system_id=system_id,
-            doc_id=item.doc_id,
-            sender=item.sender,
-            recipients=tuple(dict.fromkeys((*former, *item.recipients))),
-            created_at=item.created_at or (before.created_at if before else None),
-            meaning=each.identity,
-            digest=digest,
-            package_id=derive_package_id(system_id, digest),
-            seen_at=before.seen_at if before else now,
-            is_new_copy=before.is_new_copy if before else is_new_copy or each.is_repeated,
-            submitted_at=now,
-            is_watched=True,
-        )
-        # A second copy for an office may have been sent after a recall, so it keeps its place.
-        if any(_shares_recipient(r, item) or r.is_new_copy != record.is_new_copy for r in together):
-            break
-        if ours := next(filter(None, map(own.get, (*each.digests, each.identity))), None):
-            record = replace(record, package_id=ours.package_id, decided_at=now)
-        elif item.recipients and all(is_outside_code(directory, c, now) for c in item.recipients):
-            why = AxisError(NOT_SERVED_CODE, address=item.recipients[0]).refusal
-            record = replace(record, decided_at=now, refusal=why)
-        records.append(record)
-    return records
 
+    async def _publish(
+        self, record: ReceivedItem, headers: PeerHeaders, file: DownloadedFile | None
+    ) -> None:
+        submit = partial(self.submit, system_id=self.system_id, door=VXP_LINK_DOOR, peer=headers)
+        source, original = file.original if file and file.original else (None, None)
+        if original is not None:  # it is recorded as a refused package, and is thus kept
+            await submit(original, now=self.clock())
+        chunks = file.chunks if file else _read_body(self.bodies, record.digest)
+        await submit(chunks, now=self.clock(), relayed=format_download_name(record.doc_id, source))
 
-def _shares_recipient(record: ReceivedItem, item: ListedItem) -> bool:
-    codes = {spelling for code in item.recipients for spelling in list_code_spellings(code)}
-    return not (codes and record.recipients) or not codes.isdisjoint(record.recipients)
+    async def _wait_for_verdicts(self, doc_ids: Sequence[str]) -> dict[bytes, ReceivedItem]:
+        """Return the submitted records by meaning, when the relay has marked them or time is up."""
+
+        def read() -> Collection[ReceivedItem]:
+            with transaction(self.engine) as connection:
+                return find_received_items(connection, self.system_id, doc_ids).values()
+
+        elapsed = asyncio.get_running_loop().time
+        began, found = elapsed(), None
+        while doc_ids and not (found and all(record.decided_at for record in found)):
+            if (waited_s := elapsed() - began) >= _VERDICT_TIMEOUT_S:
+                break
+            await asyncio.sleep(max(_FIRST_POLL_S, waited_s / 4))
+            found = await asyncio.to_thread(read)
+        return {record.meaning: record for record in found or ()}
+
+    def _apply_verdicts(
+        self, downloads: Sequence[LinkDownload], verdicts: Mapping[bytes, ReceivedItem]
+    ) -> list[LinkDownload]:
+        now, decided = self.clock(), []
+        submitted = [(each, each.record) for each in downloads if each.record]
+        with transaction(self.engine) as connection:
+            packages = find_packages(connection, {record.package_id for _, record in submitted})
+            for download, stored in submitted:
+                verdict = stored if stored.decided_at else verdicts.get(stored.meaning, stored)
+                record = replace(stored, decided_at=verdict.decided_at, refusal=verdict.refusal)
+                package = packages.get(record.package_id)
+                if (
+                    package
+                    and not package.accepted
+                    and (own := _find_own_package(connection, self.bodies, self.settings, package))
+                ):
+                    record = replace(record, package_id=own.id, refusal=None)
+                if record.is_own:
+                    waiting = replace(record, recipients=tuple(c.code for c in download.waiting))
+                    take_over_returned_package(connection, open_sealer(self.settings), waiting, now)
+                decided.append((replace(download, record=record), record.package_id))
+            routes = load_package_routes(connection, {key for _, key in decided}, now)
+        return [apply_verdict(download, routes[key]) for download, key in decided]
 
 
 def _vouch_for_sender(
@@ -262,55 +197,10 @@ def _vouch_for_sender(
     return office_id if is_other else None
 
 
-def _build_headers(copies: Sequence[ReceivedItem], former: str | None) -> PeerHeaders:
-    """Say for whom a package is submitted, and whether that may start a delivery again."""
-    first = copies[0]
-    routed_at = _LONG_AGO if first.is_new_copy else max(copy.seen_at for copy in copies)
-    codes = [code for copy in copies for code in copy.recipients]
-    is_for_all = any(not copy.recipients for copy in copies)
-    return PeerHeaders(None if is_for_all else tuple(codes), routed_at, former_office=former)
-
-
 async def _read_body(bodies: BodyStore, digest: bytes) -> AsyncIterator[bytes]:
-    for chunk in bodies.stream(digest):
+    chunks = iter(await asyncio.to_thread(bodies.stream, digest))
+    while chunk := await asyncio.to_thread(next, chunks, b""):
         yield chunk
-
-
-def _wait_for_decisions(
-    engine: sa.Engine, system_id: str, records: Sequence[ReceivedItem], until: float
-) -> Iterable[ReceivedItem]:
-    """Wait for the relay. The verdict on a package may be that of an earlier submission."""
-    while True:
-        with transaction(engine) as connection:
-            found = find_received_items(connection, system_id, (r.doc_id for r in records)).values()
-        if all(record.decided_at for record in found) or time.monotonic() >= until:
-            return found
-        time.sleep(_POLL_INTERVAL_S)
-
-
-def _settle(
-    connection: sa.Connection,
-    bodies: BodyStore,
-    settings: Settings,
-    directory: Directory,
-    record: ReceivedItem,
-    now: datetime,
-) -> ReceivedItem:
-    """Return a record as settled, or with the reason why it must not be confirmed."""
-    if record.decided_at is None:
-        return replace(record, refusal=AxisError("peer.not-validated").refusal)
-    if record.refusal and record.refusal.code == NOT_SERVED_CODE:
-        return record
-    package = find_packages(connection, [record.package_id])[record.package_id]
-    if not package.accepted:
-        own = _find_own_package(connection, bodies, settings, package)
-        if own is None:
-            return replace(record, refusal=package.refusal)
-        package, record = own, replace(record, package_id=own.id, refusal=None)
-    if package.system_id != record.system_id:
-        take_over_returned_package(connection, open_sealer(settings), record, now)
-    why = record.refusal or _find_missed_recipient(connection, directory, package, record, now)
-    return replace(record, refusal=why, is_settled=why is None)
 
 
 def _find_own_package(
@@ -332,14 +222,6 @@ def _find_own_package(
     return own if _IDENTIFYING_FIELDS.isdisjoint(fields) else None
 
 
-def _read_envelope(read: Callable[[], bytes], settings: Settings) -> Envelope | None:
-    limits = PackageLimits(package_bytes=settings.limits.package_bytes)
-    try:
-        return parse_package(read(), limits, lean=True).envelope
-    except AxisError:
-        return None
-
-
 def must_wait_for_earlier(
     engine: sa.Engine, settings: Settings, read: Callable[[], bytes], earlier: Collection[str]
 ) -> bool:
@@ -347,7 +229,7 @@ def must_wait_for_earlier(
 
     ``earlier`` has the codes of the reasons for which those packages are held.
     """
-    match _read_envelope(read, settings):
+    match read_envelope(read, settings.limits.package_bytes):
         case DocumentEnvelope(is_change=True) as change:
             references: list[str | None] = [change.business.document_id]
         case StatusEnvelope(status_code=code) as status if code in SENDER_STATUSES:
@@ -362,38 +244,7 @@ def must_wait_for_earlier(
             for p in find_packages_by_reference(connection, r)
             if p.accepted
         ]
-    # A package that could not be downloaded or confirmed may be a copy of a known document.
-    return not known or not TRANSFER_CODES.isdisjoint(earlier)
-
-
-def _find_missed_recipient(
-    connection: sa.Connection,
-    directory: Directory,
-    package: Package,
-    item: ReceivedItem,
-    now: datetime,
-) -> Refusal | None:
-    def has_reached(delivery: Delivery) -> bool:
-        is_local = not directory.is_peer(delivery.system_id)
-        if is_outside_office(directory, delivery.office_id, now):
-            return is_local and (delivery.fetched_at is not None or delivery.state in FINAL_STATES)
-        return is_local or delivery.confirmed_at is not None or delivery.carried_by is not None
-
-    deliveries = list_package_deliveries(connection, [package.id])
-    for code in item.recipients:
-        listed = select_listed(directory, deliveries, [code], now)
-        # A change or a status reaches only the offices that it still concerns.
-        may_skip = (
-            (is_change(package) or package.status_code is not None)
-            and not listed
-            and directory.find(code, now) is not None
-            and not any(
-                is_outside_code(directory, code, at) for at in (now, now - _DIRECTORY_DELAY)
-            )
-        )
-        if not (may_skip or any(map(has_reached, listed))):
-            return AxisError(NOT_SERVED_CODE, address=code).refusal
-    return None
+    return must_wait_behind(earlier, is_document_known=bool(known))
 
 
 def accepts_weak_signatures(engine: sa.Engine, system_id: str, now: datetime) -> bool:

@@ -19,6 +19,7 @@ from axis.bilingual import BilingualText
 from axis.delivery.causes import UNROUTED_CAUSES, UnroutedCause
 from axis.delivery.deadlines import LateThresholds
 from axis.delivery.ids import PACKAGE_ID_NAMESPACE
+from axis.delivery.national.records import HeldItem, HeldState
 from axis.delivery.progress import DocumentProgress
 from axis.delivery.selection import SelectedState, Selection
 from axis.delivery.values import Package
@@ -32,7 +33,7 @@ from axis.store.engine import open_read_connection
 from axis.store.packages import find_packages
 from axis.store.pending_packages import PendingPackage, list_pending_packages
 from axis.store.types import load_type_registry
-from axis.store.vxp_links import HeldItem, HeldState, select_held_items
+from axis.store.vxp_links import select_held_items
 
 #: One lookup parses at most this many packages and bytes, starting with the newest.
 MAX_READ_PACKAGES: Final = 300

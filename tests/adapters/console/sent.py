@@ -16,11 +16,11 @@ from msgspec import structs
 
 from axis.broker.notices import IntakeNotice
 from axis.delivery.ids import derive_package_id
+from axis.delivery.national.records import ListedItem
 from axis.delivery.operator_actions import OperatorAction
 from axis.errors import AxisError
 from axis.services.deliveries.mailbox import refuse_delivery
 from axis.services.peers.vxp_held import hold_item
-from axis.services.peers.vxp_receiving import ListedItem
 from axis.services.search.indexing import SearchIndexer
 from axis.store.engine import transaction
 from axis.store.pending_packages import insert_pending_packages

@@ -4,10 +4,10 @@ import asyncio
 import json
 from datetime import UTC, datetime
 
+from axis.delivery.national.records import ListedItem
 from axis.errors import AxisError
 from axis.services.peers.links import hold_link_lock, record_link_status
 from axis.services.peers.vxp_held import hold_item
-from axis.services.peers.vxp_receiving import ListedItem
 from tests.adapters.peer.national import LINK, Province, province
 from tests.support.admin_console import open_admin_console
 from tests.support.commands import call

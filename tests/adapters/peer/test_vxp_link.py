@@ -16,9 +16,8 @@ from adapters.client import Trust
 from adapters.peer.process import LinkDirection, PeerLinkManager, create_vxp_client
 from axis.envelope.values import BusinessInfo, BusinessType, StatusCode
 from axis.errors import AxisError
-from axis.services.peers import vxp_receiving
+from axis.services.packages import intake_connection
 from axis.services.peers.links import list_peers
-from axis.services.peers.vxp_receiving import DownloadedItem, ListedItem
 from axis.settings import LimitSettings
 from axis.trust.sign import sign_package
 from axis.trust.values import SignatureWeakness
@@ -304,20 +303,25 @@ async def test_a_message_that_is_not_edxml_is_refused(province):
     assert not province.nation.select()
 
 
-def test_a_package_without_a_verdict_is_not_confirmed(axis_on_postgresql, monkeypatch):
-    async def read():
-        yield package(document(1))
+async def test_a_link_keeps_one_publisher_and_replaces_it_after_a_loss(province, monkeypatch):
+    opened, open_channel = [], intake_connection.open_channel
 
-    monkeypatch.setattr(vxp_receiving, "_VERDICT_TIMEOUT_S", 0)
-    axis, item = (
-        axis_on_postgresql,
-        ListedItem(doc_id="1", sender=G22, recipients=(), created_at=None),
-    )
-    (refusal,) = vxp_receiving.accept_downloads(
-        axis.engine,
-        axis.settings,
-        LINK,
-        [DownloadedItem(item, (digest(package(document(1))),), read())],
-        clock=lambda: datetime.now(UTC),
-    )
-    assert refusal.code == "peer.not-validated"
+    async def remember(connection, **options):
+        opened.append(connection)
+        return await open_channel(connection, **options)
+
+    monkeypatch.setattr(intake_connection, "open_channel", remember)
+    link = asyncio.create_task(province.links.run(stop := asyncio.Event()))
+    try:
+        for number, connections in enumerate((1, 1, 2), 1):
+            if connections > len(opened) > 0:
+                await opened[0].close()
+            province.nation.post(package(document(number, to=(H41,))))
+            async with asyncio.timeout(60):
+                while province.nation.list_unconfirmed():
+                    await asyncio.sleep(0.05)
+            assert (len(opened), len(province.list_deliveries(H41))) == (connections, number)
+    finally:
+        stop.set()
+        await link
+    assert all(connection.is_closed for connection in opened)

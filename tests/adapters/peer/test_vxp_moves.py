@@ -501,3 +501,29 @@ async def test_a_hand_back_after_a_lost_confirmation_is_recorded_as_a_duplicate(
     assert scene.collect() == {"1": 1}
     await scene.settle(3)
     assert scene.list_recorded_duplicates() == {"1"}
+
+
+@pytest.mark.parametrize("sender", [G22, H41])
+async def test_a_letter_from_before_the_move_stays_recalled_until_it_is_corrected(scene, sender):
+    async def send(body):
+        if sender == H41:  # unsigned, because each signature makes another file
+            await scene.axis.submit(body, system=SYSTEM_OF[H41])
+            await scene.send(package(document(next(numbers), sender=H41, to=(G22,))), H41)
+        else:
+            scene.nation.post(body)
+        await scene.settle(1)
+        return scene.collect()
+
+    numbers = itertools.count(10)  # their verdicts show that the relay has passed a resubmission
+    scene.province.allow_weak(SYSTEM_OF[H41])
+    scene.move(H41, H14, here=False)
+    scene.nation.post(package(letter := document(1, sender=sender, to=(H14,))))
+    scene.collect()
+    scene.move(H41, H14, here=True)
+    await send(recall(letter, (H14,)))
+    await scene.send(status(StatusCode.CHANGE_AGREED, letter, reporter=H14, target=sender), H14)
+    for _ in range(2):
+        assert (await send(package(letter)), scene.province.list_held()) == ({"1": 1, "99": 1}, [])
+    assert scene.province.count_entries("possible-new-file") == 1
+    assert await send(package(letter, b"%PDF-1.4 corrected")) == {"1": 2, "99": 1}
+    scene.assert_consistent()

@@ -10,6 +10,7 @@ import pytest
 from msgspec import structs
 
 from axis.delivery.agents import AgentReport
+from axis.delivery.national.records import ListedItem
 from axis.errors import AxisError
 from axis.operations.alerts.watch import HealthMonitor
 from axis.services.accounts.admin_actions import (
@@ -22,7 +23,6 @@ from axis.services.accounts.os_account import get_os_account
 from axis.services.installation.alarms import list_alert_messages, raise_alarm
 from axis.services.peers.links import hold_link_lock, list_peers, record_link_status
 from axis.services.peers.vxp_held import hold_item, list_held_items
-from axis.services.peers.vxp_receiving import ListedItem
 from axis.store.access import revoke_system_tokens, save_credential_uses, select_tokens
 from axis.store.engine import transaction
 from axis.trust.roles import AdminRole

@@ -1,0 +1,142 @@
+"""One addressee never blocks the others, and what cannot be delivered ends visibly."""
+
+from __future__ import annotations
+
+from datetime import UTC, datetime, timedelta
+
+import pytest
+
+from adapters.peer.process import LinkDirection, PeerLinkManager
+from adapters.rest.schemas import to_api_recipient
+from axis.delivery.doubts import DELIVERY_DOUBTS
+from axis.envelope.values import BusinessType
+from axis.services.packages.results import find_verdict
+from axis.services.peers.links import list_peers
+from axis.store.migrate import downgrade_schema, upgrade_schema
+from tests.adapters.peer.national import G17, LINK, province, with_other_settings
+from tests.adapters.peer.test_vxp_incoming import take
+from tests.adapters.peer.test_vxp_outcomes import change, read_sent_row
+from tests.support.documents import G22, H14, H41, document, package
+
+__all__ = ["province"]
+
+GONE = "G98.19"
+
+
+async def list_offices(province):
+    province.nation.offices += [{"code": f"G98.{n}", "name": f"Cục {n}"} for n in range(1, 20)]
+    await province.call("peer", "sync", LINK)
+
+
+def read_failure(province, sent, address):
+    """Return the error code that the sender reads, if the delivery has failed."""
+    row = read_sent_row(province, sent, address)
+    return row["receiveStatusDesc"].split(": ")[1] if row["receiveStatus"] == "fail" else None
+
+
+async def test_an_office_is_refused_at_submission_while_it_has_left_the_list(province):
+    await list_offices(province)
+    assert (await province.send(package(first := document(1, sender=H41, to=(GONE,))))).accepted
+    row, letter = province.nation.offices.pop(), package(document(2, sender=H41, to=(G22, GONE)))
+    await province.call("peer", "sync", LINK)
+    refusal = (await province.send(letter)).refusal
+    assert (refusal.code, refusal.facts["address"]) == ("recipient.delisted", GONE)
+    assert (await province.send(change(first, BusinessType.RECALL, (GONE,)))).accepted
+    province.nation.offices.append(row)
+    await province.call("peer", "sync", LINK)
+    assert (await province.send(package(document(3, sender=H41, to=(G22, GONE))))).accepted
+
+
+@with_other_settings
+async def test_the_others_get_a_letter_whose_addressee_was_dissolved_or_it_fails(province):
+    axis, nation = province.axis, province.nation
+    await list_offices(province)
+    nation.offices.pop()
+    sent = await province.send(package(document(1, sender=H41, to=(G22, GONE, H14))))
+    await province.run_link()
+    later = datetime.now(UTC) + timedelta(minutes=11)  # a refusal makes the list due
+    links = PeerLinkManager(axis.engine, axis.settings, axis.sealer, clock=lambda: later)
+    await links._run_direction_once(list_peers(axis.engine)[0], LinkDirection.OFFICES)
+    await province.run_link(2)
+    is_reached = nation.behaviour.obeys_to or nation.behaviour.skips_unknown
+    assert (len(nation.select(to=G22)), take(province, H14)) == (is_reached, 1)
+    assert read_failure(province, sent, G22) == (
+        None if is_reached else "peer.blocked-by-addressee"
+    )
+    if not nation.behaviour.skips_unknown:
+        assert read_failure(province, sent, GONE) == "recipient.delisted"
+
+
+@pytest.mark.parametrize("code", ["peer.blocked-by-addressee", "peer.sender-moved"])
+async def test_a_refused_letter_ends_when_no_correction_can_follow(province, code):
+    province.nation.unknown = {G17}
+    sent = await province.send(package(document(1, sender=H41, to=(G22, G17))))
+    await province.run_link()
+    assert read_failure(province, sent, G22) is None
+    if code == "peer.sender-moved":
+        province.assign(LINK, H41)
+        province.nation.client_offices.remove(H41)
+    else:
+        await province.call("give-up", "--office", G17, "--why", "giải thể", "--yes")
+    await province.run_link()
+    assert read_failure(province, sent, G22) == code
+
+
+async def test_a_cancelled_national_letter_stays_listed_until_its_sender_is_told(province):
+    province.nation.post(package(document(1, to=(H41, H14))))
+    await province.run_link()
+    await province.call("give-up", "--sender", G22, "--why", "tệp độc hại", "--yes")
+    province.query("update delivery set ended_at = ended_at - interval '20 days'")
+    await province.run_link()
+    for office, duties in ((H41, {H41, H14}), (H14, {H14})):
+        rows = await province.read_rows("stuck")
+        assert {(row["to"], row["owner"]) for row in rows} == {(c, "operator") for c in duties}
+        await province.call(
+            "peer", "refuse", LINK, province.nation.select(to=office)[0].id, "--yes"
+        )
+    assert {copy.status for copy in province.nation.select()} == {"fail"}
+    assert await province.read_rows("stuck") == []
+
+
+async def test_the_sender_reads_a_doubt_in_every_api(province):
+    faults = ["drop"]
+    province.nation.fault = lambda name: faults.pop() if name == "sendEdoc" and faults else None
+    sent = await province.send(package(document(1, sender=H41, to=(G22,))))
+    await province.run_link(2)
+    (delivery,), text = (
+        find_verdict(province.axis.engine, sent.id).deliveries,
+        DELIVERY_DOUBTS["possible-duplicate"],
+    )
+    assert to_api_recipient(delivery).doubt == "possible-duplicate"
+    assert text.vi in read_sent_row(province, sent, G22)["receiveStatusDesc"]
+    province.nation.select()[0].status = "done"
+    await province.run_link()
+    for command in ("trace", "status"):
+        assert text.en in " ".join((await province.call(command, str(sent.id))).stdout.split())
+
+
+@pytest.mark.fresh_database
+async def test_the_records_of_release_1_1_keep_their_meaning(province):
+    nation = province.nation
+    await list_offices(province)
+    for number, sender in enumerate((G22, "G99.1", "G99.1"), 1):
+        nation.post(package(document(number, sender=sender, to=(H41,))))
+    await province.run_link()
+    take(province, refuses=True)
+    await province.call("peer", "refuse", LINK, nation.select()[2].id, "--yes")
+    await province.run_link()
+    before = await province.read_rows("peer", "held", "--all")
+    province.query("update peer_received_item set is_settled = reported_at is not null")
+    downgrade_schema(province.axis.engine, "0048_cancelled_withdrawals")
+    upgrade_schema(province.axis.engine)
+    await province.run_link()
+    after = await province.read_rows("peer", "held", "--all")
+    assert sorted(map(str, after)) == sorted(map(str, before))
+
+    nation.offices[-1] = {"code": "G99.1", "name": "Cục Mới"}
+    await province.call("peer", "sync", LINK)
+    await province.call("peer", "retry", LINK)
+    await province.run_link()
+    assert (take(province), [c.status for c in nation.select()]) == (2, ["done", "done", "fail"])
+    sent = await province.send(package(document(4, sender=H41, to=(GONE,))))
+    assert sent.refusal.code == "recipient.delisted"
