@@ -171,7 +171,7 @@ def model(
     "event_set",
     default="all",
     show_default=True,
-    type=click.Choice(("all", "recalls", "versions", "routes")),
+    type=click.Choice(("all", "recalls", "versions", "routes", "link")),
     help="Set of events. A smaller set allows a greater depth.",
 )
 @click.option(
@@ -193,6 +193,7 @@ def search(context: click.Context, event_set: str, depth: int) -> None:
       axis chaos search
       axis chaos search --events recalls --depth 7
     """
+    from adapters.tools.chaos.model.vxp.search import explore_link
     from adapters.tools.chaos.search.explore import EVENT_SETS, SearchResult, explore_histories
 
     def report(level: int, found: SearchResult) -> None:
@@ -200,7 +201,10 @@ def search(context: click.Context, event_set: str, depth: int) -> None:
             "checked {states} states up to depth {depth}", states=found.states, depth=level
         )
 
-    result = explore_histories(EVENT_SETS[event_set], depth, report=report)
+    if event_set == "link":
+        report(depth, result := explore_link(depth))
+    else:
+        result = explore_histories(EVENT_SETS[event_set], depth, report=report)
     for counterexample in result.counterexamples:
         print_json_object(counterexample._asdict())
     context.exit(1 if result.counterexamples else 0)

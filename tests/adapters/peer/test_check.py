@@ -24,7 +24,14 @@ from axis.store.directory_changes import update_directory
 from tests.adapters.peer.national import LINK, province
 from tests.support.commands import call
 from tests.support.documents import G22, H14, H41, document, package
-from tests.support.national_axis import SECRET, SETTINGS, SYSTEM, Behaviour, NationalAxis
+from tests.support.national_axis import (
+    MOVE_SWITCHES,
+    SECRET,
+    SETTINGS,
+    SYSTEM,
+    Behaviour,
+    NationalAxis,
+)
 from tests.support.paths import CHECKOUT
 from tests.support.rebuilding import rebuild
 
@@ -135,7 +142,7 @@ def test_every_setting_gets_its_own_report_and_real_traffic_is_left_alone(open_l
     varied = {
         f.name for b in SETTINGS.values() for f in fields(b) if getattr(b, f.name) != f.default
     }
-    assert varied == {f.name for f in fields(Behaviour)}
+    assert varied == {f.name for f in fields(Behaviour)} - MOVE_SWITCHES
     behaviours, reports = {*SETTINGS.values(), *map(combine, range(4))}, set()
     for behaviour in behaviours:
         with open_link(behaviour) as (nation, check):

@@ -15,6 +15,12 @@ from sqlalchemy.pool import StaticPool
 from adapters.tools.chaos.model.fault_injection import FaultInjector, InjectionPoint
 from axis.store.tables import METADATA
 
+TableRows = dict[str, tuple[tuple[Any, ...], ...]]
+_SELECT_USED_TABLES = " union all ".join(
+    f"""select '{name}' where exists (select 1 from "{name}")"""  # noqa: S608
+    for name in METADATA.tables
+)
+
 
 class _SavepointConnection(sqlite3.Connection):
     """The single SQLite connection to a simulated database.
@@ -64,9 +70,13 @@ class UndoableDatabase:
         ``injector`` can inject faults when a transaction begins and ends.
         """
         self._connection = sqlite3.connect(
-            ":memory:", isolation_level=None, check_same_thread=False, factory=_SavepointConnection
+            ":memory:",
+            isolation_level=None,
+            check_same_thread=False,
+            factory=_SavepointConnection,
+            cached_statements=1000,
         )
-        self._connection.injector = injector
+        self._connection.injector, self._is_deferred = injector, False
         self._connection.execute("pragma foreign_keys=on")
         self._connection.execute("begin")
         self.engine = sa.create_engine(
@@ -97,6 +107,23 @@ class UndoableDatabase:
         """Roll back to the latest savepoint and release it."""
         self._connection.execute("rollback to mark")
         self._connection.execute("release mark")
+
+    def read_rows(self) -> TableRows:
+        """Return the rows of all tables that have any."""
+        run = self._connection.execute
+        names = [name for (name,) in run(_SELECT_USED_TABLES)]
+        return {name: tuple(run(f'select * from "{name}"')) for name in names}  # noqa: S608
+
+    def replace_rows(self, current: TableRows, wanted: TableRows) -> None:
+        """Turn one result of :meth:`read_rows` into another."""
+        if not self._is_deferred:  # setting this again would discard all prepared statements
+            self._connection.execute("pragma defer_foreign_keys=on")
+            self._is_deferred = True
+        for name in current.keys() | wanted.keys():
+            if (rows := wanted.get(name, ())) != current.get(name):
+                marks = ",".join("?" * len(METADATA.tables[name].c))
+                self._connection.execute(f'delete from "{name}"')  # noqa: S608
+                self._connection.executemany(f'insert into "{name}" values ({marks})', rows)  # noqa: S608
 
     @property
     def changes(self) -> int:

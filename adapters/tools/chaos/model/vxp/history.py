@@ -2,12 +2,11 @@
 
 from __future__ import annotations
 
-from collections import Counter, defaultdict
 from collections.abc import Sequence
 from dataclasses import dataclass, field
 
-from adapters.tools.chaos.model.vxp.national import OfficePackage
-from adapters.tools.chaos.model.vxp.province import LOCAL_SYSTEMS, SimulatedProvince
+from adapters.tools.chaos.model.vxp.province import LINK, LOCAL_SYSTEMS, SimulatedProvince
+from adapters.tools.chaos.model.vxp.readers import PackageAtOffice, read_package_name
 from adapters.tools.documents import build_document_envelope, build_status_envelope
 from axis.envelope.values import (
     BusinessInfo,
@@ -21,43 +20,67 @@ from axis.envelope.values import (
 from axis.envelope.writer import encode_package
 
 
-@dataclass(slots=True)
+@dataclass(frozen=True, slots=True, kw_only=True)
+class OfficePackage:
+    """A package as its sender means it."""
+
+    name: str
+    sender: str
+    to: tuple[str, ...]
+    is_status: bool
+    sign: str
+    body: bytes
+
+
+@dataclass
 class OfficeHistory:
     """The offices' own records. An action that is impossible at the moment does nothing."""
 
     province: SimulatedProvince
+    packages: dict[str, OfficePackage] = field(default_factory=dict)  #: by name
     documents: dict[str, DocumentEnvelope] = field(default_factory=dict)  #: by name
     letters: dict[str, str] = field(default_factory=dict)  #: recall or update → its letter
     local: set[str] = field(default_factory=set)  #: the packages that were submitted here
-    received: Counter[tuple[str, str]] = field(default_factory=Counter)  #: by package and office
-    #: by package and office, the statuses that the office has reported
-    reported: dict[tuple[str, str], list[str]] = field(default_factory=lambda: defaultdict(list))
+    received: dict[str, tuple[str, ...]] = field(default_factory=dict)  #: by office, in order
+    seen: dict[PackageAtOffice, None] = field(default_factory=dict)  #: the same, each pair once
+    #: by package and office, the number of statuses that the office has reported
+    reported: dict[PackageAtOffice, int] = field(default_factory=dict)
     left: set[str] = field(default_factory=set)  #: the offices that have begun to move back
     #: the statuses that an office has sent through the national axis while it was assigned here
     bypassing: list[OfficePackage] = field(default_factory=list)
     #: the offices whose registration has moved back while they were assigned here
     unannounced: set[str] = field(default_factory=set)
-    #: the downloads for these offices that were unconfirmed at that time
-    vanished: set[tuple[str, str]] = field(default_factory=set)
+    declined: set[PackageAtOffice] = field(default_factory=set)  #: refused by an office's system
+    given_up: set[str] = field(default_factory=set)  #: the docIds that the operator has reported
+    dissolved: set[str] = field(default_factory=set)
 
     def change_assignment(self, office: str) -> None:
         """Assign an office to its local system, or back to the link."""
-        self.left |= {office} & self.province.assigned
-        self.province.assign(office)
+        province = self.province
+        self.left |= {office} & province.assigned
+        province.assigned = province.assigned ^ {office}
+        system = LOCAL_SYSTEMS[office] if office in province.assigned else LINK
+        province.perform(province.assign, office, system)
 
     def change_registration(self, office: str) -> None:
         """Register an office for the province's system, or back for its own."""
         nation = self.province.nation
-        self.left |= {office} & nation.registered
-        nation.registered ^= {office}
-        if office in self.province.assigned - nation.registered:
-            self.unannounced.add(office)
-            downloaded = {copy.doc_id for copy in nation.copies if copy.is_downloaded}
-            self.vanished |= {
-                (copy.package.name, office)
-                for copy in nation.copies
-                if copy.to == office and copy.doc_id in downloaded and copy.status == "initial"
-            }
+        self.left |= {office} & nation.client_offices
+        nation.client_offices = nation.client_offices ^ {office}
+        self.unannounced |= {office} & self.province.assigned - nation.client_offices
+
+    def dissolve(self, office: str) -> None:
+        """Remove an office from the national list, which the link reads before and afterwards."""
+        province, nation = self.province, self.province.nation
+        province.perform(province.run_link, "synchronises", None, False)
+        nation.offices = [row for row in nation.offices if row["code"] != office]
+        nation.unlisted = set()
+        self.dissolved.add(office)
+        province.perform(province.run_link, "synchronises", None, False)
+
+    def refuse_held(self) -> None:
+        """Let the operator report every held package as failed."""
+        self.given_up.update(self.province.perform(self.province.refuse_held))
 
     def write_letter(self, name: str, sender: str, to: Sequence[str]) -> None:
         """Send a new document."""
@@ -77,10 +100,10 @@ class OfficeHistory:
         """Send an office's next status about a letter, or its answer to a change."""
         codes = ["15" if about.startswith("recall") else "16"]
         codes = codes if about in self.letters else ["03", "06"]
-        earlier = self.reported[about, office]
-        if not self.received[about, office] or earlier == codes:
+        earlier = self.reported.get((about, office), 0)
+        if (about, office) not in self.seen or earlier == len(codes):
             return
-        code, document = codes[len(earlier)], self.documents[about]
+        code, document = codes[earlier], self.documents[about]
         status = build_status_envelope(
             StatusCode(code), document, reporter=office, text=f"[{name}]", at=self.province.now
         )
@@ -90,21 +113,28 @@ class OfficeHistory:
             to=status.addresses,
             is_status=True,
             sign=document.code.sign,
-            subject="",
             body=encode_package(status),
         )
         if self._send(package):
-            earlier.append(code)
+            self.reported[about, office] = earlier + 1
 
     def fetch(self, office: str) -> None:
         """Empty an office's mailboxes at both axes."""
-        nation = self.province.nation
-        names = self.province.empty_mailbox(office) if office in LOCAL_SYSTEMS else []
-        for copy in nation.copies if office not in nation.registered else ():
+        province, nation, names = self.province, self.province.nation, list[str]()
+        if office in LOCAL_SYSTEMS:
+            names += province.perform(province.empty_mailbox, office, False)
+        for copy in nation.copies.values() if office not in nation.client_offices else ():
             if copy.to == office and copy.status == "initial":
                 copy.status = "done"
-                names.append(copy.package.name)
-        self.received.update((name, office) for name in names)
+                names.append(read_package_name(copy.original))
+        for name in names:
+            self.received[office] = (*self.received.get(office, ()), name)
+            self.seen[name, office] = None
+
+    def decline(self, office: str) -> None:
+        """Let an office's local system refuse everything in its mailbox."""
+        names = self.province.perform(self.province.empty_mailbox, office, True)
+        self.declined.update((name, office) for name in names)
 
     def _send_change(
         self,
@@ -137,7 +167,6 @@ class OfficeHistory:
             to=tuple(to),
             is_status=False,
             sign=document.code.sign,
-            subject=subject,
             body=encode_package(document, {"1": name.encode()}),
         )
         if is_sent := self._send(package):
@@ -147,15 +176,15 @@ class OfficeHistory:
     def _send(self, package: OfficePackage) -> bool:
         """Send by an axis that serves the sender. If both do, the package's number decides."""
         province, nation = self.province, self.province.nation
-        is_outside = package.sender not in nation.registered
+        is_outside = package.sender not in nation.client_offices
         if package.sender in province.assigned and not (is_outside and package.name[-1] in "13579"):
             self.local.add(package.name)
-            province.submit(package.sender, package.body)
+            province.perform(province.submit, package.sender, package.body)
         elif is_outside:
-            nation.post(package, package.to)
+            nation.post(package.body)
             if package.is_status and package.sender in province.assigned:
                 self.bypassing.append(package)
         else:
             return False
-        nation.packages[package.name] = package
+        self.packages[package.name] = package
         return True

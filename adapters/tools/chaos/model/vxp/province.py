@@ -3,16 +3,16 @@
 from __future__ import annotations
 
 import asyncio
+import json
 import random
 import tempfile
-from collections.abc import AsyncIterable, Coroutine, Iterator, Sequence
-from concurrent.futures import ThreadPoolExecutor
-from contextlib import ExitStack, closing, contextmanager
+from collections.abc import AsyncIterable, Callable, Coroutine, Iterator, Mapping
+from contextlib import ExitStack, closing, contextmanager, suppress
 from dataclasses import replace
 from datetime import datetime, timedelta
+from functools import partial
 from pathlib import Path
-from typing import Any, Final
-from unittest.mock import patch
+from typing import Any, Final, TypeVar
 from uuid import uuid4
 
 import httpx
@@ -24,16 +24,18 @@ from adapters.tools.chaos.model.bodies import FaultyBodyStore
 from adapters.tools.chaos.model.broker import InMemoryBroker
 from adapters.tools.chaos.model.country import START_TIME, SimulatedAxis
 from adapters.tools.chaos.model.database import UndoableDatabase
-from adapters.tools.chaos.model.fault_injection import FaultInjector
+from adapters.tools.chaos.model.fault_injection import FaultInjector, InjectedFault, SimulatedCrash
 from adapters.tools.chaos.model.loop import SimulatedLoop
-from adapters.tools.chaos.model.vxp.national import SimulatedNationalAxis, read_package_name
+from adapters.tools.chaos.model.vxp.national import SimulatedNationalAxis
+from adapters.tools.chaos.model.vxp.readers import ProvinceReport, read_package_name, read_report
 from adapters.tools.country import ConnectedSystem, populate_directory
 from adapters.vxp.client import VxpClient
+from axis.errors import AxisError, FaultCategory
 from axis.services.deliveries.mailbox import list_pending_deliveries
 from axis.services.installation.resources import open_sealer
 from axis.services.ledger.signing import create_missing_keys
-from axis.services.packages.intake import submit_package
-from axis.services.peers import vxp_receiving
+from axis.services.packages.intake import SubmissionTicket, submit_package
+from axis.services.peers import vxp_held
 from axis.services.peers.links import PeerRecord, add_peer
 from axis.settings import Settings
 from axis.store.engine import transaction
@@ -53,27 +55,30 @@ OFFICE_LABELS: Final = {
 MINISTRY, AGENCY, DEPARTMENT, WARD, COMMUNE = OFFICE_LABELS
 LOCAL_SYSTEMS: Final = {DEPARTMENT: "so", WARD: "phuong", COMMUNE: "xa"}
 _URL: Final = "http://model.invalid"
+_T = TypeVar("_T")
+
+#: A fault of the process, or an operation whose requests fail and whether they are executed first.
+LinkFault = InjectedFault | tuple[str, bool] | None
 
 
 @contextmanager
-def open_province() -> Iterator[SimulatedProvince]:
+def open_province(kind: type[SimulatedProvince] | None = None) -> Iterator[SimulatedProvince]:
     """Create a province whose link submits its downloads to an in-memory broker."""
     with ExitStack() as stack:
         home = Path(stack.enter_context(tempfile.TemporaryDirectory(prefix="axis-model-")))
-        province = SimulatedProvince(home, stack)
-        stack.enter_context(patch.object(vxp_receiving, "send_packages", province.submit_downloads))
-        stack.enter_context(patch.object(vxp_receiving, "_VERDICT_TIMEOUT_S", 0))
-        yield province
+        yield (kind or SimulatedProvince)(home, stack)
 
 
 class SimulatedProvince:
-    """A province whose department and ward have moved to it, and whose commune has not."""
+    """A province whose department and ward have moved to it, and whose commune has not.
+
+    Histories call the methods that touch the axis through :meth:`perform`.
+    """
 
     def __init__(self, home: Path, stack: ExitStack) -> None:
         """Install the axis in ``home``. Its resources are closed with ``stack``."""
         self.injector, settings = FaultInjector(), Settings(home=str(home))
-        self._loops = [stack.enter_context(closing(SimulatedLoop())) for _ in range(2)]
-        self._thread = stack.enter_context(ThreadPoolExecutor(1))
+        self._loop = stack.enter_context(closing(SimulatedLoop()))
         create_missing_keys(settings)
         self.axis = SimulatedAxis(
             name="province",
@@ -102,15 +107,10 @@ class SimulatedProvince:
     def begin_history(self) -> Iterator[None]:
         """Start from the state after the installation, and return to it afterwards."""
         random.seed(0)  # retry delays are random, and must be the same in a replay
-        self.now, self.assigned, self.is_relay_running = START_TIME, {DEPARTMENT, WARD}, True
-        self.nation = SimulatedNationalAxis(
-            clock=self.read_clock,
-            agency=AGENCY,
-            registered=set(self.assigned),
-        )
-        self.broker = InMemoryBroker(self.injector)
-        self._references = product.create_reference_source(self.axis)
-        self.scheduler = replace(product.create_scheduler(self.axis), clock=self.read_clock)
+        self.now, self.assigned, self.is_link_down = START_TIME, {DEPARTMENT, WARD}, False
+        rows = [{"code": code, "name": name} for code, name in OFFICE_LABELS.items()]
+        self.nation = SimulatedNationalAxis(set(self.assigned), rows, clock=self.read_clock)
+        self.restart_processes()
         self.axis.database.create_savepoint()
         try:
             yield
@@ -119,111 +119,175 @@ class SimulatedProvince:
             for path in filter(Path.is_file, self.axis.bodies.root.rglob("*")):
                 path.unlink()
 
+    def restart_processes(self) -> None:
+        """Empty the queues, and the caches of the relay and the scheduler."""
+        self.broker = InMemoryBroker(self.injector)
+        self._references = product.create_reference_source(self.axis)
+        self._scheduler = replace(product.create_scheduler(self.axis), clock=self.read_clock)
+
+    def perform(self, action: Callable[..., _T], *arguments: object) -> _T:
+        """Call one of this object's methods. The search replaces this with a cache."""
+        return action(*arguments)
+
+    def call_nation(
+        self, operation: str, values: Mapping[str, str], body: bytes
+    ) -> tuple[int, bytes]:
+        """Let the national axis execute a request."""
+        return self.nation.execute(operation, values, body)
+
     def read_clock(self) -> datetime:
         """Return the simulated time, which is later at every call."""
         self.now += timedelta(milliseconds=1)
         return self.now
 
-    def assign(self, code: str) -> None:
-        """Assign a local office to the link, or an outside office to its local system."""
-        self.assigned ^= {code}
-        system = LOCAL_SYSTEMS[code] if code in self.assigned else LINK
+    def read_report(self) -> ProvinceReport:
+        """Return what the senders and the operator can read."""
+        return read_report(self.axis, self.now)
+
+    def list_inconsistencies(self) -> list[str]:
+        """Return the findings of ``axis audit consistency``."""
+        return product.list_inconsistencies(self.axis)
+
+    # --- the operator ---
+
+    def assign(self, code: str, system: str) -> None:
+        """Assign an office to its local system or to the link."""
         # The product's cache tells changes apart by their rows, which histories must not share.
         offices.assign_office(self.axis, system, code, now=self.now, by=uuid4().hex)
 
-    # --- the relay ---
+    def retry_held(self) -> None:
+        """Do what ``axis peer retry`` does."""
+        engine = self.axis.engine
+        vxp_held.schedule_retry(engine, vxp_held.list_held_items(engine), self.read_clock())
+
+    def refuse_held(self) -> tuple[str, ...]:
+        """Do what ``axis peer refuse`` does for each held package, and return the reported ids."""
+        reported = []
+        for item in vxp_held.list_held_items(self.axis.engine):
+            with suppress(AxisError):
+                self._run(self._connect(None).report(item.doc_id, "fail"))
+                vxp_held.record_refusal(self.axis.engine, item, self.read_clock())
+                reported.append(item.doc_id)
+        return tuple(reported)
+
+    # --- the relay and the scheduler ---
 
     def submit(self, code: str, body: bytes) -> None:
         """Submit a package of a local office and run the relay."""
         system = LOCAL_SYSTEMS[code]
         product.submit_to_broker(self.axis, self.broker, body, system, self._run, now=self.now)
-        self.run_relay()
+        self._run(self._relay())
 
-    def submit_downloads(
-        self,
-        _engine: object,
-        settings: Settings,
-        packages: Sequence[tuple[str, AsyncIterable[bytes]]],
-        **options: Any,
-    ) -> None:
-        """Queue the link's packages, in place of the function that connects to RabbitMQ."""
-        publisher: Any = self.broker
-        origins = zip(packages, options["headers"], options["relayed"], strict=True)
-        for (system_id, chunks), peer, relayed in origins:
-            submission = submit_package(
-                chunks,
-                system_id=system_id,
-                door=options["door"],
-                peer=peer,
-                relayed=relayed,
-                now=self.read_clock(),
-                bodies=self.axis.bodies,
-                publisher=publisher,
-                max_bytes=settings.limits.package_bytes,
-            )
-            self._run(submission)
-        if self.is_relay_running:
-            self.run_relay()
+    def run_scheduler(self, delay: timedelta) -> None:
+        """Let time pass, and run the relay and the scheduler."""
+        self.now += delay
+        self._run(self._relay())
+        self._scheduler.run_round()
 
-    def run_relay(self) -> None:
-        """Validate the queued packages."""
+    async def _relay(self) -> None:
+        batches: list[Coroutine[Any, Any, None]] = []
+        now = self.read_clock()
+        product.process_intake_queues(
+            self.axis, self.broker, self._references, batches.append, now=now
+        )
         try:
-            product.process_intake_queues(
-                self.axis, self.broker, self._references, self._run, now=self.read_clock()
-            )
+            for batch in batches:
+                await batch
         finally:
+            for batch in batches:
+                batch.close()
             self.broker.requeue_unacknowledged()
 
-    def _run(self, work: Coroutine[Any, Any, Any]) -> Any:
-        """Run a coroutine in another thread, because the link's loop may be running in this one."""
-        return self._thread.submit(_run_to_end, self._loops[1], work).result()
+    def _run(self, work: Coroutine[Any, Any, _T]) -> _T:
+        """Run a coroutine, and end the tasks that it leaves behind, as a process would."""
+        try:
+            return self._loop.run_until_complete(work)
+        finally:
+            if tasks := asyncio.all_tasks(self._loop):
+                for task in tasks:
+                    task.cancel()
+                self._loop.run_until_complete(asyncio.gather(*tasks, return_exceptions=True))
 
     # --- the link and the offices ---
 
-    def run_link(self, direction: str) -> None:
-        """Run one round in which the link ``sends``, ``receives`` or ``polls``.
+    def run_link(self, direction: str, fault: LinkFault, is_lost: bool) -> None:
+        """Run one round in which the link ``sends``, ``receives``, ``polls`` or ``synchronises``.
 
-        Raises:
-            AxisError: the national axis, the database or the broker has failed.
+        With ``is_lost``, the relay stands still during the round, and RabbitMQ then loses its data.
         """
-        axis, clock = self.axis, self.read_clock
+        injected = fault if isinstance(fault, InjectedFault) else None
+        with self.injector.plan_fault(injected), suppress(SimulatedCrash):
+            try:
+                self._run(self._run_round(direction, self._connect(fault), has_relay=not is_lost))
+            except AxisError as error:
+                if error.fault is FaultCategory.AXIS or not (fault or self.is_link_down):
+                    raise
+        self.axis.database.rollback_open_transaction()
+        if is_lost:
+            self.broker.drop_all_messages()
+
+    async def _run_round(self, direction: str, client: VxpClient, *, has_relay: bool) -> None:
+        axis, clock, limit = self.axis, self.read_clock, self.axis.settings.limits.package_bytes
+        publisher: Any = self.broker
+        is_queued = asyncio.Event()
+
+        async def submit(pieces: AsyncIterable[bytes], **details: Any) -> SubmissionTicket:
+            is_queued.set()
+            return await submit_package(
+                pieces, bodies=axis.bodies, publisher=publisher, max_bytes=limit, **details
+            )
+
+        async def relay() -> None:
+            while await is_queued.wait():
+                is_queued.clear()
+                if has_relay:
+                    await self._relay()
+
         sender = VxpSender(
             engine=axis.engine,
             bodies=axis.bodies,
             sealer=axis.sealer,
             system_id=LINK,
-            package_bytes=axis.settings.limits.package_bytes,
+            package_bytes=limit,
             clock=clock,
         )
         receiver = VxpReceiver(
-            engine=axis.engine, settings=axis.settings, system_id=LINK, clock=clock
+            engine=axis.engine, settings=axis.settings, system_id=LINK, clock=clock, submit=submit
         )
-        client = VxpClient(_URL, "h41", b"model", proxy="none")
-        transport = httpx.MockTransport(self.nation.handle_request)
-        vars(client)["_http"] = httpx.AsyncClient(transport=transport)
-        rounds = {
+        rounds: dict[str, Callable[[VxpClient], Coroutine[Any, Any, object]]] = {
             "sends": sender.send_pending,
             "receives": receiver.receive_pending,
             "polls": sender.poll_progress,
+            "synchronises": partial(receiver.sync_offices, by=uuid4().hex, accept_short=True),
         }
-        _run_to_end(self._loops[0], rounds[direction](client))
+        tasks = [asyncio.create_task(rounds[direction](client)), asyncio.create_task(relay())]
+        for task in (await asyncio.wait(tasks, return_when=asyncio.FIRST_COMPLETED))[0]:
+            task.result()
 
-    def empty_mailbox(self, code: str) -> list[str]:
-        """Fetch and confirm what this axis offers to an office, and return the packages' names."""
+    def _connect(self, fault: LinkFault) -> VxpClient:
+        def handle(request: httpx.Request) -> httpx.Response:
+            if self.is_link_down:
+                raise httpx.ConnectError("connection refused")
+            operation, signed = request.url.path[1:], request.headers["XroadVnpt-sign-header"]
+            values = {k.removeprefix("XroadVnpt-"): v for k, v in json.loads(signed).items()}
+            failing, is_executed = fault if isinstance(fault, tuple) else ("", True)
+            is_failing = operation in failing.split()
+            if is_executed or not is_failing:
+                status, text = self.call_nation(operation, values, request.content)
+            if is_failing:
+                raise httpx.ReadError("connection reset")
+            return httpx.Response(status, content=text)
+
+        client = VxpClient(_URL, "h41", b"model", proxy="none")
+        vars(client)["_http"] = httpx.AsyncClient(transport=httpx.MockTransport(handle))
+        return client
+
+    def empty_mailbox(self, code: str, refuses: bool) -> tuple[str, ...]:
+        """Let a system confirm or refuse what this axis offers, and return the packages' names."""
         system, names = LOCAL_SYSTEMS[code], []
+        answer = product.refuse_delivery if refuses else product.confirm_delivery
         for listed in list_pending_deliveries(self.axis.engine, system):
             body = product.fetch_delivery(self.axis, listed.delivery.id, system, self.read_clock())
-            product.confirm_delivery(self.axis, listed.delivery.id, system, self.read_clock())
+            answer(self.axis, listed.delivery.id, system, self.read_clock())
             names.append(read_package_name(body))
-        return names
-
-
-def _run_to_end(loop: SimulatedLoop, work: Coroutine[Any, Any, Any]) -> Any:
-    """Run a coroutine, and end the tasks that it leaves behind, as the end of a process does."""
-    try:
-        return loop.run_until_complete(work)
-    finally:
-        if tasks := asyncio.all_tasks(loop):
-            for task in tasks:
-                task.cancel()
-            loop.run_until_complete(asyncio.gather(*tasks, return_exceptions=True))
+        return tuple(names)

@@ -4,30 +4,32 @@ from __future__ import annotations
 
 import random
 from collections.abc import Callable, Iterable, Iterator, Sequence
-from contextlib import suppress
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from datetime import timedelta
 from functools import partial
-from itertools import chain
 from typing import Final
 
-from adapters.tools.chaos.model.fault_injection import InjectedFault, ModelFaultKind, SimulatedCrash
+from adapters.tools.chaos.model.fault_injection import InjectedFault, ModelFaultKind
 from adapters.tools.chaos.model.invariants import NO_CRASH_INVARIANT, ModelViolation
 from adapters.tools.chaos.model.shrinking import shrink_sequence
 from adapters.tools.chaos.model.vxp.history import OfficeHistory
-from adapters.tools.chaos.model.vxp.national import NationalSwitch
+from adapters.tools.chaos.model.vxp.national import BEHAVIOURS
 from adapters.tools.chaos.model.vxp.oracle import check_link_promises
 from adapters.tools.chaos.model.vxp.province import (
+    AGENCY,
     COMMUNE,
     LOCAL_SYSTEMS,
     OFFICE_LABELS,
     WARD,
+    LinkFault,
     SimulatedProvince,
 )
-from axis.errors import AxisError, FaultCategory
 
-#: The switches that change during a sequence. They are turned off before it settles.
-_TEMPORARY_SWITCHES: Final = (NationalSwitch.FORGETS_OFFICE, NationalSwitch.IS_DOWN)
+#: The behaviours that a sequence combines. The others are variants of these, or have no effect.
+_RANDOM_BEHAVIOURS: Final = (
+    *("keeps-bytes", "obeys-to", "shares-ids", "skips-unknown", "lists-confirmed"),
+    *("no-sent-list", "no-reopening", "checks-owner", "refuses-400"),
+)
 _OPERATIONS: Final = {
     "sends": ("sendEdoc", "sendEdoc", "getSentEdocList"),
     "receives": ("updateStatus", "updateStatus", "downloadEdoc"),
@@ -35,7 +37,8 @@ _OPERATIONS: Final = {
 }
 _PROCESS_FAULTS: Final = (ModelFaultKind.DIES, ModelFaultKind.AWAY, ModelFaultKind.UNANSWERED)
 _MAX_FAULT_STEP: Final = 30
-_MAX_SETTLING_ROUNDS: Final = 10
+_MAX_SETTLING_ROUNDS: Final = 20
+_QUIET_ROUNDS: Final = 2
 
 
 @dataclass(frozen=True, slots=True)
@@ -49,12 +52,26 @@ class LinkStep:
         return self.text
 
 
-def build_switch_step(switch: NationalSwitch) -> LinkStep:
-    """Return an event that turns a switch of the national axis on, or off again."""
-    return LinkStep(
-        f"switch: the national axis {switch.value}",
-        lambda history: history.province.nation.switches.symmetric_difference_update({switch}),
-    )
+def build_switch_step(name: str) -> LinkStep:
+    """Return an event that gives the national axis one of its ``BEHAVIOURS``."""
+
+    def do(history: OfficeHistory) -> None:
+        nation = history.province.nation
+        nation.behaviour = replace(nation.behaviour, **BEHAVIOURS[name])
+
+    return LinkStep(f"the national axis has the behaviour {name}", do)
+
+
+def _forget_agency(history: OfficeHistory) -> None:
+    history.province.nation.unknown = history.province.nation.unknown ^ {AGENCY}
+
+
+def _cut_link(history: OfficeHistory) -> None:
+    history.province.is_link_down ^= True
+
+
+FORGET_AGENCY: Final = LinkStep("the national axis forgets or remembers the agency", _forget_agency)
+CUT_LINK: Final = LinkStep("the national axis goes down or comes back", _cut_link)
 
 
 def build_move_step(code: str, *, is_registration: bool) -> LinkStep:
@@ -64,29 +81,11 @@ def build_move_step(code: str, *, is_registration: bool) -> LinkStep:
     return LinkStep(f"the {half} of {OFFICE_LABELS[code]} changes", partial(do, office=code))
 
 
-def build_link_step(
-    direction: str, fault: InjectedFault | tuple[str, bool] | None = None, *, is_lost: bool = False
-) -> LinkStep:
-    """Return a round of the link.
-
-    ``fault`` may name a failing operation, and whether the national axis executes it first. With
-    ``is_lost``, the relay stands still during the round, and RabbitMQ then loses its data.
-    """
+def build_link_step(direction: str, fault: LinkFault = None, *, is_lost: bool = False) -> LinkStep:
+    """Return a round of the link, as :meth:`SimulatedProvince.run_link` runs it."""
 
     def do(history: OfficeHistory) -> None:
-        province, injected = history.province, fault if isinstance(fault, InjectedFault) else None
-        province.nation.failure = fault if isinstance(fault, tuple) else None
-        province.is_relay_running = not is_lost
-        with province.injector.plan_fault(injected), suppress(SimulatedCrash):
-            try:
-                province.run_link(direction)
-            except AxisError as error:
-                is_down = NationalSwitch.IS_DOWN in province.nation.switches
-                if error.fault is FaultCategory.AXIS or not (fault or is_down):
-                    raise
-        province.axis.database.rollback_open_transaction()
-        if is_lost:
-            province.broker.drop_all_messages()
+        history.province.perform(history.province.run_link, direction, fault, is_lost)
 
     text = "the queued packages are lost" if is_lost else str(fault or "")
     if isinstance(fault, tuple):
@@ -109,17 +108,19 @@ def _name_offices(codes: Sequence[str]) -> str:
     return ", ".join(OFFICE_LABELS[code] for code in codes) or "nobody"
 
 
-def _run_scheduler(history: OfficeHistory, delay: timedelta = timedelta(0)) -> None:
-    history.province.now += delay
-    history.province.run_relay()
-    history.province.scheduler.run_round()
+def build_scheduler_step(hours: int = 0) -> LinkStep:
+    """Return an event that lets time pass and runs the scheduler."""
+    return LinkStep(
+        f"the scheduler runs{f' {hours} hours later' if hours else ''}",
+        lambda h: h.province.perform(h.province.run_scheduler, timedelta(hours=hours)),
+    )
 
 
 def _choose_package_step(rng: random.Random, history: OfficeHistory, number: int) -> LinkStep:
     codes = list(OFFICE_LABELS)
     action = rng.choice(["letter", "status", "status", "recall", "update"])
     name, letters = f"{action} {number}", [key for key in history.documents if "letter" in key]
-    if action == "status" and (seen := [p for p in history.received if p[0] in history.documents]):
+    if action == "status" and (seen := [p for p in history.seen if p[0] in history.documents]):
         about, code = rng.choice(seen)
         text = f"{OFFICE_LABELS[code]} answers {about} with {name}"
         return LinkStep(text, lambda history: history.report(name, code, about))
@@ -141,7 +142,7 @@ def _choose_package_step(rng: random.Random, history: OfficeHistory, number: int
 
 def _choose_link_step(rng: random.Random) -> LinkStep:
     direction = rng.choice(["sends", "sends", "receives", "receives", "polls"])
-    faults: list[InjectedFault | tuple[str, bool] | None] = [
+    faults: list[LinkFault] = [
         (rng.choice(_OPERATIONS[direction]), rng.random() < 0.5),
         InjectedFault(rng.choice(_PROCESS_FAULTS), rng.randint(1, _MAX_FAULT_STEP)),
     ]
@@ -157,11 +158,8 @@ def _choose_step(rng: random.Random, history: OfficeHistory, number: int) -> Lin
         _choose_link_step(rng): 9,
         build_fetch_step(rng.choice([*OFFICE_LABELS, WARD, COMMUNE])): 5,
         build_move_step(mover, is_registration=rng.random() < 0.5): 4,
-        LinkStep(
-            f"the scheduler runs{' two hours later' if hours else ''}",
-            lambda history: _run_scheduler(history, timedelta(hours=hours)),
-        ): 3,
-        build_switch_step(rng.choice(_TEMPORARY_SWITCHES)): 1,
+        build_scheduler_step(hours): 3,
+        rng.choice([FORGET_AGENCY, CUT_LINK]): 1,
     }
     return rng.choices(list(weights), list(weights.values()))[0]
 
@@ -171,8 +169,7 @@ def run_link_walk(
 ) -> tuple[list[LinkStep], Sequence[ModelViolation]]:
     """Run the sequence of a seed, and return its events and the promises that it breaks."""
     rng = random.Random(f"link {seed}")  # noqa: S311  must be repeatable
-    switches = [s for s in NationalSwitch if s not in _TEMPORARY_SWITCHES and rng.random() < 0.25]
-    steps = list(map(build_switch_step, switches))
+    steps = [build_switch_step(name) for name in _RANDOM_BEHAVIOURS if rng.random() < 0.25]
 
     def choose(history: OfficeHistory) -> Iterator[LinkStep]:
         yield from list(steps)
@@ -204,28 +201,47 @@ def _run_steps(
 ) -> Sequence[ModelViolation]:
     with province.begin_history():
         history = OfficeHistory(province)
-        for step in chain(choose(history), _iter_settling_steps(history)):
-            province.now += timedelta(minutes=1)
-            try:
-                step.do(history)
-            except Exception as error:  # it would crash a process, or fail an office's request
-                what = f"{step}: {type(error).__name__}: {str(error).partition(chr(10))[0]}"
-                return [ModelViolation(promise=NO_CRASH_INVARIANT, what=what)]
-        return list(check_link_promises(history))
+        return apply_steps(history, choose(history)) or finish_history(history)
 
 
-def _iter_settling_steps(history: OfficeHistory) -> Iterator[LinkStep]:
-    """End the outages, complete the moves, and let everybody work until nothing happens."""
-    province, nation = history.province, history.province.nation
-    nation.switches.difference_update(_TEMPORARY_SWITCHES)
-    for code in sorted(province.assigned ^ nation.registered):
-        yield build_move_step(code, is_registration=code == WARD)
-    quiet = 0
+def apply_steps(history: OfficeHistory, steps: Iterable[LinkStep]) -> list[ModelViolation]:
+    """Run events one minute apart, and return the crash that ends them, if any."""
+    for step in steps:
+        history.province.now += timedelta(minutes=1)
+        try:
+            step.do(history)
+        except Exception as error:  # it would crash a process, or fail an office's request
+            what = f"{step}: {type(error).__name__}: {str(error).partition(chr(10))[0]}"
+            return [ModelViolation(promise=NO_CRASH_INVARIANT, what=what)]
+    return []
+
+
+_SETTLING_ROUND: Final = (
+    build_scheduler_step(2),
+    *map(build_link_step, _OPERATIONS),
+    *map(build_fetch_step, OFFICE_LABELS),
+)
+
+
+def finish_history(
+    history: OfficeHistory, is_judged: Callable[[int], bool] = lambda _quiet: False
+) -> list[ModelViolation]:
+    """End the outages, complete the moves, let everybody work until nothing happens, and judge.
+
+    ``is_judged`` gets the number of quiet rounds, and says whether the outcome is known already.
+    """
+    province, nation, quiet = history.province, history.province.nation, 0
+    province.is_link_down, nation.unknown = False, set()
+    moving = sorted(province.assigned ^ nation.client_offices)
+    broken = apply_steps(history, (build_move_step(c, is_registration=c == WARD) for c in moving))
+
+    def observe() -> object:
+        return dict(history.received), [copy.status for copy in nation.copies.values()]
+
     for _ in range(_MAX_SETTLING_ROUNDS):
-        before = history.received.total(), [copy.status for copy in nation.copies]
-        yield LinkStep("the scheduler runs", partial(_run_scheduler, delay=timedelta(hours=2)))
-        yield from map(build_link_step, _OPERATIONS)
-        yield from map(build_fetch_step, OFFICE_LABELS)
-        after = history.received.total(), [copy.status for copy in nation.copies]
-        if (quiet := quiet + 1 if before == after else 0) == 2:
-            return
+        if broken or is_judged(quiet):
+            return broken
+        before, broken = observe(), apply_steps(history, _SETTLING_ROUND)
+        if (quiet := quiet + 1 if before == observe() else 0) == _QUIET_ROUNDS:
+            return broken or list(check_link_promises(history))
+    return [ModelViolation(promise=NO_CRASH_INVARIANT, what="the link does not come to rest")]
