@@ -119,7 +119,7 @@ def make_system_events(system: str, axis: str = NATIONAL_AXIS) -> list[ModelEven
         ModelEvent(
             name=f"{label} fetches",
             do=lambda world: world.fetch_all(axis, system),
-            is_possible=lambda world: bool(world.list_unfetched(axis, system)),
+            is_possible=lambda world: world.can_download(axis, system),
         ),
         ModelEvent(
             name=f"{label} confirms",

@@ -95,7 +95,10 @@ class DocumentIntent:
 
     def find_offices(self, address: str, *, ever: bool = False) -> set[str]:
         """Return the offices that answer for an address, or with ``ever`` have done so."""
-        return self.diary.find_offices(address, self.packages, ever=ever)
+        # A replacement is redirected together with the packages of the document that it replaces.
+        names = TEXTS[self.original].names
+        related = [p for p in TEXTS if p in names or TEXTS[p].names == names] if names else []
+        return self.diary.find_offices(address, [*self.packages, *related], ever=ever)
 
     def list_addresses(self, offices: Iterable[str]) -> list[str]:
         """Return the addresses that lead or have led to any of some offices."""
@@ -164,9 +167,18 @@ class DocumentIntent:
 
     def _give(self, entry: DiaryEntry, to: Collection[str], *, is_repeated: bool) -> None:
         name, text = entry.package, TEXTS[entry.package]
+        if is_repeated and text.is_version and name != self.original:
+            # It also reopens the copies of the offices that were given the document after it.
+            given = (a for a in self.wishes if name in self.early or name in self.meant[a])
+            others = [a for a in given if a not in (*to, *text.adds)]
+            self.wishes |= {a: None for a in others if self.wishes[a] is False}
         for address in (*to, *text.adds):
             if address in text.adds and not is_repeated:
-                earlier = self.packages if self.wishes.get(address) is not True else [name]
+                earlier = (
+                    [self.original, name]
+                    if self._may_be_recipient(address, entry.at)
+                    else self.packages
+                )
                 self.meant[address] += [
                     p for p in earlier if p == self.original or TEXTS[p].kind == "update"
                 ]
@@ -178,13 +190,20 @@ class DocumentIntent:
             self.wishes.setdefault(address, None)
             self.meant[address] = [p for p in self.packages if p in {name, *self.meant[address]}]
 
+    def _may_be_recipient(self, office: str, at: datetime) -> bool:
+        """Return whether an office may have the document, so that adding it brings nothing else."""
+        before, wanted = self.diary.cut(at), (a for a in self.wishes if self.wishes[a] is not False)
+        return any(office in before.find_offices(a, self.packages, ever=False) for a in wanted)
+
     def _judge_resubmission(self, entry: DiaryEntry, address: str) -> bool | None:
         """Return whether sending a version again cancels its withdrawal from an address."""
         offices, before = self.find_offices(address, ever=True), self.diary.cut(entry.at)
         if entry.package != self.original or len(offices) > 1 or self.vague & offices:
             return None
         if any(TEXTS[e.package].removes for e in self.withdrawals[address]):
-            return False if all(address not in TEXTS[p].adds for p in self.packages) else None
+            is_added = any(address in TEXTS[name].adds for name in self.packages)
+            is_early = any(address in TEXTS[name].removes for name in self.early)
+            return None if is_added or is_early else False
         acts = DiaryAct.FETCHED, DiaryAct.REFUSED
         said = [e for e in self.statuses if get_sender(e.package) == address]
         if self.has_agreed_to_return(offices):

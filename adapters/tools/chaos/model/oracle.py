@@ -139,6 +139,10 @@ def _is_withdrawn(intent: DocumentIntent, entry: DiaryEntry) -> bool:
     sent_at = max(map(get_arrival, before.select(DiaryAct.SENT, packages={name})))
     earlier = {e.package for e in before.select(DiaryAct.SENT) if get_arrival(e) <= sent_at}
     recalls = {p for p in intent.packages if TEXTS[p].kind == "recall" and name in TEXTS[p].names}
+    later = [TEXTS[p] for p in intent.packages if p not in earlier]
+    named = {code for t in later for code in (t.to if t.kind == "recall" else t.removes)}
+    if entry.office in TEXTS[name].to and named.isdisjoint(intent.find_offices(entry.office)):
+        return False  # a withdrawal under a closed office's code leaves the successor's own copy
     return all(
         any(address in TEXTS[recall].to for recall in recalls - earlier)
         or (is_unwanted and {e.package for e in intent.withdrawals[address]} - earlier)
@@ -151,6 +155,12 @@ def _has_cause_to_repeat(before: Diary, entry: DiaryEntry) -> bool:
     name, office = entry.package, entry.office
     since = before.select(DiaryAct.FETCHED, packages={name}, offices={office})[-1].at
     related = {name, *(p for i in read_intents(before) if name in i.packages for p in i.packages)}
+    if len(related) == 1 or TEXTS[name].kind == "replacement":  # the original may be unknown
+        related |= {
+            p
+            for p in TEXTS
+            if {*TEXTS[p].names} & {*TEXTS[name].names} and not TEXTS[p].kind.isdigit()
+        }
     new = before.list_names(DiaryAct.SENT, since=since)
     return bool(
         new & related & before.cut(since).list_names(DiaryAct.SENT)
@@ -305,7 +315,12 @@ class _AddressJudge:
         recalls = {e.package for a in self._addresses for e in self._intent.withdrawals[a]}
         is_told = self._diary.select(DiaryAct.FETCHED, packages=recalls, offices=self._offices)
         has_failed = any(failure.package in recalls for failure in self._failures)
-        if self._has_version(self._held) and not (is_told or has_failed):
+        # An update that is sent after the last withdrawal is delivered to its addressees.
+        packages = self._intent.packages
+        later = packages[max(map(packages.index, recalls)) + 1 :]
+        exempt = {name for name in later if {*TEXTS[name].to} & {*self._addresses}}
+        withdrawn = [name for name in self._held if name not in exempt]
+        if self._has_version(withdrawn) and not (is_told or has_failed):
             yield DeliveryInvariant.RECALL_REACHES, f"the recall of {self._where} is missing"
 
     def _has_version(self, names: Sequence[str]) -> bool:
@@ -328,6 +343,7 @@ class _AddressJudge:
                 continue
             later = names[names.index(needed[0]) :] if needed else []
             is_overtaken = any(name in self._maybe_held for name in later)
+            is_overtaken |= any(failure.package in later[1:] for failure in self._failures)
             if (
                 needed
                 and not is_overtaken
@@ -369,8 +385,13 @@ class _AddressJudge:
             [name for name in got if name in intent.meant[address] and TEXTS[name].due_on],
         ):
             latest = max(names, key=intent.packages.index, default=None)
-            if names and names[-1] != latest and latest not in failed:
+            since = max((e.at for e in fetches if e.package == latest), default=None)
+            until = max((e.at for e in fetches if e.package in names), default=None)
+            # A package whose content has been deleted cannot be repeated.
+            is_purged = until and self._diary.cut(until).select(DiaryAct.PURGED, since=since)
+            if names and names[-1] != latest and latest not in failed and not is_purged:
                 yield DeliveryInvariant.ORDER, f"{_label(address)} gets {names[-1]} after {latest}"
+        got = [entry.package for entry in fetches if entry.is_certain]
         is_recall = got and got[-1] in {entry.package for entry in intent.withdrawals[address]}
         if is_recall and TEXTS[got[-1]].kind == "recall" and self._is_alone and not failed:
             yield DeliveryInvariant.ORDER, f"{_label(address)} ends with {got[-1]}, although wanted"

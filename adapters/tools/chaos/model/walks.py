@@ -118,6 +118,7 @@ ALL_EVENTS: Final[Mapping[str, ModelEvent]] = {
 
 _MIN_RECOVERY_ROUNDS: Final = 4
 _MAX_RECOVERY_ROUNDS: Final = 5
+_LONGEST_DEADLINE: Final = timedelta(days=7)  #: the next working day may follow several holidays
 
 #: Events of the days without faults, after which everything must have arrived.
 _RECOVERY_EVENTS: Final = (
@@ -229,6 +230,8 @@ def _run_recovery_period(world: QueuedSimulation) -> Sequence[ModelViolation]:
             broken = execute_event(world, event) if event.is_possible(world) else ()
             if broken:
                 return broken
+    if world.list_deliveries(NATIONAL_AXIS, PROVINCIAL_AXIS, OPEN_STATES):
+        world.advance_time(_LONGEST_DEADLINE)  # a package that the peer refuses becomes overdue
     return [
         *(
             ModelViolation(promise=VERDICT_INVARIANT, what=f"{name} has no validation result")

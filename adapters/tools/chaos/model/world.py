@@ -373,6 +373,12 @@ class ModelSimulation:
         """Return the deliveries that a system has downloaded but neither confirmed nor refused."""
         return [d for at, d in self.situation.downloads if (at, d.system_id) == (axis, system)]
 
+    def can_download(self, axis: str, system: str) -> bool:
+        """Return whether a system lacks an item of its mailbox, also after a failed download."""
+        fetched = {d.id for d in self.list_deliveries(axis, system, {DeliveryState.FETCHED})}
+        lost = fetched - {delivery.id for delivery in self.list_unconfirmed(axis, system)}
+        return bool(lost or self.list_unfetched(axis, system))
+
     def fetch_all(self, axis: str, system: str) -> None:
         """Download what a system's mailbox lists and the system lacks, in the listed order."""
         downloaded = {delivery.id for delivery in self.list_unconfirmed(axis, system)}

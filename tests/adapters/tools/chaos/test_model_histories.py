@@ -1,0 +1,98 @@
+"""Minimal histories from random walks keep the invariants."""
+
+import pytest
+
+from adapters.tools.chaos.model import walks
+from adapters.tools.chaos.model.fault_injection import InjectedFault, ModelFaultKind
+from adapters.tools.chaos.model.walks import RandomWalkStep, replay_walk
+from axis.services.deliveries.due import DeliveryScheduler
+
+HISTORIES = {
+    "version addresses a removed office": [
+        "send the circular",
+        "hand over the update that removes the town",
+        "hand over the revised version",
+    ],
+    "purged update cannot be repeated": [
+        "send the update that removes the town",
+        "the city's system works off its queue",
+        "31 days pass, and bodies that are over are purged",
+        "send the circular",
+    ],
+    "replacement follows a redirection": [
+        "send the bare update that adds the town",
+        "the town gets a new eOffice",
+        "send the replacement",
+        "the operator redirects to another office what the town's system has not taken",
+    ],
+    "early removal before a resubmission": [
+        "send the update that removes the town",
+        "hand over the circular",
+        "the relay works",
+        "hand over the recall from the town",
+        "send the circular again",
+    ],
+    "replacement of an unknown document is repeated": [
+        "send the update that adds the town",
+        "send the replacement",
+        "the city's system works off its queue",
+        "send the update that adds the far office",
+    ],
+    "recall from a closed office leaves the successor's copy": [
+        "send the circular",
+        "send the recall",
+        "the town is merged into the city",
+        "send the update that adds the town",
+        "send the recall from the town",
+    ],
+    "recipient is added after an early removal": [
+        "hand over the update that removes the town",
+        "send the circular",
+        "hand over the bare update that adds the new office and sets a due date",
+        "hand over the update that adds the town",
+    ],
+    "target of a redirection is added": [
+        "hand over the circular",
+        "the relay works",
+        "the operator redirects to another office what the town's system has not taken",
+        "hand over the update that adds the far office",
+        "hand over the bare update that adds the new office and sets a due date",
+    ],
+    "resubmitted update reopens a later recipient's copy": [
+        "send the update that adds the far office",
+        "send the circular",
+        "send the recall by number",
+        "send the update that adds the far office again",
+    ],
+    "later version fails visibly": [
+        "hand over the update that lists the town as removed and as added",
+        "send the circular",
+        "hand over the update that removes the town",
+        "send the update that lists the town as removed and as added again",
+        "hand over the bare update that adds the town",
+        "send status 13 to the city",
+        "61 days pass",
+    ],
+}
+
+
+@pytest.mark.parametrize(
+    "name",
+    [
+        pytest.param(name, marks=pytest.mark.slow if len(steps) > 3 else ())
+        for name, steps in HISTORIES.items()
+    ],
+)
+def test_a_saved_history_keeps_the_invariants(running, monkeypatch, name):
+    # These phases take most of the time, and none of the histories depends on them.
+    monkeypatch.setattr(walks, "_run_recovery_period", lambda _: [])
+    monkeypatch.setattr(walks, "check_termination", lambda _: [])
+    monkeypatch.setattr(DeliveryScheduler, "send_reminders", lambda *_, **__: 0)
+    steps = [RandomWalkStep(step) if isinstance(step, str) else step for step in HISTORIES[name]]
+    assert replay_walk(running, steps) == []
+
+
+@pytest.mark.slow
+def test_a_system_downloads_again_after_a_lost_response(running):
+    fetch = RandomWalkStep("the town's system fetches", InjectedFault(ModelFaultKind.UNANSWERED, 2))
+    assert replay_walk(running, [RandomWalkStep("send the urgent extension"), fetch]) == []
