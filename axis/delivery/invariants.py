@@ -151,7 +151,11 @@ class _DocumentCheck:
             elif not any(d.state in UNDELIVERED_STATES for d in recipient.deliveries):
                 standing = self._list_standing(recipient)
                 is_replaced = any(r.kind is ChangeKind.REPLACE for r in recipient.requests)
-                if self._redirected.isdisjoint(recipient.addresses) and not is_replaced:
+                # Without the original, the recall of an update may leave no text to deliver.
+                is_due = not (is_replaced or self._document.is_stub)
+                dropped = (d for d in recipient.deliveries if d not in standing)
+                is_due &= all(d.held_reason != "given-up" for d in dropped)  # a visible failure
+                if self._redirected.isdisjoint(recipient.addresses) and is_due:
                     yield from self._check_arrival(standing)
                 yield from self._check_order(standing)
                 yield from self._check_cancelled_recalls(recipient)
@@ -313,6 +317,7 @@ class _DocumentCheck:
             if copies and all(
                 (documents.is_given_back(delivery) or delivery.held_reason == SUPERSEDED_CAUSE)
                 and delivery.package_id not in documents.purged
+                and documents.get_address(delivery).is_wanted
                 for delivery in copies
             ):
                 yield DeliveryInvariant.ARRIVAL, copies[-1]
@@ -332,6 +337,7 @@ class _DocumentCheck:
                 and read(last) != read(current)
                 and (last.office_id, last.system_id) == (current.office_id, current.system_id)
                 and last.routed_at > (current.fetched_at or self._now)
+                and last.fetched_at != last.routed_at  # else the clock was set back in between
                 and not (is_moved or current.package_id in documents.purged)
                 and not (documents.is_missing(current) or documents.is_withdrawn(current))
             ):

@@ -73,6 +73,26 @@ HISTORIES = {
         "send status 13 to the city",
         "61 days pass",
     ],
+    "original is dated in the future": [
+        RandomWalkStep("send the letter", InjectedFault(ModelFaultKind.AHEAD, 1)),
+        "the city's system works off its queue",
+        "send the update of the letter that adds the town",
+    ],
+    "later version is cancelled": [
+        "hand over the update that lists the town as removed and as added",
+        "hand over the update that removes the town",
+        "send the circular",
+        "the operator gives up what the city's system has not taken",
+        "the clock works",
+        "the operator gives up what the town's system has not taken",
+    ],
+    "successor's own address is recalled": [
+        "hand over the circular",
+        "hand over the update that adds the ward",
+        "hand over the recall from the city",
+        "send the update of the letter that adds the town",
+        "the town is divided, and its Công văn go to the city",
+    ],
 }
 
 
