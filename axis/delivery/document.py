@@ -136,6 +136,16 @@ class Document:
         """Whether the axis knows the document only from references to it."""
         return self.fingerprint is None
 
+    def is_stub_of(self, other: Document) -> bool:
+        """Return whether this is a stub with the DocumentId, or the number and year, of another."""
+        is_named = self.name == other.name or (
+            self.name == other.sign
+            and self.issued_on is not None
+            and other.issued_on is not None
+            and self.issued_on.year == other.issued_on.year
+        )
+        return self.is_stub and is_named and self.sender_office == other.sender_office
+
     def list_recipient_changes(self) -> set[UUID | None]:
         """Return the ids of the updates that have added or removed an address."""
         addresses = (item for recipient in self.recipients.values() for item in recipient.addresses)

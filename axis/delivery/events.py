@@ -20,6 +20,7 @@ from axis.delivery.causes import EARLIER_VERSION_CAUSE, QUARANTINED_CAUSE, QUEUE
 from axis.delivery.changes import apply_change, plan_change
 from axis.delivery.document import Document
 from axis.delivery.document_set import DocumentSet
+from axis.delivery.early_changes import link_early_changes
 from axis.delivery.operator_actions import (
     ActionContext,
     ActionRequest,
@@ -153,6 +154,7 @@ class PackageArrival(Generic[_R]):
         else:
             documents.accept_package(package, records.deliveries, admission)
             apply_change(documents, plan, submission, document, now)
+        link_early_changes(documents)
         return records, []
 
     def _apply_status(self, documents: DocumentSet, status: StatusEnvelope, now: datetime) -> _R:

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections import defaultdict
-from collections.abc import Collection, Mapping, Sequence
+from collections.abc import Collection, Iterator, Mapping, Sequence
 from contextlib import suppress
 from dataclasses import dataclass, replace
 from datetime import datetime
@@ -13,6 +13,7 @@ from uuid import UUID
 from axis.delivery.causes import DELIVERY_CAUSES, UNKNOWN_RECEPTION_CAUSE, LinkCause
 from axis.delivery.document import is_change, is_update
 from axis.delivery.document_set import DocumentSet
+from axis.delivery.early_changes import list_recalls
 from axis.delivery.errors import DeliveryEndedError, TransitionRefusedError
 from axis.delivery.operator_actions import (
     ActionContext,
@@ -103,7 +104,20 @@ def list_blocked_deliveries(
         if is_stopped and request.target_package_id in queued:
             own = map(documents.get_delivery, queued.get(request.package_id, ()))
             blocked.update(d.id for d in own if d.office_id == request.office_id)
+    if not reaches_all:
+        ready = {*unaccepted} - blocked
+        blocked |= ready.intersection(_list_sent_after_recall(documents, ready))
     return blocked
+
+
+def _list_sent_after_recall(documents: DocumentSet, ready: Collection[UUID]) -> Iterator[UUID]:
+    """Yield the deliveries that the peer would recall if they overtook an earlier recall."""
+    for document in documents.documents.values():
+        for recall in list_recalls(documents, document):
+            offices = {d.office_id for d in documents.list_deliveries([recall]) if d.id in ready}
+            packages = documents.list_packages(document)
+            later = (package for package in packages if package.received_at > recall.received_at)
+            yield from (d.id for d in documents.list_deliveries(later) if d.office_id in offices)
 
 
 def is_being_withdrawn(documents: DocumentSet, delivery: Delivery) -> bool:

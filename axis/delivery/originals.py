@@ -43,13 +43,7 @@ def find_stub(
 ) -> Document | None:
     """Return the stub that stands for a new document, if there is one."""
     for stub in documents.documents.values():
-        is_named = stub.name == new.name or (
-            stub.name == new.sign
-            and stub.issued_on is not None
-            and new.issued_on is not None
-            and stub.issued_on.year == new.issued_on.year
-        )
-        if stub.is_stub and is_named and stub.sender_office == new.sender_office:
+        if stub.is_stub_of(new):
             changes = [documents.packages[key] for key in (*stub.package_ids, *stub.change_ids)]
             is_overtaken = any(package.received_at <= change.received_at for change in changes)
             # A placeholder such as N/A is also the DocumentId of the sender's next document.

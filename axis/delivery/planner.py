@@ -7,7 +7,7 @@ An event records only its own facts, such as a decision of the sender, an answer
 from __future__ import annotations
 
 from collections import defaultdict
-from collections.abc import Collection, Iterator
+from collections.abc import Collection, Iterable, Iterator, Mapping
 from collections.abc import Set as AbstractSet
 from dataclasses import dataclass, field, replace
 from datetime import datetime
@@ -35,6 +35,7 @@ from axis.delivery.document import (
 )
 from axis.delivery.document_set import DocumentSet
 from axis.delivery.document_state import DocumentReader, RecipientState, RequestState
+from axis.delivery.early_changes import list_recalls
 from axis.delivery.lanes import PriorityLane
 from axis.delivery.quarantine import can_quarantine, quarantine_delivery
 from axis.delivery.reconciliation import (
@@ -179,6 +180,21 @@ class _DocumentPlan:
             if request.cancelled_at is None
         }
 
+    @cached_property
+    def _early_recalls(self) -> Mapping[str, list[UUID]]:
+        """By office and by address, the deliveries of the recalls from before the original."""
+        at, index = self.reader.packages[0].received_at, defaultdict(list)
+        recalls = (p for p in list_recalls(self.documents, self.document) if p.received_at < at)
+        for delivery in self.documents.list_deliveries(recalls):
+            for key in (delivery.office_id, delivery.address):
+                index[key].append(delivery.id)
+        return index
+
+    def list_early_recalls(self, deliveries: Iterable[Delivery]) -> list[UUID]:
+        """Return the deliveries of the early recalls that must precede some deliveries."""
+        names = dict.fromkeys(name for d in deliveries for name in (d.office_id, d.address))
+        return [key for name in names for key in self._early_recalls.get(name, ())]
+
     def is_queued_now(self, delivery: Delivery) -> bool:
         """Return whether this event has put a delivery into its mailbox."""
         return delivery.routed_at >= self.began or delivery.id in self.documents.arrived
@@ -199,6 +215,7 @@ class _DocumentPlan:
         queued = list(dropwhile(lambda d: d.state is DeliveryState.CONFIRMED, deliveries))
         return (
             all(r.kind is ChangeKind.UPDATE for r in self.reader.list_requests(office_id))
+            and not self.list_early_recalls(deliveries)
             and all(d.state in QUEUED_STATES for d in queued)
             and all(a.lane is b.lane and a.routed_at < b.routed_at for a, b in pairwise(queued))
             and len({self.documents.packages[d.package_id].digest for d in deliveries})
@@ -238,6 +255,7 @@ class _OfficePlan:
         self._recipient, self._now = recipient, document.now
         self._chain = VersionChain(self._documents, recipient)
         self._withdrawals = [r for r in recipient.requests if r.kind in STOPPING_CHANGE_KINDS]
+        self._early_recalls = document.list_early_recalls(recipient.deliveries)
         self._started: set[str] = set()
 
     def finish(self) -> set[str]:
@@ -380,7 +398,7 @@ class _OfficePlan:
             place = order.index(withdrawn[-1].id) + 1 if withdrawn else 0
             notices = self._document.list_notices(request)
             order[place:place] = [notice.id for notice in notices if notice.id not in order]
-        return order
+        return list(dict.fromkeys((*self._early_recalls, *order)))
 
     def _list_withdrawn(self, change_id: UUID) -> list[Delivery]:
         return [
@@ -437,7 +455,9 @@ class _OfficePlan:
         arrival = find_first_arrival(documents, self._document.document, package)
         if arrival < package.received_at and self._chain.is_covered(delivery):
             return True  # the sender's next system has submitted the same file
-        return not self._chain.sets_due_date(delivery) and any(
+        # Only the original shows the office that a recall from before it no longer applies.
+        is_awaited = self._early_recalls and not is_change(package)
+        return not (is_awaited or self._chain.sets_due_date(delivery)) and any(
             other.id in self._chain.ids
             and documents.has_content(self._get_package(other))
             and self._chain.is_kept(other)

@@ -44,6 +44,13 @@ def test_a_change_waits_until_the_peer_has_its_document(exchange) -> None:
     assert list_blocked_deliveries(exchange.load(), {second}) == set()
 
 
+def test_a_document_waits_for_a_recall_that_was_sent_before_it(exchange) -> None:
+    change, original = exchange.send(recall("P")), exchange.send(document("P"))
+    first, second = (exchange.get(package, "P").id for package in (change, original))
+    assert list_blocked_deliveries(exchange.load(), {first, second}) == {second}
+    assert list_blocked_deliveries(exchange.load(), {second}) == set()
+
+
 def test_a_document_for_an_added_office_waits_for_the_update(exchange) -> None:
     original, change = exchange.send(document("A")), exchange.send(update("A", add="P"))
     first, second = (exchange.get(package, "P").id for package in (original, change))

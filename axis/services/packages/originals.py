@@ -10,6 +10,7 @@ from datetime import datetime
 import sqlalchemy as sa
 
 from axis.delivery.document_set import DocumentSet
+from axis.delivery.early_changes import list_early_changes
 from axis.delivery.events import PackageArrival, process_events
 from axis.delivery.originals import find_stub, place_before_changes, place_repair
 from axis.ledger.entry import EntrySealer
@@ -56,7 +57,8 @@ def prepare_originals(
         if not 0 < len(records.deliveries) == len(document.recipients):
             return True
         return has_stubs and bool(
-            find_stub(documents, document, records.package, validated.to_submission())
+            list_early_changes(documents, document)
+            or find_stub(documents, document, records.package, validated.to_submission())
         )
 
     prepared = [records for _, records in batch]

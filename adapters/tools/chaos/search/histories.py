@@ -216,13 +216,14 @@ class History(SenderEvents, OfficeEvents, OperatorEvents):
 
 _FETCH, _CONFIRM = DeliveryEvent.FETCH, DeliveryEvent.CONFIRM
 
-#: The ways in which a history can start. Without one of the last two, the first is implied.
-OPENINGS: Final = (LETTER, "urgent letter", "delay letter")
+#: The ways in which a history can start. Without one of the others, the first is implied.
+OPENINGS: Final = (LETTER, "urgent letter", "delay letter", "letter after recall")
 
 #: All events by name.
 EVENTS: Final[Mapping[str, Callable[[History], bool]]] = {
     **{name: partial(History.send, name=name) for name in PAPERS},
     "urgent letter": partial(History.send, name=LETTER, is_urgent=True),
+    "letter after recall": History.send_after_recall,
     **{
         f"delay {name}": partial(History.send, name=name, is_delayed=True)
         for name in (LETTER, "revise", "recall A", "remove A")

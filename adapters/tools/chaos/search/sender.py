@@ -43,6 +43,15 @@ class SenderEvents(Scene):
             diary.recalled = None if is_overtaking else diary.recalled
         return True
 
+    def send_after_recall(self) -> bool:
+        """Recall the letter from A before the axis has carried it, and then send it."""
+        if self.diary.sent:
+            return False
+        self.diary.sent["recall A"] = "A"
+        self._submit_paper("recall A", self.now)
+        self.now += timedelta(seconds=1)
+        return self.send(LETTER)
+
     def resend(self, name: str) -> bool:
         """Submit the same file again. Whether that is a new decision, the sender must look up."""
         diary, paper = self.diary, PAPERS[name]

@@ -93,6 +93,36 @@ HISTORIES = {
         "send the update of the letter that adds the town",
         "the town is divided, and its Công văn go to the city",
     ],
+    "recall precedes its letter over the link": [
+        "send the recall of the letter",
+        "hand over the letter",
+    ],
+    "early recall precedes an urgent update": [
+        "hand over the recall",
+        "send the circular",
+        "hand over the urgent extension",
+    ],
+    "early replacement is answered": [
+        "send the replacement",
+        "send the circular",
+        "the city's system works off its queue",
+        "send status 15 of the city",
+    ],
+    "early recall by number": [
+        "send the update that lists the town as removed and as added",
+        "hand over the recall from the city",
+        "hand over the revised version",
+        "the city's system works off its queue",
+        "hand over the recall by number",
+        "send the circular",
+    ],
+    "recall of an early update precedes the original": [
+        "send the bare update that adds the town",
+        "send status 13 to the town",
+        "all systems empty their mailboxes",
+        "send the recall from the city",
+        "send the circular",
+    ],
 }
 
 
