@@ -63,6 +63,8 @@ def request_change(
     ``office_id`` names the office that answers, if that is not the office of the delivery.
     """
     delivery = documents.get_delivery(delivery_id)
+    if kind in STOPPING_CHANGE_KINDS:
+        delivery = documents.restore_former_fetch(delivery)
     outcome = _get_initial_outcome(RequestedChange(kind, delivery))
     if documents.is_request_needless(kind, delivery):
         outcome = ChangeOutcome.MOOT

@@ -61,6 +61,8 @@ class RecipientAddress(msgspec.Struct, frozen=True, omit_defaults=True, gc=False
     former_changes: tuple[UUID, ...] = ()
     subunit: str | None = None  #: the sender's description of the addressee, for routing rules
     decisions: tuple[SenderDecision, ...] = ()  #: all after the first package, by arrival
+    #: the deliveries that the office must fetch again although it has them, with their last fetch
+    former_fetches: tuple[tuple[UUID, datetime], ...] = ()
 
     @property
     def is_wanted(self) -> bool:

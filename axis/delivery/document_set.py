@@ -9,6 +9,8 @@ from datetime import datetime
 from typing import TYPE_CHECKING, Final
 from uuid import UUID
 
+from msgspec import structs
+
 from axis.delivery.causes import LINK_CAUSES, LinkCause
 from axis.delivery.change_set import DeliveryChanges, DocumentLink
 from axis.delivery.document import (
@@ -285,6 +287,23 @@ class DocumentSet:
         self.load_deliveries([delivery])
         self.changes.added[delivery.id] = delivery
         self.changes.entries.append(entry)
+
+    def put_former_fetch(self, delivery: Delivery, at: datetime | None) -> None:
+        """Record when an office got a package that it must fetch again; None removes the record."""
+        address, document = self.get_address(delivery), self.get_owner(delivery.package_id)
+        times = dict(address.former_fetches) | {delivery.id: at}
+        fetches = tuple((key, time) for key, time in times.items() if time)
+        if document and fetches != address.former_fetches:
+            address = structs.replace(address, former_fetches=fetches)
+            self.put_address(document, delivery.office_id, address)
+
+    def restore_former_fetch(self, delivery: Delivery) -> Delivery:
+        """Return a delivery as fetched if its office has the package from an earlier fetch."""
+        at = dict(self.get_address(delivery).former_fetches).get(delivery.id)
+        is_open = delivery.state not in {DeliveryState.RECALLED, DeliveryState.REDIRECTED}
+        return (
+            replace(delivery, fetched_at=delivery.fetched_at or at) if at and is_open else delivery
+        )
 
     def may_reach_office(self, delivery: Delivery) -> bool:
         """Return whether an office may have received a delivery, or may still receive it."""

@@ -236,7 +236,9 @@ def _record_addressees(
             is_replaced = other.state is DeliveryState.REDIRECTED and other.carried_by is None
             if is_replaced and other.address == code:
                 carry_delivery(documents, delivery, other, now)
-        address = structs.replace(own, former_changes=before.former_changes).replay(decisions)
+        address = structs.replace(
+            own, former_changes=before.former_changes, former_fetches=before.former_fetches
+        ).replay(decisions)
         documents.put_address(document, office_id, address)
         if not before.is_wanted:  # the address may have led to another office before
             record_decisions(documents, document, office_id, code, decisions)

@@ -20,6 +20,7 @@ from axis.delivery.causes import (
     CONTENT_DELETED_CAUSE,
     EARLIER_VERSION_CAUSE,
     LINK_CAUSES,
+    QUARANTINED_CAUSE,
     SUPERSEDED_CAUSE,
     VXP_LINK_DOOR,
 )
@@ -422,7 +423,7 @@ class _OfficePlan:
         overtaking = [
             other
             for other in map(documents.get_delivery, order[order.index(delivery.id) + 1 :])
-            if other.state not in QUEUED_STATES | STALLED_STATES
+            if (other.state not in QUEUED_STATES | STALLED_STATES or _is_interrupted(other))
             and (other.fetched_at or other.ended_at or self._now) < delivery.routed_at
             and self._must_follow(other, delivery)
         ]
@@ -432,6 +433,8 @@ class _OfficePlan:
         for other in overtaking:
             if other.state in _REPEATABLE_STATES and other.package_id not in documents.purged:
                 self._repeat(other, delivery)
+            elif _is_interrupted(other):
+                self._require_new_fetch(other)
 
     def _must_follow(self, later: Delivery, earlier: Delivery) -> bool:
         """Return whether it would mislead the office to get a delivery before another one."""
@@ -483,9 +486,17 @@ class _OfficePlan:
             if is_due and ensure_delivery(documents, package, route, self._now) != own:
                 self._start(earlier)
             return
+        is_held = delivery.state is DeliveryState.EXPIRED or not documents.is_missing(delivery)
         repeated = self._start(reopen_delivery(documents, delivery, route, self._now))
         if delivery.status_code != REFUSED_STATUS:
-            documents.changes.update(replace(repeated, status_code=delivery.status_code))
+            repeated = replace(repeated, status_code=delivery.status_code, fetched_at=None)
+            documents.changes.update(repeated)
+            documents.put_former_fetch(repeated, delivery.fetched_at if is_held else None)
+
+    def _require_new_fetch(self, delivery: Delivery) -> None:
+        """Prevent a late confirmation of a package that cannot be repeated now."""
+        self._documents.changes.update(replace(delivery, fetched_at=None))
+        self._documents.put_former_fetch(delivery, delivery.fetched_at)
 
     def _sort_mailbox(self, order: list[UUID]) -> None:
         """Give the open deliveries lanes and times by which a mailbox lists them in order."""
@@ -534,6 +545,14 @@ class _OfficePlan:
     def _find_decision_time(self, delivery: Delivery) -> datetime:
         decisions = self._documents.get_address(delivery).decisions
         return decisions[-1].at if decisions else self._now
+
+
+def _is_interrupted(delivery: Delivery) -> bool:
+    """Return whether a delivery was fetched, and then paused, cancelled or queued again."""
+    # The list of offices with a harmful file, and the links, rely on the time of the fetch.
+    is_exempt = delivery.held_reason in {QUARANTINED_CAUSE, *LINK_CAUSES}
+    is_unconfirmed = delivery.state in {*UNDELIVERED_STATES, DeliveryState.UNDELIVERABLE}
+    return is_unconfirmed and delivery.fetched_at is not None and not is_exempt
 
 
 def _is_superseded(delivery: Delivery) -> bool:

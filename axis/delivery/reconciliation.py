@@ -15,13 +15,18 @@ from uuid import UUID
 from msgspec import structs
 
 from axis.delivery.admission.routes import NO_SYSTEM, DeliveryRoute
-from axis.delivery.causes import SUPERSEDED_CAUSE, LinkCause
+from axis.delivery.causes import LINK_CAUSES, SUPERSEDED_CAUSE, LinkCause
 from axis.delivery.document import Document, RecipientAddress, is_change, is_update
 from axis.delivery.document_set import DocumentSet
 from axis.delivery.ids import derive_delivery_id
 from axis.delivery.lanes import get_priority_lane
-from axis.delivery.states import DeliveryEvent, DeliveryState
-from axis.delivery.status_rules import ChangeOutcome, ChangeRequestRecord
+from axis.delivery.states import ENDED_STATES, DeliveryEvent, DeliveryState
+from axis.delivery.status_rules import (
+    REFUSED_STATUS,
+    REGISTERED_STATUSES,
+    ChangeOutcome,
+    ChangeRequestRecord,
+)
 from axis.delivery.transitions import apply_event
 from axis.delivery.values import Delivery, Package
 from axis.envelope.values import OrganId
@@ -85,7 +90,10 @@ def reopen_delivery(
 ) -> Delivery:
     """Start a delivery again. If it has no route to a system, it is held."""
     sealer, event = documents.sealer, DeliveryEvent.SEND_AGAIN
+    status = None if reason else _find_standing_status(documents, delivery)
     documents.screened.discard(delivery.id)
+    if delivery.fetched_at or delivery.status_code == REFUSED_STATUS:
+        documents.put_former_fetch(delivery, None)
     if delivery.state in {DeliveryState.HELD, DeliveryState.PARKED}:  # its office has returned it
         delivery = replace(delivery, state=DeliveryState.FETCHED)
     if route is not None and route.system_id is not None:
@@ -94,12 +102,25 @@ def reopen_delivery(
         reopened = apply_event(
             rerouted, event, sealer=sealer, now=now, system=system, served=served, reason=reason
         )
-        return documents.changes.record(delivery, reopened)
+        return _keep_status(documents, documents.changes.record(delivery, reopened), status)
     reopened = apply_event(delivery, event, sealer=sealer, now=now, reason=reason)
     reason = route.held_reason if route is not None else SENT_AGAIN_REASON
     waiting = replace(reopened.delivery, system_id=None)
     held = apply_event(waiting, DeliveryEvent.HOLD, sealer=sealer, now=now, reason=reason)
-    return documents.changes.record(delivery, reopened, held)
+    return _keep_status(documents, documents.changes.record(delivery, reopened, held), status)
+
+
+def _find_standing_status(documents: DocumentSet, delivery: Delivery) -> str | None:
+    """Return the progress that an office has reported although its delivery has failed."""
+    has_failed = delivery.state in ENDED_STATES and delivery.held_reason not in LINK_CAUSES
+    is_registered = delivery.status_code in REGISTERED_STATUSES
+    is_asked = documents.list_withdrawals(delivery)  # it may have given the document back
+    return delivery.status_code if has_failed and is_registered and not is_asked else None
+
+
+def _keep_status(documents: DocumentSet, delivery: Delivery, status: str | None) -> Delivery:
+    documents.changes.update(kept := replace(delivery, status_code=status))
+    return kept
 
 
 def _add_delivery(

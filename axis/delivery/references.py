@@ -166,7 +166,7 @@ def list_request_targets(
     """
     targets: dict[UUID, Delivery] = {}
     for delivery in deliveries:
-        carrier = documents.get_carrier(delivery)
+        carrier = documents.restore_former_fetch(documents.get_carrier(delivery))
         is_received = carrier.fetched_at is not None or carrier.status_code is not None
         is_separable = carrier.state in UNDELIVERED_STATES and not is_received
         target = delivery if is_stopping and is_separable else carrier

@@ -123,6 +123,34 @@ HISTORIES = {
         "send the recall from the city",
         "send the circular",
     ],
+    "repeated update is recalled": [
+        "send the update that adds the ward",
+        "the city's system works off its queue",
+        "send the circular",
+        "send the urgent recall",
+    ],
+    "parked update is confirmed late": [
+        "hand over the update that adds the town",
+        "send status 15 of the town",
+        "the town's system fetches",
+        "the operator sets aside what the town's system has not taken",
+        "send the circular",
+    ],
+    "cancelled update is confirmed late": [
+        "send the bare update that adds the new office",
+        "send status 15 of the city",
+        "hand over the bare update that adds the new office and sets a due date",
+        "send status 16 of the town",
+        "the city's system fetches",
+        "hand over the circular",
+        "the operator gives up what the city's system has not taken",
+    ],
+    "registered document is sent again": [
+        "send the circular",
+        "61 days pass",
+        "send status 03 of the town",
+        "send the circular again",
+    ],
 }
 
 

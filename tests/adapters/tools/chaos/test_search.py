@@ -126,6 +126,8 @@ PARTS = (
     ("recall all, merge A into B, resend letter", 3),
     ("A takes, remove A, add A", 3),
     ("A fetches, revise urgently", 2),
+    ("letter after recall, park", 2),
+    ("revise, A refuses, A fetches, park, resend letter", 5),
     ("extend, A refuses, merge A into B, regenerate", 5),
 )
 #: The shortest known history of the search's events that reaches the last branch.
@@ -285,6 +287,9 @@ def test_a_former_system_sees_only_what_it_has_fetched_until_the_scheduler_runs(
         "A takes, revise, block letter, merge A into B, resend from next system",
         "A takes, recall all, merge A into B, resend letter, revoke",
         "A fetches, block letter, remove A, A takes, A agrees, add A",
+        "revise, A refuses, A takes, resend letter, recall A",
+        "letter after recall, B takes, merge A into B, recall all",
+        "letter after recall, park, A takes, merge A into C",
     ],
 )
 def test_a_history_beyond_the_depth_of_the_routine_search_stays_correct(names):
