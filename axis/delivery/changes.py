@@ -33,7 +33,7 @@ from axis.delivery.document import (
     parse_issue_date,
 )
 from axis.delivery.document_set import DocumentSet
-from axis.delivery.document_state import find_due_date
+from axis.delivery.document_state import DocumentReader, find_due_date
 from axis.delivery.originals import (
     add_addresses,
     build_pending_route,
@@ -287,11 +287,19 @@ def _plan_additions(
         is_relayed = route.to_peer or admission.from_peer
         needs_update = has_content or moves_due_date or version is None or is_relayed
         earlier = dated if is_purged or (is_former and has_content) else available
+        if not (current or due_on or is_relayed):
+            earlier = _list_dated_updates(documents, document, before)[-1:]
         if route.to_peer and has_content:  # the peer would take an earlier update for the latest
             earlier = [p for p in earlier if not (is_update(p) and p.id in version_ids)]
         plan.additions.append(
             RecipientAddition(route=route, earlier=earlier, gets_update=needs_update or is_former)
         )
+
+
+def _list_dated_updates(documents: DocumentSet, document: Document, at: datetime) -> list[Package]:
+    """Return the updates in force that had set a due date by a time, even without any version."""
+    in_force = DocumentReader(documents, document).in_force
+    return [package for package in in_force if package.received_at <= at and get_due_date(package)]
 
 
 def _is_returned(documents: DocumentSet, delivery: Delivery) -> bool:

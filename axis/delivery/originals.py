@@ -164,8 +164,19 @@ def add_current_updates(
         return
     for update in filter(is_update, list_current_packages(documents, document, before=now)):
         for route in local:
+            if route.system_id is None and _precedes_addition(documents, document, update, route):
+                continue  # it may lead to a peer, which would take this version for the latest
             if lacks_update(documents, document, update, route.office_id, route.address):
                 ensure_delivery(documents, update, route, now)
+
+
+def _precedes_addition(
+    documents: DocumentSet, document: Document, update: Package, route: DeliveryRoute
+) -> bool:
+    """Return whether a later version has added an address, and has chosen its earlier versions."""
+    added_by = document.get_address(route.office_id, route.address).added_by
+    versions = [package.id for package in documents.list_versions(document)]
+    return added_by in versions and update.id in versions[: versions.index(added_by)]
 
 
 def lacks_update(
@@ -276,7 +287,8 @@ def _apply_overtaking_changes(
         if not change.business_type or is_recall(change) or change.received_at < file.received_at:
             continue
         kind = ChangeKind.UPDATE if is_update(change) else ChangeKind.REPLACE
-        offices = {delivery.office_id for delivery in documents.list_deliveries([change])}
+        notices = documents.list_deliveries([change])
+        offices = {d.office_id for d in notices if d.state is not DeliveryState.RECALLED}
         for delivery in deliveries:
             if delivery.office_id in offices and documents.get_address(delivery).is_wanted:
                 request_change(documents, delivery.id, kind=kind, by_package=key, now=now)

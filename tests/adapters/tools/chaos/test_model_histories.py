@@ -145,6 +145,27 @@ HISTORIES = {
         "hand over the circular",
         "the operator gives up what the city's system has not taken",
     ],
+    "early versions for a peer's added office": [
+        "hand over the revised version",
+        "send the update that adds the far office",
+        "send the circular",
+    ],
+    "due date overtakes the original": [
+        "send the bare update that adds the new office and sets a due date",
+        "hand over the update that adds the ward",
+        "hand over the circular",
+    ],
+    "due date precedes every version": [
+        "hand over the urgent extension",
+        "hand over the update that adds the ward",
+        "send the bare update that adds the new office and sets a due date",
+        "send the circular",
+    ],
+    "recalled update overtakes the original": [
+        "send the revised version",
+        "send the recall of the revised version",
+        RandomWalkStep("send the circular", InjectedFault(ModelFaultKind.BEHIND, 1)),
+    ],
     "registered document is sent again": [
         "send the circular",
         "61 days pass",
