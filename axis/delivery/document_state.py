@@ -278,10 +278,16 @@ class DocumentReader:
                 or (
                     request.kind is ChangeKind.RECALL
                     and request.package_id == self._documents.get_address(delivery).removed_by
+                    and not self._precedes_addition(delivery)
                 )
             )
             for request in self._documents.list_current_withdrawals(delivery)
         )
+
+    def _precedes_addition(self, delivery: Delivery) -> bool:
+        added_by = self._documents.get_address(delivery).added_by
+        package = self._get_package(delivery)
+        return any(p.id == added_by and package.received_at < p.received_at for p in self.packages)
 
     @cached_property
     def deliveries(self) -> Mapping[str, Mapping[UUID, Delivery]]:
@@ -362,7 +368,11 @@ class DocumentReader:
             if not (own or is_redirected) and documents.get_address(delivery).added_by:
                 own = final.office_id
             offices += [own] if own and own not in asked else []
-        elif delivery.address in self._redirected and package.id not in self._version_ids:
+        elif (
+            delivery.address in self._redirected
+            and package.id not in self._version_ids
+            and (is_redirected or delivery.address not in self._office_by_address)
+        ):
             offices = [final.office_id] if is_redirected else []
         else:
             own = None if is_redirected else self._office_by_address.get(delivery.address)

@@ -354,6 +354,7 @@ class _OfficePlan:
         route = build_route_to_holder(known) if known else None
         reopened = self._start(reopen_delivery(documents, delivery, route, self._now))
         documents.changes.update(replace(reopened, fetched_at=None))
+        documents.cancel_withdrawals(delivery, self._find_decision_time(delivery))
         documents.needed.add(delivery.id)
         for target in filterfalse(documents.is_missing, self._chain):  # the update counts again
             for request in documents.list_requests_about(target):

@@ -257,7 +257,11 @@ def _follow_moves(documents: DocumentSet) -> None:
     owned = [(move, owner) for move in moves if (owner := documents.get_owner(move[0].package_id))]
     for (before, after), document in owned:
         address = structs.replace(documents.get_address(before), code=after.address)
-        documents.put_address(document, after.office_id, address)
+        sent = (documents.find_delivery_to(key, after.address) for key in document.package_ids)
+        first = next(filter(None, sent), after)
+        # A redirection does not withdraw the document from a recipient in its own right.
+        if address.is_wanted or before.address == after.address or first.redirect_of:
+            documents.put_address(document, after.office_id, address)
     for (before, _), document in owned:
         left = (documents.find_delivery_to(key, before.address) for key in document.package_ids)
         if all(delivery is None or delivery.office_id != before.office_id for delivery in left):
