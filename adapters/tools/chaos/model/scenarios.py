@@ -430,6 +430,40 @@ SCENARIOS: Final = {
             ),
         ),
         ModelScenario(
+            name="recall before its letter over the link",
+            events=("send the recall of the letter", "send the letter", "the link works"),
+        ),
+        ModelScenario(
+            name="versions before their document over the link",
+            events=(
+                "send the revised version",
+                "send the update that adds the far office",
+                "send the circular",
+            ),
+        ),
+        ModelScenario(
+            name="due date before its document",
+            events=(
+                "hand over the urgent extension",
+                "hand over the update that adds the ward",
+                "send the circular",
+            ),
+        ),
+        ModelScenario(
+            name="late confirmation of an early update",
+            start=("send the update that adds the town", "the town's system fetches"),
+            events=(
+                "the operator sets aside what the town's system has not taken",
+                "send the circular",
+                "the town's system confirms",
+            ),
+        ),
+        ModelScenario(
+            name="status of a failed delivery",
+            start=("send the circular",),
+            events=("61 days pass", "send status 03 of the town", "send the circular again"),
+        ),
+        ModelScenario(
             name="large letter",
             start=("send the letter", "the link works", *_REMOTE_RECEIVE_EVENTS),
             events=(
