@@ -263,8 +263,8 @@ class _OfficePlan:
         """Restore the order, and return the offices at which deliveries started or stopped."""
         for request in self._withdrawals if self._recipient.is_wanted else ():
             self._stop_cancelled_withdrawal(request)
-        if self._started:
-            return self._started  # the next pass knows which of them are carried or quarantined
+        if self._started:  # the next pass knows which of them are carried or quarantined
+            return self._started | {delivery.office_id for delivery in self._recipient.deliveries}
         order = self._list_in_order()
         for key in order:
             if (delivery := self._documents.get_delivery(key)).state in QUEUED_STATES:
