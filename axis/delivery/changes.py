@@ -33,7 +33,7 @@ from axis.delivery.document import (
     parse_issue_date,
 )
 from axis.delivery.document_set import DocumentSet
-from axis.delivery.document_state import DocumentReader, find_due_date
+from axis.delivery.document_state import find_due_date
 from axis.delivery.originals import (
     add_addresses,
     build_pending_route,
@@ -53,7 +53,7 @@ from axis.delivery.references import (
 from axis.delivery.status_rules import REFUSED_STATUS, STOPPING_CHANGE_KINDS, ChangeKind
 from axis.delivery.submission import PackageSubmission
 from axis.delivery.values import Delivery, Package
-from axis.delivery.versions import list_current_packages
+from axis.delivery.versions import list_current_packages, list_standing_packages
 from axis.envelope.values import BusinessType, DocumentEnvelope, ReceiverType
 from axis.errors import AxisError
 
@@ -287,19 +287,14 @@ def _plan_additions(
         is_relayed = route.to_peer or admission.from_peer
         needs_update = has_content or moves_due_date or version is None or is_relayed
         earlier = dated if is_purged or (is_former and has_content) else available
-        if not (current or due_on or is_relayed):
-            earlier = _list_dated_updates(documents, document, before)[-1:]
+        if not (current or due_on or is_relayed):  # a due date may precede every version
+            standing = list_standing_packages(documents, document, before)
+            earlier = list(filter(get_due_date, standing))[-1:]
         if route.to_peer and has_content:  # the peer would take an earlier update for the latest
             earlier = [p for p in earlier if not (is_update(p) and p.id in version_ids)]
         plan.additions.append(
             RecipientAddition(route=route, earlier=earlier, gets_update=needs_update or is_former)
         )
-
-
-def _list_dated_updates(documents: DocumentSet, document: Document, at: datetime) -> list[Package]:
-    """Return the updates in force that had set a due date by a time, even without any version."""
-    in_force = DocumentReader(documents, document).in_force
-    return [package for package in in_force if package.received_at <= at and get_due_date(package)]
 
 
 def _is_returned(documents: DocumentSet, delivery: Delivery) -> bool:

@@ -30,11 +30,27 @@ def list_current_packages(
     """
     if not document.package_ids:
         return []
-    in_force = DocumentReader(documents, document).in_force
-    packages = [package for package in in_force if package.received_at <= before]
+    packages = list_standing_packages(documents, document, before)
     return select_current_packages(
         documents, packages, document.list_recipient_changes(), sets_due_date=sets_due_date
     )
+
+
+def list_standing_packages(
+    documents: DocumentSet, document: Document, at: datetime
+) -> list[Package]:
+    """Return the packages in force that had arrived by a time.
+
+    Without the original, readers show the first update as in force even after its own recall.
+    """
+
+    def is_recalled(package: Package) -> bool:
+        sent = documents.list_deliveries([package]) if document.is_stub else []
+        is_wanted = any(documents.get_address(delivery).is_wanted for delivery in sent)
+        return is_wanted and all(documents.is_withdrawn(documents.get_carrier(d)) for d in sent)
+
+    in_force = DocumentReader(documents, document).in_force
+    return [p for p in in_force if p.received_at <= at and not is_recalled(p)]
 
 
 def select_current_packages(

@@ -205,6 +205,19 @@ HISTORIES = {
         "send status 03 of the town",
         "send the circular again",
     ],
+    "recalled early update stays recalled after an addition": [
+        "send the revised version",
+        "send the recall of the revised version",
+        "hand over the update that adds the ward",
+        RandomWalkStep(
+            "hand over the update that lists the town as removed and as added",
+            InjectedFault(ModelFaultKind.DIES, 1),
+        ),
+        "the relay works",
+        "send the circular",
+        "59 days pass",
+        "59 days pass",
+    ],
 }
 
 
