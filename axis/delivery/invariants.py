@@ -332,6 +332,10 @@ class _DocumentCheck:
             current, last = bringing[-1], max(fetched, key=lambda d: d.fetched_at or self._now)
             # The axis also renews the time of a package that it moves to the express lane.
             is_moved = last.lane is PriorityLane.EXPRESS and not self._get_package(last).priority
+            # An original whose clock was ahead looks like one that has followed its update.
+            original, ended_at = self._state.packages[0], current.confirmed_at or current.fetched_at
+            if last.package_id == original.id and original.received_at > (ended_at or self._now):
+                continue
             if (
                 current in fetched
                 and read(last) != read(current)

@@ -218,6 +218,13 @@ HISTORIES = {
         "59 days pass",
         "59 days pass",
     ],
+    "original is fetched while the clock is ahead": [
+        RandomWalkStep("send the circular", InjectedFault(ModelFaultKind.AHEAD, 1)),
+        RandomWalkStep(
+            "the city's system works off its queue", InjectedFault(ModelFaultKind.AHEAD, 1)
+        ),
+        "hand over the update that adds the far office",
+    ],
 }
 
 
