@@ -247,8 +247,10 @@ def read_intents(diary: Diary) -> list[DocumentIntent]:
         found = [i for i in intents.values() if name in i.packages[1:]]
         found = found or [i for i in intents.values() if {*i.packages} & {*text.names}]
         found = [i for i in found if i.original in text.names] or found
-        early += [] if found else [entry]
         known = diary.cut(entry.at).list_names(DiaryAct.SENT, packages=text.names)
+        # A wrong clock can date a namesake after a status that it has preceded.
+        is_early = not found or (text.kind.isdigit() and known - intents.keys())
+        early += [entry] if is_early else []
         for intent in found:
             if not text.kind.isdigit():
                 intent.is_clear &= len(found) == 1
@@ -287,7 +289,10 @@ def _list_addressees(diary: Diary, entry: DiaryEntry) -> list[str]:
     if GROUP_ADDRESS not in text.to:
         return list(text.to)
     groups = diary.cut(entry.at).select(DiaryAct.REGROUPED)
-    return [code for e in (groups if text.kind == "recall" else groups[-1:]) for code in e.to]
+    if text.kind == "recall":
+        return [code for group in groups for code in group.to]
+    before = diary.cut(entry.at)  # a closed office is not a member
+    return [code for code in groups[-1].to if before.find_offices(code, (), ever=False) == {code}]
 
 
 def get_arrival(entry: DiaryEntry) -> datetime:

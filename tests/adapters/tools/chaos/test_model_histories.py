@@ -225,6 +225,17 @@ HISTORIES = {
         ),
         "hand over the update that adds the far office",
     ],
+    "status precedes a namesake that is dated in the future": [
+        "send its corrected copy",
+        RandomWalkStep("send the circular", InjectedFault(ModelFaultKind.AHEAD, 1)),
+        "send status 03 of the city",
+    ],
+    "group is addressed during a revoked merger": [
+        "the town is merged into the city",
+        "hand over the letter to the group",
+        "send its corrected copy",
+        "the merger is revoked",
+    ],
 }
 
 
