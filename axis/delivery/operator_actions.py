@@ -146,10 +146,13 @@ def redirect_chain(
     target = redirect_delivery(documents, delivery, context)
     route = replace(build_route_to_holder(target), is_holder=False)
     for other in others:
-        if other.state in UNDELIVERED_STATES and other.fetched_at is None:
+        # A successor keeps the delivery that is addressed to itself.
+        is_shared = other.address != delivery.address and other.office_id != delivery.office_id
+        is_kept = is_shared or other.fetched_at is not None
+        if other.state in UNDELIVERED_STATES and not is_kept:
             with suppress(AxisError):  # the other office has this package already
                 redirect_delivery(documents, other, context)
-        elif other.id in later and other.fetched_at and other.package_id not in documents.purged:
+        elif other.id in later and is_kept and other.package_id not in documents.purged:
             ensure_delivery(documents, documents.packages[other.package_id], route, context.now)
             for request in documents.list_requests_about(delivery):
                 if (request.package_id, request.outcome) == (

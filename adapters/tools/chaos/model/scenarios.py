@@ -464,6 +464,15 @@ SCENARIOS: Final = {
             events=("61 days pass", "send status 03 of the town", "send the circular again"),
         ),
         ModelScenario(
+            name="redirection during a merger",
+            start=("send the circular",),
+            events=(
+                "the town is merged into the city",
+                "send the urgent extension",
+                "the operator redirects to another office what the town's system has not taken",
+            ),
+        ),
+        ModelScenario(
             name="large letter",
             start=("send the letter", "the link works", *_REMOTE_RECEIVE_EVENTS),
             events=(

@@ -236,6 +236,13 @@ HISTORIES = {
         "send its corrected copy",
         "the merger is revoked",
     ],
+    "redirection leaves the successor its own update": [
+        "send the circular",
+        "hand over the urgent extension",
+        "the town is merged into the city",
+        "the relay works",
+        "the operator redirects to another office what the town's system has not taken",
+    ],
 }
 
 
