@@ -248,9 +248,7 @@ def read_intents(diary: Diary) -> list[DocumentIntent]:
         found = found or [i for i in intents.values() if {*i.packages} & {*text.names}]
         found = [i for i in found if i.original in text.names] or found
         known = diary.cut(entry.at).list_names(DiaryAct.SENT, packages=text.names)
-        # A wrong clock can date a namesake after a status that it has preceded.
-        is_early = not found or (text.kind.isdigit() and known - intents.keys())
-        early += [entry] if is_early else []
+        early += [] if found else [entry]
         for intent in found:
             if not text.kind.isdigit():
                 intent.is_clear &= len(found) == 1
@@ -259,7 +257,21 @@ def read_intents(diary: Diary) -> list[DocumentIntent]:
                 intent.statuses.append(entry)
             else:
                 intent.vague.add(get_sender(name))
+    for entry in diary.select(DiaryAct.SENT):
+        _note_wrong_dates(diary, entry, intents)
     return list(intents.values())
+
+
+def _note_wrong_dates(diary: Diary, entry: DiaryEntry, intents: dict[str, DocumentIntent]) -> None:
+    """Note that a wrong clock has left open which document a status or change has met."""
+    text = TEXTS[entry.package]
+    sent = diary.select(DiaryAct.SENT, packages=intents.keys() & text.names)
+    names = {original.package for original in sent}
+    for name in () if all(original.is_clock_right for original in sent) else names:
+        if not text.kind.isdigit():
+            intents[name].is_clear &= len(names) == 1
+        elif len(names) > 1 or entry.at < sent[0].at:
+            intents[name].vague.add(get_sender(entry.package))
 
 
 def _adopt_early_packages(intent: DocumentIntent, early: Iterable[DiaryEntry]) -> None:

@@ -243,6 +243,18 @@ HISTORIES = {
         "the relay works",
         "the operator redirects to another office what the town's system has not taken",
     ],
+    "namesake is dated before an early update": [
+        "hand over the urgent extension",
+        "send the circular",
+        RandomWalkStep("send its corrected copy", InjectedFault(ModelFaultKind.BEHIND, 1)),
+    ],
+    "document is dated before an early status": [
+        "send the circular",
+        "send status 03 of the far office",
+        RandomWalkStep("hand over the letter", InjectedFault(ModelFaultKind.BEHIND, 1)),
+        "send the circular again",
+        "31 days pass, and bodies that are over are purged",
+    ],
 }
 
 
