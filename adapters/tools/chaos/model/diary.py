@@ -38,6 +38,7 @@ class DiaryEntry:
     office: str = ""
     system: str = ""
     to: tuple[str, ...] = ()  #: the successors, the target of a redirection or the group's members
+    is_by_rule: bool = False  #: the successors get only what a routing rule selects
     error: str = ""
     arrived_at: datetime | None = None  #: the time on a submission's receipt
     is_certain: bool = True  #: False if a fault has hidden the result

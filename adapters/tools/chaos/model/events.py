@@ -254,7 +254,7 @@ def _split_town(world: ModelSimulation, axis: SimulatedAxis) -> None:
         document_types={"Công văn": CITY_CODE},
         now=world.now,
     )
-    world.note(DiaryAct.REORGANISED, office=TOWN_CODE, to=(CITY_CODE,))
+    world.note(DiaryAct.REORGANISED, office=TOWN_CODE, to=(CITY_CODE,), is_by_rule=True)
 
 
 def _assign_new_system(code: str, world: ModelSimulation, axis: SimulatedAxis) -> None:

@@ -6,7 +6,7 @@ leaves the sender's wish for an address unclear, the checks that need this wish 
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Collection, Iterator, Mapping, Sequence
 from dataclasses import dataclass
 from datetime import date, datetime, timedelta
 from enum import StrEnum
@@ -81,6 +81,7 @@ class SenderView:
     documents: Mapping[str, ShownDocument]
     failures: Sequence[ShownFailure]
     requests: Sequence[tuple[str, str, str]]  #: the change, the office and the outcome
+    expired_at_peer: Collection[str] = ()  #: the packages that the other axis shows as expired
 
 
 # --- single acts ---
@@ -182,7 +183,8 @@ def _must_accept(before: Diary, entry: DiaryEntry) -> bool:
         return entry.package != DETACHED_PACKAGE
     if text.revision:
         sent = [name for name in before.list_names(DiaryAct.SENT) if TEXTS[name].revision]
-        successors = (before.find_offices(get_sender(name), (), ever=False) for name in sent)
+        merged = Diary(tuple(e for e in before.entries if not e.is_by_rule))
+        successors = (merged.find_offices(get_sender(name), (), ever=False) for name in sent)
         is_next = text.revision == max((TEXTS[name].revision for name in sent), default=0) + 1
         return is_next and all(sender in offices for offices in successors)
     found = [intent for intent in read_intents(before) if intent.original in text.names]
@@ -291,6 +293,7 @@ class _AddressJudge:
         self._wish, self._shown = intent.wishes[address], view.documents[intent.original]
         own = (f for f in view.failures if f.package in intent.packages)
         self._failures = [failure for failure in own if failure.offices & offices]
+        self._expired = view.expired_at_peer
         self._held = intent.list_held(offices, surely=True)
         self._maybe_held = intent.list_held(offices, surely=False)
         self._where = f"{intent.original} at {_label(address)}"
@@ -410,7 +413,11 @@ class _AddressJudge:
             yield DeliveryInvariant.TRUE_RECEPTION, f"{where} is held, but is shown as {reception}"
         progress = max((code for code in said if code in _PROGRESS_CODES), default=None)
         is_lost = progress and status != progress and not intent.withdrawals[self._address]
-        if (is_lost and not self._failures) or status not in {None, *said}:
+        is_expired = any(
+            entry.package in self._expired
+            for entry in intent.list_statuses(offices, *_PROGRESS_CODES)
+        )
+        if (is_lost and not (self._failures or is_expired)) or status not in {None, *said}:
             yield DeliveryInvariant.TRUE_ANSWERS, f"{where} has the status {status}, not {said}"
         sent_at = self._diary.select(DiaryAct.SENT, packages=intent.packages)[-1].at
         is_returned = any(entry.at > sent_at for entry in intent.list_statuses(offices, "02"))

@@ -5,6 +5,7 @@ from __future__ import annotations
 from typing import Final
 
 from adapters.tools.chaos.model import product
+from adapters.tools.chaos.model.country import PROVINCIAL_AXIS
 from adapters.tools.chaos.model.intent import TEXTS
 from adapters.tools.chaos.model.oracle import (
     SenderView,
@@ -67,4 +68,9 @@ def read_sender_view(world: ModelSimulation) -> SenderView:
             (names[request.package_id], axis.offices[request.office_id], request.outcome.value)
             for request in records.requests
         ],
+        expired_at_peer={
+            world.packages.names[d.package_id]
+            for d in world.get_records(PROVINCIAL_AXIS).deliveries.values()
+            if d.state is DeliveryState.EXPIRED
+        },
     )

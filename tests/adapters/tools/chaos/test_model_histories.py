@@ -255,6 +255,16 @@ HISTORIES = {
         "send the circular again",
         "31 days pass, and bodies that are over are purged",
     ],
+    "only the default successor continues a dossier": [
+        "the town is divided, and its Công văn go to the city",
+        "send revision 1 of the town",
+        "send revision 2 of the city",
+    ],
+    "status expires before it crosses the link": [
+        "send the letter",
+        "send status 03 of the far office",
+        "31 days pass, and bodies that are over are purged",
+    ],
 }
 
 
