@@ -25,6 +25,7 @@ class DiaryAct(Enum):
     ASSIGNED = auto()  #: an office has a new system
     REGROUPED = auto()
     PURGED = auto()
+    FORWARDED = auto()  #: the link has run
     LIMITED = auto()  #: the peer no longer accepts large packages
 
 

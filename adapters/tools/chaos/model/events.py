@@ -359,6 +359,7 @@ def make_webhook_event(*, answers: bool) -> ModelEvent:
 
 def _run_peer_link(world: ModelSimulation) -> None:
     """Run the link twice, and again while changes wait for the packages before them."""
+    world.note(DiaryAct.FORWARDED)
     world.run_peer_links()
     for _ in range(_MAX_LINK_ROUNDS):
         world.advance_time(timedelta(hours=2))  # by then all retries are due

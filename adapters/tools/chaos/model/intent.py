@@ -8,6 +8,7 @@ from dataclasses import dataclass, field
 from datetime import date, datetime
 from typing import Final
 
+from adapters.tools.chaos.model.country import REMOTE_OFFICE
 from adapters.tools.chaos.model.diary import Diary, DiaryAct, DiaryEntry
 from adapters.tools.chaos.model.packages import GROUP_ADDRESS, MESSAGES, get_sender
 from axis.envelope.values import BusinessType, DocumentEnvelope, ReceiverType, StatusEnvelope
@@ -204,6 +205,8 @@ class DocumentIntent:
             is_added = any(address in TEXTS[name].adds for name in self.packages)
             is_early = any(address in TEXTS[name].removes for name in self.early)
             return None if is_added or is_early else False
+        if address == REMOTE_OFFICE and before.select(DiaryAct.FORWARDED):
+            return None  # it counts as fetched until the peer reports that it has stopped it
         acts = DiaryAct.FETCHED, DiaryAct.REFUSED
         said = [e for e in self.statuses if get_sender(e.package) == address]
         if self.has_agreed_to_return(offices):

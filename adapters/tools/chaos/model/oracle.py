@@ -227,7 +227,9 @@ def _has_cause(diary: Diary, failure: ShownFailure, now: datetime) -> bool:
         return now - get_arrival(diary.select(DiaryAct.SENT, packages=own)[0]) > _SHORTEST_LIFETIME
     if failure.state not in {"refused", "undeliverable"}:
         return failure.state not in {"confirmed", "recalled"}
-    since = failure.began_at if diary.is_clock_right else None
+    # The sender's axis repeats a peer's redirection only later, perhaps after the failure.
+    is_dated = diary.is_clock_right and REMOTE_BRANCH not in failure.offices
+    since = failure.began_at if is_dated else None
     return bool(
         diary.select(DiaryAct.REFUSED, DiaryAct.CANCELLED, packages=own, since=since)
         or (failure.offices & _REMOTE and diary.select(DiaryAct.LIMITED))
@@ -376,6 +378,10 @@ class _AddressJudge:
         since = max(map(get_arrival, [first, *(entry for entry in later if entry.is_certain)]))
         ends = [f.ended_at or since for f in self._failures if f.package == name]
         ends += [status.at for status in self._intent.list_statuses(self._offices, "02")]
+        # The sender's axis cannot see downloads at a peer, and believes a registration.
+        is_remote = self._address in _REMOTE and name == self._intent.original
+        if is_remote and self._intent.list_statuses(self._offices, *_PROGRESS_CODES):
+            return True
         return name in self._maybe_held or any(at >= since or not is_due for at in ends)
 
     def _judge_order(self) -> Findings:

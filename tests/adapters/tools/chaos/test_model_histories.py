@@ -265,6 +265,24 @@ HISTORIES = {
         "send status 03 of the far office",
         "31 days pass, and bodies that are over are purged",
     ],
+    "peer redirects and cancels between two polls": [
+        "send the letter",
+        "the link works",
+        "the operator redirects to another office what the far office's system has not taken",
+        "the operator gives up what the far office's system has not taken",
+    ],
+    "peer's office registers a letter without a download": [
+        "send the letter",
+        "send status 03 of the far office",
+        "the link works",
+        "61 days pass",
+    ],
+    "resubmission precedes the peer's report of a recall": [
+        "send the letter",
+        "the link works",
+        "hand over the recall of the letter",
+        "send the letter again",
+    ],
 }
 
 
