@@ -98,7 +98,7 @@ class VxpSender:
         find = vxp_sending.skip_overtaking_statuses
         pending = await asyncio.to_thread(find, self.engine, self.system_id, pending)
         bundles = {bundle.package_id: bundle for bundle in pending[:MAX_PACKAGES_PER_ROUND]}
-        if not bundles:
+        if not bundles or await asyncio.to_thread(vxp_sending.is_axis_stopped, self.engine):
             return 0
         await client.check_link()  # while it is down, a recall can still stop a package here
         loaded = await asyncio.to_thread(

@@ -21,6 +21,7 @@ from axis.delivery.changes import apply_change, plan_change
 from axis.delivery.document import Document
 from axis.delivery.document_set import DocumentSet
 from axis.delivery.early_changes import link_early_changes
+from axis.delivery.link_outcomes import note_late_cancellation
 from axis.delivery.operator_actions import (
     ActionContext,
     ActionRequest,
@@ -260,6 +261,7 @@ class OperatorIntervention:
             except AxisError as error:
                 result.refused.append((delivery.id, error.refusal))
                 continue
+            note_late_cancellation(documents, delivery, at)
             is_changed = len(changes.entries) > entries or delivery.state is not stored.state
             (result.moved if is_changed else result.unchanged).append(delivery.id)
         return result

@@ -10,11 +10,12 @@ from datetime import datetime
 from typing import Any, Final
 from uuid import UUID
 
-from axis.delivery.causes import DELIVERY_CAUSES, UNKNOWN_RECEPTION_CAUSE, LinkCause
+from axis.delivery.causes import DELIVERY_CAUSES, UNKNOWN_RECEPTION_CAUSE
 from axis.delivery.document import is_change, is_update
 from axis.delivery.document_set import DocumentSet
 from axis.delivery.early_changes import list_recalls
 from axis.delivery.errors import DeliveryEndedError, TransitionRefusedError
+from axis.delivery.national.ordering import list_waiting_uploads
 from axis.delivery.operator_actions import (
     ActionContext,
     ActionRequest,
@@ -65,8 +66,10 @@ def list_blocked_deliveries(
     waits for the earlier packages of its document, because the peer orders them by their arrival.
 
     With ``reaches_all``, the peer gives a package to every office that it names, and needs no
-    proof. A recall then also waits if it has stopped the package only for some of them.
+    proof, so :func:`list_waiting_uploads` applies instead.
     """
+    if reaches_all:
+        return list_waiting_uploads(documents, unaccepted)
     requests = [
         request
         for request in documents.iter_requests()
@@ -82,8 +85,7 @@ def list_blocked_deliveries(
         update = documents.find_delivery_to(added_by, delivery.address) if added_by else None
         package = documents.packages[delivery.package_id]
         awaits_update = (
-            not reaches_all
-            and update is not None
+            update is not None
             and update.id in unaccepted
             and (
                 not is_change(package)
@@ -93,21 +95,13 @@ def list_blocked_deliveries(
         )
         if awaits_update or delivery.package_id in changes:
             blocked.add(delivery.id)
-        is_waiting = delivery.state in OPEN_STATES or delivery.held_reason == LinkCause.REFUSED
-        if is_waiting and not awaits_update:
+        if delivery.state in OPEN_STATES and not awaits_update:
             queued[delivery.package_id].append(delivery.id)
     for document in documents.documents.values():
         waiting = [p for p in documents.list_packages(document) if p.id in queued]
         blocked.update(key for p in waiting[1:] if is_update(p) for key in queued[p.id])
-    for request in documents.iter_requests() if reaches_all else ():
-        is_stopped = request.outcome in {ChangeOutcome.STOPPED, ChangeOutcome.UNKNOWN}
-        if is_stopped and request.target_package_id in queued:
-            own = map(documents.get_delivery, queued.get(request.package_id, ()))
-            blocked.update(d.id for d in own if d.office_id == request.office_id)
-    if not reaches_all:
-        ready = {*unaccepted} - blocked
-        blocked |= ready.intersection(_list_sent_after_recall(documents, ready))
-    return blocked
+    ready = {*unaccepted} - blocked
+    return blocked | ready.intersection(_list_sent_after_recall(documents, ready))
 
 
 def _list_sent_after_recall(documents: DocumentSet, ready: Collection[UUID]) -> Iterator[UUID]:

@@ -13,7 +13,12 @@ from dataclasses import replace
 from datetime import datetime
 from typing import Final
 
-from axis.delivery.causes import FAILED_LINK_CAUSES, UNREACHED_LINK_CAUSES, LinkCause
+from axis.delivery.causes import (
+    FAILED_LINK_CAUSES,
+    UNREACHED_LINK_CAUSES,
+    UNWANTED_COPY_CAUSE,
+    LinkCause,
+)
 from axis.delivery.document import is_update
 from axis.delivery.document_set import DocumentSet
 from axis.delivery.doubts import DELIVERY_DOUBTS
@@ -175,6 +180,14 @@ def apply_link_report(
         if cause is LinkCause.FAILURE_REPORTED and is_only_reported(delivery):
             delivery = replace(delivery, state=DeliveryState.FETCHED, confirmed_at=None)
         record_link_failure(documents, delivery, cause, now, why)
+
+
+def note_late_cancellation(documents: DocumentSet, before: Delivery, now: datetime) -> None:
+    """Record that the national axis may still deliver what an operator has just stopped here."""
+    after = documents.get_delivery(before.id)
+    is_sent = before.held_reason in {LinkCause.SENDING, LinkCause.UNKNOWN, LinkCause.HANDED_OVER}
+    if is_sent and after.state not in OPEN_STATES:
+        record_link_note(documents, after, UNWANTED_COPY_CAUSE, now)
 
 
 def is_only_reported(delivery: Delivery) -> bool:

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable
+from collections.abc import Iterable, Mapping
 from dataclasses import replace
 from datetime import datetime, timedelta
 from typing import Final
@@ -117,15 +117,19 @@ def follow_unwanted_copy(
 
 
 def date_delayed_package(
-    others: Iterable[Package], sent_at: datetime, arrival: datetime
+    others: Iterable[Package], sent_at: datetime, arrival: datetime, listed: Mapping[UUID, datetime]
 ) -> datetime:
-    """Return the time that places a package before what its sender has since submitted here.
+    """Return the time that places a package before those that its sender has sent later.
 
-    The packages from the national axis arrive in the order of its list, and keep that order.
+    ``listed`` has the times at which the national axis got the packages that came from there.
     """
-    local = (package for package in others if package.door != VXP_LINK_DOOR)
-    later = (p for p in local if p.status_code is None and p.received_at >= sent_at)
-    return min([arrival, *(package.received_at - TIMESTAMP_STEP for package in later)])
+
+    def is_later(package: Package) -> bool:
+        if package.door == VXP_LINK_DOOR:  # those of one second keep the order of the list
+            return listed.get(package.id, sent_at) > sent_at
+        return package.status_code is None and package.received_at >= sent_at
+
+    return min([arrival, *(p.received_at - TIMESTAMP_STEP for p in filter(is_later, others))])
 
 
 def list_agreed_recalls(

@@ -6,9 +6,10 @@ has generated again, and a document to which a change has referred before it arr
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Sequence
+from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import replace
 from datetime import datetime
+from uuid import UUID
 
 from msgspec import structs
 
@@ -67,7 +68,7 @@ def place_repair(
     if (period := documents.lost_period) is None:
         return package
     documents.lost_period = replace(period, repairs={*period.repairs, package.id})
-    return place_before_changes(documents, new, package, submission, period.since)
+    return place_before_changes(documents, new, package, submission, period.since, {})
 
 
 def place_before_changes(
@@ -76,13 +77,15 @@ def place_before_changes(
     package: Package,
     submission: PackageSubmission,
     since: datetime,
+    listed: Mapping[UUID, datetime],
 ) -> Package:
-    """Return a delayed original, dated before the changes of it that have arrived since a time."""
+    """Return a delayed original, dated before the changes of it that were sent since a time."""
     stub = find_stub(documents, new, replace(package, received_at=since), submission)
     if stub is None or documents.find_same_document(new) or not is_real_document_number(new.sign):
         return package
     changes = (documents.packages[key] for key in (*stub.package_ids, *stub.change_ids))
-    return replace(package, received_at=date_delayed_package(changes, since, package.received_at))
+    at = date_delayed_package(changes, since, package.received_at, listed)
+    return replace(package, received_at=at)
 
 
 def list_awaiting_routes(

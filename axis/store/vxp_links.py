@@ -74,13 +74,18 @@ def select_known_doc_ids(connection: sa.Connection, system_id: str, ids: Sequenc
 
 
 def find_sent_package_id(connection: sa.Connection, system_id: str, like: Package) -> UUID | None:
-    """Return the latest package that a link has sent with the same header fields as another."""
+    """Return the latest local package that has the header fields of a link's download.
+
+    It needs no record of an upload, which a restore may have lost.
+    """
     c, names = PACKAGE.c, ("document_id", "sender", "kind", "sign", "subject")
     query = (
         sa.select(c.id)
-        .join(PEER_SEND, (PEER_SEND.c.package_id == c.id) & (PEER_SEND.c.system_id == system_id))
+        .where(c.accepted, c.system_id != system_id)
         .where(*(c[name] == getattr(like, name) for name in names))
     )
+    if like.document_id is None:  # no index would limit the search
+        query = query.join(PEER_SEND, PEER_SEND.c.package_id == c.id)
     return connection.scalar(query.order_by(c.decided_at.desc()).limit(1))
 
 

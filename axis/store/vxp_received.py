@@ -58,6 +58,15 @@ def select_items_by_meaning(
     return _select(connection, _C.system_id == system_id, _C.meaning.in_(meanings))
 
 
+def find_listed_times(
+    connection: sa.Connection, package_ids: Collection[UUID]
+) -> dict[UUID, datetime]:
+    """Return when the other axis first got each of the packages that came from there."""
+    query = sa.select(_C.package_id, sa.func.min(_C.created_at)).group_by(_C.package_id)
+    rows = connection.execute(query.where(_C.package_id.in_(list(package_ids))))
+    return {key: at for key, at in rows if at}
+
+
 def has_received_for(
     connection: sa.Connection,
     system_id: str,
@@ -85,9 +94,12 @@ def select_watched_items(connection: sa.Connection, system_id: str) -> list[Rece
 
 
 def watch_packages(connection: sa.Connection, package_ids: Collection[UUID]) -> None:
-    """Watch the items of some packages again, because deliveries of them have started."""
-    query = sa.update(PEER_RECEIVED_ITEM).where(_C.package_id.in_(package_ids), ~_C.is_watched)
-    connection.execute(query.values(is_watched=True))
+    """Have the items of some packages reviewed again, because deliveries of them have started."""
+    is_idle = _C.is_settled | ~_C.is_watched
+    query = sa.update(PEER_RECEIVED_ITEM).where(_C.package_id.in_(package_ids), is_idle)
+    # A row without copies is from release 1.1.0, whose state this column still gives.
+    is_settled = _C.is_settled & _C.copies.is_(None)
+    connection.execute(query.values(is_watched=True, is_settled=is_settled))
 
 
 def mark_items_decided(

@@ -17,7 +17,7 @@ from uuid import UUID
 
 from axis.delivery.causes import DUPLICATE_CAUSE, UNWANTED_COPY_CAUSE, LinkCause
 from axis.delivery.document import is_change
-from axis.delivery.doubts import UNANSWERED_CONFIRMATION_DOUBT
+from axis.delivery.doubts import OVERTAKEN_DOUBT, UNANSWERED_CONFIRMATION_DOUBT
 from axis.delivery.national.records import CopyCustody, CopyState, OfficeCopy, ReceivedItem
 from axis.delivery.states import FINAL_STATES
 from axis.delivery.values import Delivery, Package
@@ -203,16 +203,19 @@ def list_copy_doubts(
     copy: OfficeCopy, routes: PackageRoutes, link_id: str
 ) -> Iterator[tuple[Delivery, str]]:
     """Yield the deliveries whose office may also get a copy through another system."""
-    for delivery in routes.select(copy.code) if copy.custody in DOUBTFUL_CUSTODY else ():
+    is_doubtful = copy.custody in DOUBTFUL_CUSTODY
+    for delivery in routes.select(copy.code):
+        is_local = _is_stopped(delivery) or routes.reaches_locally(delivery)
         if copy.state is CopyState.STRANDED and delivery.held_reason == LinkCause.RETURNED:
-            yield delivery, DUPLICATE_CAUSE  # the office may have it, and it is offered again
-        elif delivery.carried_by or not (_is_stopped(delivery) or routes.reaches_locally(delivery)):
+            # It is offered again, although the office may have it or a later change by now.
+            yield delivery, DUPLICATE_CAUSE if is_doubtful else delivery.doubt or OVERTAKEN_DOUBT
+        elif delivery.carried_by or not (is_doubtful and is_local):
             continue
         elif copy.custody is not CopyCustody.UNANSWERED or is_moving(
             routes.directory, delivery.office_id, link_id, routes.now, routes.now
         ):
             yield delivery, name_extra_copy(delivery)
-        elif delivery.doubt is None:
+        elif delivery.doubt in {None, OVERTAKEN_DOUBT}:
             yield delivery, UNANSWERED_CONFIRMATION_DOUBT
 
 

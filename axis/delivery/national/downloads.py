@@ -13,8 +13,7 @@ from datetime import UTC, datetime
 from typing import Final
 from uuid import UUID
 
-from axis.delivery.causes import FAILURE_CAUSES, LinkCause
-from axis.delivery.doubts import UNANSWERED_CONFIRMATION_DOUBT
+from axis.delivery.causes import DUPLICATE_CAUSE, FAILURE_CAUSES, LinkCause
 from axis.delivery.national.copies import (
     MOVE_CODES,
     UNDELIVERED_COPY_STATES,
@@ -35,7 +34,7 @@ from axis.delivery.national.records import (
 )
 from axis.delivery.states import FINAL_STATES
 from axis.delivery.values import Delivery
-from axis.directory.moves import REGISTRATION_PERIOD
+from axis.directory.moves import REGISTRATION_PERIOD, is_moving
 from axis.errors import Refusal
 
 #: The reasons for which a package could not be downloaded or confirmed.
@@ -82,8 +81,8 @@ def review_downloads(
 
     Return them, and the new doubts by delivery.
     """
+    reviewed, doubts = [], dict.fromkeys(_list_unlisted_movers(downloads, routes), DUPLICATE_CAUSE)
     downloads, failures = _assign_failures(downloads, routes)
-    reviewed, doubts = [], dict[Delivery, str]()
     for before in downloads:
         copies = tuple(
             review_copy(copy, before.record, routes, failures[before.doc_id, copy.code])
@@ -91,13 +90,30 @@ def review_downloads(
         )
         download = replace(before, copies=copies)
         if record := download.record:
-            record = replace(record, is_watched=_may_change(download, record.submitted_at, routes))
+            is_watched = _may_change(download, record.submitted_at, routes)
+            record = replace(record, is_settled=True, is_watched=is_watched)
         reviewed.append(replace(download, record=record))
         for copy in copies:
             for delivery, doubt in list_copy_doubts(copy, routes, download.system_id):
-                if doubt != UNANSWERED_CONFIRMATION_DOUBT or delivery not in doubts:
+                if doubt == DUPLICATE_CAUSE or delivery not in doubts:
                     doubts[delivery] = doubt
     return reviewed, {d.id: doubt for d, doubt in doubts.items() if d.doubt != doubt}
+
+
+def _list_unlisted_movers(
+    downloads: Sequence[LinkDownload], routes: PackageRoutes
+) -> list[Delivery]:
+    """Return what an update has given to added offices, whose other system may have it already."""
+    link_id, directory = downloads[0].system_id, routes.directory
+    if routes.package is None or routes.package.system_id != link_id:
+        return []
+    listed = {d.id for d in routes.select(*(c.code for each in downloads for c in each.copies))}
+    return [
+        d
+        for d in routes.deliveries
+        if d.id not in listed and not (d.doubt or d.ended_at) and routes.reaches_locally(d)
+        if is_moving(directory, d.office_id, link_id, routes.package.received_at, routes.now)
+    ]
 
 
 def is_unreported_failure(delivery: Delivery) -> bool:

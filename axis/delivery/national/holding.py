@@ -35,7 +35,8 @@ def build_record(download: LinkDownload) -> ReceivedItem | None:
         record,
         copies=copies,
         recipients=tuple(copy.code for copy in copies if copy.code),
-        is_settled=not (is_open(download) or any(c.custody in DOUBTFUL_CUSTODY for c in copies)),
+        is_settled=record.is_settled
+        and not (is_open(download) or any(c.custody in DOUBTFUL_CUSTODY for c in copies)),
         is_watched=record.is_watched or is_open(download),
     )
 

@@ -129,7 +129,7 @@ class ReceivedItem:
     submitted_at: datetime
     decided_at: datetime | None = None  #: when the relay committed the effect of that submission
     refusal: Refusal | None = None  #: why the relay has refused to deliver a known package again
-    is_settled: bool = False  #: it needs attention only if a delivery fails
+    is_settled: bool = False  #: it has been reviewed, and needs attention only if a delivery fails
     reported_at: datetime | None = None  #: when it was last confirmed
     is_watched: bool = False  #: it is not settled, or one of its deliveries may fail
     copies: tuple[OfficeCopy, ...] | None = None  #: None in the records of release 1.1.0

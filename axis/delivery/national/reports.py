@@ -99,7 +99,7 @@ def _compute_poll_interval(
     """Return when to ask again. The report about a document may be corrected later."""
     if delivery.state in OPEN_STATES:
         return min(age, _MAX_POLL_INTERVAL)
-    may_change = delivery.held_reason in FAILED_LINK_CAUSES or (
+    may_change = delivery.held_reason in {*FAILED_LINK_CAUSES, "given-up", "by-operator"} or (
         is_only_reported(delivery) and package.status_code is None
     )
     return max(3 * age, _MIN_RECHECK_INTERVAL) if may_change and age < _CORRECTION_PERIOD else None

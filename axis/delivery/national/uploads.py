@@ -16,6 +16,7 @@ from uuid import UUID
 from axis.delivery.causes import DUPLICATE_CAUSE, UNWANTED_COPY_CAUSE, LinkCause
 from axis.delivery.document import is_update
 from axis.delivery.document_set import DocumentSet
+from axis.delivery.doubts import OVERTAKEN_DOUBT
 from axis.delivery.link_outcomes import (
     record_failed_upload,
     record_link_failure,
@@ -32,6 +33,8 @@ from axis.errors import AxisError
 
 #: The tolerated difference between our clock and that of the other axis.
 MAX_CLOCK_SKEW: Final = timedelta(minutes=10)
+#: For this long, an operator can have an addressee corrected that keeps a package from the others.
+_MAX_BLOCKING_TIME: Final = timedelta(days=1)
 
 
 class SentRow(NamedTuple):
@@ -143,8 +146,13 @@ def plan_upload(
     last: SendRecord | None,
     *,
     is_forgotten: bool,
+    is_restored: bool,
 ) -> UploadPlan:
-    """Plan an upload for some deliveries, with every copy that it may cause besides those."""
+    """Plan an upload for some deliveries, with every copy that it may cause besides those.
+
+    With ``is_restored``, the package may be older than a restore, which may have lost its recall.
+    With ``is_forgotten``, that restore may also have lost an upload of it.
+    """
     is_repeated = is_forgotten or (last is not None and last.may_have_copy)
     # The copies that were recorded for a refused attempt have not been made yet.
     is_noted = last is not None and last.is_refused
@@ -157,6 +165,8 @@ def plan_upload(
         if (is_repeated or d.id not in wanted) and not d.carried_by
         if not (is_noted and (d.doubt or d.held_reason == LinkCause.UNSENDABLE))
     }
+    if is_restored:
+        doubts = {d.id: OVERTAKEN_DOUBT for d in outside if d.id in wanted and not d.doubt} | doubts
     return UploadPlan(
         duplicates=(last.duplicates if last else 0) + (is_repeated and not is_noted),
         doubts=doubts,
@@ -225,6 +235,11 @@ def find_lasting_obstacles(
             }
         if get_code_key(code) in delisted or (party and code in given_up):
             return {d.id: AxisError("peer.blocked-by-addressee", address=code) for d in wanted}
+    # The other axis does not say whom it refuses, so the sender must write to each on its own.
+    is_recalled = any(d.held_reason == "recalled" for d in routes.deliveries)
+    is_overdue = any(routes.now - d.routed_at > _MAX_BLOCKING_TIME for d in wanted)
+    if party and len(named) > 1 and (is_recalled or is_overdue):
+        return {d.id: AxisError("peer.addressee-refused") for d in wanted}
     return {}
 
 

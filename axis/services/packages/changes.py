@@ -24,6 +24,7 @@ from axis.services.packages.records import (
 from axis.services.packages.validation import ValidatedPackage
 from axis.store.document_references import find_known_documents, find_named_packages
 from axis.store.recording import PackageRecords
+from axis.store.vxp_received import find_listed_times
 
 
 def prepare_change(
@@ -46,7 +47,11 @@ def prepare_change(
     documents = load_documents(connection, sealer, ids)
     documents.references = named
     if sent_at := validated.notice.sent_at:
-        at = date_delayed_package(documents.packages.values(), sent_at, submission.received_at)
+        others, listed = (
+            documents.packages.values(),
+            find_listed_times(connection, documents.packages),
+        )
+        at = date_delayed_package(others, sent_at, submission.received_at, listed)
         validated = replace(validated, notice=structs.replace(validated.notice, received_at=at))
     (result,) = process_events(documents, [build_arrival(validated, sealer)], now)
     return build_arrival_records(validated, result, sealer, now), documents

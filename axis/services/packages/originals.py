@@ -20,6 +20,7 @@ from axis.services.packages.records import build_arrival_records
 from axis.services.packages.validation import ValidatedPackage
 from axis.store.document_references import find_known_documents
 from axis.store.recording import PackageRecords
+from axis.store.vxp_received import find_listed_times
 
 
 def prepare_originals(
@@ -47,7 +48,10 @@ def prepare_originals(
     documents = load_documents(connection, sealer, [document.id for document in known])
 
     if has_stubs:
-        batch = [(item, _place_if_delayed(documents, item, records)) for item, records in batch]
+        batch = [
+            (item, _place_if_delayed(connection, documents, item, records))
+            for item, records in batch
+        ]
 
     def needs_rules(validated: ValidatedPackage, records: PackageRecords) -> bool:
         if (document := records.document) is None:
@@ -73,16 +77,20 @@ def prepare_originals(
 
 
 def _place_if_delayed(
-    documents: DocumentSet, validated: ValidatedPackage, records: PackageRecords
+    connection: sa.Connection,
+    documents: DocumentSet,
+    validated: ValidatedPackage,
+    records: PackageRecords,
 ) -> PackageRecords:
-    """Date a repair, or what an office has sent through the national axis before it moved here."""
+    """Date a repair, or a download from the national axis, before the changes that overtook it."""
     if (new := records.document) is None:
         return records
     package, submission = records.package, validated.to_submission()
     if submission.is_repair:
         package = place_repair(documents, new, package, submission)
     elif sent_at := validated.notice.sent_at:
-        package = place_before_changes(documents, new, package, submission, sent_at)
+        listed = find_listed_times(connection, documents.packages)
+        package = place_before_changes(documents, new, package, submission, sent_at, listed)
     return replace(records, package=package)
 
 

@@ -42,6 +42,7 @@ from axis.store.bodies import BodyStore
 from axis.store.directory import load_latest_directory
 from axis.store.engine import transaction
 from axis.store.packages import find_packages, find_packages_by_reference
+from axis.store.recovery import find_lost_period
 from axis.store.trust import select_signature_policies
 from axis.store.vxp_links import find_first_upload_time, find_sent_package_id, select_send_records
 from axis.store.vxp_received import find_received_items, select_items_by_meaning
@@ -54,6 +55,7 @@ _IDENTIFYING_FIELDS: Final = frozenset(
 _VERDICT_TIMEOUT_S: Final = 60.0
 _FIRST_POLL_S: Final = 0.02
 _MAX_UPLOAD_TIME: Final = timedelta(hours=1)
+_REPAIR_PATIENCE: Final = timedelta(days=1)
 
 
 @dataclass(frozen=True, slots=True)
@@ -183,10 +185,15 @@ def _vouch_for_sender(
     connection: sa.Connection, bodies: BodyStore, settings: Settings, item: ReceivedItem
 ) -> str | None:
     """Return the local office that has sent a download before its move, if there is one."""
-    office_id = find_former_office(connection, item, item.submitted_at)
-    since = (item.created_at or item.seen_at) - _MAX_UPLOAD_TIME
-    if not office_id or not find_first_upload_time(
-        connection, item.system_id, office_id, since, is_certain=False
+    now, sent_at = item.submitted_at, item.created_at or item.seen_at
+    if (office_id := find_former_office(connection, item, now)) is None:
+        return None
+    gap = find_lost_period(connection, ())
+    if gap and gap.since - _MAX_UPLOAD_TIME <= sent_at <= gap.until:
+        if now < gap.until + _REPAIR_PATIENCE:
+            return None  # it may be an upload that the restore has lost, and that awaits its repair
+    elif not find_first_upload_time(
+        connection, item.system_id, office_id, sent_at - _MAX_UPLOAD_TIME, is_certain=False
     ):
         return office_id
     # It may be a changed copy of our own package, which is recognised only after a refusal.
@@ -208,7 +215,8 @@ def _find_own_package(
 ) -> Package | None:
     """Return the package of ours that a refused one is a copy of, although its meaning is new.
 
-    Release 1.0.0 has recorded no meanings, and the other axis drops values that it cannot read.
+    A restore loses meanings, release 1.0.0 has recorded none, and the other axis drops the values
+    that it cannot read.
     """
     own_id = find_sent_package_id(connection, refused.system_id, refused)
     if own_id is None:

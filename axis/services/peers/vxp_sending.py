@@ -14,6 +14,7 @@ from uuid import UUID, uuid5
 import sqlalchemy as sa
 
 from axis.delivery.causes import DUPLICATE_CAUSE, LinkCause
+from axis.delivery.document import is_recall
 from axis.delivery.document_set import DocumentSet
 from axis.delivery.link_outcomes import (
     record_handover,
@@ -39,6 +40,7 @@ from axis.services.documents.events import (
     save_link_event,
 )
 from axis.services.ledger.gaps import REPAIR_PERIOD, find_end_of_doubt
+from axis.services.ledger.rollback import find_stop
 from axis.services.packages.peer_headers import DOC_ID_PREFIX
 from axis.services.peers.forwarding import (
     OutgoingPeerPackage,
@@ -57,6 +59,7 @@ from axis.store.peers import (
     ForwardingBundle,
     select_postponed_statuses,
 )
+from axis.store.recovery import find_lost_period
 from axis.store.vxp_codes import select_delisted_codes
 from axis.store.vxp_links import (
     save_send_record,
@@ -80,6 +83,12 @@ class PackageToSend:
         """Return whether the sent list has such an upload, or cannot rule one out."""
         until = self.forgotten_until
         return until is not None and may_list_upload(self.package, rows, until)
+
+
+def is_axis_stopped(engine: sa.Engine) -> bool:
+    """Return whether a restore has stopped the intake, so that no sender can repeat a recall."""
+    with transaction(engine) as connection:
+        return find_stop(connection) is not None
 
 
 def skip_overtaking_statuses(
@@ -184,7 +193,18 @@ def begin_attempt(
     wanted = {delivery.id for delivery in outgoing.bundle.deliveries}
     with transaction(engine) as connection:
         routes = load_routes(connection, package_id, now)
-        plan = plan_upload(routes, wanted, system_id, last, is_forgotten=is_forgotten)
+        package = routes.package
+        period = find_lost_period(connection, [package]) if package else None
+        is_restored = bool(
+            package
+            and period
+            and package.status_code is None
+            and not is_recall(package)
+            and (package.received_at <= period.until or package.id in period.repairs)
+        )
+        plan = plan_upload(
+            routes, wanted, system_id, last, is_forgotten=is_forgotten, is_restored=is_restored
+        )
         record = SendRecord(
             package_id=package_id,
             system_id=system_id,

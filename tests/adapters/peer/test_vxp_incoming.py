@@ -238,13 +238,16 @@ async def test_a_resend_reaches_an_office_that_the_list_names_by_its_other_code(
         assert take(province, refuses=refuses) == 1
 
 
-async def test_a_package_that_release_1_0_has_sent_is_recognised_when_it_returns(province):
+@pytest.mark.parametrize(
+    "loss", ["update peer_send set meaning = null", "delete from peer_send"], ids=["1.0", "restore"]
+)
+async def test_our_own_package_is_recognised_without_a_recorded_meaning(province, loss):
     nation = province.nation
     nation.client_offices.remove(H14)
     await province.send(package(document(1, sender=H41, to=(G22, H14))))
     nation.unlisted.add(H14)
     await province.run_link()
-    province.query("update peer_send set meaning = null")
+    province.query(loss)
     nation.client_offices.add(H14)
     await province.run_link()
     assert (nation.select(to=H14)[0].status, take(province, H14)) == ("done", 1)

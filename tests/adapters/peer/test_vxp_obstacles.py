@@ -10,9 +10,12 @@ from adapters.peer.process import LinkDirection, PeerLinkManager
 from adapters.rest.schemas import to_api_recipient
 from axis.delivery.doubts import DELIVERY_DOUBTS
 from axis.envelope.values import BusinessType
+from axis.services.ledger.rollback import RESTORE_SOURCE
 from axis.services.packages.results import find_verdict
 from axis.services.peers.links import list_peers
+from axis.store.engine import transaction
 from axis.store.migrate import downgrade_schema, upgrade_schema
+from axis.store.recovery import Contradiction, insert_contradiction
 from tests.adapters.peer.national import G17, LINK, province, with_other_settings
 from tests.adapters.peer.test_vxp_incoming import take
 from tests.adapters.peer.test_vxp_outcomes import change, read_sent_row
@@ -67,7 +70,9 @@ async def test_the_others_get_a_letter_whose_addressee_was_dissolved_or_it_fails
         assert read_failure(province, sent, GONE) == "recipient.delisted"
 
 
-@pytest.mark.parametrize("code", ["peer.blocked-by-addressee", "peer.sender-moved"])
+@pytest.mark.parametrize(
+    "code", ["peer.blocked-by-addressee", "peer.sender-moved", "peer.addressee-refused"]
+)
 async def test_a_refused_letter_ends_when_no_correction_can_follow(province, code):
     province.nation.unknown = {G17}
     sent = await province.send(package(document(1, sender=H41, to=(G22, G17))))
@@ -76,10 +81,64 @@ async def test_a_refused_letter_ends_when_no_correction_can_follow(province, cod
     if code == "peer.sender-moved":
         province.assign(LINK, H41)
         province.nation.client_offices.remove(H41)
+    elif code == "peer.addressee-refused":
+        province.query("update delivery set routed_at = routed_at - interval '25 hours'")
     else:
         await province.call("give-up", "--office", G17, "--why", "giải thể", "--yes")
     await province.run_link()
     assert read_failure(province, sent, G22) == code
+
+
+def list_numbers(province, office):
+    return [copy.number.partition("/")[0] for copy in province.nation.select(to=office)]
+
+
+async def test_a_corrected_letter_waits_for_the_recall_that_precedes_it(province):
+    letter, faults = document(1, sender=H41, to=(G22,)), ["drop"]
+    await province.send(package(letter))
+    await province.run_link()
+    province.nation.fault = lambda name: faults.pop() if name == "sendEdoc" and faults else None
+    await province.send(change(letter, BusinessType.RECALL, (G22,)))
+    await province.send(package(letter, b"%PDF-1.4 corrected"))
+    await province.run_link(3)
+    assert list_numbers(province, G22) == ["1", "99", "1"]
+
+
+async def test_a_recall_does_not_wait_for_an_update_that_is_refused_for_another_office(province):
+    await province.send(package(letter := document(1, sender=H41, to=(G22, G17))))
+    await province.run_link()
+    province.nation.unknown = {G17}
+    await province.send(change(letter, BusinessType.UPDATE, (G22, G17), 98, document_info=True))
+    await province.run_link()
+    await province.send(change(letter, BusinessType.RECALL, (G22,)))
+    await province.run_link()
+    assert list_numbers(province, G22) == ["1", "99"]
+
+
+async def test_a_letter_that_is_cancelled_after_its_handover_is_still_followed(province):
+    await province.send(package(document(1, sender=H41, to=(G22,))))
+    await province.run_link()
+    await province.call("give-up", "--office", G22, "--why", "gửi nhầm", "--yes")
+    await province.run_link()
+    assert province.query("select state, doubt from delivery") == [
+        ("undeliverable", "possible-copy")
+    ]
+    province.nation.select()[0].status = "done"
+    await province.run_link()
+    assert province.list_outcomes(G22) == [("confirmed", "reported")]
+
+
+async def test_nothing_is_uploaded_while_a_restore_keeps_senders_from_recalling_it(province):
+    await province.send(package(document(1, sender=H41, to=(G22,))))
+    now = datetime.now(UTC)
+    with transaction(province.axis.engine) as connection:
+        stop = Contradiction(now.year + 1, 0, RESTORE_SOURCE, None, None, now, now.year, 0)
+        insert_contradiction(connection, stop)
+    await province.run_link()
+    assert province.nation.count_uploads() == 0
+    province.query("delete from ledger_contradiction")
+    await province.run_link()
+    assert province.nation.count_uploads() == 1
 
 
 async def test_a_cancelled_national_letter_stays_listed_until_its_sender_is_told(province):

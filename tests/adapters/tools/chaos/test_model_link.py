@@ -121,6 +121,22 @@ LOCAL_LETTER = build_letter_step("letter 2", DEPARTMENT, [WARD, COMMUNE])
 RECALL = LinkStep("recall", lambda history: history.recall("recall 4", "letter 2", [WARD, COMMUNE]))
 
 RARE_HISTORIES = {
+    "a letter is handed back after its office has fetched the update": [
+        *(LETTER, RECEIVE, LinkStep("update", lambda h: h.update("update 2", "letter 1", []))),
+        *(ASSIGN_WARD, REGISTER_WARD, build_fetch_step(WARD)),
+    ],
+    "a held update keeps its place before one that another office has got": [
+        *(REGISTER_COMMUNE, build_letter_step("letter 1", AGENCY, [COMMUNE])),
+        LinkStep("first", lambda history: history.update("update 2", "letter 1", [])),
+        LinkStep("second", lambda history: history.update("update 3", "letter 1", [DEPARTMENT])),
+        RECEIVE,
+    ],
+    "an office is added again after its move": [
+        build_letter_step("letter 1", MINISTRY, [WARD]),
+        LinkStep("first", lambda history: history.update("update 2", "letter 1", [COMMUNE])),
+        *(build_fetch_step(COMMUNE), REGISTER_COMMUNE),
+        LinkStep("second", lambda history: history.update("update 3", "letter 1", [COMMUNE])),
+    ],
     "a lost upload is not taken for an earlier one whose copy the link has confirmed": [
         *(LOCAL_LETTER, build_link_step("sends", ("sendEdoc", True)), RECEIVE),
         *(ASSIGN_WARD, SCHEDULE, DROP_UPLOAD, ASSIGN_WARD),

@@ -53,6 +53,7 @@ class OfficeHistory:
     declined: set[PackageAtOffice] = field(default_factory=set)  #: refused by an office's system
     given_up: set[str] = field(default_factory=set)  #: the docIds that the operator has reported
     dissolved: set[str] = field(default_factory=set)
+    forgotten: set[str] = field(default_factory=set)  #: by the national axis, for some time
 
     def change_assignment(self, office: str) -> None:
         """Assign an office to its local system, or back to the link."""

@@ -94,6 +94,9 @@ class _PackageAtOffice:
         # A sender that bypasses this axis can overtake its own package, which it sees waiting here.
         local = self._history.local
         newer = [k for k in self._list_later(self._addressing) if k in local or name not in local]
+        if state == "confirmed" and name not in local and self._code in self._history.left:
+            # It was in the mailbox here, and the axis has never seen what the other system got.
+            newer = [key for key in newer if (key, self._code) in self._report.states]
         is_outdated = arrivals[-1:] == [name] and not set(newer).isdisjoint(arrivals)
         if is_outdated and not doubt and not any((k, self._code) in self._shown for k in newer):
             return ORDER_PROMISE
@@ -158,6 +161,9 @@ class _PackageAtOffice:
         is_blocked = bool(history.dissolved & set(package.to)) and (
             code in history.dissolved or not (behaviour.obeys_to or behaviour.skips_unknown)
         )
+        # A refused package ends when its sender has withdrawn it from another addressee.
+        is_recalled = self._parts != self._versions
+        is_blocked |= is_recalled and not history.forgotten.isdisjoint({code, *package.to})
         # A later upload for others may reach an office that was reported as missed.
         is_lost = has_copy and not is_received
         return package.sender in history.left or ((is_skipped or is_blocked) and not is_lost)

@@ -118,6 +118,15 @@ LINK_SCENES: Final[Mapping[str, Sequence[LinkStep]]] = {
         ),
         build_link_step("receives"),
     ),
+    "added": (
+        build_letter_step(_LETTER, MINISTRY, [WARD]),
+        *map(build_link_step, ("sends", "receives")),
+        *_build_moves(WARD),
+        *_build_moves(COMMUNE),
+        _build_update("update 6"),
+        _build_update("update 8", COMMUNE),
+        build_fetch_step(WARD),
+    ),
     "moving sender": (
         build_letter_step(_LETTER, COMMUNE, [DEPARTMENT, WARD]),
         build_link_step("receives"),

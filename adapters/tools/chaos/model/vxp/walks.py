@@ -64,6 +64,7 @@ def build_switch_step(name: str) -> LinkStep:
 
 def _forget_agency(history: OfficeHistory) -> None:
     history.province.nation.unknown = history.province.nation.unknown ^ {AGENCY}
+    history.forgotten.add(AGENCY)
 
 
 def _cut_link(history: OfficeHistory) -> None:
