@@ -2,7 +2,8 @@
 
 from __future__ import annotations
 
-from datetime import UTC, datetime
+from collections.abc import Sequence
+from datetime import UTC, datetime, timedelta
 from typing import Any
 
 import msgspec
@@ -99,9 +100,17 @@ def follow_mailbox_item(
 
 
 def record_arrival(
-    spool: AgentSpool, delivery: SpooledDelivery, received: Received, *, note: str
+    spool: AgentSpool,
+    delivery: SpooledDelivery,
+    received: Received,
+    *,
+    note: str,
+    overtaking: Sequence[RegisterEntry] = (),
 ) -> None:
-    """Add a received package to the incoming register, or move a repeated version up in it."""
+    """Add a received package to the incoming register, or move a repeated version up in it.
+
+    ``overtaking`` are the later packages about its document that have arrived before it.
+    """
     register, now = DocumentRegister(spool), datetime.now(UTC)
     is_restored = received.delivery.state == "confirmed"
     with spool.transaction():
@@ -116,7 +125,13 @@ def record_arrival(
                 weak=received.signature.weak or "",
                 is_removal=received.delivery.address in list_removed_offices(received.envelope),
             )
-            register.add(replace(entry, stands_alone=_brings_document(spool, entry)))
+            entry = replace(entry, stands_alone=_brings_document(spool, entry))
+            if overtaking and not entry.summary.is_document:  # changes apply in the order of ``at``
+                first_at = min(each.at for each in overtaking)
+                entry = replace(entry, at=_find_time_before(register, entry, first_at))
+            register.save_and_link(entry, as_routed=bool(overtaking))
+            for later in filter(None, (register.find(each.id) for each in overtaking)):
+                register.save_and_link(later, as_routed=True)
             # A recall that was open when a returned document came again applies to it as well.
             name, sender = entry.summary.document_id, entry.summary.sender.code
             named = register.find_documents("in", name) if delivery.is_reopened else []
@@ -129,6 +144,14 @@ def record_arrival(
             if entry.number is None:  # otherwise the printed register has its date of arrival
                 entry = replace(entry, at=now, is_read=is_registered)
             register.save_and_link(entry)
+
+
+def _find_time_before(register: DocumentRegister, change: RegisterEntry, end: datetime) -> datetime:
+    """Return a time just before ``end``, but after the document's changes that precede it."""
+    targets = register.resolve_references(change)
+    times = (each.at for target in targets for each in register.list_followers(target.id))
+    start = max([end - timedelta(seconds=1), *(at for at in times if at < end)])
+    return start + timedelta(microseconds=1)
 
 
 def _brings_document(spool: AgentSpool, entry: RegisterEntry) -> bool:

@@ -45,7 +45,7 @@ _SYSTEM_FILE_NAMES: Final = frozenset(
 )
 #: Names of the files that the agent writes in ``sent``, ``rejected`` and ``inbox``.
 _AGENT_REPORT_NAMES: Final = re.compile(
-    r"(?:ly-do|ket-qua|thong-tin)\.txt|trang-thai-[\w.-]+\.(?:txt|edxml)"
+    r"(?:ly-do|ket-qua|thong-tin|CANH-BAO)\.txt|trang-thai-[\w.-]+\.(?:txt|edxml)"
     r"|bien-nhan-\d+-[\w-]+\.tlog-proof"
 )
 #: The package in a document's folder in ``sent``.

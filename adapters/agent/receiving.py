@@ -44,6 +44,7 @@ from adapters.agent.folders import (
     remove_path,
     write_file_atomically,
 )
+from adapters.agent.late_arrivals import list_overtaking_entries, repeat_overtaking_offers
 from adapters.agent.register import DocumentRegister
 from adapters.agent.reporting import (
     STATUS_FILE_NAMES,
@@ -60,6 +61,7 @@ from adapters.agent.spool import (
     SpooledDelivery,
     SpooledDeliveryState,
 )
+from adapters.agent.summary import summarize_envelope
 from adapters.agent.tracking import find_office_names, name_receipts
 from adapters.agent.trust_refresh import read_trust_state
 from adapters.agent.unpack import extract_attachments
@@ -210,8 +212,20 @@ class InboxReceiver:
             progressed += self._process_delivery(delivery)
         self._confirm_saved()
         for delivery in self._spool.list_due(SpooledDelivery, ("stored",), time.time()):
-            self._discard_content(delivery)
+            with self._spool.transaction():
+                if self._spool.find(SpooledDelivery, delivery.id) != delivery:
+                    continue  # it has just been offered again
+                if not delivery.is_overtaken:
+                    self._discard_content(delivery)
+                elif repeat_overtaking_offers(self._spool, self._places, delivery):
+                    self._store(replace(delivery, is_overtaken=False))
         return progressed - self._failed_confirmations
+
+    def _store(self, delivery: SpooledDelivery) -> None:
+        """Keep a confirmed package for the eOffice. A late one stays due for :meth:`settle`."""
+        kept_s = 0.0 if delivery.is_overtaken else self._settings.vxp.keep_days * 86400.0
+        ended = replace(delivery, state="stored", told=None, tries=0)
+        self._spool.put(ended, due=time.time() + kept_s)
 
     def _confirm_withdrawn(self) -> None:
         """Confirm deliveries still offered to an eOffice after the local VXP API is disabled.
@@ -382,6 +396,10 @@ class InboxReceiver:
             self._spool.put(delivery)
             return delivery
         generated: dict[str, FileContent] = {"goi-tin.edxml": received.body, "thong-tin.txt": b""}
+        overtaking = list_overtaking_entries(self._spool, delivery, summarize_envelope(envelope))
+        delivery = replace(delivery, is_overtaken=bool(overtaking))
+        if warning := staff_notes.describe_late_arrival(overtaking, lang):
+            generated["CANH-BAO.txt"] = staff_notes.render_warning_note(warning, lang)
         taken = [*generated, *STATUS_FILE_NAMES]
         files: dict[str, FileContent] = {}
         max_length = self._places.max_name_length
@@ -403,6 +421,7 @@ class InboxReceiver:
             lang,
             received.instead,
             is_reopened=delivery.is_reopened,
+            warning=warning,
             names=self._find_names(envelope),
         ) + (self._notes.fetch_section(delivery.id) if files else b"")
         # After a crash, the folder may exist, and staff may have moved it.
@@ -423,7 +442,8 @@ class InboxReceiver:
         if not is_listed:
             instead = received.instead
             note = staff_notes.describe_redirection(instead, lang) if instead else ""
-            record_arrival(self._spool, delivery, received, note=note)
+            note = f"{warning} {note}".strip()
+            record_arrival(self._spool, delivery, received, note=note, overtaking=overtaking)
         for part in received.parts.values():  # already copied, but a send job may need it too
             if not self._spool.is_file_needed(part.name):
                 discard_path(part)
@@ -493,9 +513,7 @@ class InboxReceiver:
             if report is not None:
                 self._spool.put(report)
             if self._offers:
-                kept_s = self._settings.vxp.keep_days * 86400.0
-                ended = replace(delivery, state="stored", told=None, tries=0)
-                self._spool.put(ended, due=time.time() + kept_s)
+                self._store(delivery)
             else:
                 self._spool.put(replace(delivery, state="done", told=None, tries=0))
         if not self._offers:
@@ -564,9 +582,7 @@ def _can_join_batch(batch: Sequence[SpooledDelivery], delivery: SpooledDelivery)
 
 
 def _get_mailbox_position(delivery: SpooledDelivery) -> tuple[bool, float]:
-    routed_at = delivery.facts.get("routed_at")
-    is_normal = delivery.facts.get("lane") != PriorityLane.EXPRESS
-    return is_normal, datetime.fromisoformat(routed_at).timestamp() if routed_at else 0.0
+    return delivery.facts.get("lane") != PriorityLane.EXPRESS, delivery.routed_at
 
 
 def _build_suspect_folder_name(delivery: SpooledDelivery) -> str:

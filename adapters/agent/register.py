@@ -16,7 +16,7 @@ from typing import Final, Literal
 import msgspec
 from msgspec.structs import replace
 
-from adapters.agent.spool import AgentSpool, SendJob, decode_record
+from adapters.agent.spool import AgentSpool, SendJob, SpooledDelivery, decode_record
 from adapters.agent.summary import DocumentSummary
 from axis import VIETNAM_TIMEZONE
 from axis.envelope.values import PRIORITY_LABELS, StatusCode, StatusEnvelope
@@ -67,7 +67,7 @@ class RegisterEntry(msgspec.Struct, frozen=True, kw_only=True, omit_defaults=Tru
     direction: Direction
     at: datetime  #: when the document arrived or was queued
     summary: DocumentSummary
-    note: str = ""  #: why the office received a document that names another recipient
+    note: str = ""  #: explains a redirection or a late arrival
     weak: str = ""  #: the weakness of an incoming package's signature
     is_read: bool = False
     number: int | None = None  #: the incoming number, which starts again each year
@@ -142,10 +142,10 @@ class DocumentRegister:
             if self.find(entry.id) is None:
                 self.save_and_link(entry)
 
-    def save_and_link(self, entry: RegisterEntry) -> None:
+    def save_and_link(self, entry: RegisterEntry, *, as_routed: bool = False) -> None:
         """Save an entry, and link it also to the documents that have arrived since it was added."""
         with self._spool.transaction():
-            for target in self.resolve_references(entry):
+            for target in self.resolve_references(entry, as_routed=as_routed):
                 self._execute(
                     "insert or ignore into register_link (entry_id, target_id) values (?, ?)",
                     (entry.id, target.id),
@@ -450,10 +450,13 @@ class DocumentRegister:
         job = self._spool.find(SendJob, entry.id)
         return job is not None and not job.is_refused
 
-    def resolve_references(self, entry: RegisterEntry) -> Iterator[RegisterEntry]:
+    def resolve_references(
+        self, entry: RegisterEntry, *, as_routed: bool = False
+    ) -> Iterator[RegisterEntry]:
         """Yield all copies of the documents that an entry refers to.
 
-        Only its sender can change a document. A recall can also name an update.
+        Only its sender can change a document. A recall can also name an update. With ``as_routed``,
+        an incoming change is resolved as if all packages had arrived in the order of the axis.
         """
         summary = entry.summary
         opposite: Direction = "out" if entry.direction == "in" else "in"
@@ -467,10 +470,24 @@ class DocumentRegister:
                 if not summary.is_change or each.summary.sender.code == summary.sender.code
                 if each.direction == "in" or self._was_sent(each)
             ]
+            if as_routed and summary.is_change:
+                ordered = sorted([entry, *named], key=self._find_routing_time, reverse=True)
+                named = ordered[ordered.index(entry) + 1 :]
             found = [each for each in named if each.is_document]
             if not found and summary.action == "recall":
                 found = [each for each in named if each.summary.action == "update"]
-            yield from (e for e in found if e.summary.identity == found[0].summary.identity)
+            yield from (each for each in found if self._is_same_document(each, found[0]))
+
+    def _is_same_document(self, one: RegisterEntry, other: RegisterEntry) -> bool:
+        """Return whether two entries are copies, or a document and an update that stands for it."""
+        return one.summary.identity == other.summary.identity or any(
+            update.stands_alone and original in self.list_targets(update.id)
+            for update, original in ((one, other), (other, one))
+        )
+
+    def _find_routing_time(self, entry: RegisterEntry) -> float:
+        delivery = self._spool.find(SpooledDelivery, entry.delivery_id)
+        return delivery.routed_at if delivery else entry.at.timestamp()
 
     def _describe_problems(self, entry_id: str) -> str:
         """Return a text that changes whenever an outgoing document gets another problem."""

@@ -44,6 +44,8 @@ create table if not exists delivery (
 create index if not exists delivery_open on delivery (state, due);
 create index if not exists delivery_target
     on delivery (json_extract(cast(value as text), '$.target'));
+create index if not exists delivery_routed
+    on delivery (julianday(json_extract(cast(value as text), '$.facts.routed_at')));
 create index if not exists job_document
     on job (json_extract(cast(value as text), '$.document_id'));
 create index if not exists job_report on job (json_extract(cast(value as text), '$.report_of'));
@@ -155,6 +157,13 @@ class SpooledDelivery(msgspec.Struct, frozen=True, kw_only=True):
     arrival: int = 1  #: increases when the axis reopens it and the office's work starts again
     is_reopened: bool = False  #: whether the office has had a folder for it before
     state_when_gone: SpooledDeliveryState | None = None  #: its state before ``gone``
+    is_overtaken: bool = False  #: whether a local eOffice may need later packages again after it
+
+    @property
+    def routed_at(self) -> float:
+        """When it entered the mailbox, in seconds since the epoch by the clock of the axis."""
+        at = self.facts.get("routed_at")
+        return datetime.fromisoformat(at).timestamp() if at else 0.0
 
     @property
     def entry_id(self) -> str:
@@ -264,6 +273,18 @@ class AgentSpool:
             (*states, now, limit),
         )
         return [msgspec.json.decode(row[0], type=prepare_struct_type(kind)) for row in rows]
+
+    def list_later(self, delivery: SpooledDelivery) -> list[SpooledDelivery]:
+        """Return the same sender's fetched deliveries that were routed after one, in that order."""
+        rows = self.connection.execute(
+            "select value from delivery where state <> 'known' "
+            "and julianday(json_extract(cast(value as text), '$.facts.routed_at')) >= julianday(?) "
+            "and json_extract(cast(value as text), '$.facts.from') = ?",
+            (delivery.facts.get("routed_at"), delivery.facts.get("from")),
+        )
+        found = (decode_record(row[0], SpooledDelivery) for row in rows)
+        later = (each for each in found if each.routed_at > delivery.routed_at)
+        return sorted(later, key=lambda each: each.routed_at)
 
     def list_resubmitted_jobs(self) -> list[SendJob]:
         """Return the jobs that wait to be submitted again, in their original order."""

@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from typing import Any, Final
 
+from adapters.agent.register import RegisterEntry
 from adapters.agent.spool import SendJob, StaffNote
 from adapters.client.redirection import ProvenRedirection
 from adapters.client.values import RecipientStatus, Submission
@@ -160,6 +161,14 @@ _CHANGE_VERBS: Final = {
     BusinessType.REPLACE: BilingualText(en="replaces", vi="thay thế"),
 }
 
+#: The names of the packages that can overtake an earlier one, by their action.
+_LATER_PACKAGES: Final = {
+    "recall": BilingualText(en="a RECALL", vi="yêu cầu THU HỒI"),
+    "update": BilingualText(en="an UPDATE", vi="bản CẬP NHẬT"),
+    "replace": BilingualText(en="a REPLACEMENT", vi="văn bản THAY THẾ"),
+    "new": BilingualText(en="a NEW COPY", vi="bản GỬI LẠI"),
+}
+
 #: The status codes of QCVN 102 in words.
 STATUS_DESCRIPTIONS: Final[Mapping[str, BilingualText]] = {
     "01": VietnameseFirstText(vi="đã đến", en="arrived"),
@@ -243,6 +252,7 @@ def render_received_note(
     instead: ProvenRedirection | None = None,
     *,
     is_reopened: bool = False,
+    warning: str = "",
     names: Mapping[str, str] | None = None,
 ) -> bytes:
     """Render the text that describes a received document to staff.
@@ -299,7 +309,28 @@ def render_received_note(
         lines.insert(0, ("note", _LABELS[lang]["reopened"]))
     if instead is not None:
         lines.insert(0, ("note", describe_redirection(instead, lang)))
-    return _render_note(None, lines, lang, end=end)
+    return _render_note(None, [("note", warning), *lines], lang, end=end)
+
+
+def describe_late_arrival(overtaking: Sequence[RegisterEntry], lang: Lang) -> str:
+    """Name the later packages that have arrived first, or return an empty text."""
+    names = ", ".join(
+        _LATER_PACKAGES["recall" if each.is_withdrawal else each.summary.action].in_language(lang)
+        + f" ({each.summary.sign}, {format_vietnam_time(each.at.isoformat(), lang)})"
+        for each in overtaking
+    )
+    return names and (
+        f"Văn bản này đến muộn và có thể KHÔNG còn hiệu lực. Sau văn bản này, nơi gửi đã gửi "
+        f"{names}. Hãy xem các nội dung đó trước khi xử lý."
+        if lang == "vi"
+        else "This document arrived late and may NO LONGER be current. The sender followed it with "
+        f"{names}. Read the later items before you act on it."
+    )
+
+
+def render_warning_note(warning: str, lang: Lang) -> bytes:
+    """Render a text that contains only a warning."""
+    return _render_note(None, [("note", warning)], lang)
 
 
 def read_noted_weakness(note: bytes) -> str:
