@@ -437,7 +437,7 @@ def list_(folder: Path, everything: bool, as_json: bool) -> None:
     from adapters.agent.run import OfficeAgent
     from adapters.agent.sending import list_unsent_items
     from adapters.agent.spool import OPEN_JOB_STATES, SendJob, SpooledDelivery
-    from adapters.agent.tracking import list_undelivered_jobs
+    from adapters.agent.tracking import list_open_refusals, list_undelivered_jobs
 
     agent = OfficeAgent(folder)
     with agent.open_spool() as spool:
@@ -446,7 +446,9 @@ def list_(folder: Path, everything: bool, as_json: bool) -> None:
             if everything
             else spool.list_due(SendJob, OPEN_JOB_STATES, float("inf"))
         )
-        jobs += [] if everything else list_undelivered_jobs(agent.places, spool)
+        if not everything:
+            jobs += list_undelivered_jobs(agent.places, spool)
+            jobs += list_open_refusals(agent.places, spool, datetime.now(UTC))
         deliveries = spool.list_all(SpooledDelivery)
         items, blocked = list_unsent_items(agent.places, spool)
         for warning in list_restore_warnings(spool):

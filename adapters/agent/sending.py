@@ -77,6 +77,7 @@ from adapters.agent.tracking import (
     RESULT_FILE_NAME,
     fetch_office_names,
     find_accepted_package,
+    list_open_refusals,
     name_receipts,
 )
 from adapters.client import Client
@@ -113,6 +114,7 @@ class OutboxSender:
         self._open_signer = open_signer
         self._resubmitter = PackageResubmitter(settings, places, spool, client)
         self._blocked: list[BlockedOutboxItem] = []
+        self._has_requeued_arrivals = False
         self._scanner = OutboxScanner(places.outbox, settle_s=settings.settle_s)
         self._statuses = StatusFileScanner(
             places, spool, settle_s=settings.settle_s, lang=settings.lang
@@ -151,12 +153,33 @@ class OutboxSender:
         Jobs with large files are processed last.
         """
         self._resubmitter.check_if_due()
+        if not self._has_requeued_arrivals:  # a new key or certificate starts a new sender
+            self._has_requeued_arrivals = True
+            self._requeue_refused_arrivals()
         due = self._spool.list_due(SendJob, OPEN_JOB_STATES, time.time())
         jobs = self._resubmitter.iter_in_order(sorted(due, key=lambda job: bool(job.parts)))
         count = sum(self._process_job(job) for job in jobs if not self._awaits_earlier_status(job))
         with suppress(AxisError):  # the report is repeated after the next check
             self._resubmitter.report_if_due()
         return count
+
+    def _requeue_refused_arrivals(self) -> None:
+        """Queue each automatic status 01 again that was refused for the office's certificate."""
+        now = datetime.now(UTC)
+        for job in list_open_refusals(self._places, self._spool, now):
+            delivery = self._spool.find(SpooledDelivery, str(job.report_of))
+            is_about_certificate = job.told and job.told.code.startswith("certificate.")
+            if delivery and job.id == delivery.arrival_job_id and is_about_certificate:
+                unsigned = create_status_job(
+                    name_unambiguously(self._spool, delivery),
+                    StatusCode.ARRIVED,
+                    self._places,
+                    None,
+                    now=datetime.fromisoformat(job.made_at),
+                    job_id=job.id,
+                    office_name=self._spool.find_office_name(self._settings.office),
+                )
+                self._spool.put(unsigned)
 
     def _awaits_earlier_status(self, job: SendJob) -> bool:
         """Return whether an earlier status about the same document has not been submitted yet.

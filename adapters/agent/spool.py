@@ -286,6 +286,14 @@ class AgentSpool:
         later = (each for each in found if each.routed_at > delivery.routed_at)
         return sorted(later, key=lambda each: each.routed_at)
 
+    def list_refused_jobs(self) -> list[SendJob]:
+        """Return the finished jobs that the axis has not accepted, oldest first."""
+        rows = self.connection.execute(
+            "select value from job where state = 'done' "
+            "and json_extract(cast(value as text), '$.package_id') is null order by +rowid"
+        )
+        return [decode_record(row[0], SendJob) for row in rows]
+
     def list_resubmitted_jobs(self) -> list[SendJob]:
         """Return the jobs that wait to be submitted again, in their original order."""
         rows = self.connection.execute(

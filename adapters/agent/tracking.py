@@ -181,6 +181,19 @@ def list_undelivered_jobs(places: AgentFolders, spool: AgentSpool) -> list[SendJ
     ]
 
 
+def list_open_refusals(places: AgentFolders, spool: AgentSpool, now: datetime) -> list[SendJob]:
+    """Return the recent refused jobs that are still in ``rejected``, or are unreported statuses."""
+
+    def is_open(job: SendJob) -> bool:
+        if job.report_of is None:
+            return job.target is not None and (places.rejected / job.target).exists()
+        others = spool.list_by_field(SendJob, "report_of", job.report_of)
+        return all(each.is_refused or each.made_at < job.made_at for each in others)
+
+    since = (now - _MAXIMUM_AGE).isoformat()
+    return [job for job in spool.list_refused_jobs() if job.made_at > since and is_open(job)]
+
+
 class DeliveryTracker:
     """The agent's single-threaded worker that polls the delivery states of sent packages."""
 

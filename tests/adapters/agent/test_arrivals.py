@@ -3,17 +3,22 @@
 from __future__ import annotations
 
 import json
-from datetime import date
+import shutil
+from datetime import UTC, date, datetime
 
 import pytest
 from msgspec import structs
 
+from adapters.agent.settings import load_office_certificate
 from adapters.agent.web.progress import find_due_date, list_allowed_statuses
 from adapters.client import Client
 from axis.delivery.operator_actions import OperatorAction
 from axis.envelope.dates import format_edxml_date
 from axis.envelope.values import BusinessType, ReceiverChange, ReceiverType
 from axis.errors import AxisError
+from axis.store.engine import transaction
+from axis.store.trust import mark_certificate_revoked
+from tests.adapters.agent.commands import call, rows
 from tests.adapters.agent.exchanges import (
     build_change,
     list_entries,
@@ -21,6 +26,7 @@ from tests.adapters.agent.exchanges import (
     read_incoming,
     receive,
     report,
+    send_all,
     sign,
     submit,
 )
@@ -177,3 +183,20 @@ def test_a_status_reaches_its_own_letter_if_another_has_the_same_document_id(wor
     report(receiver, folder, "03", "06")
     assert read_axis(world, first) == [("received", "06")]
     assert read_axis(world, second) == [("received", "01")]
+
+
+def test_a_refused_status_01_is_listed_and_sent_with_the_next_key(world, receiver, tmp_path):
+    def list_codes() -> list[str]:
+        listed = call(None, "agent", "list", "--json", "--folder", str(receiver.home))
+        return [row["code"] for row in rows(listed)]
+
+    digest = load_office_certificate(receiver.agent.settings, receiver.home).sha256
+    with transaction(world.axis.engine) as connection:
+        mark_certificate_revoked(connection, digest, at=datetime.now(UTC), reason="mất thẻ")
+    sent = submit(world, sign(world, document()))
+    receive(receiver, 1)
+    assert list_codes() == ["certificate.revoked"]
+    renewed = open_office(tmp_path / "renewed", world, H41, "nghean")
+    shutil.copytree(renewed.home / "keys", receiver.home / "keys", dirs_exist_ok=True)
+    send_all(receiver)
+    assert (list_codes(), read_axis(world, sent)) == ([], [("received", "01")])
