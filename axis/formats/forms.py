@@ -163,10 +163,30 @@ def edit_settings(data: bytes, changes: Mapping[str, Any], *, code: str, source:
     else:
         mistakes.parse_with_repairs(_escape_windows_paths(text), parse, refuse)
         document = tomlkit.parse(text)
-    apply(document, changes)
-    edited = _keep_removed_comments(text, document.as_string())
+    new = {
+        name: value
+        for name, value in changes.items()
+        if value is not None and not isinstance(value, Mapping)
+        if all(mistakes.match_field_name(key, changes.keys()) != name for key in document)
+    }
+    apply(document, {name: value for name, value in changes.items() if name not in new})
+    edited = _add_top_level_keys(_keep_removed_comments(text, document.as_string()), new)
     edited = edited.replace("\n", "\r\n") if "\r\n" in original else edited
     return edited.encode("utf-8-sig" if data.startswith(codecs.BOM_UTF8) else "utf-8")
+
+
+def _add_top_level_keys(text: str, values: Mapping[str, Any]) -> str:
+    """Add keys above the first section's comment, which tomlkit would separate from its section."""
+    import tomlkit
+
+    if not values:
+        return text
+    text = text if text.endswith("\n") or not text else f"{text}\n"
+    for section in re.finditer(r"^\n*(?:[ \t]*#.*\n)*[ \t]*\[", text, re.MULTILINE):
+        with suppress(tomllib.TOMLDecodeError):  # the bracket is inside a value
+            tomllib.loads(head := text[: section.start()])
+            return head + tomlkit.dumps(values) + text[section.start() :]
+    return text + tomlkit.dumps(values)
 
 
 def _keep_removed_comments(before: str, after: str) -> str:

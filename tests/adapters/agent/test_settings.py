@@ -65,3 +65,10 @@ def test_only_the_changed_value_differs_and_an_invalid_one_changes_nothing(tmp_p
         OfficeAgent(tmp_path).change_settings(backup_days=-1)
     assert caught.value.code == "agent.settings"
     assert file.read_bytes() == before.replace(b'""', b'"none"')
+
+
+def test_a_new_key_does_not_separate_a_section_from_its_comment(tmp_path):
+    head, section = 'url = "u"\noffice = "H41"\n', "\n# the mailbox\n[web] # x\nport = 0\n"
+    (file := tmp_path / "agent.toml").write_text(head + section)
+    OfficeAgent(tmp_path).change_settings(proxy="none")
+    assert file.read_text() == f'{head}proxy = "none"\n{section}'
