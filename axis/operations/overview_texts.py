@@ -101,8 +101,8 @@ _TASK_TEXTS: Final = {
         vi="Cơ quan chưa có hệ thống nên không nhận được văn bản: {count}",
     ),
     "failed": BilingualText(
-        en="Deliveries {names} in the last 24 hours: {count}",
-        vi="Lượt chuyển phát {names} trong 24 giờ qua: {count}",
+        en="Failed deliveries in the last 24 hours: {count} ({names})",
+        vi="Lượt chuyển phát không thành công trong 24 giờ qua: {count} ({names})",
     ),
     "stuck": BilingualText(
         en="Deliveries that are overdue, held or failed: {count}",
