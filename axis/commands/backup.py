@@ -172,7 +172,7 @@ def _open_backup(session: CommandSession) -> tuple[BackupFolder, Path | None]:
     from axis.settings import load_settings
 
     config = session.find_settings_file()
-    settings = load_settings(config, anew=True)
+    settings = load_settings(config)
     if not settings.backup.path:
         raise AxisError("backup.unconfigured")
     return BackupFolder(settings.path(settings.backup.path), settings), config

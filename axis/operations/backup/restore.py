@@ -55,9 +55,7 @@ def plan_restore(
     config = config or (Path(manifest.config) if manifest.config else None)
     saved = max(files.list_versions(path, "config"), default=None)
     is_lost = saved and config and not config.exists()
-    backup = BackupFolder(
-        path, load_settings(saved if is_lost else config, anew=True), manifest.owner
-    )
+    backup = BackupFolder(path, load_settings(saved if is_lost else config), manifest.owner)
     with backup.open_files():
         files.require_same_installation(backup)
     limit = until.astimezone(UTC).strftime(TIMESTAMP_FORMAT) if until else "Z"

@@ -40,12 +40,12 @@ from axis.services.installation.key_files import create_notary_key
 from axis.services.installation.resources import open_body_store, open_sealer
 from axis.services.ledger.rollback import find_rollback
 from axis.services.ledger.rotation import find_retiring_key, rotate_ledger_key
-from axis.settings import load_settings
+from axis.settings import Settings, load_settings
 from axis.store.engine import open_engine, transaction, use_local_commits
 from axis.store.ledger import append_ledger_entries
 from axis.store.retention import PurgeableBody, mark_bodies_purged
 from axis.workers.notary.process import sequence_pending_entries
-from axis.workers.serve.prepare import prepare_installation
+from axis.workers.serve.prepare import prepare_installation, write_running_settings
 from tests.support.bulk_deliveries import put
 from tests.support.ledger import sealed
 from tests.support.mailbox import wait_for
@@ -491,3 +491,17 @@ def test_postgresql_is_restored_to_its_last_commit_or_to_a_time(
         for words in (["backup"], ["backup", "verify"], ["backup"]):
             assert site.run(*words) == "ok"
         assert (len(site.list_generations()), list(site.backup.glob("wal/*Z"))) == (2, [])
+
+
+def test_the_settings_file_that_serve_prints_leads_to_its_home(tmp_path, monkeypatch):
+    monkeypatch.chdir(tmp_path)
+    monkeypatch.delenv("AXIS_HOME", raising=False)
+    monkeypatch.setattr(signal, "signal", lambda *_: None)
+    prepare_installation(settings := Settings(home=str(tmp_path / "home")))
+    config, folder = write_running_settings(settings), tmp_path / "backup"
+    folder.mkdir()
+    environment = {"AXIS_CONFIG": str(config), "AXIS_BACKUP_PATH": str(folder)}
+    result = CliRunner().invoke(cli.axis, ["backup"], env=environment)
+    assert result.exit_code == 0, result.exception
+    plan = restore.plan_restore(folder, config, until=None, name=None, data=None)
+    assert plan.backup.settings.home == settings.home
