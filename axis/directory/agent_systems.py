@@ -35,14 +35,32 @@ def iter_agent_conflicts(
         for system_id, start in find_service_starts(record, agents, now).items():
             if system_id in before:
                 continue
-            code = get_code_at(record, start)
-            if own := agents[system_id]:
-                is_foreign = {record.office_id, *list_code_spellings(code)}.isdisjoint(own)
-            else:
-                served = draft.list_system_offices(system_id, from_micros(start) or now)
-                is_foreign = sum(each.state is not OfficeState.CLOSED for each in served) > 1
-            if is_foreign:
+            if _is_foreign(draft, record, system_id, agents[system_id], from_micros(start) or now):
+                code = get_code_at(record, start)
                 yield AxisError("directory.agent-system", code=code, system=system_id)
+
+
+def iter_misassigned_offices(
+    directory: Directory, agents: Mapping[str, Collection[str]], now: datetime
+) -> Iterator[AxisError]:
+    """Yield an error for each office that already has another office's agent, now or later."""
+    for record in directory.iter_records():
+        for system_id, start in find_service_starts(record, agents, now).items():
+            if _is_foreign(
+                directory, record, system_id, agents[system_id], from_micros(start) or now
+            ):
+                code = get_code_at(record, start)
+                yield AxisError("doctor.agent-system", code=code, system=system_id)
+
+
+def _is_foreign(
+    directory: Directory, record: OfficeRecord, system_id: str, own: Collection[str], at: datetime
+) -> bool:
+    if own:
+        code = get_code_at(record, to_micros(at))
+        return {record.office_id, *list_code_spellings(code)}.isdisjoint(own)
+    served = directory.list_system_offices(system_id, at)
+    return sum(each.state is not OfficeState.CLOSED for each in served) > 1
 
 
 def find_service_starts(

@@ -6,6 +6,7 @@ from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass
 from datetime import datetime
 
+from axis.directory.agent_systems import iter_misassigned_offices
 from axis.directory.borders import find_province, is_provincial_system, list_crossings
 from axis.directory.change_scope import is_foreign_code, is_group_in_scope
 from axis.directory.groups import OfficeGroups, matches_group_rule
@@ -20,6 +21,7 @@ from axis.store.console import AccountRecord, select_accounts
 from axis.store.directory import load_directory
 from axis.store.directory_groups import load_office_groups
 from axis.store.engine import transaction
+from axis.store.enrollment import select_agent_systems
 from axis.store.provincial_changes import list_provincial_assignments, list_provincial_offices
 from axis.store.trust import select_registered_certificates
 from axis.trust.certificates import get_common_name
@@ -36,6 +38,7 @@ def check_authority(context: CheckContext, findings: CheckFindings) -> None:
         assigned = list_provincial_assignments(connection)
         certificates = select_registered_certificates(connection)
         accounts, roles = select_accounts(connection), list_account_roles(connection)
+        agents = select_agent_systems(connection, now)
     scopes = {
         province.office_id: build_province_scope(directory, province.office_id, now)
         for province in list_provinces(directory, now)
@@ -45,6 +48,7 @@ def check_authority(context: CheckContext, findings: CheckFindings) -> None:
     for problem in (
         *country.iter_group_problems(groups, added),
         *country.iter_assignment_problems(assigned),
+        *iter_misassigned_offices(directory, agents, now),
         *filter(None, map(country.find_certificate_problem, certificates)),
         *_iter_account_problems(accounts, roles, bool(context.settings.people.two_persons)),
     ):

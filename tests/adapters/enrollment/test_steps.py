@@ -21,6 +21,8 @@ from axis.directory.reorganisations import OfficeReorganisation, SuccessorOffice
 from axis.directory.systems import plan_system_registration
 from axis.directory.values import ReceiveMethod, SuccessionKind, to_micros
 from axis.errors import AxisError
+from axis.operations.doctor.authority import check_authority
+from axis.operations.doctor.values import CheckContext, CheckFindings
 from axis.services.offices.changes import (
     apply_reorganisation_plan,
     reorganise_offices,
@@ -46,6 +48,7 @@ from axis.services.systems.enrollment.steps import (
     submit_enrollment_request,
 )
 from axis.services.systems.registry import assign_offices
+from axis.settings import Settings
 from axis.store.access import find_token, mark_token_revoked, revoke_system_tokens, select_tokens
 from axis.store.directory_changes import update_directory
 from axis.store.engine import transaction
@@ -207,6 +210,18 @@ def test_an_agent_gets_no_second_office_until_its_enrollment_is_rejected(office:
     assign(office, "xa", "H49.12", later)  # its own office may return
     reject_enrollment(office.engine, office.code.id, why="eOffice", by="test", now=office.now)
     assign(office, "xa", "H49-12")
+
+
+def test_the_doctor_reports_a_second_office_from_an_earlier_release(office, monkeypatch) -> None:
+    office.approve()
+    monkeypatch.setattr("axis.store.directory_changes.select_agent_systems", lambda *_: {})
+    assign(office, "xa", "H49-12")
+    check_authority(
+        CheckContext(Settings(), office.engine, lambda: office.now), found := CheckFindings()
+    )
+    assert [(each.code, each.facts["code"]) for each in found.troubles] == [
+        ("doctor.agent-system", "H49-12")
+    ]
 
 
 @pytest.mark.parametrize("is_closed", [False, True])
