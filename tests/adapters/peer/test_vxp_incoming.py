@@ -225,6 +225,7 @@ async def test_a_resubmission_is_confirmed_only_after_the_relay_has_applied_it(
         patch.setattr(vxp_receiving, "_VERDICT_TIMEOUT_S", 0)
         await province.run_link()
     assert [copy.status for copy in nation.select()] == ["done", "initial"]
+    assert "peer.not-validated" in province.list_held()
     await province.run_link()
     assert ([copy.status for copy in nation.select()], take(province)) == (["done", "done"], 1)
 

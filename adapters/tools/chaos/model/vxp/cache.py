@@ -143,7 +143,7 @@ def _may_have_work(tables: TableRows, action: str, arguments: tuple[Any, ...]) -
         return any(d["system_id"] == LOCAL_SYSTEMS[arguments[0]] for d in unfinished)
     if action == "run_scheduler":
         return any(d["state"] != "fetched" for d in unfinished)
-    if arguments[:1] == ("sends",):
+    if arguments[:1] in {("sends",), ("drains",)}:
         return any(
             d["system_id"] == LINK and d["held_reason"] != "national-axis" for d in unfinished
         )

@@ -55,6 +55,7 @@ OFFICE_LABELS: Final = {
 MINISTRY, AGENCY, DEPARTMENT, WARD, COMMUNE = OFFICE_LABELS
 LOCAL_SYSTEMS: Final = {DEPARTMENT: "so", WARD: "phuong", COMMUNE: "xa"}
 _URL: Final = "http://model.invalid"
+_MAX_ROUNDS: Final = 50
 _T = TypeVar("_T")
 
 #: A fault of the process, or an operation whose requests fail and whether they are executed first.
@@ -213,6 +214,7 @@ class SimulatedProvince:
     def run_link(self, direction: str, fault: LinkFault, is_lost: bool) -> None:
         """Run one round in which the link ``sends``, ``receives``, ``polls`` or ``synchronises``.
 
+        A link that ``drains`` sends until nothing is due, as its process does.
         With ``is_lost``, the relay stands still during the round, and RabbitMQ then loses its data.
         """
         injected = fault if isinstance(fault, InjectedFault) else None
@@ -254,8 +256,16 @@ class SimulatedProvince:
         receiver = VxpReceiver(
             engine=axis.engine, settings=axis.settings, system_id=LINK, clock=clock, submit=submit
         )
+
+        async def drain(client: VxpClient) -> None:
+            for _ in range(_MAX_ROUNDS):
+                if not await sender.send_pending(client):
+                    return
+            raise RuntimeError("the link keeps sending")
+
         rounds: dict[str, Callable[[VxpClient], Coroutine[Any, Any, object]]] = {
             "sends": sender.send_pending,
+            "drains": drain,
             "receives": receiver.receive_pending,
             "polls": sender.poll_progress,
             "synchronises": partial(receiver.sync_offices, by=uuid4().hex, accept_short=True),

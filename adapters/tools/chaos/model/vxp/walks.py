@@ -219,7 +219,7 @@ def apply_steps(history: OfficeHistory, steps: Iterable[LinkStep]) -> list[Model
 
 _SETTLING_ROUND: Final = (
     build_scheduler_step(2),
-    *map(build_link_step, _OPERATIONS),
+    *map(build_link_step, ("drains", "receives", "polls")),
     *map(build_fetch_step, OFFICE_LABELS),
 )
 
