@@ -316,7 +316,8 @@ def describe_late_arrival(overtaking: Sequence[RegisterEntry], lang: Lang) -> st
     """Name the later packages that have arrived first, or return an empty text."""
     names = ", ".join(
         _LATER_PACKAGES["recall" if each.is_withdrawal else each.summary.action].in_language(lang)
-        + f" ({each.summary.sign}, {format_vietnam_time(each.at.isoformat(), lang)})"
+        + (f" ({each.summary.sign}, " if each.summary.sign else " (")
+        + f"{format_vietnam_time(each.at.isoformat(), lang)})"
         for each in overtaking
     )
     return names and (

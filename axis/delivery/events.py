@@ -22,6 +22,7 @@ from axis.delivery.document import Document
 from axis.delivery.document_set import DocumentSet
 from axis.delivery.early_changes import link_early_changes
 from axis.delivery.link_outcomes import note_late_cancellation
+from axis.delivery.moves import apply_later_recalls
 from axis.delivery.operator_actions import (
     ActionContext,
     ActionRequest,
@@ -155,6 +156,8 @@ class PackageArrival(Generic[_R]):
         else:
             documents.accept_package(package, records.deliveries, admission)
             apply_change(documents, plan, submission, document, now)
+            if admission.is_national:
+                apply_later_recalls(documents, package, package.received_at)
         link_early_changes(documents)
         return records, []
 

@@ -12,9 +12,16 @@ from axis.delivery.admission.admit import AdmissionResult
 from axis.delivery.causes import DUPLICATE_CAUSE, VXP_LINK_DOOR, LinkCause
 from axis.delivery.change_requests import request_change
 from axis.delivery.decisions import record_decision
-from axis.delivery.document import DecisionKind, Document, is_real_document_number, is_recall
+from axis.delivery.document import (
+    DecisionKind,
+    Document,
+    is_real_document_number,
+    is_recall,
+    is_update,
+)
 from axis.delivery.document_set import DocumentSet
 from axis.delivery.doubts import NEW_FILE_DOUBT
+from axis.delivery.early_changes import list_recalls
 from axis.delivery.link_outcomes import record_link_note, record_unwanted_copy
 from axis.delivery.reconciliation import build_route_to_holder, reopen_delivery
 from axis.delivery.rerouting import find_current_route, to_delivery_route
@@ -22,6 +29,7 @@ from axis.delivery.routing import RoutingFacts, RoutingResult
 from axis.delivery.states import DeliveryEvent, DeliveryState
 from axis.delivery.status_rules import (
     REFUSED_STATUS,
+    UNANSWERED_OUTCOMES,
     ChangeKind,
     ChangeOutcome,
     ChangeRequestRecord,
@@ -100,7 +108,7 @@ def follow_unwanted_copy(
         if request.outcome is ChangeOutcome.AGREED and (request.answered_at or now) < sent_at:
             unanswered = replace(request, answered_at=None, answer_package_id=None)
             documents.put_request(replace(unanswered, outcome=ChangeOutcome.PENDING, asked_at=now))
-        elif request.outcome not in {ChangeOutcome.STOPPED, ChangeOutcome.UNKNOWN}:
+        elif request.outcome not in {ChangeOutcome.STOPPED, *UNANSWERED_OUTCOMES}:
             continue
         for notice in documents.list_deliveries([documents.packages[request.package_id]]):
             is_earlier = notice.fetched_at is not None and notice.fetched_at < sent_at
@@ -136,8 +144,7 @@ def list_agreed_recalls(
     documents: DocumentSet, document: Document | None
 ) -> dict[str, ChangeRequestRecord]:
     """Return by office the agreements to give back a document that this axis has not carried."""
-    changes = (*document.change_ids, *document.package_ids) if document else ()
-    recalls = {key for key in changes if is_recall(documents.packages[key])}
+    recalls = {recall.id for recall in list_recalls(documents, document)} if document else ()
     return {
         request.office_id: request
         for request in documents.iter_requests()
@@ -180,6 +187,27 @@ def stop_returned_copies(documents: DocumentSet, original: Package, now: datetim
                 record_link_note(
                     documents, documents.get_delivery(delivery.id), NEW_FILE_DOUBT, now
                 )
+
+
+def apply_later_recalls(documents: DocumentSet, package: Package, sent_at: datetime) -> None:
+    """Apply to a delayed national version the recalls that its sender has since sent here.
+
+    Such a recall has decided nothing about an office that had no delivery yet.
+    """
+    document = None if is_recall(package) else documents.get_owner(package.id)
+    for recall in list_recalls(documents, document) if document else ():
+        if recall.door == VXP_LINK_DOOR or recall.received_at < sent_at:
+            continue
+        targets = {
+            r.target_package_id for r in documents.iter_requests() if r.package_id == recall.id
+        }
+        if targets and all(is_update(documents.packages[key]) for key in targets):
+            continue
+        for delivery in documents.list_deliveries([package]):
+            is_named = documents.find_delivery_to(recall.id, delivery.address) is not None
+            is_new = delivery.id in documents.changes.added or delivery.id in documents.arrived
+            if is_named and is_new and not documents.get_address(delivery).decisions:
+                record_decision(documents, delivery, DecisionKind.RECALL, recall)
 
 
 def repeat_requests(

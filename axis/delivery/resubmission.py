@@ -28,7 +28,7 @@ from axis.delivery.document import (
     is_update,
 )
 from axis.delivery.document_set import DocumentSet
-from axis.delivery.moves import repeat_requests, stop_returned_copies
+from axis.delivery.moves import apply_later_recalls, repeat_requests, stop_returned_copies
 from axis.delivery.originals import add_current_updates, build_pending_route, list_awaiting_routes
 from axis.delivery.reconciliation import build_route_to_holder, ensure_delivery, reopen_delivery
 from axis.delivery.references import list_request_targets
@@ -64,6 +64,7 @@ class Resubmission:
     forwarded_to: tuple[str, ...] | None = None
     routed_at: datetime | None = None  #: when the peer last routed the package to these addresses
     is_repair: bool = False
+    sent_at: datetime | None = None  #: when the national axis got it
 
     def is_meant_for(self, address: str) -> bool:
         """Return whether the submission says anything about an address."""
@@ -105,6 +106,7 @@ def apply_resubmissions(
         if len(documents.changes.list_opened()) > opened:
             if resent.admission.is_national:
                 repeat_requests(documents, resent.package, resent.admission, now)
+                apply_later_recalls(documents, resent.package, resent.sent_at or now)
                 stop_returned_copies(documents, resent.package, now)
             documents.changes.restored.add(resent.package.id)
             now += TIMESTAMP_STEP  # mailboxes sort by time, and a document precedes its update

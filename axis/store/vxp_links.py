@@ -21,6 +21,7 @@ from axis.store.tables.peers import PEER, PEER_HELD_ITEM, PEER_SEND
 from axis.structs import prepare_struct_type
 
 _IDS_PER_QUERY: Final = 5000
+_MAX_SIMILAR: Final = 10
 
 
 def save_send_record(connection: sa.Connection, record: SendRecord) -> None:
@@ -74,9 +75,14 @@ def select_known_doc_ids(connection: sa.Connection, system_id: str, ids: Sequenc
 
 
 def find_sent_package_id(connection: sa.Connection, system_id: str, like: Package) -> UUID | None:
-    """Return the latest local package that has the header fields of a link's download.
+    """Return the first result of :func:`list_similar_packages`."""
+    return next(iter(list_similar_packages(connection, system_id, like)), None)
 
-    It needs no record of an upload, which a restore may have lost.
+
+def list_similar_packages(connection: sa.Connection, system_id: str, like: Package) -> list[UUID]:
+    """Return the latest local packages that have the header fields of a link's download.
+
+    They need no record of an upload, which a restore may have lost.
     """
     c, names = PACKAGE.c, ("document_id", "sender", "kind", "sign", "subject")
     query = (
@@ -86,7 +92,7 @@ def find_sent_package_id(connection: sa.Connection, system_id: str, like: Packag
     )
     if like.document_id is None:  # no index would limit the search
         query = query.join(PEER_SEND, PEER_SEND.c.package_id == c.id)
-    return connection.scalar(query.order_by(c.decided_at.desc()).limit(1))
+    return list(connection.scalars(query.order_by(c.decided_at.desc()).limit(_MAX_SIMILAR)))
 
 
 def find_first_upload_time(

@@ -19,7 +19,8 @@ def list_waiting_uploads(documents: DocumentSet, unsent: Collection[UUID]) -> se
     """Return those of the unsent deliveries whose package must follow another one.
 
     An upload reaches every office that it names, so it precedes all later packages. While it is
-    refused, it delays only those for the offices that still wait for it.
+    refused, it delays only those for the offices that still wait for it. It delays no recall,
+    because that has stopped the unsent packages of its offices.
     """
     waiting: dict[UUID, list[Delivery]] = defaultdict(list)
     for delivery in map(documents.get_delivery, unsent):
@@ -29,7 +30,9 @@ def list_waiting_uploads(documents: DocumentSet, unsent: Collection[UUID]) -> se
         stalled, is_busy = set[str](), False
         for deliveries in filter(None, map(waiting.get, order)):
             offices = {delivery.office_id for delivery in deliveries}
-            is_behind_refusal = not stalled.isdisjoint(offices)
+            package = documents.packages[deliveries[0].package_id]
+            is_withdrawal = is_recall(package) or package.status_code is not None
+            is_behind_refusal = not (is_withdrawal or stalled.isdisjoint(offices))
             if is_busy or is_behind_refusal:
                 blocked.update(delivery.id for delivery in deliveries)
             if is_behind_refusal or any(d.held_reason == LinkCause.REFUSED for d in deliveries):

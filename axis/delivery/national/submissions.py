@@ -68,6 +68,7 @@ def plan_submissions(
     """
     planned, submissions = [], dict[bytes, PlannedSubmission]()
     batch: dict[bytes, list[ReceivedItem]] = defaultdict(list)
+    resubmitting = set[str]()
     for read in reads:
         download, together = _date_copies(read, known, now), batch[read.meaning]
         codes = tuple(copy.code for copy in download.waiting)
@@ -92,6 +93,11 @@ def plan_submissions(
         )
         # A second copy for an office may have been sent after a recall, so it keeps its place.
         if any(_lists(r, codes) or r.is_new_copy != record.is_new_copy for r in together):
+            break
+        # Within a batch, the relay may apply a new change before an earlier resubmission.
+        if record.package_id in known.accepted:
+            resubmitting.add(download.sender)
+        elif download.sender in resubmitting:
             break
         together.append(record)
         planned.append(replace(download, record=record))

@@ -115,19 +115,21 @@ def can_reuse_upload(
     returned: Iterable[OfficeCopy],
     rows: Iterable[SentRow],
 ) -> bool:
-    """Return whether the last upload, which the other axis has, will reach the wanted offices.
+    """Return whether the last upload, which has the given rows, will reach the wanted offices.
 
     An answered upload serves only offices that have moved back, and whose copies still wait there.
     """
-    ids = {delivery.id for delivery in wanted}
-    has_moved = any(has_moved_back(routes.directory, d.address, routes.now) for d in wanted)
-    taken = [code for code in list_taken_codes(returned) if code or has_moved]
-    if any(delivery.id in ids for delivery in routes.select(*taken)):
+    ids, named = {delivery.id for delivery in wanted}, [row for row in rows if row.recipient]
+    moved = {d.id for d in wanted if has_moved_back(routes.directory, d.address, routes.now)}
+
+    def select(codes: Iterable[str]) -> set[UUID]:
+        return {delivery.id for delivery in routes.select(*codes)}
+
+    if ids & select(code for code in list_taken_codes(returned) if code or moved):
         return False
-    waiting = (
-        r.recipient for r in rows if r.doc_id == last.doc_id and r.is_waiting and r.recipient
-    )
-    return last.is_uncertain or (has_moved and ids <= {d.id for d in routes.select(*waiting)})
+    if last.is_uncertain:
+        return not named or moved <= select(row.recipient for row in named)
+    return bool(moved) and ids <= select(row.recipient for row in named if row.is_waiting)
 
 
 class UploadPlan(NamedTuple):
@@ -211,12 +213,14 @@ def find_lasting_obstacles(
     party: RefusedParty | None,
     named: Sequence[str],
     delisted: Collection[str],
+    has_followers: bool,
 ) -> dict[UUID, AxisError]:
     """Return the refused deliveries that no retry can hand over, with the reasons.
 
     ``named`` has the package's addresses, and ``delisted`` the keys of the codes that have left
     the national list. The deliveries to those codes end first. The others get one more attempt
-    without them, which succeeds if the other axis obeys the header ``to``.
+    without them, which succeeds if the other axis obeys the header ``to``. ``has_followers`` says
+    that later packages of the document wait.
     """
     directory, package = routes.directory, routes.package
     has_left = package and is_outside_office(directory, package.sender_office or "", routes.now)
@@ -238,7 +242,7 @@ def find_lasting_obstacles(
     # The other axis does not say whom it refuses, so the sender must write to each on its own.
     is_recalled = any(d.held_reason == "recalled" for d in routes.deliveries)
     is_overdue = any(routes.now - d.routed_at > _MAX_BLOCKING_TIME for d in wanted)
-    if party and len(named) > 1 and (is_recalled or is_overdue):
+    if party and (len(named) > 1 or has_followers) and (is_recalled or is_overdue):
         return {d.id: AxisError("peer.addressee-refused") for d in wanted}
     return {}
 

@@ -257,6 +257,7 @@ class _BatchProgress:
                 received_at=item.notice.received_at,
                 forwarded_to=item.notice.forwarded_to,
                 routed_at=item.notice.routed_at,
+                sent_at=item.notice.sent_at,
                 is_repair=_is_repair(documents, item.notice),
             )
             for item in resent

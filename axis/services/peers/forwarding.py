@@ -34,6 +34,7 @@ from axis.delivery.forwarding import (
     recall_forwarded_delivery,
 )
 from axis.delivery.states import OPEN_STATES, DeliveryEvent
+from axis.delivery.status_rules import ChangeKind
 from axis.delivery.values import Delivery, Package
 from axis.directory.moves import is_outside_office
 from axis.errors import AxisError
@@ -146,7 +147,11 @@ def _build_bundles(
     now: datetime,
 ) -> list[ForwardingBundle]:
     scope = LoadScope(depth=LoadDepth.RECIPIENTS, is_locked=False)
-    documents = load_documents(connection, sealer, {p.delivery.package_id for p in page}, scope)
+    ids = {pending.delivery.package_id for pending in page}
+    documents = load_documents(connection, sealer, ids, scope)
+    take_backs = {r.package_id for r in documents.iter_requests() if r.kind is ChangeKind.TAKE_BACK}
+    if take_backs - ids:  # a postponed status 13 also has a place in its document's order
+        documents = load_documents(connection, sealer, ids | take_backs, scope)
     unaccepted = list_unaccepted_deliveries(connection, system_id, list(documents.packages))
     is_national = system_id in select_vxp_link_ids(connection)
     blocked = list_blocked_deliveries(

@@ -58,7 +58,13 @@ def record_reported_states(
             sent_at=min([first.accepted_at, *(record.started_at for record in records)]),
             accepted_at=first.accepted_at,
             rows=states,
-            returned=[copy for r in records for copy in list_returned_copies(connection, r)],
+            returned=[
+                c
+                for r in records
+                for c in list_returned_copies(
+                    connection, r, of_all_attempts=r.started_at > first.accepted_at
+                )
+            ],
         )
         times = apply_sent_list(documents, routes, upload)
         changed = sum(documents.get_delivery(each.id) != each for each in routes.deliveries)

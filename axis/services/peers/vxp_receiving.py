@@ -9,6 +9,7 @@ from __future__ import annotations
 import asyncio
 from collections import defaultdict
 from collections.abc import AsyncIterable, AsyncIterator, Callable, Collection, Mapping, Sequence
+from contextlib import suppress
 from dataclasses import dataclass, replace
 from datetime import datetime, timedelta
 from functools import partial
@@ -27,6 +28,7 @@ from axis.delivery.national.submissions import (
 )
 from axis.delivery.status_rules import SENDER_STATUSES
 from axis.delivery.values import Package
+from axis.directory.moves import is_outside_office
 from axis.envelope.limits import PackageLimits
 from axis.envelope.meaning import list_differences
 from axis.envelope.values import DocumentEnvelope, StatusEnvelope
@@ -44,7 +46,7 @@ from axis.store.engine import transaction
 from axis.store.packages import find_packages, find_packages_by_reference
 from axis.store.recovery import find_lost_period
 from axis.store.trust import select_signature_policies
-from axis.store.vxp_links import find_first_upload_time, find_sent_package_id, select_send_records
+from axis.store.vxp_links import find_first_upload_time, list_similar_packages, select_send_records
 from axis.store.vxp_received import find_received_items, select_items_by_meaning
 from axis.trust.registry import SignaturePolicy
 
@@ -190,7 +192,8 @@ def _vouch_for_sender(
         return None
     gap = find_lost_period(connection, ())
     if gap and gap.since - _MAX_UPLOAD_TIME <= sent_at <= gap.until:
-        if now < gap.until + _REPAIR_PATIENCE:
+        was_outside = is_outside_office(load_latest_directory(connection), office_id, sent_at)
+        if not was_outside and now < gap.until + _REPAIR_PATIENCE:
             return None  # it may be an upload that the restore has lost, and that awaits its repair
     elif not find_first_upload_time(
         connection, item.system_id, office_id, sent_at - _MAX_UPLOAD_TIME, is_certain=False
@@ -218,16 +221,14 @@ def _find_own_package(
     A restore loses meanings, release 1.0.0 has recorded none, and the other axis drops the values
     that it cannot read.
     """
-    own_id = find_sent_package_id(connection, refused.system_id, refused)
-    if own_id is None:
-        return None
-    own = find_packages(connection, [own_id])[own_id]
     limits = PackageLimits(package_bytes=settings.limits.package_bytes)
-    try:
-        fields = list_differences(bodies.read(own.digest), bodies.read(refused.digest), limits)
-    except AxisError:
-        return None
-    return own if _IDENTIFYING_FIELDS.isdisjoint(fields) else None
+    for key in list_similar_packages(connection, refused.system_id, refused):
+        own = find_packages(connection, [key])[key]
+        with suppress(AxisError):
+            fields = list_differences(bodies.read(own.digest), bodies.read(refused.digest), limits)
+            if _IDENTIFYING_FIELDS.isdisjoint(fields):
+                return own
+    return None
 
 
 def must_wait_for_earlier(

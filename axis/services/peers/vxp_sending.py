@@ -166,7 +166,8 @@ def resume_upload(
         routes = load_routes(connection, package.id, now)
         # The row of an unanswered attempt may be that of an earlier one.
         returned = list_returned_copies(connection, last, of_all_attempts=last.is_uncertain)
-        if doc_id and can_reuse_upload(last, wanted, routes, returned, rows):
+        own = (row for row in rows if row.doc_id == doc_id)
+        if doc_id and can_reuse_upload(last, wanted, routes, returned, own):
             return doc_id
         # A copy that comes back after the next upload may belong to either.
         if not last.is_checked and (doc_id or may_list_upload(package, rows, now)):
@@ -246,7 +247,11 @@ def record_upload_failure(
         routes, obstacles = load_routes(connection, bundle.package_id, now), {}
         if failure.cause is LinkCause.REFUSED:
             delisted = select_delisted_codes(connection).get(system_id, ())
-            obstacles = find_lasting_obstacles(routes, wanted, failure.party, named, delisted)
+            others = documents.list_deliveries(documents.packages.values())
+            waits = any(delivery.held_reason == LinkCause.WAITING for delivery in others)
+            obstacles = find_lasting_obstacles(
+                routes, wanted, failure.party, named, delisted, waits
+            )
         items = select_items_by_package(connection, system_id, [bundle.package_id])
         listed = {d.id for item in items for d in routes.select(*item.recipients)}
         apply_upload_failure(documents, wanted, failure, now, obstacles=obstacles, listed=listed)

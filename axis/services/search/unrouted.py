@@ -59,9 +59,11 @@ _CONTENT_REMEDY: Final = BilingualText(
 )
 _SENDER_REMEDY: Final = BilingualText(
     en="if the sender uses the national axis directly, run `axis peer move` with `--back`; if it "
-    "uses this axis, ask whether its recipients have the document, then run `axis peer refuse`",
+    "uses this axis, ask whether its recipients have the document, then run `axis peer refuse`; "
+    "after a restore, first wait a day for the sender's repair",
     vi="nếu nơi gửi kết nối trực tiếp với Trục quốc gia, chạy `axis peer move` kèm `--back`; nếu "
-    "nơi gửi dùng Trục này, xác minh nơi nhận đã có văn bản rồi chạy `axis peer refuse`",
+    "nơi gửi dùng Trục này, xác minh nơi nhận đã có văn bản rồi chạy `axis peer refuse`; "
+    "sau khi khôi phục dữ liệu, trước hết hãy chờ một ngày để nơi gửi gửi bù",
 )
 _SIGNATURE_REMEDY: Final = BilingualText(
     en="allow weak signatures with `axis policy signing {} legacy-unsigned "

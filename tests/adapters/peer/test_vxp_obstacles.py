@@ -9,7 +9,7 @@ import pytest
 from adapters.peer.process import LinkDirection, PeerLinkManager
 from adapters.rest.schemas import to_api_recipient
 from axis.delivery.doubts import DELIVERY_DOUBTS
-from axis.envelope.values import BusinessType
+from axis.envelope.values import BusinessType, ReceiverType, StatusCode
 from axis.services.ledger.rollback import RESTORE_SOURCE
 from axis.services.packages.results import find_verdict
 from axis.services.peers.links import list_peers
@@ -18,8 +18,9 @@ from axis.store.migrate import downgrade_schema, upgrade_schema
 from axis.store.recovery import Contradiction, insert_contradiction
 from tests.adapters.peer.national import G17, LINK, province, with_other_settings
 from tests.adapters.peer.test_vxp_incoming import take
+from tests.adapters.peer.test_vxp_moves import update
 from tests.adapters.peer.test_vxp_outcomes import change, read_sent_row
-from tests.support.documents import G22, H14, H41, document, package
+from tests.support.documents import G22, H14, H41, document, package, status
 
 __all__ = ["province"]
 
@@ -104,11 +105,12 @@ async def test_a_corrected_letter_waits_for_the_recall_that_precedes_it(province
     assert list_numbers(province, G22) == ["1", "99", "1"]
 
 
-async def test_a_recall_does_not_wait_for_an_update_that_is_refused_for_another_office(province):
+@pytest.mark.parametrize("kind", [BusinessType.UPDATE, BusinessType.RECALL])
+async def test_a_recall_does_not_wait_for_a_change_that_another_office_blocks(province, kind):
     await province.send(package(letter := document(1, sender=H41, to=(G22, G17))))
     await province.run_link()
     province.nation.unknown = {G17}
-    await province.send(change(letter, BusinessType.UPDATE, (G22, G17), 98, document_info=True))
+    await province.send(change(letter, kind, (G22, G17), 98, document_info=True))
     await province.run_link()
     await province.send(change(letter, BusinessType.RECALL, (G22,)))
     await province.run_link()
@@ -139,6 +141,30 @@ async def test_nothing_is_uploaded_while_a_restore_keeps_senders_from_recalling_
     province.query("delete from ledger_contradiction")
     await province.run_link()
     assert province.nation.count_uploads() == 1
+
+
+async def test_a_corrected_letter_waits_for_a_postponed_status_13(province):
+    letter, faults = document(1, sender=H41, to=(G22,)), ["drop"]
+    await province.send(package(letter))
+    await province.run_link()
+    province.nation.fault = lambda name: faults.pop() if name == "sendEdoc" and faults else None
+    await province.send(status(StatusCode.RECALL_REQUESTED, letter, reporter=H41, target=G22))
+    await province.run_link()
+    province.query("update peer_refusal set again_at = again_at + interval '30 minutes'")
+    await province.send(package(letter, b"%PDF-1.4 corrected"))
+    await province.links.run_once(list_peers(province.axis.engine)[0])
+    await province.run_link(2)
+    assert [copy.kind for copy in province.nation.select()] == ["edoc", "status", "edoc"]
+
+
+async def test_an_unanswered_recall_is_repeated_after_an_upload_for_an_added_office(province):
+    await province.send(package(letter := document(1, sender=H41, to=(G22, H14))))
+    await province.run_link()
+    await province.send(change(letter, BusinessType.RECALL, (G22,), 98))
+    await province.run_link()
+    await province.send(update(letter, (G17,), ReceiverType.ADDED, G17))
+    await province.run_link(5)
+    assert list_numbers(province, G22) == ["1", "98", "1", "98"]
 
 
 async def test_a_cancelled_national_letter_stays_listed_until_its_sender_is_told(province):

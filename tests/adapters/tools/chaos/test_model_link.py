@@ -121,6 +121,21 @@ LOCAL_LETTER = build_letter_step("letter 2", DEPARTMENT, [WARD, COMMUNE])
 RECALL = LinkStep("recall", lambda history: history.recall("recall 4", "letter 2", [WARD, COMMUNE]))
 
 RARE_HISTORIES = {
+    "a moved sender recalls a letter that is held for another moving office": [
+        *(REGISTER_WARD, build_letter_step("letter 1", WARD, [COMMUNE, DEPARTMENT])),
+        *(REGISTER_COMMUNE, ASSIGN_WARD, RECEIVE, ASSIGN_WARD),
+        LinkStep("recall", lambda history: history.recall("recall 2", "letter 1", [COMMUNE])),
+    ],
+    "an unanswered upload has left out an office that moves back": [
+        *(build_switch_step("obeys-to"), LOCAL_LETTER, ASSIGN_WARD),
+        build_link_step("sends", ("sendEdoc", True)),
+    ],
+    "a moved office's first copy lies between two new recalls": [
+        build_letter_step("letter 2", MINISTRY, [COMMUNE]),
+        LinkStep("first", lambda history: history.recall("recall 3", "letter 2", [COMMUNE])),
+        *(LETTER, RECEIVE, REGISTER_COMMUNE),
+        LinkStep("second", lambda history: history.recall("recall 4", "letter 1", [COMMUNE])),
+    ],
     "a letter is handed back after its office has fetched the update": [
         *(LETTER, RECEIVE, LinkStep("update", lambda h: h.update("update 2", "letter 1", []))),
         *(ASSIGN_WARD, REGISTER_WARD, build_fetch_step(WARD)),

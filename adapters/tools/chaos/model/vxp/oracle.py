@@ -97,6 +97,8 @@ class _PackageAtOffice:
         if state == "confirmed" and name not in local and self._code in self._history.left:
             # It was in the mailbox here, and the axis has never seen what the other system got.
             newer = [key for key in newer if (key, self._code) in self._report.states]
+        elif state is None and name not in local:  # the axis has never seen this copy
+            newer = [key for key in newer if key not in local]
         is_outdated = arrivals[-1:] == [name] and not set(newer).isdisjoint(arrivals)
         if is_outdated and not doubt and not any((k, self._code) in self._shown for k in newer):
             return ORDER_PROMISE
