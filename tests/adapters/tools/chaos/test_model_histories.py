@@ -1,5 +1,7 @@
 """Minimal histories from random walks keep the invariants."""
 
+from datetime import timedelta
+
 import pytest
 
 from adapters.tools.chaos.model import walks
@@ -286,16 +288,20 @@ HISTORIES = {
 }
 
 
+def has_fault(steps):
+    return any(isinstance(step, RandomWalkStep) for step in steps)
+
+
 @pytest.mark.parametrize(
     "name",
     [
-        pytest.param(name, marks=pytest.mark.slow if len(steps) > 3 else ())
+        pytest.param(name, marks=pytest.mark.slow if len(steps) > 3 or has_fault(steps) else ())
         for name, steps in HISTORIES.items()
     ],
 )
 def test_a_saved_history_keeps_the_invariants(running, monkeypatch, name):
     # These phases take most of the time, and none of the histories depends on them.
-    monkeypatch.setattr(walks, "_run_recovery_period", lambda _: [])
+    monkeypatch.setattr(walks, "_run_recovery_period", lambda w: w.advance_time(timedelta(days=1)))
     monkeypatch.setattr(walks, "check_termination", lambda _: [])
     monkeypatch.setattr(DeliveryScheduler, "send_reminders", lambda *_, **__: 0)
     steps = [RandomWalkStep(step) if isinstance(step, str) else step for step in HISTORIES[name]]
