@@ -425,7 +425,7 @@ class _OfficePlan:
             other
             for other in map(documents.get_delivery, order[order.index(delivery.id) + 1 :])
             if (other.state not in QUEUED_STATES | STALLED_STATES or _is_interrupted(other))
-            and (other.fetched_at or other.ended_at or self._now) < delivery.routed_at
+            and self._has_left_before(other, delivery)
             and self._must_follow(other, delivery)
         ]
         if self._is_replaced(delivery, overtaking):
@@ -436,6 +436,12 @@ class _OfficePlan:
                 self._repeat(other, delivery)
             elif _is_interrupted(other):
                 self._require_new_fetch(other)
+
+    def _has_left_before(self, other: Delivery, delivery: Delivery) -> bool:
+        """Return whether one delivery had left the mailbox when another entered it."""
+        left_at = other.fetched_at or other.ended_at or self._now
+        is_clock_set_back = left_at > self._now and self._document.is_queued_now(delivery)
+        return left_at < delivery.routed_at or is_clock_set_back
 
     def _must_follow(self, later: Delivery, earlier: Delivery) -> bool:
         """Return whether it would mislead the office to get a delivery before another one."""

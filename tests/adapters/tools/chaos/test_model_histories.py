@@ -285,6 +285,13 @@ HISTORIES = {
         "hand over the recall of the letter",
         "send the letter again",
     ],
+    "early update is fetched while the clock is ahead": [
+        "send the update that lists the town as removed and as added",
+        RandomWalkStep(
+            "the city's system works off its queue", InjectedFault(ModelFaultKind.AHEAD, 1)
+        ),
+        "send the circular",
+    ],
 }
 
 
