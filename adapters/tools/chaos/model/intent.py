@@ -245,8 +245,9 @@ def read_intents(diary: Diary) -> list[DocumentIntent]:
             intents[name] = DocumentIntent(name, diary)
             intents[name].apply(entry, _list_addressees(diary, entry))
             _adopt_early_packages(intents[name], early)
-        elif name in intents:
-            intents[name].apply(entry, _list_addressees(diary, entry))
+        elif name in intents:  # it also reopens the deliveries to a group's former members
+            sent = (*diary.cut(entry.at).select(DiaryAct.SENT, packages={name}), entry)
+            intents[name].apply(entry, {a: None for e in sent for a in _list_addressees(diary, e)})
         found = [i for i in intents.values() if name in i.packages[1:]]
         found = found or [i for i in intents.values() if {*i.packages} & {*text.names}]
         found = [i for i in found if i.original in text.names] or found

@@ -251,7 +251,11 @@ def _judge_requests(diary: Diary, view: SenderView) -> Findings:
             yield DeliveryInvariant.ABLE_TO_ACT, f"{what}, which was never told"
     for answer in answers:
         meant = _find_answered_change(diary, answer)
-        if (meant, get_sender(answer.package), "pending") in view.requests:
+        author = get_sender(answer.package)
+        # A successor can inherit another request of the change after it has answered its own.
+        is_successor = any(author in entry.to for entry in diary.select(DiaryAct.REORGANISED))
+        is_counted = any((meant, author, outcome) in view.requests for outcome in _ANSWER_CODES)
+        if (meant, author, "pending") in view.requests and not (is_successor and is_counted):
             yield DeliveryInvariant.TRUE_ANSWERS, f"{answer.package} does not count for {meant}"
 
 

@@ -292,6 +292,18 @@ HISTORIES = {
         ),
         "send the circular",
     ],
+    "successor inherits a request after its own answer": [
+        "send the circular",
+        "send the update that lists the town as removed and as added",
+        "send status 15 of the city",
+        "the town is merged into the city",
+    ],
+    "resubmission reaches a former member of the group": [
+        "hand over the letter to the group",
+        "send the recall from the group",
+        "the town leaves the group",
+        "send the letter to the group again",
+    ],
 }
 
 
