@@ -269,7 +269,7 @@ class _DocumentCheck:
         is_direct = any(fact.office_id == delivery.office_id for fact in holders)
         delay = delivery.routed_at - self._get_package(delivery).decided_at
         is_returned = documents.is_missing(delivery) or documents.list_withdrawals(delivery)
-        return (is_direct or delay < timedelta(seconds=1)) and not (
+        return (is_direct or abs(delay) < timedelta(seconds=1)) and not (
             is_returned or delivery.redirect_of or delivery.id in documents.refused_at
         )
 

@@ -304,6 +304,12 @@ HISTORIES = {
         "the town leaves the group",
         "send the letter to the group again",
     ],
+    "copy moves to a successor after the clock was ahead": [
+        RandomWalkStep("send the circular", InjectedFault(ModelFaultKind.AHEAD, 1)),
+        "the town is merged into the city",
+        "send status 03 of the town by number",
+        "the city's system works off its queue",
+    ],
 }
 
 
