@@ -206,6 +206,10 @@ def _plan_update(
     asked = {request.target.address for request in plan.requests}
     awaiting = list_awaiting_routes(match.document, admission.unnamed)
     plan.further_routes = [route for route in awaiting if route.address not in asked]
+    # A merged office needs a delivery of its own, in case the merger is or has just been revoked.
+    merged = {route.address for route in admission.added if route.served}
+    merged = {d.address for d in remaining if d.carried_by or d.address in merged}
+    plan.further_routes += [route for route in admission.added if route.address in merged]
 
 
 def _plan_earlier_receivers(

@@ -473,6 +473,15 @@ SCENARIOS: Final = {
             ),
         ),
         ModelScenario(
+            name="addition during a revocation",
+            start=("the town is merged into the city", "send the circular"),
+            events=(
+                "the merger is revoked",
+                "send the update that adds the town",
+                "the clock does what is due",
+            ),
+        ),
+        ModelScenario(
             name="large letter",
             start=("send the letter", "the link works", *_REMOTE_RECEIVE_EVENTS),
             events=(

@@ -310,6 +310,19 @@ HISTORIES = {
         "send status 03 of the town by number",
         "the city's system works off its queue",
     ],
+    "office is listed just after its merger is revoked": [
+        "the town is merged into the city",
+        "send the circular",
+        "the merger is revoked",
+        "hand over the update that lists the town as removed and as added",
+    ],
+    "holder is listed before its merger is revoked": [
+        "send the circular",
+        "the town's system fetches",
+        "the town is merged into the city",
+        "send the update that adds the town",
+        "the merger is revoked",
+    ],
 }
 
 
