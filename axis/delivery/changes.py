@@ -207,8 +207,8 @@ def _plan_update(
     awaiting = list_awaiting_routes(match.document, admission.unnamed)
     plan.further_routes = [route for route in awaiting if route.address not in asked]
     # A merged office needs a delivery of its own, in case the merger is or has just been revoked.
-    merged = {route.address for route in admission.added if route.served}
-    merged = {d.address for d in remaining if d.carried_by or d.address in merged}
+    served = {route.address for route in admission.added if route.served}
+    merged = {d.address for d in remaining if d.carried_by or d.address in served}
     plan.further_routes += [route for route in admission.added if route.address in merged]
 
 
