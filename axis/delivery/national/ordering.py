@@ -42,6 +42,12 @@ def list_waiting_uploads(documents: DocumentSet, unsent: Collection[UUID]) -> se
     return blocked
 
 
+def list_preceding_packages(documents: DocumentSet, package_id: UUID) -> set[UUID]:
+    """Return the packages that an office must get before the given one."""
+    orders = (order for order in _list_upload_orders(documents) if package_id in order)
+    return {key for order in orders for key in order[: order.index(package_id)]}
+
+
 def _list_upload_orders(documents: DocumentSet) -> Iterator[list[UUID]]:
     """Yield each document's versions in order, with each change behind the last that it concerns.
 

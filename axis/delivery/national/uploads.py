@@ -114,10 +114,12 @@ def can_reuse_upload(
     routes: PackageRoutes,
     returned: Iterable[OfficeCopy],
     rows: Iterable[SentRow],
+    preceding: Iterable[SendRecord],
 ) -> bool:
     """Return whether the last upload, which has the given rows, will reach the wanted offices.
 
     An answered upload serves only offices that have moved back, and whose copies still wait there.
+    It must also be later than the uploads of all ``preceding`` packages.
     """
     ids, named = {delivery.id for delivery in wanted}, [row for row in rows if row.recipient]
     moved = {d.id for d in wanted if has_moved_back(routes.directory, d.address, routes.now)}
@@ -129,6 +131,8 @@ def can_reuse_upload(
         return False
     if last.is_uncertain:
         return not named or moved <= select(row.recipient for row in named)
+    if any(other.may_have_copy and other.started_at > last.started_at for other in preceding):
+        return False
     return bool(moved) and ids <= select(row.recipient for row in named if row.is_waiting)
 
 

@@ -139,6 +139,18 @@ def list_packages_to_forward(
     return bundles
 
 
+def load_forwarded_documents(
+    connection: sa.Connection, sealer: EntrySealer, ids: set[UUID]
+) -> DocumentSet:
+    """Load, without locks, all packages that have a place in the order of the given ones."""
+    scope = LoadScope(depth=LoadDepth.RECIPIENTS, is_locked=False)
+    documents = load_documents(connection, sealer, ids, scope)
+    take_backs = {r.package_id for r in documents.iter_requests() if r.kind is ChangeKind.TAKE_BACK}
+    if take_backs - ids:  # a postponed status 13 also has a place in its document's order
+        documents = load_documents(connection, sealer, ids | take_backs, scope)
+    return documents
+
+
 def _build_bundles(
     connection: sa.Connection,
     sealer: EntrySealer,
@@ -146,12 +158,7 @@ def _build_bundles(
     page: Sequence[PendingForward],
     now: datetime,
 ) -> list[ForwardingBundle]:
-    scope = LoadScope(depth=LoadDepth.RECIPIENTS, is_locked=False)
-    ids = {pending.delivery.package_id for pending in page}
-    documents = load_documents(connection, sealer, ids, scope)
-    take_backs = {r.package_id for r in documents.iter_requests() if r.kind is ChangeKind.TAKE_BACK}
-    if take_backs - ids:  # a postponed status 13 also has a place in its document's order
-        documents = load_documents(connection, sealer, ids | take_backs, scope)
+    documents = load_forwarded_documents(connection, sealer, {p.delivery.package_id for p in page})
     unaccepted = list_unaccepted_deliveries(connection, system_id, list(documents.packages))
     is_national = system_id in select_vxp_link_ids(connection)
     blocked = list_blocked_deliveries(

@@ -20,6 +20,7 @@ from axis.delivery.link_outcomes import (
     record_handover,
     record_link_note,
 )
+from axis.delivery.national.ordering import list_preceding_packages
 from axis.delivery.national.records import SendRecord
 from axis.delivery.national.uploads import (
     MAX_CLOCK_SKEW,
@@ -44,6 +45,7 @@ from axis.services.ledger.rollback import find_stop
 from axis.services.packages.peer_headers import DOC_ID_PREFIX
 from axis.services.peers.forwarding import (
     OutgoingPeerPackage,
+    load_forwarded_documents,
     save_peer_acceptance,
 )
 from axis.services.peers.vxp_downloads import load_routes, record_doubts
@@ -167,7 +169,10 @@ def resume_upload(
         # The row of an unanswered attempt may be that of an earlier one.
         returned = list_returned_copies(connection, last, of_all_attempts=last.is_uncertain)
         own = (row for row in rows if row.doc_id == doc_id)
-        if doc_id and can_reuse_upload(last, wanted, routes, returned, own):
+        documents = load_forwarded_documents(connection, sealer, {package.id})
+        earlier = list_preceding_packages(documents, package.id)
+        preceding = select_send_records(connection, last.system_id, package_ids=earlier)
+        if doc_id and can_reuse_upload(last, wanted, routes, returned, own, preceding):
             return doc_id
         # A copy that comes back after the next upload may belong to either.
         if not last.is_checked and (doc_id or may_list_upload(package, rows, now)):

@@ -69,7 +69,7 @@ PLANTED = [
     (confirm_before_the_effect_is_recorded, ARRIVAL_PROMISE, "incoming", 1),
     (send_again_without_recording_the_duplicate, ONCE_PROMISE, "updated", 2),
     (ignore_an_own_package_for_an_office_that_has_moved, ARRIVAL_PROMISE, "outgoing", 2),
-    (route_a_download_to_all_local_addressees, ONCE_PROMISE, "incoming", 2),
+    (route_a_download_to_all_local_addressees, ONCE_PROMISE, "incoming", 3),
     (trust_a_copy_that_has_left_the_list, ONCE_PROMISE, "incoming", 3),
     (reuse_an_upload_whose_copy_the_link_has_taken, RECEPTION_PROMISE, "outgoing", 3),
     (retry_a_refused_package_for_ever, SETTLED_PROMISE, "refused", 1),

@@ -40,6 +40,7 @@ def test_long_walks_keep_the_invariants_despite_faults(running):
 
 
 def test_an_answer_counts_for_its_author_after_a_revoked_merger(running):
+    """This is the shortest form of seed 101118 in release 1.1.0."""
     history = [
         "send the update that lists the town as removed and as added",
         "the town is merged into the city",
