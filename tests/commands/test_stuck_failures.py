@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+import re
 from datetime import UTC, datetime, timedelta
 
 import pytest
@@ -126,7 +127,11 @@ def test_the_unfiltered_report_uses_the_partial_indexes(axis: Installation) -> N
             str(connection.exec_driver_sql(f"{explain} {statement}", parameters).all())
             for statement, parameters in list(statements)
         ]
-    assert all("ix_delivery_unfinished" in plan or "ix_delivery_failed" in plan for plan in plans)
+    # Failures that a national sender has not been told of are found through their held packages.
+    by_package = r"on delivery  [^']*',\), \(' *Index Cond: \(package_id = "
+    by_package += r"|SEARCH delivery USING INDEX \w+ \(package_id=\?"
+    for plan in plans:
+        assert re.search(f"ix_delivery_unfinished|ix_delivery_failed|{by_package}", plan), plan
     assert any("ix_delivery_failed" in plan for plan in plans)
     assert "ix_delivery_unfinished" in plans[-1]
     assert "ix_delivery_failed" in plans[-1]

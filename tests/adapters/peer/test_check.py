@@ -257,7 +257,7 @@ def test_lost_requests_never_cause_a_wrong_finding_about_the_settings(open_link,
 
 def test_packages_that_do_not_come_back_make_the_check_incomplete(open_link):
     with open_link() as (nation, check):
-        nation._list_received = lambda **_: []
+        nation._get_received_edoc_list = lambda *_: {"data": []}
         code, found = run(check, "--timeout", "0.1")
     assert (code, found["own-packages"][:2]) == (3, ("different", "not-returned"))
     assert found["to-header"] == ("not-testable", "no-copy", {})

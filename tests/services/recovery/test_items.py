@@ -1,5 +1,6 @@
 """The operator and the systems see what is missing after a restore, until somebody closes it."""
 
+import asyncio
 import json
 from datetime import UTC, datetime
 
@@ -114,7 +115,7 @@ def test_lost_content_is_resubmitted_or_reported_to_its_sender(axis, http):
     assert again.exception.code == "recovery.item-unknown"
 
 
-async def test_a_link_records_only_the_uploads_that_it_may_have_forgotten(province):
+async def test_a_link_records_only_the_uploads_that_it_may_have_forgotten(province, monkeypatch):
     nation, axis = province.nation, province.axis
     await province.send(package(document(1, sender=H41, to=(G22,))))
     await province.run_link()
@@ -125,7 +126,8 @@ async def test_a_link_records_only_the_uploads_that_it_may_have_forgotten(provin
             "update delivery set state = 'routed', fetched_at = null, held_reason = null"
         )
     await province.send(package(document(2, sender=H41, to=(G22,))))
-    record_restore(axis.engine, axis.settings, is_proven=False, now=datetime.now(UTC))
+    prepare_keys(axis)
+    await asyncio.to_thread(resume, axis, monkeypatch)
     await province.run_link()
     assert nation.count_uploads() == 3
     assert sorted(province.query("select duplicates from peer_send")) == [(0,), (1,)]
