@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 from collections.abc import AsyncIterator, Callable, Coroutine, Sequence
-from concurrent.futures import ThreadPoolExecutor
 from dataclasses import replace
 from datetime import datetime, timedelta
 from functools import partial
@@ -16,6 +15,7 @@ from cryptography.hazmat.primitives.asymmetric.ed25519 import Ed25519PrivateKey
 from adapters.peer.process import PeerLinkManager
 from adapters.tools.chaos.model.broker import InMemoryBroker
 from adapters.tools.chaos.model.country import START_TIME, SimulatedAxis
+from adapters.tools.chaos.model.loop import InlineExecutor
 from axis.broker.consumer import ConsumedMessage
 from axis.broker.notices import DeliveryNotice, IntakeNotice, parse_notice
 from axis.broker.topology import get_intake_queue, get_system_queue
@@ -66,7 +66,7 @@ from axis.workers.webhooks.process import WebhookSender
 T = TypeVar("T")
 CoroutineRunner = Callable[[Coroutine[Any, Any, T]], T]
 
-_WRITER: Final = ThreadPoolExecutor(1)
+_WRITER: Final = InlineExecutor()
 _INSPECTORS: Final = PackageInspectors(processes=0, limits=PackageLimits(), second_opinion=False)
 
 

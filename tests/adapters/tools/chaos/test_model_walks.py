@@ -2,6 +2,7 @@
 
 import shutil
 import subprocess
+import threading
 
 import pytest
 
@@ -37,6 +38,15 @@ def test_long_walks_keep_the_invariants_despite_faults(running):
         assert walk.broken == [], f"repeat it with: axis chaos model --seed {seed}"
         fault_count += walk.fault_count
     assert fault_count
+
+
+def test_no_other_thread_uses_the_simulated_database(running, monkeypatch):
+    threads = set()
+    monkeypatch.setattr(
+        type(running.injector), "count_database_step", lambda *_: threads.add(threading.get_ident())
+    )
+    assert replay_walk(running, [RandomWalkStep("send the circular")]) == []
+    assert threads == {threading.get_ident()}
 
 
 def test_an_answer_counts_for_its_author_after_a_revoked_merger(running):
