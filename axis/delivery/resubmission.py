@@ -291,7 +291,7 @@ def _renew_withdrawals(documents: DocumentSet, resent: Resubmission, now: dateti
         if resent.routed_at is None or resent.routed_at > request.asked_at  # else a peer's retry
     ]
     kinds = _list_decided_addresses(documents, change) if requests else {}
-    for request in requests:
+    for request in sorted(requests, key=lambda each: each.delivery_id):
         target = documents.get_delivery(request.delivery_id)
         selected, address = [target], documents.get_address(target)
         if (
@@ -308,7 +308,8 @@ def _renew_withdrawals(documents: DocumentSet, resent: Resubmission, now: dateti
         is_whole = kind is not None or not is_update(documents.packages[target.package_id])
         if not ((is_whole or is_update(change)) and documents.get_address(target).is_wanted):
             for delivery in list_request_targets(documents, selected, is_stopping=True):
-                due.setdefault(delivery.id, request)
+                if delivery.id not in due or request.office_id == delivery.office_id:
+                    due[delivery.id] = request
     # All targets are chosen first, because a carried delivery cannot be stopped after its carrier.
     for key, request in due.items():
         target = documents.get_delivery(key)
