@@ -271,7 +271,8 @@ class DocumentReader:
     def _is_recalled_alone(self, delivery: Delivery, whole: Collection[UUID]) -> bool:
         """Return whether an update is withdrawn, but not with the whole document."""
         return any(
-            request.package_id not in self.whole_withdrawals
+            request.kind is not ChangeKind.REMOVAL
+            and request.package_id not in self.whole_withdrawals
             and is_update(self._get_package(delivery))
             and (
                 request.package_id not in whole

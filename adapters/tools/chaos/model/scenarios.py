@@ -482,6 +482,19 @@ SCENARIOS: Final = {
             ),
         ),
         ModelScenario(
+            name="early removal after a redirection",
+            start=(
+                "send the revised version",
+                "the operator redirects to another office what the town's system has not taken",
+                "send the update that removes the town",
+            ),
+            events=(
+                "send the circular",
+                "send the recall from the city",
+                "the operator redirects to another office what the town's system has not taken",
+            ),
+        ),
+        ModelScenario(
             name="large letter",
             start=("send the letter", "the link works", *_REMOTE_RECEIVE_EVENTS),
             events=(

@@ -323,6 +323,14 @@ HISTORIES = {
         "send the update that adds the town",
         "the merger is revoked",
     ],
+    "removal leaves an update in force": [
+        "send the revised version",
+        "hand over the update that removes the town",
+        "the operator redirects to another office what the town's system has not taken",
+        "send the circular",
+        "send the recall from the city",
+        "the operator redirects to another office what the town's system has not taken",
+    ],
 }
 
 
