@@ -183,9 +183,13 @@ def is_due(download: LinkDownload, now: datetime) -> bool:
 
 
 def list_obstacles(download: LinkDownload) -> set[str]:
-    """Return the reasons for which the sender's later changes may have to wait behind an id."""
+    """Return the reasons for which the sender's later changes may have to wait behind an id.
+
+    A copy that the other axis neither lists nor gives out may never come, so nothing waits for it.
+    """
     held = (c for c in download.copies if c.state in {CopyState.WAITING, CopyState.ROUTED})
-    return {copy.problem.code for copy in held if copy.problem} - MOVE_CODES
+    problems = {(copy.problem.code, copy.custody) for copy in held if copy.problem}
+    return {code for code, _ in problems - {("peer.refused", CopyCustody.GONE)}} - MOVE_CODES
 
 
 def must_wait_behind(obstacles: Collection[str], *, is_document_known: bool) -> bool:

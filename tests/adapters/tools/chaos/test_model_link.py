@@ -121,6 +121,11 @@ LOCAL_LETTER = build_letter_step("letter 2", DEPARTMENT, [WARD, COMMUNE])
 RECALL = LinkStep("recall", lambda history: history.recall("recall 4", "letter 2", [WARD, COMMUNE]))
 
 RARE_HISTORIES = {
+    "a copy that has followed its office delays no recall for another one": [
+        build_switch_step("checks-owner"),
+        *(build_letter_step("letter 2", MINISTRY, [WARD, COMMUNE]), ASSIGN_WARD, REGISTER_COMMUNE),
+        *(RECALL, build_link_step("receives", ("downloadEdoc getEdoc", False))),
+    ],
     "a moved sender recalls a letter that is held for another moving office": [
         *(REGISTER_WARD, build_letter_step("letter 1", WARD, [COMMUNE, DEPARTMENT])),
         *(REGISTER_COMMUNE, ASSIGN_WARD, RECEIVE, ASSIGN_WARD),
