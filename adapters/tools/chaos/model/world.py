@@ -238,8 +238,15 @@ class ModelSimulation:
 
         A resubmission has no verdict of its own, so a fault makes its effect uncertain.
         """
+
+        def is_ambiguous(sent: OpenSubmission) -> bool:
+            package = self.packages[sent.package]
+            stored = self.get_records(package.axis).packages.get(package.id)
+            return bool(stored and stored.refusal and stored.refusal.code == "change.ambiguous")
+
         left = []
-        for sent in self.situation.submissions:
+        # A change also matches the documents that follow it in its batch.
+        for sent in sorted(self.situation.submissions, key=is_ambiguous):
             package, is_certain = self.packages[sent.package], sent.is_certain and not has_failed
             stored = self.get_records(package.axis).packages.get(package.id)
             is_first = not self.situation.diary.select(DiaryAct.SENT, packages={package.name})

@@ -331,6 +331,11 @@ HISTORIES = {
         "send the recall from the city",
         "the operator redirects to another office what the town's system has not taken",
     ],
+    "namesake follows a change in its batch": [
+        "send the circular",
+        RandomWalkStep("send its corrected copy", InjectedFault(ModelFaultKind.REFUSES, 1)),
+        "hand over the update that removes the town",
+    ],
 }
 
 
