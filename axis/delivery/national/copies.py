@@ -78,6 +78,10 @@ class PackageRoutes:
         found = {d.id: d for key in self._list_keys(codes) for d in self._by_key.get(key, ())}
         return sorted(found.values(), key=lambda delivery: delivery.position)
 
+    def select_ids(self, codes: Iterable[str]) -> set[UUID]:
+        """Return the ids of the deliveries that :meth:`select` finds."""
+        return {delivery.id for delivery in self.select(*codes)}
+
     def is_outside(self, code: str) -> bool:
         """Return whether a code leads to an office that another axis serves."""
         return is_outside_code(self.directory, code, self.now)

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Collection, Iterable, Mapping, Sequence
+from collections.abc import Iterable, Mapping, Sequence
 from datetime import datetime, timedelta
 from typing import Final, NamedTuple
 from uuid import UUID
@@ -122,12 +122,9 @@ def judge_local_copies(
     The result is None if one may still come. A copy that has come back has a state of its own.
     """
     directory, at, now = routes.directory, upload.started_at, routes.now
-
-    def select(codes: Iterable[str]) -> Collection[UUID]:
-        return {delivery.id for delivery in routes.select(*codes)}
-
     is_listed = now - at >= LISTING_DELAY and not upload.is_uncertain
-    seen, reached = select(c.code for c in returned), select(rows if rows and is_listed else [""])
+    seen = routes.select_ids(c.code for c in returned)
+    reached = routes.select_ids(rows if rows and is_listed else [""])
     absent = [
         delivery
         for delivery in routes.deliveries
@@ -135,7 +132,9 @@ def judge_local_copies(
         if not (directory.is_peer(delivery.system_id) and delivery.fetched_at)
         if not is_outside_office(directory, delivery.office_id, at)
     ]
-    fetched = select(code for code, (cause, _) in rows.items() if cause is LinkCause.REPORTED)
+    fetched = routes.select_ids(
+        code for code, (cause, _) in rows.items() if cause is LinkCause.REPORTED
+    )
     is_certain = all(
         d.id in fetched
         or (is_listed and is_moving(directory, d.office_id, upload.system_id, at, now))

@@ -123,17 +123,15 @@ def can_reuse_upload(
     """
     ids, named = {delivery.id for delivery in wanted}, [row for row in rows if row.recipient]
     moved = {d.id for d in wanted if has_moved_back(routes.directory, d.address, routes.now)}
-
-    def select(codes: Iterable[str]) -> set[UUID]:
-        return {delivery.id for delivery in routes.select(*codes)}
-
-    if ids & select(code for code in list_taken_codes(returned) if code or moved):
+    if ids & routes.select_ids(code for code in list_taken_codes(returned) if code or moved):
         return False
     if last.is_uncertain:
-        return not named or moved <= select(row.recipient for row in named)
+        return not named or moved <= routes.select_ids(row.recipient for row in named)
     if any(other.may_have_copy and other.started_at > last.started_at for other in preceding):
         return False
-    return bool(moved) and ids <= select(row.recipient for row in named if row.is_waiting)
+    return bool(moved) and ids <= routes.select_ids(
+        row.recipient for row in named if row.is_waiting
+    )
 
 
 class UploadPlan(NamedTuple):
