@@ -110,7 +110,7 @@ def _select_meant(
 def _has_fetched_change(documents: DocumentSet, request: ChangeRequestRecord) -> bool:
     notices = documents.list_deliveries([documents.packages[request.package_id]])
     own = [notice for notice in notices if notice.office_id == request.office_id]
-    return not own or any(documents.get_carrier(notice).fetched_at for notice in own)
+    return not own or any(documents.has_fetched(documents.get_carrier(notice)) for notice in own)
 
 
 def apply_answer(
@@ -220,5 +220,5 @@ def _list_implied_requests(
         for change in sorted(changes, key=lambda package: package.decided_at)
         for delivery in documents.list_deliveries([change])
         if delivery.office_id in offices
-        and (delivery.fetched_at is not None or delivery.state not in NOT_HANDED_OVER_STATES)
+        and (documents.has_fetched(delivery) or delivery.state not in NOT_HANDED_OVER_STATES)
     ]

@@ -64,6 +64,8 @@ class DocumentSet:
         self.refused_at: dict[UUID, datetime] = {}  #: by delivery, the arrival of its last 02
         self.shared_changes: set[UUID] = set()  #: changes that concern several documents
         self.has_history = False  #: whether the four fields above have been loaded
+        #: by delivery, the fetches before a repetition, for a set that lacks their recipients
+        self.former_fetches: dict[UUID, datetime] = {}
         self.lost_period: LostPeriod | None = None  #: for an event on an axis that was restored
         #: if only some offices were loaded, the addresses whose deliveries are complete
         self.loaded_addresses: Collection[str] | None = None
@@ -291,6 +293,7 @@ class DocumentSet:
     def put_former_fetch(self, delivery: Delivery, at: datetime | None) -> None:
         """Record when an office got a package that it must fetch again; None removes the record."""
         address, document = self.get_address(delivery), self.get_owner(delivery.package_id)
+        self.former_fetches.pop(delivery.id, None)
         times = dict(address.former_fetches) | {delivery.id: at}
         fetches = tuple((key, time) for key, time in times.items() if time)
         if document and fetches != address.former_fetches:
@@ -300,10 +303,15 @@ class DocumentSet:
     def restore_former_fetch(self, delivery: Delivery) -> Delivery:
         """Return a delivery as fetched if its office has the package from an earlier fetch."""
         at = dict(self.get_address(delivery).former_fetches).get(delivery.id)
+        at = at or self.former_fetches.get(delivery.id)
         is_open = delivery.state not in {DeliveryState.RECALLED, DeliveryState.REDIRECTED}
         return (
             replace(delivery, fetched_at=delivery.fetched_at or at) if at and is_open else delivery
         )
+
+    def has_fetched(self, delivery: Delivery) -> bool:
+        """Return whether an office has fetched a delivery, also if it must fetch it again."""
+        return self.restore_former_fetch(delivery).fetched_at is not None
 
     def may_reach_office(self, delivery: Delivery) -> bool:
         """Return whether an office may have received a delivery, or may still receive it."""

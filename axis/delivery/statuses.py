@@ -211,10 +211,6 @@ def build_status_entry(status: Package, about: Delivery, now: datetime) -> Ledge
     )
 
 
-def _may_be_fetched(delivery: Delivery) -> bool:
-    return delivery.fetched_at is not None or delivery.held_reason == UNKNOWN_RECEPTION_CAUSE
-
-
 def _list_take_backs(documents: DocumentSet, match: StatusMatch) -> list[RequestedChange]:
     targets = list_request_targets(documents, match.recalled, is_stopping=True)
     return [RequestedChange(ChangeKind.TAKE_BACK, target) for target in targets]
@@ -252,20 +248,26 @@ class _StatusMatcher:
         ]
         return [match for match in selected if match.deliveries]
 
+    def _may_be_fetched(self, delivery: Delivery) -> bool:
+        is_unknown = delivery.held_reason == UNKNOWN_RECEPTION_CAUSE
+        return is_unknown or self.documents.has_fetched(delivery)
+
     def _rank(self, own: list[Delivery]) -> list[Delivery]:
         """Return those deliveries of one document that a status can mean, the most likely last.
 
         A recall or update may have the DocumentId and number of its document.
         """
         packages, number = self.documents.packages, self.status.response_for.code
-        own = [d for d in own if _may_be_fetched(d) or d.state not in NOT_HANDED_OVER_STATES] or own
+        own = [
+            d for d in own if self._may_be_fetched(d) or d.state not in NOT_HANDED_OVER_STATES
+        ] or own
         own = [d for d in own if packages[d.package_id].sign == number] or own
         if self.status.status_code is not StatusCode.ARRIVED:
             own = [d for d in own if not is_recall(packages[d.package_id])] or own
         return sorted(
             own,
             key=lambda d: (
-                d.fetched_at is not None,
+                self.documents.has_fetched(d),
                 d.held_reason != UNKNOWN_RECEPTION_CAUSE,
                 not is_recall(packages[d.package_id]),
                 not is_change(packages[d.package_id]),
@@ -313,7 +315,8 @@ class _StatusMatcher:
         if not matches:
             raise self._build_error("status.not-addressed")
         matches = narrow_matches(matches, signs=(self.status.response_for.code,))
-        matches = [m for m in matches if any(d.fetched_at for d in m.deliveries)] or matches
+        fetched = [m for m in matches if any(map(self.documents.has_fetched, m.deliveries))]
+        matches = fetched or matches
         results = [
             (match, self._evaluate(delivery))
             for match in reversed(matches)
@@ -337,7 +340,7 @@ class _StatusMatcher:
                 delivery.status_code,
                 comes=self.status.status_code.value,
                 state=delivery.state,
-                fetched=_may_be_fetched(delivery),
+                fetched=self._may_be_fetched(delivery),
                 document_id=self.status.response_for.name,
                 reporter=self.status.sender.organ_id,
                 is_national=self._may_lack_statuses(delivery),
@@ -356,7 +359,7 @@ class _StatusMatcher:
             and delivery.state not in NOT_HANDED_OVER_STATES
         ):
             return True  # it may have reported on the document itself before its move
-        is_given = delivery.fetched_at is not None or _is_over_link(submission, delivery)
+        is_given = self.documents.has_fetched(delivery) or _is_over_link(submission, delivery)
         is_national = submission.admission.is_national or _is_over_link(submission, delivery)
         return is_given and (is_national or has_moved)
 

@@ -233,6 +233,27 @@ def _load_recipients(
         found[document_id].recipients[office_id] = recipient
 
 
+def load_former_fetches(connection: sa.Connection, documents: DocumentSet) -> None:
+    """Load when offices got the packages that they must fetch again, without locking documents.
+
+    These times change only together with their deliveries, which the caller has locked.
+    """
+    deliveries, c = documents.list_deliveries(documents.packages.values()), RECIPIENT.c
+    if unfetched := [delivery for delivery in deliveries if delivery.fetched_at is None]:
+        owners = find_owner_ids(connection, {delivery.package_id for delivery in unfetched})
+        keys = {(delivery.office_id, delivery.id) for delivery in unfetched}
+        query = sa.select(c.office_id, c.addresses).where(
+            c.document_id.in_(set(owners.values())), c.office_id.in_({key[0] for key in keys})
+        )
+        documents.former_fetches = {
+            key: at
+            for office_id, addresses in connection.execute(query)
+            for address in decode_addresses(addresses)
+            for key, at in address.former_fetches
+            if (office_id, key) in keys
+        }
+
+
 def decode_addresses(text: str) -> tuple[RecipientAddress, ...]:
     """Return the addresses in a row of the recipient table."""
     addresses: tuple[RecipientAddress, ...] = _ADDRESS_DECODER.decode(text)

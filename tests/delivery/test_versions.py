@@ -282,3 +282,14 @@ def test_an_office_that_gets_only_an_extension_is_not_shown_as_having_the_letter
     exchange.deliver(update("A B", due_date=due(9)))
     state = derive_document_state(exchange.load(), exchange.owner(letter))
     assert [recipient.office_id for recipient in state.recipients] == ["a"]
+
+
+@pytest.mark.parametrize("code", ["01", "03", "15"])
+def test_an_office_can_answer_an_update_whose_repetition_is_parked(exchange, code) -> None:
+    letter = exchange.send(document())
+    exchange.advance(letter, "A", "expire")
+    change = exchange.deliver(update())
+    exchange.resend(letter)
+    act(exchange, letter, "park", reason="by-operator")
+    assert (exchange.get(change).state, exchange.get(change).fetched_at) == ("parked", None)
+    assert exchange.send(status(code, about=change.document_id)).accepted

@@ -30,7 +30,7 @@ from axis.services.documents.events import load_documents, load_event_history
 from axis.services.packages.records import build_arrival, build_arrival_records
 from axis.services.packages.validation import ValidatedPackage
 from axis.store.document_references import find_known_documents, find_named_packages
-from axis.store.documents import LoadDepth, LoadScope
+from axis.store.documents import LoadDepth, LoadScope, load_former_fetches
 from axis.store.recording import PackageRecords
 
 
@@ -100,6 +100,7 @@ def _load_reported_documents(
     scope = LoadScope(depth=depth, offices=frozenset(offices), addresses=frozenset(addresses))
     documents = load_documents(connection, sealer, ids, scope)
     documents.references = named
+    load_former_fetches(connection, documents)
     # After status 13, or an answer to a cancelled recall, the planner may deliver a package again.
     if addresses or any(
         request.kind in STOPPING_CHANGE_KINDS

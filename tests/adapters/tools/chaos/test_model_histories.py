@@ -331,6 +331,13 @@ HISTORIES = {
         "send the recall from the city",
         "the operator redirects to another office what the town's system has not taken",
     ],
+    "answer to a change that is being repeated": [
+        "send the circular",
+        "send the replacement",
+        "the city's system works off its queue",
+        "send the urgent extension",
+        "send status 15 of the city",
+    ],
     "namesake follows a change in its batch": [
         "send the circular",
         RandomWalkStep("send its corrected copy", InjectedFault(ModelFaultKind.REFUSES, 1)),
