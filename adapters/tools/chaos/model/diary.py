@@ -27,6 +27,7 @@ class DiaryAct(Enum):
     PURGED = auto()
     FORWARDED = auto()  #: the link has run
     LIMITED = auto()  #: the peer no longer accepts large packages
+    MISDATED = auto()  #: the clock was wrong during an event
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

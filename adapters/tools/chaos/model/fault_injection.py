@@ -6,6 +6,7 @@ import sqlite3
 from collections.abc import Iterator
 from contextlib import contextmanager
 from dataclasses import dataclass
+from datetime import timedelta
 from enum import StrEnum
 from typing import Final
 
@@ -45,6 +46,11 @@ class ModelFaultKind(StrEnum):
     AHEAD = "the system clock is one day ahead"
 
 
+#: The clock's error during each clock fault.
+CLOCK_ERRORS: Final = {
+    ModelFaultKind.AHEAD: timedelta(days=1),
+    ModelFaultKind.BEHIND: timedelta(days=-1),
+}
 #: The steps at which each fault can happen; a wrong clock is wrong during the whole event.
 _POINTS_BY_FAULT: Final = {
     ModelFaultKind.DIES: frozenset(InjectionPoint),

@@ -156,6 +156,8 @@ class DocumentIntent:
         is_backdated = not first.is_clock_right and entry.at < first.at
         self.is_clear &= entry.is_clock_right or self.packages == [self.original]
         self.is_clear &= not is_backdated
+        if GROUP_ADDRESS in text.to and not self.diary.is_clock_right:  # members are dated too
+            self.is_clear &= len(self.diary.cut(entry.at).select(DiaryAct.REGROUPED)) == 1
         if text.kind == "recall" and self.original not in text.names:
             self._recall_update(name)
         elif text.kind == "recall":

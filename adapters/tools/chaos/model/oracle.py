@@ -114,6 +114,8 @@ def _is_addressed(before: Diary, entry: DiaryEntry, intents: Sequence[DocumentIn
     """Return whether a package, its document or another change of it addresses an office."""
     names, sent = TEXTS[entry.package].names, before.list_names(DiaryAct.SENT)
     related = {entry.package, *(name for name in sent if names and TEXTS[name].names == names)}
+    if not all(intent.is_clear for intent in intents):  # a change may have met either namesake
+        related |= {name for name in sent if entry.package in TEXTS[name].names}
     addresses = {code for name in related for code in (*TEXTS[name].to, *TEXTS[name].adds)}
     return any(intent.list_addresses({entry.office}) for intent in intents) or any(
         entry.office in before.find_offices(address, related, ever=True) for address in addresses
@@ -247,7 +249,11 @@ def _judge_requests(diary: Diary, view: SenderView) -> Findings:
             yield DeliveryInvariant.TRUE_ANSWERS, f"{what}, which has not said so"
         is_told = diary.select(DiaryAct.FETCHED, packages={change}, offices=offices)
         has_failed = any(f.package == change and f.offices & offices for f in view.failures)
-        if outcome == "pending" and not (is_told or has_failed):
+        # A peer whose clock is wrong can date a change before its document, and not redirect it.
+        is_misdated = office == REMOTE_BRANCH and not all(
+            entry.is_clock_right for entry in diary.select(DiaryAct.FORWARDED)
+        )
+        if outcome == "pending" and not (is_told or has_failed or is_misdated):
             yield DeliveryInvariant.ABLE_TO_ACT, f"{what}, which was never told"
     for answer in answers:
         meant = _find_answered_change(diary, answer)

@@ -4,12 +4,17 @@ from __future__ import annotations
 
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass, field
+from itertools import product
+from typing import Final
 
 from adapters.tools.chaos.model.events import EVENTS_BY_NAME
+from adapters.tools.chaos.model.fault_injection import CLOCK_ERRORS, InjectedFault, ModelFaultKind
 from adapters.tools.chaos.model.invariants import ModelViolation
 from adapters.tools.chaos.model.shrinking import shrink_sequence
 from adapters.tools.chaos.model.steps import check_settled, check_termination, execute_event
 from adapters.tools.chaos.model.world import ModelSimulation
+
+_FAULT_SEPARATOR: Final = " — "  #: in a history, between an event and its clock fault
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -22,6 +27,7 @@ class ModelScenario:
     name: str
     events: tuple[str, ...]
     start: tuple[str, ...] = ()  #: events that happen before, in this order
+    has_clock_fault: bool = False  #: any one event may happen while the clock is wrong
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -67,7 +73,10 @@ def explore_scenario(
         history = list(scenario.start)
         for name in scenario.start:
             result.add(execute_event(world, EVENTS_BY_NAME[name]), history)
-        _explore_from_state(world, frozenset(scenario.events), history, set(), result)
+        faults = tuple(CLOCK_ERRORS) if scenario.has_clock_fault else ()
+        _explore_from_state(
+            world, frozenset(scenario.events), history, set(), result, faults=faults
+        )
     finally:
         world.undo()
     return result
@@ -81,9 +90,11 @@ def replay_events(world: ModelSimulation, history: Sequence[str]) -> Sequence[Mo
     """
     world.create_savepoint()
     try:
-        for name in history:
+        for step in history:
+            name, _, fault = step.partition(_FAULT_SEPARATOR)
             event = EVENTS_BY_NAME[name]
-            broken = execute_event(world, event) if event.is_possible(world) else ()
+            injected = InjectedFault(ModelFaultKind(fault), 1) if fault else None
+            broken = execute_event(world, event, injected) if event.is_possible(world) else ()
             if broken:
                 return broken
         return _check_settled_copy(world) or check_termination(world)
@@ -94,6 +105,8 @@ def replay_events(world: ModelSimulation, history: Sequence[str]) -> Sequence[Mo
 def _check_settled_copy(world: ModelSimulation) -> Sequence[ModelViolation]:
     world.create_savepoint()
     try:
+        if not world.situation.is_clock_right:  # reports leave out records that are dated ahead
+            world.advance_time(max(CLOCK_ERRORS.values()))
         return check_settled(world)
     finally:
         world.undo()
@@ -121,22 +134,29 @@ def _explore_from_state(
     history: list[str],
     seen: set[object],
     result: ExplorationResult,
+    *,
+    faults: Sequence[ModelFaultKind],
 ) -> None:
-    key = hash((left, world.get_state_key()))
+    # The state's key has no times, so it does not show what a wrong clock has changed.
+    key = hash((left, world.get_state_key() if world.situation.is_clock_right else tuple(history)))
     if key in seen or result.is_over(result):
         return
     seen.add(key)
     result.situations += 1
     result.add(_check_settled_copy(world), history)
     possible = [name for name in sorted(left) if EVENTS_BY_NAME[name].is_possible(world)]
-    for name in possible:
+    for name, fault in product(possible, (None, *faults)):
         world.create_savepoint()
-        history.append(name)
-        broken = execute_event(world, EVENTS_BY_NAME[name])
+        history.append(f"{name}{_FAULT_SEPARATOR}{fault}" if fault else name)
+        broken = execute_event(
+            world, EVENTS_BY_NAME[name], InjectedFault(fault, 1) if fault else None
+        )
         result.events += 1
         result.add(broken, history)
         if not broken:
-            _explore_from_state(world, left - {name}, history, seen, result)
+            _explore_from_state(
+                world, left - {name}, history, seen, result, faults=() if fault else faults
+            )
         history.pop()
         world.undo()
     if not possible:

@@ -349,6 +349,7 @@ SCENARIOS: Final = {
             name="growing group",
             start=("send the letter to the group",),
             events=("the ward joins the group", "send the letter to the group again"),
+            has_clock_fault=True,
         ),
         ModelScenario(
             name="missing attachment",
@@ -493,6 +494,43 @@ SCENARIOS: Final = {
                 "send the recall from the city",
                 "the operator redirects to another office what the town's system has not taken",
             ),
+        ),
+        ModelScenario(
+            name="answer to a repeated change",
+            start=("send the circular", "send the replacement", *_CITY_RECEIVE_EVENTS),
+            events=(
+                "send the urgent extension",
+                "the operator sets aside what the city's system has not taken",
+                "send status 15 of the city",
+            ),
+        ),
+        ModelScenario(
+            name="status of a repeated update",
+            start=("send the revised version", *_TOWN_RECEIVE_EVENTS),
+            events=(
+                "send the circular",
+                "the operator sets aside what the town's system has not taken",
+                "send status 03 of the town",
+                "send status 15 of the town",
+            ),
+        ),
+        ModelScenario(
+            name="namesake and wrong clock",
+            events=(
+                "send the bare update that adds the new office",
+                "send the circular",
+                "send its corrected copy",
+            ),
+            has_clock_fault=True,
+        ),
+        ModelScenario(
+            name="cancellation and wrong clock",
+            start=("send the recall from the town", "the town is merged into the city"),
+            events=(
+                "the clock does what is due",
+                "the operator gives up what the city's system has not taken",
+            ),
+            has_clock_fault=True,
         ),
         ModelScenario(
             name="large letter",

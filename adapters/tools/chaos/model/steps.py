@@ -3,11 +3,13 @@
 from __future__ import annotations
 
 from collections.abc import Sequence
+from datetime import timedelta
 from typing import Final
 
+from adapters.tools.chaos.model.diary import DiaryAct
 from adapters.tools.chaos.model.event import ModelEvent
 from adapters.tools.chaos.model.events import EVENTS_BY_NAME
-from adapters.tools.chaos.model.fault_injection import InjectedFault, SimulatedCrash
+from adapters.tools.chaos.model.fault_injection import CLOCK_ERRORS, InjectedFault, SimulatedCrash
 from adapters.tools.chaos.model.invariants import (
     NO_CRASH_INVARIANT,
     TERMINATION_INVARIANT,
@@ -49,6 +51,17 @@ def execute_event(
         event: the event.
         injected: a fault to inject during the event.
     """
+    if injected and injected.fault in CLOCK_ERRORS:
+        world.skew = CLOCK_ERRORS[injected.fault]
+    try:
+        return _execute_and_check(world, event, injected)
+    finally:
+        world.skew = timedelta(0)
+
+
+def _execute_and_check(
+    world: ModelSimulation, event: ModelEvent, injected: InjectedFault | None
+) -> Sequence[ModelViolation]:
     world.advance_time()
     first, fault_count = len(world.situation.diary.entries), world.injector.fault_count
     try:
@@ -64,6 +77,7 @@ def execute_event(
         return [ModelViolation(promise=NO_CRASH_INVARIANT, what=what)]
     if world.skew:
         world.update_state(is_clock_right=False)
+        world.note(DiaryAct.MISDATED)
     has_failed = world.injector.fault_count > fault_count
     if world.skew or has_failed:
         world.update_state(is_fault_free=False)

@@ -34,11 +34,6 @@ from axis.delivery.states import OPEN_STATES
 DELIVERY_INVARIANT: Final = DeliveryInvariant.ARRIVAL
 VERDICT_INVARIANT: Final = DeliveryInvariant.REST
 
-#: Clock error during each clock fault.
-_SKEW_BY_FAULT: Final = {
-    ModelFaultKind.AHEAD: timedelta(days=1),
-    ModelFaultKind.BEHIND: timedelta(days=-1),
-}
 #: A fault happens at one of the first steps of an event, up to this number.
 _MAX_FAULT_STEP: Final = 12
 
@@ -192,14 +187,7 @@ def _run_steps(
     try:
         while (step := choose()) is not None:
             taken.append(step)
-            world.skew = (
-                _SKEW_BY_FAULT.get(step.injected.fault, timedelta(0))
-                if step.injected
-                else timedelta(0)
-            )
-            broken = execute_event(world, ALL_EVENTS[step.event], step.injected)
-            world.skew = timedelta(0)
-            if broken:
+            if broken := execute_event(world, ALL_EVENTS[step.event], step.injected):
                 return broken
         return (
             _run_recovery_period(world)
