@@ -152,7 +152,7 @@ class DocumentIntent:
         name, text, before = entry.package, TEXTS[entry.package], dict(self.wishes)
         is_repeated = name in self.packages
         self.packages += [] if is_repeated else [name]
-        first = self.diary.select(DiaryAct.SENT, packages={self.original})[0]
+        first = min(self.diary.select(DiaryAct.SENT, packages={self.original}), key=get_arrival)
         is_backdated = not first.is_clock_right and entry.at < first.at
         self.is_clear &= entry.is_clock_right or self.packages == [self.original]
         self.is_clear &= not is_backdated

@@ -284,8 +284,8 @@ def _judge_version(intent: DocumentIntent, shown: ShownDocument) -> Findings:
     versions = _list_candidates(intent, [name for name in parts if TEXTS[name].is_version])
     if shown.version not in versions:
         yield DeliveryInvariant.TRUE_INTENT, f"{shown.version} is in force instead of {versions[0]}"
-    dated = _list_candidates(intent, [name for name in parts if TEXTS[name].due_on])
-    if dated and shown.due_on not in {TEXTS[name].due_on for name in dated}:
+    dated = _list_candidates(intent, [p for p in parts if TEXTS[p].due_on or p == intent.original])
+    if shown.due_on not in {TEXTS[name].due_on for name in dated}:
         yield DeliveryInvariant.TRUE_INTENT, f"the due date of {dated[0]} is not in force"
 
 
@@ -352,6 +352,8 @@ class _AddressJudge:
             ("due date", [name for name in intent.packages if TEXTS[name].due_on]),
         ):
             needed = _list_candidates(intent, [name for name in names if name in meant])
+            if aspect == "due date" and intent.doubtful.issuperset(needed):
+                continue  # the document may have no due date any more
             if aspect == "due date" and self._was_added_after_purge():
                 continue  # the package that set the date may no longer exist
             if needed and self._address in _REMOTE and not self._is_forwarded(needed[0]):

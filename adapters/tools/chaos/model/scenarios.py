@@ -515,6 +515,17 @@ SCENARIOS: Final = {
             ),
         ),
         ModelScenario(
+            name="recall of the only due date",
+            start=("send its corrected copy", "send the revised version"),
+            events=("the town's system fetches", "send the recall of the revised version"),
+        ),
+        ModelScenario(
+            name="resubmission and wrong clock",
+            start=("send the update that removes the town",),
+            events=("send the circular", "send the circular again"),
+            has_clock_fault=True,
+        ),
+        ModelScenario(
             name="namesake and wrong clock",
             events=(
                 "send the bare update that adds the new office",
