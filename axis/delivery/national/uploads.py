@@ -24,6 +24,7 @@ from axis.delivery.link_outcomes import (
 )
 from axis.delivery.national.copies import PackageRoutes
 from axis.delivery.national.records import CopyState, OfficeCopy, SendRecord
+from axis.delivery.states import DeliveryState
 from axis.delivery.values import Delivery, Package
 from axis.directory.codes import list_code_spellings
 from axis.directory.moves import has_moved_back, is_outside_office
@@ -242,7 +243,7 @@ def find_lasting_obstacles(
         if get_code_key(code) in delisted or (party and code in given_up):
             return {d.id: AxisError("peer.blocked-by-addressee", address=code) for d in wanted}
     # The other axis does not say whom it refuses, so the sender must write to each on its own.
-    is_recalled = any(d.held_reason == "recalled" for d in routes.deliveries)
+    is_recalled = any(d.state is DeliveryState.RECALLED for d in routes.deliveries)
     is_overdue = any(routes.now - d.routed_at > _MAX_BLOCKING_TIME for d in wanted)
     if party and (len(named) > 1 or has_followers) and (is_recalled or is_overdue):
         return {d.id: AxisError("peer.addressee-refused") for d in wanted}

@@ -34,6 +34,7 @@ from axis.delivery.national.uploads import (
     may_list_upload,
     plan_upload,
 )
+from axis.delivery.status_rules import SENDER_STATUSES
 from axis.delivery.values import Delivery, Package
 from axis.ledger.entry import EntrySealer
 from axis.services.documents.events import (
@@ -96,11 +97,15 @@ def is_axis_stopped(engine: sa.Engine) -> bool:
 def skip_overtaking_statuses(
     engine: sa.Engine, system_id: str, bundles: Sequence[ForwardingBundle]
 ) -> list[ForwardingBundle]:
-    """Omit the statuses behind a postponed status from the same office about the same document."""
+    """Omit the statuses behind a postponed status from the same office about the same document.
+
+    Status 13 goes to one of many offices, and has its place in the order of its document instead.
+    """
     due = {bundle.package_id for bundle in bundles}
     with transaction(engine) as connection:
         postponed = select_postponed_statuses(connection, system_id) if due else []
         packages = find_packages(connection, due if postponed else ())
+    postponed = [p for p in postponed if p.status_code not in SENDER_STATUSES]
     first = {(p.sender, p.sign): p.decided_at for p in reversed(postponed) if p.id not in due}
     late = {
         p.id

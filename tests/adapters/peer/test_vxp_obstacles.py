@@ -21,6 +21,7 @@ from tests.adapters.peer.test_vxp_incoming import take
 from tests.adapters.peer.test_vxp_moves import update
 from tests.adapters.peer.test_vxp_outcomes import change, read_sent_row
 from tests.support.documents import G22, H14, H41, document, package, status
+from tests.support.restorable_axis import state_gap
 
 __all__ = ["province"]
 
@@ -115,6 +116,30 @@ async def test_a_recall_does_not_wait_for_a_change_that_another_office_blocks(pr
     await province.send(change(letter, BusinessType.RECALL, (G22,)))
     await province.run_link()
     assert list_numbers(province, G22) == ["1", "99"]
+
+
+async def test_a_refused_status_13_delays_nothing_for_another_office(province):
+    await province.send(package(letter := document(1, sender=H41, to=(G22, G17))))
+    await province.run_link()
+    province.nation.unknown = {G17}
+    await province.send(status(StatusCode.RECALL_REQUESTED, letter, reporter=H41, target=G17))
+    await province.run_link()
+    province.query("update peer_refusal set again_at = again_at + interval '30 minutes'")
+    await province.send(status(StatusCode.RECALL_REQUESTED, letter, reporter=H41, target=G22))
+    await province.links.run_once(list_peers(province.axis.engine)[0])
+    assert [copy.kind for copy in province.nation.select(to=G22)] == ["edoc", "status"]
+
+
+@pytest.mark.parametrize("is_restored", [False, True])
+async def test_a_recall_from_a_refused_addressee_ends_the_wait_of_the_others(province, is_restored):
+    province.nation.unknown = {G17}
+    sent = await province.send(package(letter := document(1, sender=H41, to=(G22, G17))))
+    await province.run_link()
+    if is_restored:
+        state_gap(province.axis, since=datetime.now(UTC))
+    await province.send(change(letter, BusinessType.RECALL, (G17,)))
+    await province.run_link(2)
+    assert read_failure(province, sent, G22) == "peer.addressee-refused"
 
 
 async def test_a_letter_that_is_cancelled_after_its_handover_is_still_followed(province):
