@@ -17,8 +17,8 @@ NEW_FILE_DOUBT: Final = "possible-new-file"
 
 DELIVERY_DOUBTS: Final[Mapping[str, BilingualText]] = {
     DUPLICATE_CAUSE: BilingualText(
-        en="may arrive twice through the national axis",
-        vi="có thể đến hai lần qua Trục quốc gia",
+        en="may arrive twice through the national axis, also after a later change",
+        vi="có thể đến hai lần qua Trục quốc gia, kể cả sau văn bản thu hồi hoặc cập nhật",
     ),
     UNWANTED_COPY_CAUSE: BilingualText(
         en="may arrive through the national axis anyway",

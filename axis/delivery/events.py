@@ -18,11 +18,12 @@ from axis.delivery.admission.admit import AdmissionResult
 from axis.delivery.admission.types import require_status_used
 from axis.delivery.causes import EARLIER_VERSION_CAUSE, QUARANTINED_CAUSE, QUEUE_CAUSES
 from axis.delivery.changes import apply_change, plan_change
+from axis.delivery.delays import apply_later_recalls
 from axis.delivery.document import Document
 from axis.delivery.document_set import DocumentSet
 from axis.delivery.early_changes import link_early_changes
 from axis.delivery.link_outcomes import note_late_cancellation
-from axis.delivery.moves import apply_later_recalls
+from axis.delivery.moves import note_repaired_copies
 from axis.delivery.operator_actions import (
     ActionContext,
     ActionRequest,
@@ -156,9 +157,11 @@ class PackageArrival(Generic[_R]):
         else:
             documents.accept_package(package, records.deliveries, admission)
             apply_change(documents, plan, submission, document, now)
-            if admission.is_national:
-                apply_later_recalls(documents, package, package.received_at)
         link_early_changes(documents)
+        if admission.is_national:
+            apply_later_recalls(documents, package, package.received_at, now)
+        elif documents.lost_period:  # not every system can mark its repairs
+            note_repaired_copies(documents, package, now)
         return records, []
 
     def _apply_status(self, documents: DocumentSet, status: StatusEnvelope, now: datetime) -> _R:

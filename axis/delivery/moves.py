@@ -2,9 +2,10 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Mapping
+from collections.abc import Iterable
 from dataclasses import replace
 from datetime import datetime, timedelta
+from operator import attrgetter
 from typing import Final
 from uuid import UUID
 
@@ -17,7 +18,6 @@ from axis.delivery.document import (
     Document,
     is_real_document_number,
     is_recall,
-    is_update,
 )
 from axis.delivery.document_set import DocumentSet
 from axis.delivery.doubts import NEW_FILE_DOUBT
@@ -35,7 +35,7 @@ from axis.delivery.status_rules import (
     ChangeRequestRecord,
 )
 from axis.delivery.submission import PackageSubmission
-from axis.delivery.transitions import TIMESTAMP_STEP, apply_event
+from axis.delivery.transitions import apply_event
 from axis.delivery.values import Delivery, Package
 from axis.directory.moves import is_outside_office
 from axis.directory.snapshot import Directory
@@ -124,20 +124,23 @@ def follow_unwanted_copy(
     return record_unwanted_copy(documents, linked, now) != linked
 
 
-def date_delayed_package(
-    others: Iterable[Package], sent_at: datetime, arrival: datetime, listed: Mapping[UUID, datetime]
-) -> datetime:
-    """Return the time that places a package before those that its sender has sent later.
+def note_repaired_copies(documents: DocumentSet, repair: Package, now: datetime) -> None:
+    """Record the offices that have got a lost package from the national axis before its repair.
 
-    ``listed`` has the times at which the national axis got the packages that came from there.
+    If a restore has also lost the sender's move, the link cannot tell that upload from the
+    packages of the sender's former system.
     """
-
-    def is_later(package: Package) -> bool:
-        if package.door == VXP_LINK_DOOR:  # those of one second keep the order of the list
-            return listed.get(package.id, sent_at) > sent_at
-        return package.status_code is None and package.received_at >= sent_at
-
-    return min([arrival, *(p.received_at - TIMESTAMP_STEP for p in filter(is_later, others))])
+    identify = attrgetter("sender_office", "document_id", "sign", "subject", "business_type")
+    copies = (
+        package
+        for package in documents.packages.values()
+        if package.door == VXP_LINK_DOOR and identify(package) == identify(repair)
+        if is_recall(package) or documents.is_same_text(package, repair)
+    )
+    offices = {delivery.office_id for delivery in documents.list_deliveries(copies)}
+    for delivery in documents.list_deliveries([repair]):
+        if delivery.office_id in offices:
+            record_link_note(documents, delivery, DUPLICATE_CAUSE, now)
 
 
 def list_agreed_recalls(
@@ -187,27 +190,6 @@ def stop_returned_copies(documents: DocumentSet, original: Package, now: datetim
                 record_link_note(
                     documents, documents.get_delivery(delivery.id), NEW_FILE_DOUBT, now
                 )
-
-
-def apply_later_recalls(documents: DocumentSet, package: Package, sent_at: datetime) -> None:
-    """Apply to a delayed national version the recalls that its sender has since sent here.
-
-    Such a recall has decided nothing about an office that had no delivery yet.
-    """
-    document = None if is_recall(package) else documents.get_owner(package.id)
-    for recall in list_recalls(documents, document) if document else ():
-        if recall.door == VXP_LINK_DOOR or recall.received_at < sent_at:
-            continue
-        targets = {
-            r.target_package_id for r in documents.iter_requests() if r.package_id == recall.id
-        }
-        if targets and all(is_update(documents.packages[key]) for key in targets):
-            continue
-        for delivery in documents.list_deliveries([package]):
-            is_named = documents.find_delivery_to(recall.id, delivery.address) is not None
-            is_new = delivery.id in documents.changes.added or delivery.id in documents.arrived
-            if is_named and is_new and not documents.get_address(delivery).decisions:
-                record_decision(documents, delivery, DecisionKind.RECALL, recall)
 
 
 def repeat_requests(

@@ -6,16 +6,16 @@ has generated again, and a document to which a change has referred before it arr
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Mapping, Sequence
+from collections.abc import Iterable, Sequence
 from dataclasses import replace
 from datetime import datetime
-from uuid import UUID
 
 from msgspec import structs
 
 from axis.delivery.admission.routes import NO_SYSTEM, DeliveryRoute, build_no_local_recipient_error
 from axis.delivery.change_requests import request_change
 from axis.delivery.decisions import build_file_decision, list_decisions, record_decisions
+from axis.delivery.delays import date_delayed_package, list_sender_packages
 from axis.delivery.document import (
     DecisionKind,
     Document,
@@ -24,7 +24,7 @@ from axis.delivery.document import (
     is_update,
 )
 from axis.delivery.document_set import DocumentSet
-from axis.delivery.moves import date_delayed_package, may_repeat_returned_file, stop_returned_copies
+from axis.delivery.moves import may_repeat_returned_file, stop_returned_copies
 from axis.delivery.reconciliation import (
     SENT_AGAIN_REASON,
     add_address,
@@ -68,24 +68,27 @@ def place_repair(
     if (period := documents.lost_period) is None:
         return package
     documents.lost_period = replace(period, repairs={*period.repairs, package.id})
-    return place_before_changes(documents, new, package, submission, period.since, {})
+    if documents.find_same_document(new):
+        return package
+    changes = list_related_packages(documents, new, package, submission, period.since)
+    at = date_delayed_package(changes, period.since, package.received_at, {})
+    return replace(package, received_at=at)
 
 
-def place_before_changes(
+def list_related_packages(
     documents: DocumentSet,
     new: Document,
     package: Package,
     submission: PackageSubmission,
-    since: datetime,
-    listed: Mapping[UUID, datetime],
-) -> Package:
-    """Return a delayed original, dated before the changes of it that were sent since a time."""
-    stub = find_stub(documents, new, replace(package, received_at=since), submission)
-    if stub is None or documents.find_same_document(new) or not is_real_document_number(new.sign):
-        return package
-    changes = (documents.packages[key] for key in (*stub.package_ids, *stub.change_ids))
-    at = date_delayed_package(changes, since, package.received_at, listed)
-    return replace(package, received_at=at)
+    sent_at: datetime,
+) -> list[Package]:
+    """Return the other packages about an original that was sent at an earlier time."""
+    if same := documents.find_same_document(new):
+        return list_sender_packages(documents, same)
+    if not is_real_document_number(new.sign):
+        return []
+    stub = find_stub(documents, new, replace(package, received_at=sent_at), submission)
+    return list_sender_packages(documents, stub or replace(new, package_ids=[]))
 
 
 def list_awaiting_routes(
@@ -292,6 +295,11 @@ def _apply_overtaking_changes(
         kind = ChangeKind.UPDATE if is_update(change) else ChangeKind.REPLACE
         notices = documents.list_deliveries([change])
         offices = {d.office_id for d in notices if d.state is not DeliveryState.RECALLED}
+        requests = (r for r in documents.iter_requests() if r.package_id == key)
+        answers = {request.office_id: request for request in requests if request.answered_at}
         for delivery in deliveries:
             if delivery.office_id in offices and documents.get_address(delivery).is_wanted:
                 request_change(documents, delivery.id, kind=kind, by_package=key, now=now)
+                if (answer := answers.get(delivery.office_id)) and answer.kind is kind:
+                    kept = replace(answer, delivery_id=delivery.id, target_package_id=file.id)
+                    documents.put_request(kept)

@@ -465,6 +465,9 @@ class _OfficePlan:
         arrival = find_first_arrival(documents, self._document.document, package)
         if arrival < package.received_at and self._chain.is_covered(delivery):
             return True  # the sender's next system has submitted the same file
+        fetches = [other.fetched_at for other in overtaking if other.fetched_at]
+        if package.door == VXP_LINK_DOOR and fetches != sorted(fetches):
+            return False  # this delayed file has changed their order, so they must be repeated
         # Only the original shows the office that a recall from before it no longer applies.
         is_awaited = self._early_recalls and not is_change(package)
         return not (is_awaited or self._chain.sets_due_date(delivery)) and any(

@@ -19,6 +19,7 @@ from axis.delivery.causes import LinkCause
 from axis.delivery.change_requests import request_change
 from axis.delivery.changes import add_recipient
 from axis.delivery.decisions import list_decisions, record_decision
+from axis.delivery.delays import apply_later_recalls
 from axis.delivery.document import (
     WITHDRAWING_DECISIONS,
     DecisionKind,
@@ -28,7 +29,7 @@ from axis.delivery.document import (
     is_update,
 )
 from axis.delivery.document_set import DocumentSet
-from axis.delivery.moves import apply_later_recalls, repeat_requests, stop_returned_copies
+from axis.delivery.moves import repeat_requests, stop_returned_copies
 from axis.delivery.originals import add_current_updates, build_pending_route, list_awaiting_routes
 from axis.delivery.reconciliation import build_route_to_holder, ensure_delivery, reopen_delivery
 from axis.delivery.references import list_request_targets
@@ -64,7 +65,12 @@ class Resubmission:
     forwarded_to: tuple[str, ...] | None = None
     routed_at: datetime | None = None  #: when the peer last routed the package to these addresses
     is_repair: bool = False
-    sent_at: datetime | None = None  #: when the national axis got it
+    sent_at: datetime | None = None  #: for a download, its place among the sender's other packages
+
+    @property
+    def effective_at(self) -> datetime:
+        """The time at which the submission counts as a decision of the sender."""
+        return self.sent_at or self.received_at
 
     def is_meant_for(self, address: str) -> bool:
         """Return whether the submission says anything about an address."""
@@ -106,7 +112,7 @@ def apply_resubmissions(
         if len(documents.changes.list_opened()) > opened:
             if resent.admission.is_national:
                 repeat_requests(documents, resent.package, resent.admission, now)
-                apply_later_recalls(documents, resent.package, resent.sent_at or now)
+                apply_later_recalls(documents, resent.package, resent.effective_at, now)
                 stop_returned_copies(documents, resent.package, now)
             documents.changes.restored.add(resent.package.id)
             now += TIMESTAMP_STEP  # mailboxes sort by time, and a document precedes its update
@@ -129,10 +135,10 @@ def _reopen_deliveries(
         route, is_missing = routes.get(delivery.address), documents.is_missing(delivery)
         is_recalled = documents.get_address(delivery).recalled_by is not None
         if is_recalled and documents.has_content(package):
-            record_decision(documents, delivery, DecisionKind.RESEND, package, resent.received_at)
+            record_decision(documents, delivery, DecisionKind.RESEND, package, resent.effective_at)
         if documents.has_content(package) and (is_recalled or delivery.redirect_of):
             given.append(route or build_pending_route(delivery))
-        documents.cancel_withdrawals(delivery, resent.received_at)
+        documents.cancel_withdrawals(delivery, resent.effective_at)
         if is_missing:  # its carrier may just have been reopened
             reopen_delivery(documents, delivery, route, now)
     return given
@@ -153,6 +159,7 @@ def _list_due_deliveries(documents: DocumentSet, resent: Resubmission) -> list[D
         and not _is_covered(documents, chains, documents.get_carrier(delivery))
         and _is_wanted(documents, delivery)
         and not documents.has_agreed_to_return(delivery)
+        and not _is_overtaken(documents, resent, delivery)
         and not _has_left(documents, resent.package, delivery.office_id)
         and resent.received_at > _get_failure_time(documents, documents.get_carrier(delivery))
         and (
@@ -161,6 +168,17 @@ def _list_due_deliveries(documents: DocumentSet, resent: Resubmission) -> list[D
             or delivery.held_reason == LinkCause.RETURNED  # its office has moved here again
         )
     ]
+
+
+def _is_overtaken(documents: DocumentSet, resent: Resubmission, delivery: Delivery) -> bool:
+    """Return whether a download is older than the decision that has stopped its delivery."""
+    if resent.sent_at is None or delivery.held_reason == LinkCause.RETURNED:
+        return False
+    withdrawals = documents.list_current_withdrawals(delivery)
+    times = [documents.packages[request.package_id].received_at for request in withdrawals]
+    own = (r for r in documents.iter_requests() if r.package_id == delivery.package_id)
+    times += [r.cancelled_at for r in own if r.cancelled_at and r.office_id == delivery.office_id]
+    return any(at > resent.sent_at for at in times)
 
 
 def _is_covered(
@@ -287,7 +305,7 @@ def _renew_withdrawals(documents: DocumentSet, resent: Resubmission, now: dateti
         request
         for request in documents.iter_requests()
         if request.package_id == change.id and request.cancelled_at is not None
-        if request.cancelled_at <= resent.received_at
+        if request.cancelled_at <= resent.effective_at
         if resent.routed_at is None or resent.routed_at > request.asked_at  # else a peer's retry
     ]
     kinds = _list_decided_addresses(documents, change) if requests else {}
@@ -303,7 +321,7 @@ def _renew_withdrawals(documents: DocumentSet, resent: Resubmission, now: dateti
             last = address.decisions[-1] if address.decisions else None
             if last and last.package_id != change.id and last.kind not in _CANCELLING_DECISIONS:
                 continue
-            record_decision(documents, target, kind, change, resent.received_at)
+            record_decision(documents, target, kind, change, resent.effective_at)
             selected = _list_withdrawable(documents, target, change)
         is_whole = kind is not None or not is_update(documents.packages[target.package_id])
         if not ((is_whole or is_update(change)) and documents.get_address(target).is_wanted):

@@ -10,6 +10,7 @@ from uuid import UUID
 import sqlalchemy as sa
 
 from axis.delivery.document import is_real_document_number
+from axis.delivery.status_rules import SENDER_STATUSES
 from axis.formats.spelling import list_spelling_variants
 from axis.store.bulk import is_postgresql
 from axis.store.tables.delivery import DELIVERY, PACKAGE
@@ -83,6 +84,16 @@ def find_named_packages(
         if ids := ids or _find_packages_by_id(connection, name, types):
             found[name] = ids[::-1]
     return found
+
+
+def find_unmatched_take_backs(
+    connection: sa.Connection, office_id: str, names: Collection[str]
+) -> set[UUID]:
+    """Return an office's statuses 13 about some documents that were relayed without any effect."""
+    c = PACKAGE.c
+    query = sa.select(c.id).where(c.document_id.in_(names), c.sender_office == office_id)
+    is_unmatched = c.status_code.in_(SENDER_STATUSES) & c.about_package_id.is_(None)
+    return set(connection.scalars(query.where(c.accepted, is_unmatched)))
 
 
 def _find_by_sender(

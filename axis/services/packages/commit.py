@@ -34,6 +34,7 @@ from axis.ledger.entry import EntrySealer
 from axis.services.attachments.inspection.quarantine import quarantine_deliveries
 from axis.services.documents.events import load_documents, save_event
 from axis.services.packages.changes import prepare_change
+from axis.services.packages.delays import find_overtaking_statuses, place_copy
 from axis.services.packages.dossier_calls import list_dossier_locks, refuse_conflicting_calls
 from axis.services.packages.originals import prepare_originals
 from axis.services.packages.peer_headers import parse_download_name
@@ -249,7 +250,9 @@ class _BatchProgress:
         now: datetime,
     ) -> datetime:
         """Deliver accepted packages that were submitted again to the offices that lack them."""
-        documents = load_documents(connection, sealer, [item.notice.package_id for item in resent])
+        ids = {item.notice.package_id for item in resent}
+        ids |= find_overtaking_statuses(connection, resent)
+        documents = load_documents(connection, sealer, ids)
         resubmissions = [
             Resubmission(
                 package=documents.packages[item.notice.package_id],
@@ -257,7 +260,7 @@ class _BatchProgress:
                 received_at=item.notice.received_at,
                 forwarded_to=item.notice.forwarded_to,
                 routed_at=item.notice.routed_at,
-                sent_at=item.notice.sent_at,
+                sent_at=place_copy(connection, documents, item),
                 is_repair=_is_repair(documents, item.notice),
             )
             for item in resent

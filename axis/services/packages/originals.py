@@ -2,8 +2,8 @@
 
 from __future__ import annotations
 
-from collections import Counter
-from collections.abc import Sequence
+from collections import Counter, defaultdict
+from collections.abc import Iterator, Sequence
 from dataclasses import replace
 from datetime import datetime
 
@@ -12,15 +12,16 @@ import sqlalchemy as sa
 from axis.delivery.document_set import DocumentSet
 from axis.delivery.early_changes import list_early_changes
 from axis.delivery.events import PackageArrival, process_events
-from axis.delivery.originals import find_stub, place_before_changes, place_repair
+from axis.delivery.originals import find_stub, list_related_packages, place_repair
+from axis.delivery.values import Package
 from axis.ledger.entry import EntrySealer
 from axis.services.documents.events import load_documents
 from axis.services.documents.migration import adopt_packages
+from axis.services.packages.delays import find_overtaking_statuses, find_place
 from axis.services.packages.records import build_arrival_records
 from axis.services.packages.validation import ValidatedPackage
 from axis.store.document_references import find_known_documents
 from axis.store.recording import PackageRecords
-from axis.store.vxp_received import find_listed_times
 
 
 def prepare_originals(
@@ -45,18 +46,16 @@ def prepare_originals(
     known = find_known_documents(connection, fingerprints, names)
     fingerprints.update(document.fingerprint for document in known if document.fingerprint)
     has_stubs = any(document.fingerprint is None for document in known)
-    documents = load_documents(connection, sealer, [document.id for document in known])
+    take_backs = find_overtaking_statuses(connection, (item for item, _ in batch))
+    documents = load_documents(connection, sealer, take_backs.union(item.id for item in known))
 
-    if has_stubs:
-        batch = [
-            (item, _place_if_delayed(connection, documents, item, records))
-            for item, records in batch
-        ]
+    if documents.packages:
+        batch = list(_place_delayed_packages(connection, documents, batch))
 
     def needs_rules(validated: ValidatedPackage, records: PackageRecords) -> bool:
         if (document := records.document) is None:
             return False
-        if fingerprints[document.fingerprint or b""] > 1:
+        if fingerprints[document.fingerprint or b""] > 1 or take_backs:
             return True
         if not 0 < len(records.deliveries) == len(document.recipients):
             return True
@@ -76,22 +75,22 @@ def prepare_originals(
     return prepared, documents
 
 
-def _place_if_delayed(
+def _place_delayed_packages(
     connection: sa.Connection,
     documents: DocumentSet,
-    validated: ValidatedPackage,
-    records: PackageRecords,
-) -> PackageRecords:
-    """Date a repair, or a download from the national axis, before the changes that overtook it."""
-    if (new := records.document) is None:
-        return records
-    package, submission = records.package, validated.to_submission()
-    if submission.is_repair:
-        package = place_repair(documents, new, package, submission)
-    elif sent_at := validated.notice.sent_at:
-        listed = find_listed_times(connection, documents.packages)
-        package = place_before_changes(documents, new, package, submission, sent_at, listed)
-    return replace(records, package=package)
+    batch: Sequence[tuple[ValidatedPackage, PackageRecords]],
+) -> Iterator[tuple[ValidatedPackage, PackageRecords]]:
+    """Date repairs and downloads from the national axis before the packages that overtook them."""
+    placed: dict[bytes | None, list[Package]] = defaultdict(list)
+    for validated, records in batch:
+        package, new = records.package, records.document
+        if new and (submission := validated.to_submission()).is_repair:
+            package = place_repair(documents, new, package, submission)
+        elif new and (sent_at := validated.notice.sent_at):
+            others = list_related_packages(documents, new, package, submission, sent_at)
+            at = find_place(connection, validated, others + placed[new.fingerprint])
+            placed[new.fingerprint].append(package := replace(package, received_at=at))
+        yield validated, replace(records, package=package)
 
 
 def _build_arrival(

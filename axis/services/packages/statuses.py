@@ -10,6 +10,7 @@ from uuid import UUID
 import sqlalchemy as sa
 
 from axis.delivery.admission.admit import EDXML_TYPES
+from axis.delivery.delays import list_sender_packages
 from axis.delivery.document_set import DocumentSet
 from axis.delivery.events import process_events
 from axis.delivery.status_rules import (
@@ -19,6 +20,7 @@ from axis.delivery.status_rules import (
     list_receiver_statuses,
 )
 from axis.delivery.statuses import (
+    find_status_documents,
     list_status_references,
 )
 from axis.delivery.transitions import TIMESTAMP_STEP
@@ -27,6 +29,7 @@ from axis.envelope.values import StatusEnvelope
 from axis.errors import AxisError
 from axis.ledger.entry import EntrySealer
 from axis.services.documents.events import load_documents, load_event_history
+from axis.services.packages.delays import place_download
 from axis.services.packages.records import build_arrival, build_arrival_records
 from axis.services.packages.validation import ValidatedPackage
 from axis.store.document_references import find_known_documents, find_named_packages
@@ -47,7 +50,7 @@ def prepare_statuses(
         connection, batch, sealer, (types or EDXML_TYPES).roles.papers
     )
     records: list[PackageRecords] = []
-    waiting = list(batch)
+    waiting = [_place_take_back(connection, documents, validated) for validated in batch]
     # Some systems report 03, 04 and 05 simultaneously on separate connections.
     for round_number in (0, 1):
         began, early = now + TIMESTAMP_STEP * len(batch) * round_number, []
@@ -62,6 +65,17 @@ def prepare_statuses(
                 records.append(build_arrival_records(validated, result, sealer, at))
         waiting = sorted(early, key=lambda package: _get_status(package).status_code)
     return records, documents
+
+
+def _place_take_back(
+    connection: sa.Connection, documents: DocumentSet, validated: ValidatedPackage
+) -> ValidatedPackage:
+    status = _get_status(validated)
+    if not (validated.notice.sent_at and status.status_code.value in SENDER_STATUSES):
+        return validated
+    matches = find_status_documents(documents, status)
+    others = (p for match in matches for p in list_sender_packages(documents, match.document))
+    return place_download(connection, validated, others)
 
 
 def _load_reported_documents(

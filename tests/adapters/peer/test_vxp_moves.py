@@ -27,6 +27,7 @@ from tests.adapters.peer.test_vxp_outcomes import change, read_recipient, read_s
 from tests.support.documents import G22, H14, H41, document, package, status
 from tests.support.installation import SYSTEM_OF
 from tests.support.national_axis import RefusalError
+from tests.support.restorable_axis import state_gap
 
 __all__ = ["province"]
 
@@ -262,6 +263,21 @@ async def test_offices_answer_and_recall_what_they_exchanged_before_the_move(sce
     assert set(scene.collect(H41)) == {"06 1", "06 2", "15 1", "15 2"}
     assert scene.collect() == dict.fromkeys(("1", "2", "91", "92"), 1)
     assert scene.collect(G22) == dict.fromkeys(("1", "2", "13 1", "13 2", "91", "92"), 1)
+
+
+async def test_a_repair_records_the_copy_that_a_lost_move_has_let_in(scene):
+    letter = document(1, sender=H41, to=(H14,))
+    bodies = package(letter), change(letter, BusinessType.UPDATE, (H14,), 2)
+    scene.move(H41, here=False)
+    for body in bodies:
+        scene.nation.post(body)
+    await scene.settle(1)
+    state_gap(scene.axis, since=datetime.now(UTC))
+    scene.move(H41, here=True)
+    for body in bodies:
+        await scene.send(body, H41)
+    assert scene.list_recorded_duplicates() == {"1", "2"}
+    scene.assert_consistent()
 
 
 async def test_a_status_counts_although_the_earlier_ones_went_through_the_other_axis(scene):

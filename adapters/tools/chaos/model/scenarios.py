@@ -526,6 +526,11 @@ SCENARIOS: Final = {
             has_clock_fault=True,
         ),
         ModelScenario(
+            name="answer before the document",
+            events=("send the replacement", "send status 15 of the town", "send the circular"),
+            has_clock_fault=True,
+        ),
+        ModelScenario(
             name="namesake and wrong clock",
             events=(
                 "send the bare update that adds the new office",

@@ -61,7 +61,7 @@ def retry_a_refused_package_for_ever(patch):
 
 
 def date_a_delayed_letter_by_its_arrival(patch):
-    patch.setattr(originals, "place_before_changes", lambda _documents, _new, package, *_: package)
+    patch.setattr(originals, "list_related_packages", lambda *_: [])
 
 
 #: Each fault with the promise that it breaks, and the scene and depth that reveal it.
