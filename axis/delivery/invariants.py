@@ -361,6 +361,8 @@ class _DocumentCheck:
             times += [delivery.fetched_at or now for delivery in recipient.deliveries]
             place = max(map(_get_mailbox_place, recipient.deliveries))
             for notice in filter(_is_handed_over, self._sent[key, request.office_id]):
+                if notice.fetched_at == notice.routed_at:
+                    continue  # the clock was set back in between
                 if (notice.fetched_at or now) > max(times) and _get_mailbox_place(notice) > place:
                     yield DeliveryInvariant.ORDER, notice
 

@@ -338,6 +338,14 @@ HISTORIES = {
         "send the urgent extension",
         "send status 15 of the city",
     ],
+    "cancelled recall was dated ahead": [
+        "send the circular",
+        "hand over the recall from the town",
+        RandomWalkStep("the relay works", InjectedFault(ModelFaultKind.AHEAD, 1)),
+        "the town's system fetches",
+        "send the update that adds the town",
+        "the town's system fetches",
+    ],
     "namesake follows a change in its batch": [
         "send the circular",
         RandomWalkStep("send its corrected copy", InjectedFault(ModelFaultKind.REFUSES, 1)),
