@@ -206,7 +206,8 @@ class DocumentIntent:
         if any(TEXTS[e.package].removes for e in self.withdrawals[address]):
             is_added = any(address in TEXTS[name].adds for name in self.packages)
             is_early = any(address in TEXTS[name].removes for name in self.early)
-            return None if is_added or is_early else False
+            is_named = any(address in TEXTS[e.package].removes for e in self.withdrawals[address])
+            return None if is_added or is_early or not is_named else False
         if address == REMOTE_OFFICE and before.select(DiaryAct.FORWARDED):
             return None  # it counts as fetched until the peer reports that it has stopped it
         acts = DiaryAct.FETCHED, DiaryAct.REFUSED
@@ -234,7 +235,9 @@ class DocumentIntent:
     def _recall_update(self, recall: str) -> None:
         first = self.packages.index(TEXTS[recall].names[0])
         self.doubtful.update(self.packages[first:])
-        self.wishes |= {a: None for name in self.packages[first:] for a in TEXTS[name].adds}
+        for text in (TEXTS[name] for name in self.packages[first:]):
+            restored = self.wishes.keys() & text.removes & {*TEXTS[recall].to}
+            self.wishes |= dict.fromkeys((*text.adds, *restored))
 
 
 def read_intents(diary: Diary) -> list[DocumentIntent]:

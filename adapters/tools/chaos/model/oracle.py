@@ -268,7 +268,7 @@ def _judge_requests(diary: Diary, view: SenderView) -> Findings:
 def _find_answered_change(diary: Diary, answer: DiaryEntry) -> str | None:
     """Return the change that an answer names, or else the only one that it can mean."""
     before, named = diary.cut(answer.at), set(TEXTS[answer.package].names)
-    sent = before.list_names(DiaryAct.SENT)
+    sent = {entry.package for entry in diary.select(DiaryAct.SENT) if entry.at <= answer.at}
     changes = {name for name in sent if TEXTS[name].names and not TEXTS[name].kind.isdigit()}
     author = {get_sender(answer.package)}
     fetched = before.list_names(DiaryAct.FETCHED, packages=changes, offices=author)
@@ -426,7 +426,9 @@ class _AddressJudge:
         said = [TEXTS[e.package].kind for e in intent.list_statuses(offices, *_RECEPTION_CODES)]
         if reception == "received" and not (said or self._has_version(self._maybe_held)):
             yield DeliveryInvariant.TRUE_RECEPTION, f"{where} is shown as received, but is not held"
-        is_kept = self._has_version(self._held) and "02" not in said
+        # For an office that is not wanted, the update that removes it is only a notice.
+        kept = [p for p in self._held if self._wish or self._address not in TEXTS[p].removes]
+        is_kept = self._has_version(kept) and "02" not in said
         if is_kept and reception != "received" and not self._failures:
             yield DeliveryInvariant.TRUE_RECEPTION, f"{where} is held, but is shown as {reception}"
         progress = max((code for code in said if code in _PROGRESS_CODES), default=None)
@@ -439,6 +441,9 @@ class _AddressJudge:
             yield DeliveryInvariant.TRUE_ANSWERS, f"{where} has the status {status}, not {said}"
         sent_at = self._diary.select(DiaryAct.SENT, packages=intent.packages)[-1].at
         is_returned = any(entry.at > sent_at for entry in intent.list_statuses(offices, "02"))
+        if sum(TEXTS[name].is_version for name in self._maybe_held) > 1:
+            # A waiting version that enters a mailbox again is a new offer to the office.
+            is_returned &= not self._diary.select(DiaryAct.ASSIGNED, DiaryAct.PAUSED)
         if is_returned and not progress and reception == "received":
             yield DeliveryInvariant.TRUE_ANSWERS, f"{where} was returned, but is shown as received"
 

@@ -531,6 +531,46 @@ SCENARIOS: Final = {
             has_clock_fault=True,
         ),
         ModelScenario(
+            name="repeated removal",
+            start=("send the circular", "send the update that removes the town"),
+            events=(
+                "send the bare update that adds the town",
+                "send the update that removes the town again",
+                "the town's system fetches",
+            ),
+        ),
+        ModelScenario(
+            name="answer in the batch of a change",
+            start=("send the circular", "send the urgent extension"),
+            events=("hand over the revised version", "send status 15 of the city"),
+        ),
+        ModelScenario(
+            name="recalled removal",
+            start=("send the circular", "send the revised version"),
+            events=(
+                "send the update that removes the town",
+                "send the recall of the revised version",
+            ),
+        ),
+        ModelScenario(
+            name="return before a new eOffice",
+            start=("send the circular", "send the revised version"),
+            events=("send status 02 of the town", "the town gets a new eOffice"),
+        ),
+        ModelScenario(
+            name="resubmission for a successor",
+            start=(
+                "the town is merged into the city",
+                "send the circular",
+                "send the recall from the city",
+            ),
+            events=(
+                "send the update that removes the town",
+                "send the circular again",
+                "send status 13 to the town",
+            ),
+        ),
+        ModelScenario(
             name="namesake and wrong clock",
             events=(
                 "send the bare update that adds the new office",
