@@ -36,12 +36,16 @@ from axis.delivery.document_set import DocumentSet
 from axis.delivery.document_state import find_due_date
 from axis.delivery.originals import (
     add_addresses,
-    build_pending_route,
     lacks_update,
     list_awaiting_routes,
     place_document,
 )
-from axis.delivery.reconciliation import add_address, build_route_to_holder, ensure_delivery
+from axis.delivery.reconciliation import (
+    add_address,
+    build_pending_route,
+    build_route_to_holder,
+    ensure_delivery,
+)
 from axis.delivery.references import (
     DocumentMatch,
     DocumentReference,
@@ -380,9 +384,8 @@ def apply_change(
     for addition in plan.additions:
         add_recipient(documents, owner, package, addition.route, addition.earlier, now)
     for route in plan.further_routes:
-        delivery = ensure_delivery(documents, package, route, now)
-        if route in submission.admission.removed:
-            record_decision(documents, delivery, DecisionKind.REMOVE, package)
+        ensure_delivery(documents, package, route, now)
+    _remove_unknown_recipients(documents, plan, submission, package)
     if not is_recall(package):
         _apply_overtaking_recalls(documents, owner, package, submission.admission.routes, now)
     if not submission.admission.from_peer:
@@ -391,6 +394,20 @@ def apply_change(
                 _deliver_to_later_recipients(documents, match.document, now)
         if is_update(package):
             _deliver_to_later_recipients(documents, owner, now, since=package.received_at)
+
+
+def _remove_unknown_recipients(
+    documents: DocumentSet, plan: ChangePlan, submission: PackageSubmission, update: Package
+) -> None:
+    """Record the removal of offices that have got, or will get, a package from before a move."""
+    admission = submission.admission
+    codes = {route.address for route in admission.removed if route in plan.further_routes}
+    if submission.moved_at and not admission.from_peer and is_update(update):
+        assert isinstance(admission.envelope, DocumentEnvelope)  # noqa: S101
+        codes |= _list_removed_addresses(admission.envelope)
+    for notice in documents.list_deliveries([update]):
+        if notice.address in codes:
+            record_decision(documents, notice, DecisionKind.REMOVE, update)
 
 
 def _apply_overtaking_recalls(

@@ -13,11 +13,15 @@ from uuid import UUID
 from axis.delivery.causes import VXP_LINK_DOOR
 from axis.delivery.change_requests import get_withdrawal_kind, request_change
 from axis.delivery.decisions import record_decision
-from axis.delivery.document import DecisionKind, Document, is_recall, is_update
+from axis.delivery.document import DecisionKind, Document, is_change, is_recall, is_update
 from axis.delivery.document_set import DocumentSet
+from axis.delivery.doubts import LATE_PACKAGE_DOUBT
+from axis.delivery.link_outcomes import record_link_note
+from axis.delivery.reconciliation import build_pending_route, ensure_delivery
 from axis.delivery.status_rules import SENDER_STATUSES
 from axis.delivery.transitions import TIMESTAMP_STEP
 from axis.delivery.values import Package
+from axis.delivery.versions import list_current_packages
 
 #: Delayed packages share this time before the next package. Each takes the middle of its gap.
 _MAX_ROOM: Final = timedelta(milliseconds=100)
@@ -60,6 +64,42 @@ def date_delayed_package(
     return min(arrival, following - max(room / 2, TIMESTAMP_STEP))
 
 
+def follow_later_decisions(documents: DocumentSet, package: Package, now: datetime) -> None:
+    """Extend to a delayed national package what its sender has since decided here.
+
+    The later packages cannot be applied again, because only their effects are stored. Their
+    deliveries therefore get a doubt, unless a single package has overtaken a file.
+    """
+    apply_later_recalls(documents, package, package.received_at, now)
+    for document in documents.documents.values():
+        if package.id not in (*document.package_ids, *document.change_ids):
+            continue
+        local = [p for p in list_sender_packages(documents, document) if p.door != VXP_LINK_DOOR]
+        later = [other for other in local if other.received_at > package.received_at]
+        for update in filter(is_update, later):
+            _complete_additions(documents, document, update, now)
+        doubtful = later if len(later) > 1 or is_change(package) else []
+        # The time of a repair does not show when its sender first sent the package.
+        repairs = (other for other in local if documents.may_have_lost_fetch(other.id))
+        for delivery in documents.list_deliveries(dict.fromkeys((*doubtful, *repairs))):
+            if delivery.doubt is None:
+                record_link_note(documents, delivery, LATE_PACKAGE_DOUBT, now)
+
+
+def _complete_additions(
+    documents: DocumentSet, document: Document, update: Package, now: datetime
+) -> None:
+    """Give the offices that an update has added the document as it then stood."""
+    before = update.received_at - TIMESTAMP_STEP
+    current = list_current_packages(documents, document, before=before)
+    sent = {d.address: d for d in documents.list_deliveries(documents.list_packages(document))}
+    for code, last in sent.items():
+        address = documents.get_address(last)
+        for package in current if address.is_wanted and address.added_by == update.id else ():
+            if documents.find_delivery_to(package.id, code) is None:
+                ensure_delivery(documents, package, build_pending_route(last), now)
+
+
 def apply_later_recalls(
     documents: DocumentSet, package: Package, sent_at: datetime, now: datetime
 ) -> None:
@@ -73,10 +113,14 @@ def apply_later_recalls(
             r.target_package_id for r in documents.iter_requests() if r.package_id == recall.id
         }
         is_partial = targets and all(is_update(documents.packages[key]) for key in targets)
-        for delivery in () if is_partial else documents.list_deliveries([package]):
+        builds_on = any(documents.packages[k].received_at < package.received_at for k in targets)
+        if is_partial and not (builds_on and is_update(package)):
+            continue
+        for delivery in documents.list_deliveries([package]):
             is_named = documents.find_delivery_to(recall.id, delivery.address) is not None
             is_new = delivery.id in documents.changes.added or delivery.id in documents.arrived
             if is_named and is_new and not documents.is_withdrawn(delivery):
-                record_decision(documents, delivery, DecisionKind.RECALL, recall)
+                if not is_partial:
+                    record_decision(documents, delivery, DecisionKind.RECALL, recall)
                 kind = get_withdrawal_kind(recall)
                 request_change(documents, delivery.id, kind=kind, by_package=recall.id, now=now)

@@ -14,6 +14,9 @@ from axis.delivery.causes import DUPLICATE_CAUSE, UNWANTED_COPY_CAUSE
 UNANSWERED_CONFIRMATION_DOUBT: Final = "unanswered-confirmation"
 OVERTAKEN_DOUBT: Final = "possibly-overtaken"
 NEW_FILE_DOUBT: Final = "possible-new-file"
+LATE_PACKAGE_DOUBT: Final = "earlier-package-late"
+#: The values of a delivery's doubt that say nothing about its own copies.
+NO_COPY_DOUBTS: Final = frozenset({None, LATE_PACKAGE_DOUBT})
 
 DELIVERY_DOUBTS: Final[Mapping[str, BilingualText]] = {
     DUPLICATE_CAUSE: BilingualText(
@@ -31,6 +34,10 @@ DELIVERY_DOUBTS: Final[Mapping[str, BilingualText]] = {
     OVERTAKEN_DOUBT: BilingualText(
         en="may arrive through the national axis after its own recall or update",
         vi="có thể đến qua Trục quốc gia sau văn bản thu hồi hoặc cập nhật",
+    ),
+    LATE_PACKAGE_DOUBT: BilingualText(
+        en="applied before an earlier package came from the national axis; check the recipients",
+        vi="được xử lý khi gói tin gửi trước đó chưa về từ Trục quốc gia; hãy kiểm tra nơi nhận",
     ),
     NEW_FILE_DOUBT: BilingualText(
         en="taken for the file that the office has given back; send a correction as a new file",

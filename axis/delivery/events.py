@@ -18,7 +18,7 @@ from axis.delivery.admission.admit import AdmissionResult
 from axis.delivery.admission.types import require_status_used
 from axis.delivery.causes import EARLIER_VERSION_CAUSE, QUARANTINED_CAUSE, QUEUE_CAUSES
 from axis.delivery.changes import apply_change, plan_change
-from axis.delivery.delays import apply_later_recalls
+from axis.delivery.delays import follow_later_decisions
 from axis.delivery.document import Document
 from axis.delivery.document_set import DocumentSet
 from axis.delivery.early_changes import link_early_changes
@@ -159,7 +159,7 @@ class PackageArrival(Generic[_R]):
             apply_change(documents, plan, submission, document, now)
         link_early_changes(documents)
         if admission.is_national:
-            apply_later_recalls(documents, package, package.received_at, now)
+            follow_later_decisions(documents, package, now)
         elif documents.lost_period:  # not every system can mark its repairs
             note_repaired_copies(documents, package, now)
         return records, []

@@ -135,7 +135,7 @@ def note_repaired_copies(documents: DocumentSet, repair: Package, now: datetime)
         package
         for package in documents.packages.values()
         if package.door == VXP_LINK_DOOR and identify(package) == identify(repair)
-        if is_recall(package) or documents.is_same_text(package, repair)
+        if package.id not in documents.contents or documents.is_same_text(package, repair)
     )
     offices = {delivery.office_id for delivery in documents.list_deliveries(copies)}
     for delivery in documents.list_deliveries([repair]):

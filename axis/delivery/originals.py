@@ -12,7 +12,7 @@ from datetime import datetime
 
 from msgspec import structs
 
-from axis.delivery.admission.routes import NO_SYSTEM, DeliveryRoute, build_no_local_recipient_error
+from axis.delivery.admission.routes import DeliveryRoute, build_no_local_recipient_error
 from axis.delivery.change_requests import request_change
 from axis.delivery.decisions import build_file_decision, list_decisions, record_decisions
 from axis.delivery.delays import date_delayed_package, list_sender_packages
@@ -26,9 +26,8 @@ from axis.delivery.document import (
 from axis.delivery.document_set import DocumentSet
 from axis.delivery.moves import may_repeat_returned_file, stop_returned_copies
 from axis.delivery.reconciliation import (
-    SENT_AGAIN_REASON,
     add_address,
-    build_route_to_holder,
+    build_pending_route,
     carry_delivery,
     ensure_delivery,
 )
@@ -204,13 +203,6 @@ def fill_stub(documents: DocumentSet, stub: Document, new: Document) -> None:
     stub.fingerprint = new.fingerprint
     documents.load_document(stub)
     documents.changes.filled_stubs[stub.id] = stub
-
-
-def build_pending_route(delivery: Delivery) -> DeliveryRoute:
-    """Return a route to a delivery's address, for which the scheduler finds the system."""
-    reason = SENT_AGAIN_REASON if delivery.system_id else NO_SYSTEM
-    route = build_route_to_holder(delivery)
-    return replace(route, system_id=None, held_reason=reason, is_holder=False)
 
 
 def _list_added_offices(documents: DocumentSet, stub: Document) -> list[DeliveryRoute]:

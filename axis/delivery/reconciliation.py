@@ -58,6 +58,13 @@ def reconcile(documents: DocumentSet, now: datetime) -> None:
             documents.changes.update(replace(delivery, carried_by=carrier.carried_by))
 
 
+def build_pending_route(delivery: Delivery) -> DeliveryRoute:
+    """Return a route to a delivery's address, for which the scheduler finds the system."""
+    reason = SENT_AGAIN_REASON if delivery.system_id else NO_SYSTEM
+    route = build_route_to_holder(delivery)
+    return replace(route, system_id=None, held_reason=reason, is_holder=False)
+
+
 def ensure_delivery(
     documents: DocumentSet,
     package: Package,
@@ -367,6 +374,7 @@ def show_carried_deliveries(
         ):
             final = replacements[final.id]
         identity = {name: getattr(delivery, name) for name in _IDENTITY_FIELDS}
+        identity["doubt"] = delivery.doubt or final.doubt
         shown.append(delivery if final is delivery else replace(final, **identity))
     return shown
 

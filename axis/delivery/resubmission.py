@@ -30,8 +30,13 @@ from axis.delivery.document import (
 )
 from axis.delivery.document_set import DocumentSet
 from axis.delivery.moves import repeat_requests, stop_returned_copies
-from axis.delivery.originals import add_current_updates, build_pending_route, list_awaiting_routes
-from axis.delivery.reconciliation import build_route_to_holder, ensure_delivery, reopen_delivery
+from axis.delivery.originals import add_current_updates, list_awaiting_routes
+from axis.delivery.reconciliation import (
+    build_pending_route,
+    build_route_to_holder,
+    ensure_delivery,
+    reopen_delivery,
+)
 from axis.delivery.references import list_request_targets
 from axis.delivery.states import ENDED_STATES, DeliveryState
 from axis.delivery.status_rules import UNANSWERED_OUTCOMES, ChangeOutcome, ChangeRequestRecord

@@ -17,7 +17,7 @@ from uuid import UUID
 
 from axis.delivery.causes import DUPLICATE_CAUSE, UNWANTED_COPY_CAUSE, LinkCause
 from axis.delivery.document import is_change
-from axis.delivery.doubts import OVERTAKEN_DOUBT, UNANSWERED_CONFIRMATION_DOUBT
+from axis.delivery.doubts import NO_COPY_DOUBTS, OVERTAKEN_DOUBT, UNANSWERED_CONFIRMATION_DOUBT
 from axis.delivery.national.records import CopyCustody, CopyState, OfficeCopy, ReceivedItem
 from axis.delivery.states import FINAL_STATES
 from axis.delivery.values import Delivery, Package
@@ -219,7 +219,7 @@ def list_copy_doubts(
             routes.directory, delivery.office_id, link_id, routes.now, routes.now
         ):
             yield delivery, name_extra_copy(delivery)
-        elif delivery.doubt in {None, OVERTAKEN_DOUBT}:
+        elif delivery.doubt in {*NO_COPY_DOUBTS, OVERTAKEN_DOUBT}:
             yield delivery, UNANSWERED_CONFIRMATION_DOUBT
 
 

@@ -9,7 +9,7 @@ from uuid import UUID
 
 from axis.delivery.causes import FAILED_LINK_CAUSES, LinkCause
 from axis.delivery.document_set import DocumentSet
-from axis.delivery.doubts import OVERTAKEN_DOUBT
+from axis.delivery.doubts import NO_COPY_DOUBTS, OVERTAKEN_DOUBT
 from axis.delivery.link_outcomes import apply_link_report, is_only_reported, record_link_note
 from axis.delivery.moves import follow_unwanted_copy
 from axis.delivery.national.copies import PackageRoutes, name_extra_copy
@@ -71,7 +71,7 @@ def apply_sent_list(
     for delivery in map(documents.get_delivery, polls):
         if delivery.system_id == link_id:
             cause, why = next(filter(None, map(by_key.get, _list_keys(delivery))), absent)
-            if delivery.doubt is None and _may_be_overtaken(documents, delivery):
+            if delivery.doubt in NO_COPY_DOUBTS and _may_be_overtaken(documents, delivery):
                 record_link_note(documents, delivery, OVERTAKEN_DOUBT, now)
             apply_link_report(documents, documents.get_delivery(delivery.id), cause, now, why)
             package = documents.packages[delivery.package_id]

@@ -16,7 +16,7 @@ from uuid import UUID
 from axis.delivery.causes import DUPLICATE_CAUSE, UNWANTED_COPY_CAUSE, LinkCause
 from axis.delivery.document import is_update
 from axis.delivery.document_set import DocumentSet
-from axis.delivery.doubts import OVERTAKEN_DOUBT
+from axis.delivery.doubts import NO_COPY_DOUBTS, OVERTAKEN_DOUBT
 from axis.delivery.link_outcomes import (
     record_failed_upload,
     record_link_failure,
@@ -168,10 +168,11 @@ def plan_upload(
         else UNWANTED_COPY_CAUSE
         for d in outside
         if (is_repeated or d.id not in wanted) and not d.carried_by
-        if not (is_noted and (d.doubt or d.held_reason == LinkCause.UNSENDABLE))
+        if not is_noted or (d.doubt in NO_COPY_DOUBTS and d.held_reason != LinkCause.UNSENDABLE)
     }
     if is_restored:
-        doubts = {d.id: OVERTAKEN_DOUBT for d in outside if d.id in wanted and not d.doubt} | doubts
+        plain = (d.id for d in outside if d.id in wanted and d.doubt in NO_COPY_DOUBTS)
+        doubts = dict.fromkeys(plain, OVERTAKEN_DOUBT) | doubts
     return UploadPlan(
         duplicates=(last.duplicates if last else 0) + (is_repeated and not is_noted),
         doubts=doubts,
