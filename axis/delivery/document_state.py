@@ -257,16 +257,22 @@ class DocumentReader:
             for delivery in map(documents.get_carrier, documents.list_deliveries(later))
         ):
             return self.packages
-        dropped, kept = set[UUID](), {self.versions[0].id}
-        for deliveries in self.deliveries.values():
+        recalled, cancelled, awaited = set[UUID](), set[UUID](), set[UUID]()
+        kept = {self.versions[0].id}
+        for office_id, deliveries in self.deliveries.items():
             first = next(iter(deliveries.values()))
             whole = {request.package_id for request in documents.list_withdrawals(first)}
             for delivery in deliveries.values():
-                if _is_cancelled(delivery) or self._is_recalled_alone(delivery, whole):
-                    dropped.add(delivery.package_id)
+                if self._is_recalled_alone(delivery, whole):
+                    recalled.add(delivery.package_id)
+                elif _is_cancelled(delivery):
+                    cancelled.add(delivery.package_id)
                 elif not documents.is_withdrawn(delivery):
                     kept.add(delivery.package_id)
-        return [package for package in self.packages if package.id not in dropped - kept]
+                elif self.is_wanted(office_id):  # the planner may still cancel the withdrawal
+                    awaited.add(delivery.package_id)
+        dropped = (recalled | (cancelled - awaited)) - kept
+        return [package for package in self.packages if package.id not in dropped]
 
     def _is_recalled_alone(self, delivery: Delivery, whole: Collection[UUID]) -> bool:
         """Return whether an update is withdrawn, but not with the whole document."""

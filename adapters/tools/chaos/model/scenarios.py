@@ -571,6 +571,15 @@ SCENARIOS: Final = {
             ),
         ),
         ModelScenario(
+            name="cancellation at another office",
+            start=("send the circular", "send the urgent extension"),
+            events=(
+                "the operator gives up what the city's system has not taken",
+                "send the recall",
+                "send the circular again",
+            ),
+        ),
+        ModelScenario(
             name="namesake and wrong clock",
             events=(
                 "send the bare update that adds the new office",

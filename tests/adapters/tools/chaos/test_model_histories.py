@@ -346,6 +346,14 @@ HISTORIES = {
         "send the update that adds the town",
         "the town's system fetches",
     ],
+    "update that is cancelled at one office is resent to another": [
+        "send the circular",
+        "send the urgent extension",
+        "the city's system fetches",
+        "the operator gives up what the city's system has not taken",
+        "send the recall",
+        "send the circular again",
+    ],
     "namesake follows a change in its batch": [
         "send the circular",
         RandomWalkStep("send its corrected copy", InjectedFault(ModelFaultKind.REFUSES, 1)),
