@@ -401,7 +401,7 @@ def _remove_unknown_recipients(
 ) -> None:
     """Record the removal of offices that have got, or will get, a package from before a move."""
     admission = submission.admission
-    codes = {route.address for route in admission.removed if route in plan.further_routes}
+    codes = {str(route.address) for route in admission.removed if route in plan.further_routes}
     if submission.moved_at and not admission.from_peer and is_update(update):
         assert isinstance(admission.envelope, DocumentEnvelope)  # noqa: S101
         codes |= _list_removed_addresses(admission.envelope)

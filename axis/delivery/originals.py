@@ -239,7 +239,9 @@ def _record_addressees(
             or documents.has_agreed_to_recall(file.id, office_id)
             or not all(map(documents.is_missing, same))
         )
-        if not (before.is_wanted or is_retry):
+        adding = documents.find_delivery_to(before.added_by, code) if before.added_by else None
+        is_substitute = adding is not None and adding.redirect_of is not None  # until this file
+        if (is_substitute or not before.is_wanted) and not is_retry:
             decisions.append(decision)
         for other in same:
             is_replaced = other.state is DeliveryState.REDIRECTED and other.carried_by is None

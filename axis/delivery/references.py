@@ -8,7 +8,14 @@ from datetime import date, datetime
 from typing import NamedTuple
 from uuid import UUID
 
-from axis.delivery.document import Document, is_change, is_recall, is_update, parse_issue_date
+from axis.delivery.document import (
+    DecisionKind,
+    Document,
+    is_change,
+    is_recall,
+    is_update,
+    parse_issue_date,
+)
 from axis.delivery.document_set import DocumentSet
 from axis.delivery.states import UNDELIVERED_STATES
 from axis.delivery.status_rules import ChangeOutcome
@@ -153,7 +160,23 @@ def select_deliveries(
             replacements.add(delivery.id)
             chosen.add(delivery.id)
             sources.add(delivery.id)
-    return [delivery for delivery in candidates if delivery.id in chosen]
+    # An office that stands in for an added one also gets an original that arrives afterwards.
+    substitutes = {
+        d.address for d in candidates if d.id in replacements and _is_only_added(documents, d)
+    }
+    return [d for d in candidates if d.id in chosen or d.address in substitutes]
+
+
+def _is_only_added(documents: DocumentSet, update: Delivery) -> bool:
+    """Return whether an address owes a document to an update that was redirected before it came."""
+    document = documents.get_owner(update.package_id)
+    source = documents.find_delivery(update.redirect_of)
+    if not (document and source and source.ended_at):
+        return False
+    decisions = documents.get_address(update).decisions
+    giving = {d.package_id for d in decisions if d.kind in {DecisionKind.SEND, DecisionKind.ADD}}
+    is_early = source.ended_at < documents.list_packages(document)[0].decided_at
+    return is_early and giving == {update.package_id}
 
 
 def list_request_targets(

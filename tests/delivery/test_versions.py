@@ -293,3 +293,20 @@ def test_an_office_can_answer_an_update_whose_repetition_is_parked(exchange, cod
     act(exchange, letter, "park", reason="by-operator")
     assert (exchange.get(change).state, exchange.get(change).fetched_at) == ("parked", None)
     assert exchange.send(status(code, about=change.document_id)).accepted
+
+
+@pytest.mark.parametrize(("to", "state"), [("A", "recalled"), ("A C", "routed")])
+def test_a_recall_follows_the_redirection_of_an_early_addition(exchange, to, state) -> None:
+    early = exchange.send(update("A", add="B"))
+    exchange.redirect(early, "B", "C")
+    letter = exchange.send(document(to))
+    exchange.send(update("A C", number=94, priority=3))
+    exchange.send(recall("B"))
+    assert exchange.states(letter)["C"] == state
+
+
+def test_an_addressee_keeps_its_letter_if_an_early_addition_is_redirected_to_it(exchange) -> None:
+    early, letter = exchange.send(update("A", add="B")), exchange.send(document("A C"))
+    exchange.redirect(early, "B", "C")
+    exchange.send(recall("B"))
+    assert exchange.states(letter)["C"] == "routed"

@@ -580,6 +580,16 @@ SCENARIOS: Final = {
             ),
         ),
         ModelScenario(
+            name="redirection of an early addition",
+            start=("send the bare update that adds the town",),
+            events=(
+                "the operator redirects to another office what the town's system has not taken",
+                "send the circular",
+                "send the recall from the town",
+                "all systems empty their mailboxes",
+            ),
+        ),
+        ModelScenario(
             name="namesake and wrong clock",
             events=(
                 "send the bare update that adds the new office",
