@@ -121,6 +121,12 @@ LOCAL_LETTER = build_letter_step("letter 2", DEPARTMENT, [WARD, COMMUNE])
 RECALL = LinkStep("recall", lambda history: history.recall("recall 4", "letter 2", [WARD, COMMUNE]))
 
 RARE_HISTORIES = {
+    "an update is repeated after the recall that it has overtaken in a move": [
+        *(LOCAL_LETTER, build_link_step("sends", ("sendEdoc", True)), build_fetch_step(COMMUNE)),
+        *(RECALL, ASSIGN_COMMUNE),
+        LinkStep("update", lambda history: history.update("update 6", "letter 2", [])),
+        *(build_fetch_step(COMMUNE), SCHEDULE),
+    ],
     "a copy that has followed its office delays no recall for another one": [
         build_switch_step("checks-owner"),
         *(build_letter_step("letter 2", MINISTRY, [WARD, COMMUNE]), ASSIGN_WARD, REGISTER_COMMUNE),

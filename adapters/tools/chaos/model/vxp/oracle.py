@@ -116,10 +116,10 @@ class _PackageAtOffice:
         """Count the copies that need no doubt.
 
         An added office may get packages that do not address it. A change is repeated after an
-        earlier version that it has overtaken.
+        earlier version or recall that it has overtaken.
         """
         name, versions, arrivals = self._name, self._versions, self.arrivals
-        earlier = versions[: versions.index(name)] if name in versions else versions
+        earlier = self._parts[: self._parts.index(name)] if name in versions else versions
         following = arrivals[arrivals.index(name) :] if name in arrivals else ()
         return bool(self._addressing) + sum(key in earlier for key in following)
 
