@@ -418,8 +418,7 @@ class _OfficePlan:
         if delivery.id in chain.ids and chain.must_wait(delivery):
             self._apply(delivery, DeliveryEvent.PARK, EARLIER_VERSION_CAUSE)
             return
-        is_unfetched = delivery.fetched_at is None or self._document.is_queued_now(delivery)
-        if is_unfetched and documents.has_agreed_to_return(delivery):
+        if documents.has_agreed_to_return(delivery) and self._document.is_queued_now(delivery):
             self._start(self._apply(delivery, DeliveryEvent.RECALL, "recalled"))
             return
         overtaking = [
@@ -467,10 +466,10 @@ class _OfficePlan:
         if arrival < package.received_at and self._chain.is_covered(delivery):
             return True  # the sender's next system has submitted the same file
         fetches = [other.fetched_at for other in overtaking if other.fetched_at]
-        if package.door == VXP_LINK_DOOR and fetches != sorted(fetches):
-            return False  # this delayed file has changed their order, so they must be repeated
+        # A delayed file can change the order of the others, which must then be repeated.
+        is_reordering = package.door == VXP_LINK_DOOR and fetches != sorted(fetches)
         # Only the original shows the office that a recall from before it no longer applies.
-        is_awaited = self._early_recalls and not is_change(package)
+        is_awaited = is_reordering or (self._early_recalls and not is_change(package))
         return not (is_awaited or self._chain.sets_due_date(delivery)) and any(
             other.id in self._chain.ids
             and documents.has_content(self._get_package(other))

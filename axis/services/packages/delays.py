@@ -60,5 +60,5 @@ def place_copy(
         return None
     package = documents.packages[validated.notice.package_id]
     groups = (list_sender_packages(documents, item) for item in documents.documents.values())
-    others = (p for group in groups if package in group for p in group if p.id != package.id)
+    others = (p for group in groups if package in group for p in group if p.door != package.door)
     return find_place(connection, validated, others)
