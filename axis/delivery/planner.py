@@ -418,7 +418,8 @@ class _OfficePlan:
         if delivery.id in chain.ids and chain.must_wait(delivery):
             self._apply(delivery, DeliveryEvent.PARK, EARLIER_VERSION_CAUSE)
             return
-        if documents.has_agreed_to_return(delivery) and self._document.is_queued_now(delivery):
+        is_unfetched = delivery.fetched_at is None or self._document.is_queued_now(delivery)
+        if is_unfetched and documents.has_agreed_to_return(delivery):
             self._start(self._apply(delivery, DeliveryEvent.RECALL, "recalled"))
             return
         overtaking = [

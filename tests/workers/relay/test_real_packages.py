@@ -48,8 +48,11 @@ async def test_every_well_formed_sample_is_sent_delivered_and_traced(
     readable = {path.stem for path in folder.glob("*.edxml")} - {"edoc"}
     assert readable == set(ORDER)
     sent: dict[str, bytes] = {}
+    received: list[bytes] = []
     async with axis.running():
         for stem in ORDER:
+            if stem == "status":  # an office fetches a document before it reports on it
+                received += [body for system in SYSTEMS for body in take_all(axis, system)]
             package = (folder / f"{stem}.edxml").read_bytes()
             sender = parse_package(package).envelope.sender.organ_id
             signed = axis.sign(sender, package)
@@ -61,7 +64,7 @@ async def test_every_well_formed_sample_is_sent_delivered_and_traced(
                 continue
             assert answer.accepted, (stem, answer.refusal)
             sent[stem] = signed
-    received = [body for system in SYSTEMS for body in take_all(axis, system)]
+    received += [body for system in SYSTEMS for body in take_all(axis, system)]
     expected = [body for body in sent.values() for _ in range(receivers(body))]
     assert sorted(map(digest, received)) == sorted(map(digest, expected))
     story = load_document_history(axis.engine, "7816/VPCP-TTĐT")

@@ -590,6 +590,11 @@ SCENARIOS: Final = {
             ),
         ),
         ModelScenario(
+            name="agreement before fetching",
+            start=("send the circular",),
+            events=("send status 01 of the town", "send the recall", "send status 15 of the town"),
+        ),
+        ModelScenario(
             name="namesake and wrong clock",
             events=(
                 "send the bare update that adds the new office",
