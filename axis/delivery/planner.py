@@ -467,10 +467,10 @@ class _OfficePlan:
         if arrival < package.received_at and self._chain.is_covered(delivery):
             return True  # the sender's next system has submitted the same file
         fetches = [other.fetched_at for other in overtaking if other.fetched_at]
-        # A delayed file can change the order of the others, which must then be repeated.
-        is_reordering = package.door == VXP_LINK_DOOR and fetches != sorted(fetches)
+        if package.door == VXP_LINK_DOOR and fetches != sorted(fetches):
+            return False  # this delayed file has changed their order, so they must be repeated
         # Only the original shows the office that a recall from before it no longer applies.
-        is_awaited = is_reordering or (self._early_recalls and not is_change(package))
+        is_awaited = self._early_recalls and not is_change(package)
         return not (is_awaited or self._chain.sets_due_date(delivery)) and any(
             other.id in self._chain.ids
             and documents.has_content(self._get_package(other))

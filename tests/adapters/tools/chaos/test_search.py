@@ -20,6 +20,7 @@ from axis.delivery.document_set import DocumentSet
 from axis.delivery.document_state import derive_document_state
 from axis.delivery.invariants import DeliveryInvariant, find_violations
 from axis.delivery.status_rules import ChangeOutcome
+from tests.adapters.tools.chaos.moved_sender import check_story
 from tests.adapters.tools.chaos.stored_axis import StoredAxis
 
 
@@ -134,7 +135,7 @@ PARTS = (
 LONG = "B takes, A refuses, add C, A takes, merge A into B, A refuses, A returns, resend letter"
 
 
-def test_the_search_reaches_every_branch_of_the_planner(tmp_path):
+def test_the_checked_histories_reach_every_branch_of_the_planner(tmp_path, province):
     measured = coverage.Coverage(
         data_file=None, config_file=False, branch=True, include=[planner.__file__]
     )
@@ -142,6 +143,7 @@ def test_the_search_reaches_every_branch_of_the_planner(tmp_path):
         for names, depth in PARTS:
             assert explore_histories(split(names), depth).counterexamples == []
         assert replay_history(split(LONG)) is None
+        check_story(province, "file move update file fetch")  # only the link delays a file
     measured.json_report(outfile=str(tmp_path / "report.json"))
     (report,) = json.loads((tmp_path / "report.json").read_text())["files"].values()
     missing = {
