@@ -34,6 +34,8 @@ from axis.delivery.document import (
 )
 from axis.delivery.document_set import DocumentSet
 from axis.delivery.document_state import find_due_date
+from axis.delivery.doubts import UNKNOWN_HISTORY_DOUBT
+from axis.delivery.link_outcomes import record_link_note
 from axis.delivery.originals import (
     add_addresses,
     lacks_update,
@@ -87,6 +89,8 @@ class ChangePlan:
     #: addresses for which a peer expects a delivery, although their offices need not be asked
     withheld: frozenset[str] = frozenset()
     answering_offices: Mapping[str, str] = field(default_factory=dict)
+    #: the added and removed addresses whose version depends on packages from before a move
+    doubtful: frozenset[str] = frozenset()
 
     def ask(self, documents: DocumentSet, kind: ChangeKind, selected: Sequence[Delivery]) -> None:
         """Plan a request of the given kind about each of the selected deliveries."""
@@ -228,12 +232,16 @@ def _plan_earlier_receivers(
     if not submission.may_lack_recipients(packages):
         return
     known = {delivery.office_id for delivery in documents.list_deliveries(packages)}
-    plan.further_routes = [
-        *plan.further_routes,
-        *(r for r in admission.removed if r.office_id not in known),
-    ]
+    unknown = [route for route in admission.removed if route.office_id not in known]
+    plan.further_routes = [*plan.further_routes, *unknown]
+    has_content = bool(envelope.attachments or admission.parts)
+    # This axis has not seen the corrections that went only to offices outside it.
+    added = {a.route.address for a in plan.additions if a.earlier and not has_content}
+    removed = submission.resolve(_list_removed_addresses(envelope))
+    unseen = {code for code, offices in removed.items() if known.isdisjoint(offices)}
+    plan.doubtful = frozenset(added | unseen if moved_at else ())
     issued_on = parse_issue_date(envelope.business.document_id or envelope.document_id)
-    if envelope.attachments or admission.parts or not (issued_on and moved_at):
+    if has_content or not (issued_on and moved_at):
         return
     kept = _list_receivers(envelope, ReceiverType.REMOVED)
     served = {addition.route.address for addition in plan.additions if addition.earlier}
@@ -386,6 +394,7 @@ def apply_change(
     for route in plan.further_routes:
         ensure_delivery(documents, package, route, now)
     _remove_unknown_recipients(documents, plan, submission, package)
+    _record_doubts(documents, plan, owner, now)
     if not is_recall(package):
         _apply_overtaking_recalls(documents, owner, package, submission.admission.routes, now)
     if not submission.admission.from_peer:
@@ -408,6 +417,15 @@ def _remove_unknown_recipients(
     for notice in documents.list_deliveries([update]):
         if notice.address in codes:
             record_decision(documents, notice, DecisionKind.REMOVE, update)
+
+
+def _record_doubts(
+    documents: DocumentSet, plan: ChangePlan, document: Document, now: datetime
+) -> None:
+    packages = documents.list_packages(document) if plan.doubtful else []
+    for delivery in documents.list_deliveries(packages):
+        if delivery.address in plan.doubtful and delivery.doubt is None:
+            record_link_note(documents, delivery, UNKNOWN_HISTORY_DOUBT, now)
 
 
 def _apply_overtaking_recalls(

@@ -15,7 +15,7 @@ from axis.delivery.change_requests import get_withdrawal_kind, request_change
 from axis.delivery.decisions import record_decision
 from axis.delivery.document import DecisionKind, Document, is_change, is_recall, is_update
 from axis.delivery.document_set import DocumentSet
-from axis.delivery.doubts import LATE_PACKAGE_DOUBT
+from axis.delivery.doubts import LATE_PACKAGE_DOUBT, UNKNOWN_HISTORY_DOUBT
 from axis.delivery.link_outcomes import record_link_note
 from axis.delivery.reconciliation import build_pending_route, ensure_delivery
 from axis.delivery.status_rules import SENDER_STATUSES
@@ -82,7 +82,7 @@ def follow_later_decisions(documents: DocumentSet, package: Package, now: dateti
         # The time of a repair does not show when its sender first sent the package.
         repairs = (other for other in local if documents.may_have_lost_fetch(other.id))
         for delivery in documents.list_deliveries(dict.fromkeys((*doubtful, *repairs))):
-            if delivery.doubt is None:
+            if delivery.doubt in {None, UNKNOWN_HISTORY_DOUBT}:
                 record_link_note(documents, delivery, LATE_PACKAGE_DOUBT, now)
 
 

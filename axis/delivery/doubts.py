@@ -15,8 +15,9 @@ UNANSWERED_CONFIRMATION_DOUBT: Final = "unanswered-confirmation"
 OVERTAKEN_DOUBT: Final = "possibly-overtaken"
 NEW_FILE_DOUBT: Final = "possible-new-file"
 LATE_PACKAGE_DOUBT: Final = "earlier-package-late"
+UNKNOWN_HISTORY_DOUBT: Final = "earlier-history-unknown"
 #: The values of a delivery's doubt that say nothing about its own copies.
-NO_COPY_DOUBTS: Final = frozenset({None, LATE_PACKAGE_DOUBT})
+NO_COPY_DOUBTS: Final = frozenset({None, LATE_PACKAGE_DOUBT, UNKNOWN_HISTORY_DOUBT})
 
 DELIVERY_DOUBTS: Final[Mapping[str, BilingualText]] = {
     DUPLICATE_CAUSE: BilingualText(
@@ -38,6 +39,10 @@ DELIVERY_DOUBTS: Final[Mapping[str, BilingualText]] = {
     LATE_PACKAGE_DOUBT: BilingualText(
         en="applied before an earlier package came from the national axis; check the recipients",
         vi="được xử lý khi gói tin gửi trước đó chưa về từ Trục quốc gia; hãy kiểm tra nơi nhận",
+    ),
+    UNKNOWN_HISTORY_DOUBT: BilingualText(
+        en="first sent through the national axis; check which version this office has",
+        vi="trước đó được gửi qua Trục quốc gia; hãy kiểm tra nơi nhận đang có phiên bản nào",
     ),
     NEW_FILE_DOUBT: BilingualText(
         en="taken for the file that the office has given back; send a correction as a new file",

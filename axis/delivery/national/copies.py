@@ -212,7 +212,8 @@ def list_copy_doubts(
         is_local = _is_stopped(delivery) or routes.reaches_locally(delivery)
         if copy.state is CopyState.STRANDED and delivery.held_reason == LinkCause.RETURNED:
             # It is offered again, although the office may have it or a later change by now.
-            yield delivery, DUPLICATE_CAUSE if is_doubtful else delivery.doubt or OVERTAKEN_DOUBT
+            known = None if delivery.doubt in NO_COPY_DOUBTS else delivery.doubt
+            yield delivery, DUPLICATE_CAUSE if is_doubtful else known or OVERTAKEN_DOUBT
         elif delivery.carried_by or not (is_doubtful and is_local):
             continue
         elif copy.custody is not CopyCustody.UNANSWERED or is_moving(

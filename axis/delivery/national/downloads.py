@@ -14,6 +14,7 @@ from typing import Final
 from uuid import UUID
 
 from axis.delivery.causes import DUPLICATE_CAUSE, FAILURE_CAUSES, LinkCause
+from axis.delivery.doubts import NO_COPY_DOUBTS
 from axis.delivery.national.copies import (
     MOVE_CODES,
     UNDELIVERED_COPY_STATES,
@@ -111,7 +112,8 @@ def _list_unlisted_movers(
     return [
         d
         for d in routes.deliveries
-        if d.id not in listed and not (d.doubt or d.ended_at) and routes.reaches_locally(d)
+        if d.id not in listed and d.doubt in NO_COPY_DOUBTS
+        if d.ended_at is None and routes.reaches_locally(d)
         if is_moving(directory, d.office_id, link_id, routes.package.received_at, routes.now)
     ]
 

@@ -55,9 +55,20 @@ def test_a_later_change_also_applies_to_a_delayed_package(province, story, offic
     assert run_story(province, story)[1][office] == ending
 
 
-def test_the_sender_reads_that_a_change_has_overtaken_an_addition(province):
-    *_, report = run_story(province, "file download addition+ move recall+@1")
-    assert report.doubts["recall 2", DEPARTMENT] == "earlier-package-late"
+@pytest.mark.parametrize(
+    ("story", "package", "doubt"),
+    [
+        ("file download addition+ move recall+@1", "recall 2", "earlier-package-late"),
+        ("file download move addition+", "file 0", "earlier-history-unknown"),
+        ("file download move removal+", "removal 1", "earlier-history-unknown"),
+        ("file addition+ download fetch move removal+", "removal 2", None),
+        ("move file addition+", "file 0", None),
+        ("move file addition+ fetch removal+", "removal 2", None),
+    ],
+)
+def test_the_sender_reads_what_its_move_has_left_in_doubt(province, story, package, doubt):
+    *_, report = run_story(province, story)
+    assert report.doubts.get((package, DEPARTMENT)) == doubt
 
 
 @pytest.mark.slow

@@ -84,7 +84,8 @@ class _PackageAtOffice:
 
     def find_broken_promise(self) -> str | None:
         name, arrivals, doubt = self._name, self.arrivals, self._report.doubts.get(self._place)
-        doubt = None if doubt == "earlier-package-late" else doubt  # it is about another package
+        if doubt in {"earlier-package-late", "earlier-history-unknown"}:
+            doubt = None  # these are about other packages
         state, later = self._report.states.get(self._place), self._list_later(self._versions)
         if arrivals.count(name) > self._count_allowed() and doubt not in _COPY_DOUBTS:
             return ONCE_PROMISE
