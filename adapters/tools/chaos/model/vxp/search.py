@@ -75,6 +75,10 @@ def _build_update(name: str, *added: str) -> LinkStep:
     return LinkStep(f"{name} follows{' and adds an office' * len(added)}", do)
 
 
+def _join_steps(*steps: LinkStep) -> LinkStep:
+    return LinkStep("; ".join(map(str, steps)), lambda history: [s.do(history) for s in steps])
+
+
 _UPLOADS: Final = (
     *(build_link_step("sends", ("sendEdoc", is_executed)) for is_executed in (False, True)),
     build_link_step("polls"),
@@ -134,6 +138,22 @@ LINK_SCENES: Final[Mapping[str, Sequence[LinkStep]]] = {
         *map(_build_update, ("update 6", "update 8")),
         _build_recall(DEPARTMENT, WARD),
         build_fetch_step(WARD),
+    ),
+    "recalled": (
+        _join_steps(
+            build_letter_step(_LETTER, DEPARTMENT, [WARD, COMMUNE]),
+            build_link_step("sends", ("sendEdoc", True)),
+            build_fetch_step(COMMUNE),
+            _build_recall(WARD, COMMUNE),
+        ),
+        *(build_move_step(COMMUNE, is_registration=half) for half in (False, True)),
+        LinkStep(
+            "update 6 follows",
+            lambda h: None if "update 6" in h.packages else h.update("update 6", _LETTER, ()),
+        ),
+        build_link_step("sends"),
+        build_scheduler_step(),
+        build_fetch_step(COMMUNE),
     ),
     "refused": (
         build_letter_step(_LETTER, WARD, [MINISTRY, AGENCY]),
