@@ -433,7 +433,10 @@ class _OfficePlan:
             self._start(self._apply(delivery, DeliveryEvent.GIVE_UP, SUPERSEDED_CAUSE))
             return
         for other in overtaking:
-            if other.state in _REPEATABLE_STATES and other.package_id not in documents.purged:
+            # The original may have ended before an earlier recall was validated.
+            is_awaited = delivery.id in self._early_recalls and other.id in chain.ids[:1]
+            is_due = other.state in _REPEATABLE_STATES or (is_awaited and _is_superseded(other))
+            if is_due and other.package_id not in documents.purged:
                 self._repeat(other, delivery)
             elif _is_interrupted(other):
                 self._require_new_fetch(other)

@@ -237,12 +237,11 @@ def separate_delivery(
 
     This happens if a merger is revoked. The sender must still want the package delivered.
     """
-    is_available = delivery.package_id not in documents.purged
     address = documents.get_address(delivery)
-    if is_available and (address.is_wanted or address.removed_by == delivery.package_id):
-        # A quarantine parks it before the scheduler can route it to its own office.
-        is_parked = delivery.package_id in documents.quarantined
-        target = to_delivery_route(route) if route and is_parked else None
+    if address.is_wanted or address.removed_by == delivery.package_id:
+        # A quarantine or a purge stops it before the scheduler can route it to its own office.
+        is_stopped = delivery.package_id in {*documents.quarantined, *documents.purged}
+        target = to_delivery_route(route) if route and is_stopped else None
         reopen_delivery(documents, delivery, target, now)
 
 
@@ -282,7 +281,7 @@ def correct_misdelivery(
         )
     else:
         is_wanted = documents.get_address(delivery).is_wanted
-    if package.id in documents.purged or documents.is_withdrawn(delivery) or not is_wanted:
+    if documents.is_withdrawn(delivery) or not is_wanted:
         return
     reopen_delivery(documents, delivery, to_delivery_route(route), now, reason=MISDELIVERED_REASON)
 

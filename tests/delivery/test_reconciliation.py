@@ -133,9 +133,9 @@ def test_an_address_is_carried_until_its_merger_is_revoked(closed, address, is_c
 
 
 @pytest.mark.parametrize(
-    ("obstacle", "state"), [("", "held"), ("purge", "redirected"), ("recall", "redirected")]
+    ("obstacle", "state"), [("", "held"), ("purge", "expired"), ("recall", "redirected")]
 )
-def test_a_separated_address_is_served_if_it_is_wanted_and_stored(
+def test_a_separated_address_is_served_or_fails_unless_it_is_recalled(
     exchange, obstacle, state
 ) -> None:
     exchange.reorganise(closed=MERGED)

@@ -43,6 +43,7 @@ _ANSWER_CODES: Final = {"agreed": "15", "refused": "16"}
 _DIRECTORY_ACTS: Final = (DiaryAct.REORGANISED, DiaryAct.ASSIGNED)
 _OPERATOR_ACTS: Final = (DiaryAct.PAUSED, DiaryAct.CANCELLED, DiaryAct.REDIRECTED)
 _SHORTEST_LIFETIME: Final = timedelta(days=14)  #: that of urgent packages, less a clock's error
+_REVOCATION_PERIOD: Final = timedelta(days=60)  #: a revoked merger leaves older deliveries alone
 
 
 class ShownFailure(NamedTuple):
@@ -316,6 +317,10 @@ class _AddressJudge:
     def judge(self) -> Findings:
         intent = self._intent
         if intent.vague & intent.find_offices(self._address, ever=True):
+            return
+        first = self._diary.select(DiaryAct.SENT, packages=intent.packages)[0]
+        late = self._diary.select(DiaryAct.REORGANISED, since=first.at + _REVOCATION_PERIOD)
+        if any(change.office == self._address and not change.to for change in late):
             return
         if self._wish:
             yield from self._judge_arrival()

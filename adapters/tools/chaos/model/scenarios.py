@@ -595,6 +595,25 @@ SCENARIOS: Final = {
             events=("send status 01 of the town", "send the recall", "send status 15 of the town"),
         ),
         ModelScenario(
+            name="revocation after a purge",
+            start=(
+                "send the circular",
+                "the town is merged into the city",
+                "the clock does what is due",
+            ),
+            events=(
+                "all systems empty their mailboxes",
+                "31 days pass, and bodies that are over are purged",
+                "61 days pass",
+                "the merger is revoked",
+            ),
+        ),
+        ModelScenario(
+            name="early update and early recall",
+            start=("send the revised version", "all systems empty their mailboxes"),
+            events=("hand over the recall by number", "send the circular"),
+        ),
+        ModelScenario(
             name="namesake and wrong clock",
             events=(
                 "send the bare update that adds the new office",
