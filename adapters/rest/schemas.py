@@ -129,6 +129,8 @@ class Document(ApiSchema, frozen=True):
     due_date: date | None
     withdrawn_by: list[UUID]  #: the recalls or replacements that determine the outcome
     recipients: list[DocumentRecipient]
+    #: the original was not submitted here, so ``outcome`` describes only the known recipients
+    may_lack_recipients: bool = False
 
 
 class Package(ApiSchema, frozen=True, omit_defaults=True):

@@ -80,6 +80,10 @@ def request_change(
         outcome=outcome,
         asked_at=now,
     )
+    notice = documents.find_delivery_to(by_package, delivery.address)
+    if (own := notice and documents.find_own_withdrawal(notice)) and own.answered_at is None:
+        # The office's copy was only delayed, and the new request takes the place of this one.
+        documents.put_request(replace(own, outcome=ChangeOutcome.MOOT))
     documents.put_request(request)
     if is_stopped and delivery.state is not DeliveryState.RECALLED:
         stopped = apply_event(

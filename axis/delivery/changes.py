@@ -34,8 +34,11 @@ from axis.delivery.document import (
 )
 from axis.delivery.document_set import DocumentSet
 from axis.delivery.document_state import find_due_date
-from axis.delivery.doubts import UNKNOWN_HISTORY_DOUBT
-from axis.delivery.link_outcomes import record_link_note
+from axis.delivery.earlier_recipients import (
+    ask_earlier_recipients,
+    cancel_earlier_withdrawals,
+    note_unknown_versions,
+)
 from axis.delivery.originals import (
     add_addresses,
     lacks_update,
@@ -89,8 +92,10 @@ class ChangePlan:
     #: addresses for which a peer expects a delivery, although their offices need not be asked
     withheld: frozenset[str] = frozenset()
     answering_offices: Mapping[str, str] = field(default_factory=dict)
-    #: the added and removed addresses whose version depends on packages from before a move
-    doubtful: frozenset[str] = frozenset()
+    #: the withdrawn addresses that got the document before its sender's move, without this axis
+    unrecorded: set[str] = field(default_factory=set)
+    #: the added addresses that get packages from before that move
+    doubtful: set[str] = field(default_factory=set)
 
     def ask(self, documents: DocumentSet, kind: ChangeKind, selected: Sequence[Delivery]) -> None:
         """Plan a request of the given kind about each of the selected deliveries."""
@@ -139,6 +144,9 @@ def _plan_recall(
     plan.ask(documents, ChangeKind.RECALL, match.deliveries)
     if match.is_whole:
         plan.recalled += match.deliveries
+        if not match.document.is_stub:
+            addresses = submission.admission.envelope.addresses
+            plan.unrecorded |= _find_unrecorded(documents, submission, match.packages, addresses)
         return
     added = list_added_deliveries(documents, match, submission.received_at)
     selected = {delivery.id for delivery in match.deliveries}
@@ -235,11 +243,10 @@ def _plan_earlier_receivers(
     unknown = [route for route in admission.removed if route.office_id not in known]
     plan.further_routes = [*plan.further_routes, *unknown]
     has_content = bool(envelope.attachments or admission.parts)
-    # This axis has not seen the corrections that went only to offices outside it.
-    added = {a.route.address for a in plan.additions if a.earlier and not has_content}
-    removed = submission.resolve(_list_removed_addresses(envelope))
-    unseen = {code for code, offices in removed.items() if known.isdisjoint(offices)}
-    plan.doubtful = frozenset(added | unseen if moved_at else ())
+    removed = _list_removed_addresses(envelope)
+    plan.unrecorded = _find_unrecorded(documents, submission, packages, removed)
+    if moved_at and not has_content:
+        plan.doubtful = {addition.route.address for addition in plan.additions if addition.earlier}
     issued_on = parse_issue_date(envelope.business.document_id or envelope.document_id)
     if has_content or not (issued_on and moved_at):
         return
@@ -249,6 +256,22 @@ def _plan_earlier_receivers(
         is_earlier = issued_on <= moved_at.astimezone(VIETNAM_TIMEZONE).date()
         if is_earlier and route.address not in served | kept:
             raise AxisError("change.content-unknown", address=route.address)
+
+
+def _find_unrecorded(
+    documents: DocumentSet,
+    submission: PackageSubmission,
+    packages: Sequence[Package],
+    codes: Iterable[str],
+) -> set[str]:
+    """Return the addresses to which a moved sender may have sent a document without this axis."""
+    has_moved = submission.moved_at and not submission.admission.from_peer
+    if not (has_moved and submission.may_lack_recipients(packages)):
+        return set()
+    known = {delivery.office_id for delivery in documents.list_deliveries(packages)}
+    return {
+        code for code, offices in submission.resolve(codes).items() if known.isdisjoint(offices)
+    }
 
 
 def _find_late_original(documents: DocumentSet, document: Document, at: datetime) -> Package | None:
@@ -291,6 +314,8 @@ def _plan_additions(
     moves_due_date = due_on not in {None, find_due_date(current)}
     is_purged = version is not None and version.id in documents.purged
     relisted = _list_receivers(envelope, ReceiverType.REMOVED)
+    notices = documents.list_deliveries(documents.packages[key] for key in document.change_ids)
+    unrecorded = {d.address for d in (*deliveries, *notices) if documents.find_own_withdrawal(d)}
     for route in admission.added:
         if route.address in served:
             plan.kept += [] if route.address in relisted else [route]
@@ -302,6 +327,7 @@ def _plan_additions(
         # A peer needs the signed update before it can give the document to an added office.
         is_relayed = route.to_peer or admission.from_peer
         needs_update = has_content or moves_due_date or version is None or is_relayed
+        needs_update |= route.address in unrecorded
         earlier = dated if is_purged or (is_former and has_content) else available
         if not (current or due_on or is_relayed):  # a due date may precede every version
             standing = list_standing_packages(documents, document, before)
@@ -394,7 +420,9 @@ def apply_change(
     for route in plan.further_routes:
         ensure_delivery(documents, package, route, now)
     _remove_unknown_recipients(documents, plan, submission, package)
-    _record_doubts(documents, plan, owner, now)
+    if plan.unrecorded or plan.doubtful:
+        ask_earlier_recipients(documents, package, plan.unrecorded, now)
+        note_unknown_versions(documents, owner, plan.doubtful, now)
     if not is_recall(package):
         _apply_overtaking_recalls(documents, owner, package, submission.admission.routes, now)
     if not submission.admission.from_peer:
@@ -417,15 +445,6 @@ def _remove_unknown_recipients(
     for notice in documents.list_deliveries([update]):
         if notice.address in codes:
             record_decision(documents, notice, DecisionKind.REMOVE, update)
-
-
-def _record_doubts(
-    documents: DocumentSet, plan: ChangePlan, document: Document, now: datetime
-) -> None:
-    packages = documents.list_packages(document) if plan.doubtful else []
-    for delivery in documents.list_deliveries(packages):
-        if delivery.address in plan.doubtful and delivery.doubt is None:
-            record_link_note(documents, delivery, UNKNOWN_HISTORY_DOUBT, now)
 
 
 def _apply_overtaking_recalls(
@@ -514,6 +533,7 @@ def add_recipient(
     record_decisions(
         documents, document, route.office_id, route.address, [decision], group=route.group
     )
+    cancel_earlier_withdrawals(documents, document, route.address, update.received_at)
     for package in packages:
         ensure_delivery(documents, package, route, now)
 

@@ -396,6 +396,12 @@ class DocumentSet:
         """Return the change requests that concern a delivery."""
         return list(self._requests.get(delivery.id, {}).values())
 
+    def find_own_withdrawal(self, notice: Delivery) -> ChangeRequestRecord | None:
+        """Return what a recall or removal asks of an office that has no other delivery here."""
+        request = self._requests.get(notice.id, _NO_REQUESTS).get(notice.package_id)
+        is_asked = request and request.outcome not in {ChangeOutcome.STOPPED, ChangeOutcome.MOOT}
+        return request if request and is_asked and request.kind in STOPPING_CHANGE_KINDS else None
+
     def list_withdrawals(self, delivery: Delivery) -> list[ChangeRequestRecord]:
         """Return the requests by which other packages have withdrawn a delivery."""
         return [

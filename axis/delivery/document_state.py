@@ -65,7 +65,13 @@ class ReceptionState(StrEnum):
     FAILED = "failed"  #: expired, refused by its system, or cancelled
     RETURNED = "returned"  #: with status 02
     RECALLED = "recalled"  #: stopped before it arrived, or given back with status 15
-    UNKNOWN = "unknown"  #: withdrawn, and a restore may have lost the record of its arrival
+    UNKNOWN = "unknown"  #: withdrawn, and a restore or a move may hide its arrival
+
+
+_RECEPTION_BY_ANSWER: Final = {
+    ChangeOutcome.AGREED: ReceptionState.RECALLED,
+    ChangeOutcome.REFUSED: ReceptionState.RECEIVED,
+}
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -120,6 +126,8 @@ class DocumentState:
     due_on: date | None
     withdrawals: tuple[Package, ...]  #: the recalls or replacements that determine the outcome
     recipients: tuple[RecipientState, ...]
+    #: its sender sent it without this axis and has changed it here, so recipients may be missing
+    may_lack_recipients: bool = False
 
     @property
     def progress(self) -> DocumentProgress:
@@ -142,7 +150,13 @@ def derive_document_state(documents: DocumentSet, document: Document) -> Documen
     reader = DocumentReader(documents, document)
     packages, versions, in_force = reader.packages, reader.versions, reader.in_force
     recipients = tuple(map(reader.derive_recipient, reader.deliveries))
+    recipients += reader.derive_unrecorded_recipients()
     outcome, withdrawals = _determine_outcome(documents, recipients)
+    sent = (*packages, *withdrawals, *(documents.packages[key] for key in document.change_ids))
+    is_foreign = document.is_stub or packages[0].door == VXP_LINK_DOOR
+    may_lack_recipients = is_foreign and any(package.door != VXP_LINK_DOOR for package in sent)
+    if may_lack_recipients and withdrawals and all(map(is_update, withdrawals)):  # only removals
+        outcome, withdrawals = DocumentOutcome.IN_FORCE, ()
     return DocumentState(
         document=document,
         outcome=outcome,
@@ -153,6 +167,7 @@ def derive_document_state(documents: DocumentSet, document: Document) -> Documen
         due_on=find_due_date(in_force),
         withdrawals=withdrawals,
         recipients=recipients,
+        may_lack_recipients=may_lack_recipients,
     )
 
 
@@ -230,6 +245,8 @@ class DocumentReader:
         self._asked: dict[tuple[UUID, str], dict[str, ChangeKind]] = defaultdict(dict)
         self._changes: dict[UUID, dict[str, list[Delivery]]] = {}  #: by change and office
         self._redirected: set[str] = set()
+        #: by office, the last withdrawal of a copy that this axis has not delivered
+        self._notices: dict[str, Delivery] = {}
         self._misplaced_statuses: dict[str, list[str]] = defaultdict(list)
 
     @cached_property
@@ -361,6 +378,8 @@ class DocumentReader:
         if asked and not is_redirected:
             first = self._office_by_address.get(delivery.address, final.office_id)
             asked = self._asked.get((package.id, first), {}) | asked
+        if not asked and is_update(package) and self._assign_notice(delivery):
+            return
         if asked:
             # An office that is a recipient again needs the text of the update that removed it.
             has_news = package.id in self._version_ids or get_due_date(package) is not None
@@ -405,6 +424,17 @@ class DocumentReader:
                 has_left = has_left and replacements[delivery.id].office_id == request.office_id
                 self._add_request(request.office_id if has_left else office_id, request)
 
+    def _assign_notice(self, notice: Delivery) -> bool:
+        """Assign a delivery if it withdraws a copy that this axis has not delivered."""
+        if (request := self._documents.find_own_withdrawal(notice)) is None:
+            return False
+        self._notices[notice.office_id] = notice
+        self._requests[notice.office_id].append(request)
+        # An office that is a recipient again needs the text of the update that removed it.
+        package = self._get_package(notice)
+        has_news = package.id in self._version_ids or get_due_date(package) is not None
+        return not (has_news and request.cancelled_at and is_update(package))
+
     def _add_request(self, office_id: str, request: ChangeRequestRecord) -> None:
         self._requests[office_id].append(request)
         if (
@@ -422,6 +452,8 @@ class DocumentReader:
         """Assign what an office has reported about its copy of a recall or replacement."""
         office_id = self._office_by_address.get(delivery.address, delivery.office_id)
         change = self._documents.packages[delivery.package_id]
+        if self.packages[0].door == VXP_LINK_DOOR != change.door and self._assign_notice(delivery):
+            return
         own = map(self._get_package, self._deliveries.get(office_id, {}).values())
         if all(package.received_at > change.received_at for package in own):
             return  # a change affects only what the axis received before it
@@ -486,6 +518,31 @@ class DocumentReader:
             deliveries=tuple(deliveries),
         )
 
+    def derive_unrecorded_recipients(self) -> tuple[RecipientState, ...]:
+        """Return the offices that are known only from a withdrawal, and from their answers."""
+        known, states = self.deliveries, []
+        for office_id, notice in self._notices.items():
+            if office_id in known:
+                continue
+            requests = self._summarize_requests(office_id, notice)
+            reception = _RECEPTION_BY_ANSWER.get(requests[-1].outcome, ReceptionState.UNKNOWN)
+            states.append(
+                RecipientState(
+                    office_id=office_id,
+                    addresses=(notice.address,),
+                    is_wanted=False,
+                    reception=reception,
+                    version=None,
+                    expected_version=None,
+                    status_code=None,
+                    due_on=None,
+                    requests=requests,
+                    delivery=notice,
+                    deliveries=(notice,),
+                )
+            )
+        return tuple(states)
+
     def _determine_reception(
         self, versions: Sequence[Delivery], refusal: Delivery | None, *, is_wanted: bool
     ) -> tuple[ReceptionState, Delivery]:
@@ -508,6 +565,8 @@ class DocumentReader:
             reported = next((d for d in doubtful if d.status_code), None)
             reception = ReceptionState.RECEIVED if reported else ReceptionState.UNKNOWN
             return reception, reported or doubtful[0]
+        if len(kept) < len(versions) and not is_wanted:  # it has given back all that it got
+            kept = list(filter(has_arrived, kept))
         if kept and (is_wanted or kept[0].fetched_at is not None):
             return ReceptionState.FAILED, kept[0]
         return ReceptionState.RECALLED, versions[-1]
@@ -545,7 +604,8 @@ class DocumentReader:
             is_stopping = main.kind in STOPPING_CHANGE_KINDS
             targets = [self._documents.packages[record.target_package_id] for record in records]
             concerns_update = is_stopping and all(
-                is_update(target) and target.id != first.package_id for target in targets
+                is_update(target) and target.id not in {first.package_id, main.package_id}
+                for target in targets
             )
             sent = self._list_change_deliveries(main)
             # A status shows that the office has the package, so that only its answer is missing.
@@ -609,6 +669,8 @@ def _determine_outcome(
     addresses = [documents.get_address(r.deliveries[0]) for r in recipients if not r.is_wanted]
     recalls = {a.recalled_by or (None if wanted else a.removed_by) for a in addresses}
     changes = {key for key in recalls if key is not None}
+    notices = (documents.packages[r.delivery.package_id] for r in recipients if not r.is_wanted)
+    changes.update(package.id for package in notices if is_recall(package))
     if wanted and all(standing.intersection(keys) for keys in replacements):
         outcome, changes = DocumentOutcome.REPLACED, standing
     elif recipients and not wanted:

@@ -86,7 +86,8 @@ def take_over_delivery(
     ]
     ended = replace(delivery, state=DeliveryState.REFUSED)  # the link's fetch no longer counts
     local = reopen_delivery(documents, ended, target, now, reason=MOVED_REASON)
-    if not withdrawals:
+    # An office that has reported a status is asked, as if it had fetched the document.
+    if all(delivery.status_code and r.outcome is ChangeOutcome.PENDING for r in withdrawals):
         documents.changes.update(replace(local, status_code=delivery.status_code))
         return documents.get_delivery(delivery.id)
     for request in withdrawals:

@@ -382,6 +382,7 @@ def build_failure_conditions(chosen: DeliveryFilter) -> list[list[sa.ColumnEleme
     is_withdrawn = sa.exists().where(
         request.target_package_id == c.package_id,
         request.delivery_id == c.id,
+        request.package_id != c.package_id,
         request.kind.in_(sorted(kind.value for kind in STOPPING_CHANGE_KINDS)),
         request.cancelled_at.is_(None),
     )

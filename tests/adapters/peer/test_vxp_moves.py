@@ -10,9 +10,16 @@ from datetime import UTC, datetime, timedelta
 from xml.etree import ElementTree as ET
 
 import pytest
+from msgspec import structs
 
 from adapters.peer.process import LinkDirection
-from axis.envelope.values import BusinessType, ReceiverChange, ReceiverType, StatusCode
+from axis.envelope.values import (
+    BusinessInfo,
+    BusinessType,
+    ReceiverChange,
+    ReceiverType,
+    StatusCode,
+)
 from axis.services.deliveries.due import DeliveryScheduler
 from axis.services.deliveries.mailbox import (
     confirm_delivery,
@@ -478,6 +485,40 @@ async def test_an_earlier_letter_is_updated_and_then_recalled_from_another_offic
     assert scene.collect() == {"98": 1}
     stuck = [(row["to"], row["cause"]) for row in await scene.province.read_rows("stuck")]
     assert stuck == [(G17, "national-missed")]
+
+
+async def test_a_move_keeps_a_status_and_the_recall_that_awaits_an_answer(scene):
+    scene.move(here=False)
+    sent = await scene.send(package(letter := document(1, sender=H41, to=(H14, G22))), H41)
+    await scene.settle(1)
+    scene.nation.post(status(StatusCode.REGISTERED, letter, reporter=H14, target=H41))
+    await scene.settle(1)
+    await scene.send(recall(letter, (H14,)), H41)
+    scene.move(here=True)
+    await scene.settle()
+    state = await read_recipient(scene.province, sent, H14)
+    assert (state["status_code"], state["requests"][0]["outcome"]) == ("03", "pending")
+    assert scene.collect() == {"1": 1, "99": 1}
+
+
+async def test_an_added_outside_office_that_gives_back_its_only_version_is_recalled(scene):
+    sent = await scene.send(package(letter := document(1, sender=H41, to=(G22,))), H41)
+    added = (ReceiverChange(organ_id=G17, receiver_type=ReceiverType.ADDED),)
+    info = BusinessInfo(
+        doc_type=BusinessType.UPDATE, document_id=letter.document_id, receivers=added
+    )
+    await scene.send(
+        package(structs.replace(document(2, sender=H41, to=(G17,)), business=info)), H41
+    )
+    await scene.settle()
+    scene.province.let_time_pass()
+    await scene.settle(1)
+    await scene.send(recall(letter, (G17,)), H41)
+    await scene.settle(1)
+    assert scene.collect(G17) == {"2": 1, "99": 1}
+    scene.nation.post(status(StatusCode.CHANGE_AGREED, letter, reporter=G17, target=H41))
+    await scene.settle(1)
+    assert (await read_recipient(scene.province, sent, G17))["reception"] == "recalled"
 
 
 async def test_an_office_answers_a_stopped_letter_that_its_former_system_has_fetched(scene):

@@ -44,8 +44,8 @@ RECEPTION_LABELS: Final[Mapping[ReceptionState, BilingualLabel]] = {
     ReceptionState.RETURNED: BilingualLabel(en="returned the document", vi="đã trả lại văn bản"),
     ReceptionState.RECALLED: BilingualLabel(en="withdrawn", vi="đã thu hồi"),
     ReceptionState.UNKNOWN: BilingualLabel(
-        en="may have received the document before the axis was restored",
-        vi="có thể đã nhận văn bản trước khi Trục được khôi phục",
+        en="may have received the document before a restore or its sender's move",
+        vi="có thể đã nhận văn bản trước khi Trục được khôi phục hoặc nơi gửi chuyển trục",
     ),
 }
 
@@ -71,6 +71,10 @@ _RECEIVED_COUNT: Final = BilingualLabel(
 )
 _UNKNOWN_COUNT: Final = BilingualLabel(
     en="{} more may have it.", vi="{} nơi nhận khác có thể đang có văn bản."
+)
+_FURTHER_RECIPIENTS: Final = BilingualLabel(
+    en="The original was not submitted to this axis, so it may have further recipients.",
+    vi="Nơi gửi không gửi văn bản gốc trực tiếp lên Trục này, nên có thể còn nơi nhận khác.",
 )
 _ANSWER_COUNTS: Final = BilingualLabel(en="Answers: {}.", vi="Kết quả: {}.")
 _RECALL_REQUESTED: Final = BilingualLabel(en="Recall requested: {}", vi="Đề nghị thu hồi: {}")
@@ -117,6 +121,8 @@ def describe_outcome(state: DocumentState, lang: Lang) -> list[str]:
     sentences.append(_RECEIVED_COUNT.in_language(lang).format(received, len(receptions)))
     if unknown := receptions.count(ReceptionState.UNKNOWN):
         sentences.append(_UNKNOWN_COUNT.in_language(lang).format(unknown))
+    if state.may_lack_recipients:
+        sentences.append(_FURTHER_RECIPIENTS.in_language(lang))
     if state.outcome not in {DocumentOutcome.RECALLED, DocumentOutcome.REPLACED}:
         if state.version is not state.packages[0]:
             sent = _format_day(state.version)
@@ -244,6 +250,7 @@ def serialize_document_state(state: DocumentState) -> dict[str, Any]:
         "due_date": state.due_on and state.due_on.isoformat(),
         "withdrawn_by": [str(package.id) for package in state.withdrawals],
         "recipients": [_serialize_recipient(recipient) for recipient in state.recipients],
+        "may_lack_recipients": state.may_lack_recipients,
     }
 
 

@@ -2,6 +2,8 @@
 
 from msgspec import structs
 
+from adapters.tools.chaos.model.product import trace_document
+from adapters.tools.chaos.model.records import read_snapshot
 from adapters.tools.chaos.model.vxp.history import OfficeHistory
 from adapters.tools.chaos.model.vxp.province import COMMUNE, DEPARTMENT, WARD
 from adapters.tools.chaos.model.vxp.walks import (
@@ -25,6 +27,7 @@ from axis.envelope.writer import encode_package
 LETTER = build_document_envelope(1, COMMUNE, [WARD])
 WITHDRAWALS = ("recall", "takeback", "removal")
 LISTS = {"removal": ReceiverType.REMOVED, "addition": ReceiverType.ADDED}
+ANSWERS = {"agreement": StatusCode("15"), "refusal": StatusCode("16")}
 STEPS = {
     "download": [build_link_step("receives")],
     "move": [build_move_step(COMMUNE, is_registration=half) for half in (False, True)],
@@ -33,7 +36,7 @@ STEPS = {
 
 
 def build_body(act, number):
-    """Return a file of the letter, a change of it or a status 13, with its name in its text.
+    """Return a file of the letter, a change of it or a status, with its name in its text.
 
     With the suffix ``+``, a change has no attachment and concerns the department. With ``@n``, it
     names the update with that number.
@@ -46,6 +49,8 @@ def build_body(act, number):
         return encode_package(
             build_status_envelope(code, LETTER, reporter=COMMUNE, target=to, text=name)
         )
+    if act in ANSWERS:
+        return encode_package(build_status_envelope(ANSWERS[act], LETTER, reporter=to, text=name))
     envelope = LETTER
     if act != "file":
         kind = BusinessType.RECALL if act == "recall" else BusinessType.UPDATE
@@ -58,7 +63,13 @@ def build_body(act, number):
     return encode_package(structs.replace(envelope, content=name), {"1": name.encode()})
 
 
-def run_story(province, story):
+def read_state(province):
+    """Return the state of the letter, as the trace shows it."""
+    packages = read_snapshot(province.axis).packages.values()
+    return trace_document(province.axis, next(p.id for p in packages if p.business_type == 0))
+
+
+def run_story(province, story, read=None):
     """Run a story, in which ``twice`` repeats the last package, until all mailboxes are empty."""
     with province.begin_history():
         history, sent, body = OfficeHistory(province), [], None
@@ -67,12 +78,15 @@ def run_story(province, story):
                 body = build_body(act, len(sent))
                 sent.append(f"{act} {len(sent)}")
             assert apply_steps(history, STEPS.get(act, [LinkStep("wait", id)])) == []
-            if act not in STEPS and COMMUNE in province.assigned:
+            if act.rstrip("+") in ANSWERS:
+                province.perform(province.submit, DEPARTMENT if act.endswith("+") else WARD, body)
+            elif act not in STEPS and COMMUNE in province.assigned:
                 province.perform(province.submit, COMMUNE, body)
             elif act not in STEPS:
                 province.nation.post(body)
         report = province.perform(province.read_report)
         problems = [*report.held, *report.refused.items(), *province.list_inconsistencies()]
+        report = read(province) if read else report
     assert not problems, (story, problems)
     return sent, history.received, report
 

@@ -5,7 +5,8 @@ from itertools import combinations, product
 import pytest
 
 from adapters.tools.chaos.model.vxp.province import DEPARTMENT, WARD
-from tests.adapters.tools.chaos.moved_sender import WITHDRAWALS, check_story, run_story
+from axis.services.search.trace.outcome import describe_outcome
+from tests.adapters.tools.chaos.moved_sender import WITHDRAWALS, check_story, read_state, run_story
 
 
 def list_stories(length):
@@ -69,6 +70,41 @@ def test_a_later_change_also_applies_to_a_delayed_package(province, story, offic
 def test_the_sender_reads_what_its_move_has_left_in_doubt(province, story, package, doubt):
     *_, report = run_story(province, story)
     assert report.doubts.get((package, DEPARTMENT)) == doubt
+
+
+@pytest.mark.parametrize("kind", ["recall", "removal"])
+@pytest.mark.parametrize("answer", ["", "agreement+", "refusal+"])
+@pytest.mark.parametrize("ending", ["", "addition+"])
+def test_an_unrecorded_recipient_is_treated_like_a_recorded_one(province, kind, answer, ending):
+    def run(start):
+        story = f"{start} fetch {kind}+ fetch {answer} {ending}"
+        _, received, state = run_story(province, story, read_state)
+        (office,) = (r for r in state.recipients if DEPARTMENT in r.addresses)
+        asked = [
+            (r.outcome, r.is_overridden, r.concerns_update)
+            for r in office.requests
+            if r.kind == kind
+        ]
+        got = [name.split()[0] for name in received[DEPARTMENT]]
+        return office.reception, (state.outcome, office.is_wanted, asked, got.count(kind), got[-1])
+
+    reception, expected = run("move file addition+")
+    assert run("file download move") == (reception if answer or ending else "unknown", expected)
+
+
+@pytest.mark.parametrize(
+    ("story", "outcome", "is_incomplete"),
+    [
+        ("file download move removal", "in-force", True),
+        ("file download move recall", "recalled", True),
+        ("file download move takeback", "recalled", True),
+        ("move file removal", "recalled", False),
+    ],
+)
+def test_the_sender_reads_that_recipients_may_be_missing(province, story, outcome, is_incomplete):
+    *_, state = run_story(province, story, read_state)
+    assert state.outcome == outcome
+    assert ("further recipients" in " ".join(describe_outcome(state, "en"))) == is_incomplete
 
 
 @pytest.mark.slow
