@@ -533,9 +533,9 @@ def add_recipient(
     record_decisions(
         documents, document, route.office_id, route.address, [decision], group=route.group
     )
-    cancel_earlier_withdrawals(documents, document, route.address, update.received_at)
     for package in packages:
         ensure_delivery(documents, package, route, now)
+    cancel_earlier_withdrawals(documents, document, route.address, update.received_at)
 
 
 def _get_stub(

@@ -428,7 +428,8 @@ class DocumentReader:
         """Assign a delivery if it withdraws a copy that this axis has not delivered."""
         if (request := self._documents.find_own_withdrawal(notice)) is None:
             return False
-        self._notices[notice.office_id] = notice
+        known = self._notices.get(notice.office_id, notice), notice
+        self._notices[notice.office_id] = max(known, key=lambda d: self._get_package(d).received_at)
         self._requests[notice.office_id].append(request)
         # An office that is a recipient again needs the text of the update that removed it.
         package = self._get_package(notice)

@@ -45,12 +45,26 @@ def ask_earlier_recipients(
 def cancel_earlier_withdrawals(
     documents: DocumentSet, document: Document, code: str, at: datetime
 ) -> None:
-    """Cancel the requests of :func:`ask_earlier_recipients` for an address that is added again."""
-    for key in (*document.package_ids, *document.change_ids):
-        notice = documents.find_delivery_to(key, code)
-        request = notice and documents.find_own_withdrawal(notice)
-        if request and request.cancelled_at is None and documents.packages[key].received_at < at:
-            documents.put_request(replace(request, cancelled_at=at))
+    """Cancel the requests of :func:`ask_earlier_recipients` for an address that is added again.
+
+    An open request passes to the address's new copies, which a late agreement gives back.
+    """
+    sent = (
+        documents.find_delivery_to(k, code) for k in (*document.package_ids, *document.change_ids)
+    )
+    times = {d: documents.packages[d.package_id].received_at for d in filter(None, sent)}
+    for notice, sent_at in times.items():
+        request = documents.find_own_withdrawal(notice)
+        if request is None or request.cancelled_at or sent_at >= at:
+            continue
+        request = replace(request, cancelled_at=at)
+        earlier = (d for d in times if times[d] < sent_at and d.id in documents.changes.added)
+        copies = [] if request.answered_at else list(earlier)
+        documents.put_request(replace(request, outcome=ChangeOutcome.MOOT) if copies else request)
+        for copy in copies:
+            documents.put_request(
+                replace(request, delivery_id=copy.id, target_package_id=copy.package_id)
+            )
 
 
 def note_unknown_versions(

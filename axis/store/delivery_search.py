@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import json
-from collections.abc import Collection, Mapping
+from collections.abc import Callable, Collection, Mapping
 from dataclasses import asdict, dataclass, field, replace
 from datetime import UTC, datetime, timedelta
 from typing import Any
@@ -192,14 +192,12 @@ def select_unanswered_requests(
     if chosen.before is not None:
         conditions.append(request.asked_at < chosen.before)
     if (ids := chosen.selection.package_ids) is not None:
-        conditions.append(
-            build_id_filter(request.package_id, ids) | build_id_filter(c.package_id, ids)
-        )
+        conditions.append(_build_request_filter(lambda column: build_id_filter(column, ids)))
     if chosen.document is not None:
         named = (
             sa.select(PACKAGE.c.id).where(build_reference_filter(chosen.document)).correlate(None)
         )
-        conditions.append(request.package_id.in_(named) | c.package_id.in_(named))
+        conditions.append(_build_request_filter(lambda column: column.in_(named)))
     rank = sa.func.row_number().over(
         partition_by=(request.package_id, request.office_id), order_by=(c.routed_at, c.id)
     )
@@ -302,6 +300,17 @@ def select_unreported_failures(connection: sa.Connection, ids: Collection[UUID])
         build_id_filter(DELIVERY.c.id, ids), _build_unreported_filter()
     )
     return set(connection.scalars(query)) if ids else set()
+
+
+def _build_request_filter(
+    is_chosen: Callable[[Any], sa.ColumnElement[bool]],
+) -> sa.ColumnElement[bool]:
+    """Build a condition for the requests that some packages make, or that concern them."""
+    change, link = CHANGE_REQUEST.c.package_id, DOCUMENT_LINK.c
+    # If this axis has not carried an office's copy, only the link leads to the document.
+    linked = sa.select(link.package_id).where(is_chosen(link.document_id))
+    is_unrecorded = (change == DELIVERY.c.package_id) & change.in_(linked)
+    return is_chosen(change) | is_chosen(DELIVERY.c.package_id) | is_unrecorded
 
 
 def _build_unreported_filter() -> sa.ColumnElement[bool]:

@@ -23,7 +23,7 @@ from axis.plurals import MessageTemplate
 from axis.services.deliveries.invariants import list_reported_violations
 from axis.services.search.lookup import DocumentMatches, get_origin
 from axis.services.search.queries import DocumentSearchResult, load_search_results
-from axis.services.search.trace.outcome import summarize_withdrawal
+from axis.services.search.trace.outcome import describe_gaps, summarize_withdrawal
 from axis.services.search.trace.summary import PROGRESS_LABELS
 from axis.services.search.trace.waiting import DeliveryExplanation
 from axis.services.status.recipients import OfficeCard, RecipientReport, RecipientReporter
@@ -41,6 +41,14 @@ _LACKS_IT: Final = BilingualText(
 )
 _NOT_ADDRESSED: Final = BilingualText(
     en="It was not addressed to {0.name}.", vi="Văn bản không gửi đến {0.name}."
+)
+_NOT_RECORDED: Final = BilingualText(
+    en="This axis has no delivery of it to {0.name}.",
+    vi="Trục này không có lượt chuyển phát văn bản đến {0.name}.",
+)
+_ALL_REMOVED: Final = BilingualText(
+    en="The sender has withdrawn it from these recipients.",
+    vi="Nơi gửi đã rút lại văn bản tại các nơi nhận này.",
 )
 _REDIRECTED: Final = BilingualText(
     en="The delivery to {0.name} was redirected to {1.name}.",
@@ -97,17 +105,21 @@ class DocumentStatus:
     def describe(self, now: datetime, lang: Lang) -> list[str]:
         """Return the sentences of the verdict."""
         result, wanted = self.result, self.wanted
+        gaps = describe_gaps(result.document, lang) if result.document else []
+        missing = _NOT_RECORDED if gaps else _NOT_ADDRESSED
         sentences = [
-            (_REDIRECTED if other else _NOT_ADDRESSED).in_language(lang).format(card, other)
+            (_REDIRECTED if other else missing).in_language(lang).format(card, other)
             for card, other in self.absent
         ]
         if not self.recipients:
             label = PROGRESS_LABELS[result.sum].in_language(lang)
-            return sentences or [f"{capitalize_first(label)}."]
+            return (sentences or [f"{capitalize_first(label)}."]) + gaps
         if withdrawal := summarize_withdrawal(result.document, lang):
             changes = result.document.withdrawals if result.document else ()
             numbers = ", ".join(p.sign for p in changes if p.sign and p.sign != result.package.sign)
             sentences.append(f"{withdrawal} ({numbers})." if numbers else f"{withdrawal}.")
+        elif not wanted:
+            sentences.append(_ALL_REMOVED.in_language(lang))
         count, late = sum(not r.is_lacking for r in wanted), sum(r.is_overdue for r in wanted)
         due_at = self.due_at
         due = describe_time(due_at, now, lang) if due_at else ""
@@ -116,7 +128,8 @@ class DocumentStatus:
         texts = [_RECEIVED if is_several else _HAS_IT if count else _LACKS_IT] if wanted else []
         if late or due:
             texts.append((_OVERDUE_SINCE if due else _OVERDUE) if late else _DUE)
-        return sentences + [MessageTemplate(t.in_language(lang)).format(**facts) for t in texts]
+        sentences += [MessageTemplate(t.in_language(lang)).format(**facts) for t in texts]
+        return sentences + gaps
 
     def explain_package(self, lang: Lang) -> DeliveryExplanation | None:
         """Return what has stopped a package whose recipients are not known."""

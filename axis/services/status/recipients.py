@@ -12,7 +12,7 @@ from uuid import UUID
 import sqlalchemy as sa
 
 from axis.bilingual import BilingualText
-from axis.delivery.causes import RETURNED_CAUSE, UNANSWERED_CAUSE, ResponsibleParty
+from axis.delivery.causes import DELIVERY_CAUSES, RETURNED_CAUSE, UNANSWERED_CAUSE, ResponsibleParty
 from axis.delivery.deadlines import DeliveryDeadlines
 from axis.delivery.document import is_update
 from axis.delivery.document_state import (
@@ -141,6 +141,10 @@ class RecipientReporter:
             request.kind in STOPPING_CHANGE_KINDS and request.outcome in UNANSWERED_OUTCOMES
             for request in recipient.requests
         )
+        unreached = {r.package_id for r in recipient.requests if not r.is_delivered}
+        cause = recipient.delivery.held_reason or ""
+        if recipient.delivery.package_id not in unreached or cause not in DELIVERY_CAUSES:
+            cause = UNANSWERED_CAUSE
         text = describe_recipient(recipient, state, self.lang)
         if recipient.delivery.redirect_of is not None:
             text += f"; {_BY_REDIRECTION.in_language(self.lang)}"
@@ -154,7 +158,7 @@ class RecipientReporter:
             is_wanted=recipient.is_wanted,
             is_lacking=delivery is not None,
             is_pending=is_pending,
-            why=explain_cause(UNANSWERED_CAUSE, self.lang) if is_asked else None,
+            why=explain_cause(cause, self.lang) if is_asked else None,
             due_at=due_at,
             is_overdue=due_at is not None and due_at <= self.now,
         )

@@ -165,7 +165,10 @@ def report_recipients(
 
 
 def _get_document(result: DocumentSearchResult) -> DocumentState | None:
-    return None if is_update(result.package) or is_recall(result.package) else result.document
+    """Return the state to report. A change has its own, unless it stands for a missing original."""
+    package, state = result.package, result.document
+    is_first = state is not None and state.packages[0].id == package.id
+    return state if is_first or not (is_update(package) or is_recall(package)) else None
 
 
 def _derive_own_state(

@@ -487,6 +487,26 @@ async def test_an_earlier_letter_is_updated_and_then_recalled_from_another_offic
     assert stuck == [(G17, "national-missed")]
 
 
+async def test_the_commands_show_the_recipients_from_before_a_move(scene):
+    async def read(*words):
+        return " ".join((await scene.province.call(*words)).stdout.split())
+
+    scene.move(H41, here=False)
+    scene.nation.post(package(letter := document(1, sender=H41, to=(H14, G22, G17))))
+    await scene.settle(1)
+    scene.move(H41, here=True)
+    await scene.send(update(letter, (H14,), ReceiverType.REMOVED, H14), H41)
+    verdict = await read("status", letter.document_id)
+    assert "has withdrawn it" in verdict
+    assert "further recipients" in verdict
+    assert "has no delivery" in await read("status", letter.document_id, "--office", G22)
+    await scene.send(recall(letter, (G22,), 98), H41)
+    assert G22 in await read("stuck", "--requests", "--document", letter.document_id)
+    sent = await scene.send(recall(document(2, sender=H41), (G22,), 97), H41)
+    for command in ("status", "trace"):
+        assert "This describes a recall" in await read(command, str(sent.id))
+
+
 async def test_a_move_keeps_a_status_and_the_recall_that_awaits_an_answer(scene):
     scene.move(here=False)
     sent = await scene.send(package(letter := document(1, sender=H41, to=(H14, G22))), H41)

@@ -8,7 +8,7 @@ from typing import Any, Final
 
 from axis import VIETNAM_TIMEZONE
 from axis.delivery.causes import DELIVERY_CAUSES, LINK_CAUSES
-from axis.delivery.document import is_update
+from axis.delivery.document import is_recall, is_update
 from axis.delivery.document_state import (
     DocumentOutcome,
     DocumentState,
@@ -76,6 +76,10 @@ _FURTHER_RECIPIENTS: Final = BilingualLabel(
     en="The original was not submitted to this axis, so it may have further recipients.",
     vi="Nơi gửi không gửi văn bản gốc trực tiếp lên Trục này, nên có thể còn nơi nhận khác.",
 )
+_ONLY_RECALL: Final = BilingualLabel(
+    en="This describes a recall, and not the document that it recalls.",
+    vi="Đây là tình trạng của văn bản thu hồi, không phải của văn bản bị thu hồi.",
+)
 _ANSWER_COUNTS: Final = BilingualLabel(en="Answers: {}.", vi="Kết quả: {}.")
 _RECALL_REQUESTED: Final = BilingualLabel(en="Recall requested: {}", vi="Đề nghị thu hồi: {}")
 _VERSION: Final = BilingualLabel(
@@ -121,8 +125,7 @@ def describe_outcome(state: DocumentState, lang: Lang) -> list[str]:
     sentences.append(_RECEIVED_COUNT.in_language(lang).format(received, len(receptions)))
     if unknown := receptions.count(ReceptionState.UNKNOWN):
         sentences.append(_UNKNOWN_COUNT.in_language(lang).format(unknown))
-    if state.may_lack_recipients:
-        sentences.append(_FURTHER_RECIPIENTS.in_language(lang))
+    sentences += describe_gaps(state, lang)
     if state.outcome not in {DocumentOutcome.RECALLED, DocumentOutcome.REPLACED}:
         if state.version is not state.packages[0]:
             sent = _format_day(state.version)
@@ -130,6 +133,13 @@ def describe_outcome(state: DocumentState, lang: Lang) -> list[str]:
         if state.due_on is not None:
             sentences.append(_DUE.in_language(lang).format(state.due_on))
     return sentences
+
+
+def describe_gaps(state: DocumentState, lang: Lang) -> list[str]:
+    """Return the sentences that say what a state cannot tell about its document."""
+    if is_recall(state.version):
+        return [_ONLY_RECALL.in_language(lang)]
+    return [_FURTHER_RECIPIENTS.in_language(lang)] if state.may_lack_recipients else []
 
 
 def describe_recipient(recipient: RecipientState, state: DocumentState, lang: Lang) -> str:

@@ -39,7 +39,7 @@ def build_body(act, number):
     """Return a file of the letter, a change of it or a status, with its name in its text.
 
     With the suffix ``+``, a change has no attachment and concerns the department. With ``@n``, it
-    names the update with that number.
+    names the change with that number.
     """
     act, _, about = act.partition("@")
     is_bare, act = act.endswith("+"), act.rstrip("+")
@@ -49,13 +49,13 @@ def build_body(act, number):
         return encode_package(
             build_status_envelope(code, LETTER, reporter=COMMUNE, target=to, text=name)
         )
+    target = build_document_envelope(10 + int(about), COMMUNE, [to]) if about else LETTER
     if act in ANSWERS:
-        return encode_package(build_status_envelope(ANSWERS[act], LETTER, reporter=to, text=name))
+        return encode_package(build_status_envelope(ANSWERS[act], target, reporter=to, text=name))
     envelope = LETTER
     if act != "file":
         kind = BusinessType.RECALL if act == "recall" else BusinessType.UPDATE
         listed = (ReceiverChange(organ_id=to, receiver_type=LISTS[act]),) if act in LISTS else ()
-        target = build_document_envelope(10 + int(about), COMMUNE, [to]) if about else LETTER
         business = BusinessInfo(doc_type=kind, document_id=target.document_id, receivers=listed)
         envelope = build_document_envelope(10 + number, COMMUNE, [to], business=business)
     if is_bare:
@@ -78,8 +78,8 @@ def run_story(province, story, read=None):
                 body = build_body(act, len(sent))
                 sent.append(f"{act} {len(sent)}")
             assert apply_steps(history, STEPS.get(act, [LinkStep("wait", id)])) == []
-            if act.rstrip("+") in ANSWERS:
-                province.perform(province.submit, DEPARTMENT if act.endswith("+") else WARD, body)
+            if act.startswith(tuple(ANSWERS)):
+                province.perform(province.submit, DEPARTMENT if "+" in act else WARD, body)
             elif act not in STEPS and COMMUNE in province.assigned:
                 province.perform(province.submit, COMMUNE, body)
             elif act not in STEPS:

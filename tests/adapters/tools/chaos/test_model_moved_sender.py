@@ -73,11 +73,22 @@ def test_the_sender_reads_what_its_move_has_left_in_doubt(province, story, packa
 
 
 @pytest.mark.parametrize("kind", ["recall", "removal"])
-@pytest.mark.parametrize("answer", ["", "agreement+", "refusal+"])
-@pytest.mark.parametrize("ending", ["", "addition+"])
-def test_an_unrecorded_recipient_is_treated_like_a_recorded_one(province, kind, answer, ending):
+@pytest.mark.parametrize(
+    "ending",
+    [
+        "",
+        "agreement+",
+        "refusal+",
+        "addition+",
+        "agreement+ addition+",
+        "refusal+ addition+",
+        "addition+ fetch agreement+@",
+    ],
+)
+def test_an_unrecorded_recipient_is_treated_like_a_recorded_one(province, kind, ending):
     def run(start):
-        story = f"{start} fetch {kind}+ fetch {answer} {ending}"
+        number = 1 + start.count("addition")  # that of the withdrawal
+        story = f"{start} fetch {kind}+ fetch {ending}".replace("@", f"@{number}")
         _, received, state = run_story(province, story, read_state)
         (office,) = (r for r in state.recipients if DEPARTMENT in r.addresses)
         asked = [
@@ -89,7 +100,12 @@ def test_an_unrecorded_recipient_is_treated_like_a_recorded_one(province, kind, 
         return office.reception, (state.outcome, office.is_wanted, asked, got.count(kind), got[-1])
 
     reception, expected = run("move file addition+")
-    assert run("file download move") == (reception if answer or ending else "unknown", expected)
+    assert run("file download move") == (reception if ending else "unknown", expected)
+
+
+def test_a_late_agreement_to_a_cancelled_removal_brings_the_letter_again(province):
+    story = "file download move removal+ addition+ fetch agreement+@1"
+    assert run_story(province, story)[1][DEPARTMENT].count("file 0") == 2
 
 
 @pytest.mark.parametrize(
