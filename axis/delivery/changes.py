@@ -37,6 +37,7 @@ from axis.delivery.document_state import find_due_date
 from axis.delivery.earlier_recipients import (
     ask_earlier_recipients,
     cancel_earlier_withdrawals,
+    find_earlier_recipients,
     note_unknown_versions,
 )
 from axis.delivery.originals import (
@@ -146,7 +147,9 @@ def _plan_recall(
         plan.recalled += match.deliveries
         if not match.document.is_stub:
             addresses = submission.admission.envelope.addresses
-            plan.unrecorded |= _find_unrecorded(documents, submission, match.packages, addresses)
+            plan.unrecorded |= find_earlier_recipients(
+                documents, submission, match.packages, addresses
+            )
         return
     added = list_added_deliveries(documents, match, submission.received_at)
     selected = {delivery.id for delivery in match.deliveries}
@@ -244,7 +247,7 @@ def _plan_earlier_receivers(
     plan.further_routes = [*plan.further_routes, *unknown]
     has_content = bool(envelope.attachments or admission.parts)
     removed = _list_removed_addresses(envelope)
-    plan.unrecorded = _find_unrecorded(documents, submission, packages, removed)
+    plan.unrecorded = find_earlier_recipients(documents, submission, packages, removed)
     if moved_at and not has_content:
         plan.doubtful = {addition.route.address for addition in plan.additions if addition.earlier}
     issued_on = parse_issue_date(envelope.business.document_id or envelope.document_id)
@@ -256,22 +259,6 @@ def _plan_earlier_receivers(
         is_earlier = issued_on <= moved_at.astimezone(VIETNAM_TIMEZONE).date()
         if is_earlier and route.address not in served | kept:
             raise AxisError("change.content-unknown", address=route.address)
-
-
-def _find_unrecorded(
-    documents: DocumentSet,
-    submission: PackageSubmission,
-    packages: Sequence[Package],
-    codes: Iterable[str],
-) -> set[str]:
-    """Return the addresses to which a moved sender may have sent a document without this axis."""
-    has_moved = submission.moved_at and not submission.admission.from_peer
-    if not (has_moved and submission.may_lack_recipients(packages)):
-        return set()
-    known = {delivery.office_id for delivery in documents.list_deliveries(packages)}
-    return {
-        code for code, offices in submission.resolve(codes).items() if known.isdisjoint(offices)
-    }
 
 
 def _find_late_original(documents: DocumentSet, document: Document, at: datetime) -> Package | None:

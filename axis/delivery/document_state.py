@@ -381,8 +381,7 @@ class DocumentReader:
         if not asked and is_update(package) and self._assign_notice(delivery):
             return
         if asked:
-            # An office that is a recipient again needs the text of the update that removed it.
-            has_news = package.id in self._version_ids or get_due_date(package) is not None
+            has_news = self._has_news(package)
             offices = [
                 key
                 for key, kind in asked.items()
@@ -431,10 +430,12 @@ class DocumentReader:
         known = self._notices.get(notice.office_id, notice), notice
         self._notices[notice.office_id] = max(known, key=lambda d: self._get_package(d).received_at)
         self._requests[notice.office_id].append(request)
-        # An office that is a recipient again needs the text of the update that removed it.
         package = self._get_package(notice)
-        has_news = package.id in self._version_ids or get_due_date(package) is not None
-        return not (has_news and request.cancelled_at and is_update(package))
+        return not (request.cancelled_at and is_update(package) and self._has_news(package))
+
+    def _has_news(self, update: Package) -> bool:
+        """Return whether an office that is added again needs the update that removed it."""
+        return update.id in self._version_ids or get_due_date(update) is not None
 
     def _add_request(self, office_id: str, request: ChangeRequestRecord) -> None:
         self._requests[office_id].append(request)

@@ -6,7 +6,7 @@ refers to the delivery of the change itself.
 
 from __future__ import annotations
 
-from collections.abc import Collection
+from collections.abc import Collection, Iterable, Sequence
 from dataclasses import replace
 from datetime import datetime
 
@@ -16,7 +16,24 @@ from axis.delivery.document_set import DocumentSet
 from axis.delivery.doubts import UNKNOWN_HISTORY_DOUBT
 from axis.delivery.link_outcomes import record_link_note
 from axis.delivery.status_rules import ChangeOutcome, ChangeRequestRecord
+from axis.delivery.submission import PackageSubmission
 from axis.delivery.values import Package
+
+
+def find_earlier_recipients(
+    documents: DocumentSet,
+    submission: PackageSubmission,
+    packages: Sequence[Package],
+    codes: Iterable[str],
+) -> set[str]:
+    """Return the addresses to which a moved sender may have sent a document without this axis."""
+    has_moved = submission.moved_at and not submission.admission.from_peer
+    if not (has_moved and submission.may_lack_recipients(packages)):
+        return set()
+    known = {delivery.office_id for delivery in documents.list_deliveries(packages)}
+    return {
+        code for code, offices in submission.resolve(codes).items() if known.isdisjoint(offices)
+    }
 
 
 def ask_earlier_recipients(

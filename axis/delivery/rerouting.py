@@ -240,7 +240,8 @@ def separate_delivery(
     address = documents.get_address(delivery)
     if address.is_wanted or address.removed_by == delivery.package_id:
         # A quarantine or a purge stops it before the scheduler can route it to its own office.
-        is_stopped = delivery.package_id in {*documents.quarantined, *documents.purged}
+        key = delivery.package_id
+        is_stopped = key in documents.quarantined or key in documents.purged
         target = to_delivery_route(route) if route and is_stopped else None
         reopen_delivery(documents, delivery, target, now)
 
