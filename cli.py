@@ -188,7 +188,7 @@ COMMANDS: Final[Mapping[str, CommandTableEntry]] = {
     },
     "doctor": "axis.commands.doctor:doctor",
     "backup": "axis.commands.backup:backup",
-    "restore": "axis.commands.backup:restore",
+    "restore": "axis.commands.restore:restore",
     "metrics": "axis.commands.metrics:metrics",
     "alert": {
         "list": "axis.commands.alert.listing:list_",

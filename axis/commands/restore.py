@@ -1,0 +1,94 @@
+"""``axis restore``: bring an installation back from its backup."""
+
+from __future__ import annotations
+
+import errno
+from datetime import datetime
+from pathlib import Path
+
+import click
+
+from axis.commands.backup import prepare_process
+from axis.commands.support.output import print_message
+from axis.commands.support.session import CommandSession
+from axis.errors import AxisError
+
+
+@click.command
+@click.argument("folder", type=click.Path(exists=True, file_okay=False, path_type=Path))
+@click.option(
+    "--until",
+    type=click.DateTime([f"%Y-%m-%d{t}%H:%M:%S{f}%z" for t in "T " for f in ("", ".%f")]),
+    metavar="TIME",
+    help="Stop at this time, which includes its zone, as in 2026-11-01T14:30:00+07:00.",
+)
+@click.option("--generation", help="Start from this backup in FOLDER/base. Default: the newest.")
+@click.option(
+    "--data-folder",
+    type=click.Path(file_okay=False, path_type=Path),
+    help="PostgreSQL's data folder. Default: the folder from which the backup was taken.",
+)
+@click.option("--yes", is_flag=True, help="Restore. Without this option, nothing changes.")
+@click.pass_obj
+@prepare_process()
+def restore(
+    session: CommandSession,
+    folder: Path,
+    until: datetime | None,
+    generation: str | None,
+    data_folder: Path | None,
+    yes: bool,
+) -> None:
+    """Restore the database, and all files that this machine has lost, from the backup in FOLDER.
+
+    Stop the axis and PostgreSQL first. With PostgreSQL, run the command as root.
+
+    \b
+    Examples:
+      axis restore /srv/backup
+      axis restore /srv/backup --until 2026-11-01T14:30:00+07:00 --yes
+    """
+    from axis.operations.backup.restore import plan_restore, run_restore
+
+    plan = plan_restore(
+        folder, session.find_settings_file(), until=until, name=generation, data=data_folder
+    )
+    settings = plan.backup.settings
+    print_message(
+        "the backup {name} replaces the database in {path}; an existing database moves to {aside}",
+        name=plan.generation.name,
+        path=plan.data,
+        aside=plan.aside,
+    )
+    print_message(
+        "missing settings, keys, content and ledger files are restored for the account {account} "
+        "and the home {path}",
+        account=plan.backup.service.pw_name,
+        path=settings.path(""),
+    )
+    if not yes:
+        print_message("nothing was changed; add --yes to restore")
+        return
+    try:
+        session.adapters.check_gateway_address(settings)
+    except AxisError as error:
+        if getattr(error.__cause__ or error.__context__, "errno", None) == errno.EADDRINUSE:
+            raise AxisError("backup.in-use", path=str(plan.data)) from error
+    is_stopped = run_restore(plan)
+    print_message("the backup has been restored; continue with these steps:")
+    if not plan.backup.sqlite:
+        print_message("- start PostgreSQL; on a new machine with the package, run `axis setup`")
+    if is_stopped:
+        print_message(
+            "- ledger entries may be lost, so two administrators must run "
+            "`axis recovery resume --yes --why REASON`"
+        )
+        print_message(
+            "- repeat the administrative changes of the lost period, such as revoked tokens, "
+            "certificates and roles, because they are lost too"
+        )
+    print_message("- run `axis requeue --yes --why REASON`")
+    print_message(
+        "- start the axis and its backups with `axis setup`, or as described in "
+        "docs/operate/from-source.md; earlier backups do not cover the new history"
+    )
