@@ -47,5 +47,5 @@ if __name__ == "__main__":
         unpack_wheel(file, Path(sys.argv[1]))
     server = Requirement("axis")
     server.extras = set(sys.argv[2].split(","))
-    for version in ("3.11.2", "3.13.5"):
+    for version in ("3.11.2", "3.12.3", "3.13.5"):
         check_requirements(Path(sys.argv[1]), server, version)
