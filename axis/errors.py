@@ -20,6 +20,7 @@ from pathlib import Path
 from typing import Any, Final, Literal
 
 from axis import VIETNAM_TIMEZONE
+from axis.manual import resolve_manual_references
 from axis.plurals import inflect_counts
 
 Lang = Literal["en", "vi"]
@@ -211,7 +212,7 @@ class _ErrorCatalogue(Mapping[str, ErrorEntry]):
 
     def __getitem__(self, code: str) -> ErrorEntry:
         if code not in self._entries:
-            row = tomllib.loads(self._tables[code])
+            row = tomllib.loads(resolve_manual_references(self._tables[code]))
             self._entries[code] = ErrorEntry(**{**row, "fault": FaultCategory(row["fault"])})
         return self._entries[code]
 

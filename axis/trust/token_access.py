@@ -46,9 +46,7 @@ class TokenKey:
 def require_pkcs11() -> None:
     """Raise TokenUnavailableError unless the ``pkcs11`` extra is installed."""
     if find_spec("pkcs11") is None:
-        raise TokenUnavailableError(
-            reason="PKCS#11 support is not installed; run pip install python-pkcs11"
-        )
+        raise TokenUnavailableError(reason="PKCS#11 support is not installed")
 
 
 def reset_library(module: Path) -> Any:

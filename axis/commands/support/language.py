@@ -20,6 +20,7 @@ from typing import Final, Literal, TypeVar
 
 import click
 
+from axis.manual import resolve_manual_references
 from axis.plurals import MessageTemplate
 
 GETTEXT_DOMAIN: Final = "axis"
@@ -105,7 +106,7 @@ def get_current_language() -> Literal["vi", "en"]:
 
 def translate(text: str) -> str:
     """Translate a message into the active language."""
-    translated = gettext.gettext(text) if text.strip() else text
+    translated = resolve_manual_references(gettext.gettext(text)) if text.strip() else text
     return MessageTemplate(translated) if "{" in translated else translated
 
 

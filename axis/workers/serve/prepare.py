@@ -13,6 +13,7 @@ import msgspec
 from axis.durable import create_folder
 from axis.formats.decoding import decode_text
 from axis.formats.forms import resolve_saved_path
+from axis.manual import resolve_manual_references
 from axis.services.installation.key_files import replace_private_file, write_key_file
 from axis.services.installation.resources import use_database
 from axis.services.ledger.signing import create_missing_keys
@@ -30,7 +31,7 @@ _LEGACY_BROKER_LINES: Final = re.compile(
 )
 
 _NEW_CONFIG_HEADER: Final = """\
-# Settings for the axis. Run `./run docs` to build settings.html, which describes every setting.
+# Settings for the axis. Every setting is described in docs/settings.md.
 # Changes take effect after a restart.
 """
 
@@ -90,7 +91,7 @@ def write_running_settings(settings: Settings) -> Path:
         if kept != text:
             replace_private_file(config, kept.encode())
     else:
-        replace_private_file(config, _NEW_CONFIG_HEADER.encode())
+        replace_private_file(config, resolve_manual_references(_NEW_CONFIG_HEADER).encode())
     home = str(Path(settings.home).absolute())
     content = msgspec.toml.encode(msgspec.structs.replace(settings, home=home))
     replace_private_file(config.with_name(RUNNING_SETTINGS_FILE), content)
