@@ -116,6 +116,7 @@ class AlertSettings(SettingsSection, frozen=True):
     smtp_timeout_s: float = 20.0  #: maximum time for the mail server to accept a message
     retry_first_s: float = 30.0  #: initial retry delay after a failed message; doubles each time
     retry_most_s: float = 3600.0  #: maximum retry delay
+    heartbeat: str = ""  #: URL of an outside monitor, requested after each round; empty: none
 
 
 class MetricSettings(SettingsSection, frozen=True):

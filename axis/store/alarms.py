@@ -273,6 +273,22 @@ def mark_alert_failed(
     )
 
 
+def release_failed_alert_messages(
+    connection: sa.Connection, now: datetime, target: str | None = None
+) -> None:
+    """Make the failed messages to one recipient, or to all, due now."""
+    c = ALERT_MESSAGE.c
+    update = sa.update(ALERT_MESSAGE).where(c.due_at > now, c.answer.is_not(None))
+    connection.execute((update.where(c.target == target) if target else update).values(due_at=now))
+
+
+def cancel_other_alert_messages(connection: sa.Connection, targets: Collection[str]) -> None:
+    """Stop retrying the messages to everyone but the given recipients."""
+    c = ALERT_MESSAGE.c
+    update = sa.update(ALERT_MESSAGE).where(c.due_at.is_not(None), c.target.not_in(targets))
+    connection.execute(update.values(due_at=None))
+
+
 def select_alert_messages(
     connection: sa.Connection, *, limit: int | None = 100
 ) -> list[AlertMessage]:

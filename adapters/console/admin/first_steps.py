@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from contextlib import nullcontext
-from functools import partial
+from functools import lru_cache, partial
 from typing import Final
 
 from adapters.console.admin import links
@@ -19,18 +19,24 @@ from adapters.console.admin.forms import (
 from adapters.console.admin.office_fields import build_office_field
 from adapters.console.naming import get_current_directory, make_office_lookup_by_code
 from adapters.console.request import ConsoleRequest
+from axis.background import BackgroundCall
 from axis.bilingual import BilingualText, untranslated
 from axis.errors import AxisError
 from axis.operations.alerts.recipients import MAIL_RECORD, load_mail_settings, merge_mail_settings
-from axis.operations.alerts.send import check_alert_settings, parse_mail_addresses
+from axis.operations.alerts.send import check_alert_settings
+from axis.operations.alerts.targets import parse_mail_addresses
 from axis.operations.alerts.watch import send_test_alerts
 from axis.operations.doctor.machine import list_secret_files
 from axis.proxy import is_loopback_host
 from axis.services.accounts.admin_actions import list_admin_actions
 from axis.services.installation.records import name_secret_file, replace_secret_file, save_record
 from axis.services.peers.trial_document import find_test_system, send_test_document
+from axis.settings import Settings
+from axis.store.alarms import AlertMessage
 
 SECTION: Final = BilingualText(vi="Cài đặt và cảnh báo", en="Installation and alerts")
+#: The console has few threads, so a page does not wait for a server that hangs.
+_TEST_PATIENCE_S: Final = 5.0
 _SERVER_LABEL: Final = BilingualText(vi="Máy chủ thư (SMTP)", en="Mail server (SMTP)")
 _MAIL_LABEL: Final = BilingualText(vi="Địa chỉ thư nhận cảnh báo", en="Recipients of alerts")
 _SENDER_LABEL: Final = BilingualText(vi="Nơi gửi (trong tỉnh)", en="Local sender")
@@ -78,7 +84,9 @@ def _prepare_alerts(request: ConsoleRequest, given: FormInput) -> ActionPlan:
         "smtp_port": given.get_number("smtp_port"),
         "smtp_password": str(path) if password else "",
     }
-    check_alert_settings(merge_mail_settings(settings, values).alerts)
+    # The doctor reports the recipients in the settings file, which this form cannot correct.
+    entered = {"mail_to": given.split("mail_to") or [""], "escalate_to": (), "webhooks": ()}
+    check_alert_settings(merge_mail_settings(settings, values | entered).alerts)
 
     def apply() -> ActionResult:
         with replace_secret_file(path, password) if password else nullcontext():
@@ -98,8 +106,22 @@ def _prepare_alerts(request: ConsoleRequest, given: FormInput) -> ActionPlan:
     )
 
 
+@lru_cache(maxsize=1)
+def _get_test_call(_: Settings) -> BackgroundCall[list[tuple[AlertMessage, AxisError | None]]]:
+    """Return the call that all tests of the same settings share."""
+    return BackgroundCall("test alerts")
+
+
 def _test_alerts(request: ConsoleRequest) -> ActionResult:
-    results = send_test_alerts(request.installation.engine, request.installation.settings)
+    engine, settings = request.installation.engine, request.installation.settings
+    try:
+        results = _get_test_call(load_mail_settings(engine, settings)).run(
+            partial(send_test_alerts, engine, settings), timeout_s=_TEST_PATIENCE_S
+        )
+    except TimeoutError:
+        vi = "Máy chủ chưa phản hồi. Trục vẫn tiếp tục gửi và sẽ báo ở trang tổng quan nếu có lỗi."
+        en = "A server has not answered yet. Sending continues, and the overview shows any failure."
+        return ActionResult(message=request.say(vi, en), is_failure=True)
     if error := next((error for _, error in results if error), None):
         text = request.say("Sửa thông tin gửi cảnh báo", "Correct the settings")
         return ActionResult(

@@ -15,11 +15,11 @@ import msgspec
 from axis import VIETNAM_TIMEZONE
 from axis.errors import FaultCategory, Lang, Refusal
 from axis.formats.sanitizing import to_single_line
-from axis.operations.alerts.decide import AlertKind
+from axis.operations.alerts.decide import AlertDecision, AlertKind
+from axis.operations.alerts.targets import list_alert_targets, list_mail_targets
+from axis.sections import AlertSettings
 from axis.store.alarms import AlarmRecord, AlertMessage
 
-MAIL_CHANNEL: Final = "mail"
-WEBHOOK_CHANNEL: Final = "webhook"
 #: The ``tag`` that a webhook's receiver must require in the signature.
 ALERT_SIGNATURE_TAG: Final = "axis-alert"
 _MESSAGE_ID_NAMESPACE: Final = UUID("6f2f1a52-8d0e-5a0b-9d52-2b6a3c1f7a10")
@@ -105,6 +105,25 @@ def build_alert_messages(
     ]
 
 
+def build_due_messages(
+    decision: AlertDecision, settings: AlertSettings, now: datetime
+) -> list[AlertMessage]:
+    """Build each recipient's messages for the alerts of a decision."""
+    times = {(state.code, state.subject): state.told for state in decision.cares}
+    messages = []
+    for kind, alarms in decision.told.items():
+        targets = list_alert_targets(settings)
+        if kind is AlertKind.ESCALATED:
+            targets = list_mail_targets(settings.escalate_to)
+        key = "|".join(
+            f"{alarm.code} {alarm.subject} {alarm.first_at.isoformat()}"
+            f" {times.get((alarm.code, alarm.subject), 0)}"
+            for alarm in alarms
+        )
+        messages += build_alert_messages(kind, alarms, targets, round_of=key, now=now)
+    return messages
+
+
 def build_alert_mail(message: AlertMessage, *, sender: str, name: str, lang: Lang) -> EmailMessage:
     """Render an alert message as an email.
 
@@ -124,7 +143,7 @@ def build_alert_mail(message: AlertMessage, *, sender: str, name: str, lang: Lan
     mail["To"] = message.target
     mail["Subject"] = to_single_line(subject)
     mail["Date"] = format_datetime(message.made_at)
-    mail["Message-ID"] = f"<{message.id}@{sender.rpartition('@')[2] or 'axis'}>"
+    mail["Message-ID"] = f"<{message.id}@{sender.rpartition('@')[2].rstrip('>') or 'axis'}>"
     mail["Auto-Submitted"] = "auto-generated"  # RFC 3834: prevents automatic replies
     mail["X-Axis-Kind"] = kind.value
     mail.set_content(_render_mail_text(message, lang))

@@ -27,6 +27,7 @@ from enum import StrEnum
 from fnmatch import fnmatchcase
 from typing import Final
 
+from axis.operations.alerts.targets import get_server_name
 from axis.sections import AlertSettings
 from axis.store.alarms import AlarmRecord, AlertState, SilenceRule
 
@@ -39,6 +40,15 @@ _INTAKE_STOPPED: Final = frozenset(
     {"doctor.peer-delayed", "doctor.peer-down", "doctor.system-quiet"}
 )
 _LEDGER_STOPPED: Final = _INTAKE_STOPPED | {"doctor.witness-late", "notary.cosigners-overdue"}
+#: What follows when a supporting server does not answer, by the kind of server.
+_SERVER_DOWN: Final[Mapping[str, frozenset[str]]] = {
+    "mail": frozenset({"doctor.alert-undelivered", "alert.mail-unsent"}),
+    "webhook": frozenset({"doctor.alert-undelivered"}),
+    "witness": frozenset({"doctor.witness-late"}),
+    "tsa": frozenset({"doctor.timestamps-failing"}),
+    "revocation": frozenset({"certificate.list-not-fetched", "certificate.answer-not-fetched"}),
+    "portal": frozenset(),  # its adapter has codes of its own, which _is_cause recognises
+}
 #: The alarms that follow from each cause, whose own alert is enough.
 CONSEQUENCES: Final[Mapping[str, frozenset[str]]] = {
     "doctor.disk-full": _INTAKE_STOPPED
@@ -52,6 +62,14 @@ CONSEQUENCES: Final[Mapping[str, frozenset[str]]] = {
         {"doctor.peer-delayed", "doctor.peer-offices", "doctor.system-quiet"}
     ),
     "doctor.list-ended": frozenset({"doctor.path-invalid", "doctor.packages-unjudged"}),
+    **{f"doctor.{kind}-unreachable": codes for kind, codes in _SERVER_DOWN.items()},
+    "doctor.proxy-unreachable": frozenset({"doctor.peer-down", "alert.heartbeat-failed"}).union(
+        *_SERVER_DOWN.values()
+    ),
+    "attachment.scanner-unavailable": frozenset(
+        {"doctor.packages-unjudged", "doctor.backlog", "doctor.peer-held"}
+    ),
+    "bus.unavailable": _INTAKE_STOPPED | {"doctor.packages-unjudged", "doctor.untold"},
     "doctor.witness-late": frozenset({"notary.cosigners-overdue"}),
     # The national axis returns the lost packages of local senders before these resubmit them.
     "recovery.items-open": frozenset({"doctor.peer-held", "doctor.peer-further-failure"}),
@@ -59,6 +77,8 @@ CONSEQUENCES: Final[Mapping[str, frozenset[str]]] = {
     "notary.rewritten": _LEDGER_STOPPED,
     "notary.rolled-back": _LEDGER_STOPPED,
 }
+#: This alarm quotes its cause, which may have an alarm of its own.
+_TASK_CODE: Final = "doctor.task-failing"
 #: The codes that replace each other, with the same subject, while a problem gets worse.
 STAGES: Final = (
     ("doctor.disk", "doctor.disk-full"),
@@ -69,6 +89,8 @@ STAGES: Final = (
         *("doctor.system-unreached", "doctor.urgent-waiting"),
     ),
 )
+#: An alarm that began further in the future was raised under a wrong clock, and does not wait.
+_MAX_CLOCK_SKEW: Final = timedelta(minutes=1)
 #: The subject of an expiry ends with its warning threshold in days.
 _EXPIRY_SUBJECT: Final = re.compile(r"(.*) (\d+) d")
 
@@ -114,12 +136,14 @@ def decide_alerts(
         now: the current time.
     """
     decision, alarms = AlertDecision(), list(alarms)
-    recently = now - timedelta(seconds=settings.settle_s)
+    settle = timedelta(seconds=settings.settle_s)
+    quoted = {alarm.facts.get("cause_code") for alarm in alarms if alarm.code == _TASK_CODE}
     causes = [
         alarm
         for alarm in alarms
-        if alarm.code in CONSEQUENCES and not is_silenced(alarm, silences)
-        if alarm.ended_at is None or alarm.ended_at > recently
+        if alarm.code in CONSEQUENCES or alarm.code in quoted
+        if not is_silenced(alarm, silences)
+        if alarm.ended_at is None or abs(now - alarm.ended_at) < settle
     ]
     worst = dict(sorted(_get_stage(alarm) for alarm in alarms if alarm.ended_at is None))
     for alarm in alarms:
@@ -138,7 +162,7 @@ def decide_alerts(
         if state is None or not is_known:
             state = AlertState(code=alarm.code, subject=alarm.subject, first_at=alarm.first_at)
         may_wait = (
-            state.told_at is None and (now - alarm.first_at).total_seconds() < settings.again_s
+            state.told_at is None and abs(now - alarm.first_at).total_seconds() < settings.again_s
         )
         if may_wait and any(_is_cause(cause, alarm) for cause in causes):
             continue
@@ -157,11 +181,20 @@ def _get_stage(alarm: AlarmRecord) -> tuple[AlarmKey, tuple[int, int]]:
 
 
 def _is_cause(cause: AlarmRecord, alarm: AlarmRecord) -> bool:
+    if alarm.code == _TASK_CODE:
+        return cause.code in (alarm.facts.get("cause_code"), "doctor.disk-full")
+    is_portal = "servers" in cause.facts and alarm.code.startswith("portal.")
+    if not is_portal and alarm.code not in CONSEQUENCES.get(cause.code, ()):
+        return False
     if alarm.code == "doctor.path-invalid" and "certificate.revocation-" not in alarm.subject:
         return False
+    if "servers" in cause.facts and alarm.code != "alert.heartbeat-failed":
+        places = (alarm.subject, alarm.facts.get("url"), alarm.facts.get("host"))
+        names = {get_server_name(str(place)) for place in places} | {alarm.subject}
+        if names.isdisjoint(str(cause.facts["servers"]).split(", ")):
+            return False
     is_about_system = cause.code in ("doctor.peer-down", "doctor.system-without-account")
-    is_other_system = is_about_system and cause.subject != alarm.subject
-    return alarm.code in CONSEQUENCES[cause.code] and not is_other_system
+    return not is_about_system or cause.subject == alarm.subject
 
 
 def _decide_for_alarm(
@@ -176,7 +209,7 @@ def _decide_for_alarm(
     delay_s = 0 if alarm.code in IMMEDIATE_ALARMS else settings.settle_s
     settled = alarm.first_at + timedelta(seconds=delay_s)
     if state.told_at is None:
-        if now < settled:
+        if alarm.first_at - _MAX_CLOCK_SKEW < now < settled:
             return state
         decision.add_alert(AlertKind.RAISED, alarm)
         return replace(state, told_at=now, told=1)
@@ -184,7 +217,7 @@ def _decide_for_alarm(
     if can_escalate and now >= settled + timedelta(seconds=settings.escalate_after_s):
         decision.add_alert(AlertKind.ESCALATED, alarm)
         return replace(state, escalated_at=now)
-    if now >= state.told_at + timedelta(seconds=settings.again_s):
+    if abs(now - state.told_at) >= timedelta(seconds=settings.again_s):
         decision.add_alert(AlertKind.AGAIN, alarm)
         return replace(state, told_at=now, told=state.told + 1)
     return state

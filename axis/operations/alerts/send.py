@@ -2,24 +2,35 @@
 
 from __future__ import annotations
 
+import asyncio
+import logging
 import smtplib
 import socket
 import ssl
-from collections.abc import Iterable, Mapping, Sequence
+from collections import defaultdict
+from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
+from contextlib import closing, contextmanager, suppress
 from datetime import UTC, datetime
 from email.message import EmailMessage
-from email.utils import getaddresses
-from functools import cached_property
+from functools import cached_property, partial
 from typing import Final
+from uuid import UUID
 
 from axis.errors import AxisError, Lang, describe_io_error
+from axis.metrics import increment_counter
 from axis.operations.alerts.compose import (
     ALERT_SIGNATURE_TAG,
-    MAIL_CHANNEL,
     build_alert_mail,
     build_webhook_body,
 )
+from axis.operations.alerts.targets import (
+    MAIL_CHANNEL,
+    is_mail_entry,
+    iter_setting_problems,
+    parse_mail_addresses,
+)
 from axis.sections import AlertSettings
+from axis.services.installation.http import RequestFailedError
 from axis.services.installation.key_files import read_key_file
 from axis.services.systems.webhooks.keys import read_webhook_key
 from axis.services.systems.webhooks.notice import sign_webhook_request
@@ -28,60 +39,31 @@ from axis.settings import Settings
 from axis.store.alarms import AlertMessage
 from axis.trust.tls import create_client_context, get_system_context
 
-_SMTP_SECURITY_MODES: Final = ("starttls", "tls", "none")
-
-
-def parse_mail_addresses(entries: Iterable[str]) -> list[str]:
-    """Return the distinct addresses in a setting, whose entries can hold names or lists.
-
-    A malformed entry is returned unchanged, so that the mail server's refusal names it.
-    """
-    found = (address or entry for entry in entries for _, address in getaddresses([entry]))
-    return list(dict.fromkeys(found))
-
-
-def list_mail_targets(entries: Iterable[str]) -> list[tuple[str, str]]:
-    """Return a (channel, address) pair for each address, so that each is retried separately."""
-    return [(MAIL_CHANNEL, address) for address in parse_mail_addresses(entries)]
-
-
-def list_alert_targets(settings: AlertSettings) -> list[tuple[str, str]]:
-    """Return a (channel, address) pair for each recipient that receives every alert."""
-    mail = list_mail_targets(settings.mail_to)
-    return [*mail, *(("webhook", url) for url in settings.webhooks)]
+log = logging.getLogger(__name__)
 
 
 def check_alert_settings(settings: AlertSettings) -> None:
-    """Check that alerts can be sent with these settings.
+    """Check that every recipient can be alerted with these settings.
 
     Raises:
         AxisError: ``alert.settings``: a setting is invalid, or a required setting is missing.
         AxisError: ``webhook.url``: a URL is not allowed for webhooks.
     """
-    if settings.smtp_security not in _SMTP_SECURITY_MODES:
-        raise AxisError(
-            "alert.settings",
-            key="smtp_security",
-            got=settings.smtp_security,
-            expected=", ".join(_SMTP_SECURITY_MODES),
-        )
-    if settings.lang not in ("vi", "en"):
-        raise AxisError("alert.settings", key="lang", got=settings.lang, expected="vi, en")
-    if (settings.mail_to or settings.escalate_to) and not settings.smtp_host:
-        raise AxisError(
-            "alert.settings", key="smtp_host", got="–", expected="the host name of the mail server"
-        )
-    for address in (*settings.mail_to, *settings.escalate_to):
-        if "@" not in address or address != "".join(address.split()):
-            raise AxisError("alert.settings", key="mail_to", got=address, expected="NAME@DOMAIN")
-    for url in settings.webhooks:
-        validate_webhook_url(url)
+    for _, error in iter_setting_problems(settings):
+        raise error
 
 
 def build_recipient_error(host: str, refused: Mapping[str, str]) -> AxisError:
     """Return the error for the refused recipients that :meth:`AlertSender.submit_mail` returns."""
     reason = _shorten_reply("; ".join(dict.fromkeys(refused.values())))
     return AxisError("alert.mail-unsent", host=host, target=", ".join(refused), reason=reason)
+
+
+def wrap_exception(error: Exception) -> AxisError:
+    """Return an error that an alert can quote, also for an unexpected exception."""
+    if isinstance(error, AxisError):
+        return error
+    return AxisError("alert.exception", reason=_shorten_reply(f"{type(error).__name__}: {error}"))
 
 
 def _shorten_reply(text: str) -> str:
@@ -96,6 +78,49 @@ class AlertSender:
         self._settings = settings
         self._alerts = alerts
         self.name: Final = alerts.name or socket.gethostname()
+        self._has_mail_session = True  #: whether the latest attempt got as far as its message
+
+    async def send_all(self, messages: Iterable[AlertMessage]) -> dict[UUID, str | AxisError]:
+        """Send messages, and return the server's answer or the error for each id.
+
+        Each message fails alone, and no server delays another. A server that cannot be used at all
+        is tried only once.
+        """
+        queues: dict[str, list[AlertMessage]] = defaultdict(list)
+        for message in sorted(messages, key=lambda message: message.made_at):
+            queues["" if message.channel == MAIL_CHANNEL else message.target].append(message)
+        results: dict[UUID, str | AxisError] = {}
+
+        async def send_queue(url: str) -> None:
+            outage = None
+            for message in queues[url]:
+                results[message.id] = result = outage or await self._try_to_send(message)
+                if isinstance(result, AxisError):
+                    is_down = isinstance(result.__cause__, RequestFailedError)
+                    outage = result if (is_down if url else not self._has_mail_session) else None
+                    log.warning("could not send an alert notification", extra={"code": result.code})
+                outcome = "sent" if isinstance(result, str) else "failed"
+                increment_counter("axis_alert_messages", channel=message.channel, outcome=outcome)
+
+        await asyncio.gather(*map(send_queue, queues))
+        return results
+
+    async def _try_to_send(self, message: AlertMessage) -> str | AxisError:
+        try:
+            if message.channel == MAIL_CHANNEL:
+                return await asyncio.to_thread(self.send_mail, message)
+            return await self.send_webhook(message)
+        except AxisError as error:
+            return error
+        except Exception as error:  # no message may keep the others from being sent
+            log.exception("an alert notification caused an exception")
+            return wrap_exception(error)
+
+    @cached_property
+    def _mail_tls(self) -> ssl.SSLContext:
+        if not (ca := self._alerts.smtp_ca):
+            return get_system_context()
+        return create_client_context(self._settings.path(ca), with_system=True)
 
     @cached_property
     def _webhook_tls(self) -> ssl.SSLContext:
@@ -111,6 +136,7 @@ class AlertSender:
             AxisError: the message was not delivered.
             AxisError: ``ledger.key-unreadable``: the webhook sender's key is missing.
         """
+        validate_webhook_url(message.target)
         key = read_webhook_key(self._settings.path(self._settings.courier.key))
         body = build_webhook_body(message, name=self.name)
         now = datetime.now(UTC)  # real time: receivers compare it with their own clock
@@ -127,7 +153,10 @@ class AlertSender:
             AxisError: the SMTP password file cannot be used.
         """
         alerts = self._alerts
-        sender = alerts.mail_from or f"axis@{socket.getfqdn()}"
+        if not is_mail_entry(target := message.target):
+            key = "escalate_to" if target in parse_mail_addresses(alerts.escalate_to) else "mail_to"
+            raise AxisError("alert.settings", key=key, got=target, expected="NAME@DOMAIN")
+        sender = alerts.mail_from if is_mail_entry(alerts.mail_from) else f"axis@{socket.getfqdn()}"
         lang: Lang = "en" if alerts.lang == "en" else "vi"
         mail = build_alert_mail(message, sender=sender, name=self.name, lang=lang)
         if refused := self.submit_mail(mail, parse_mail_addresses([message.target])):
@@ -163,24 +192,36 @@ class AlertSender:
         }
 
     def _send(self, mail: EmailMessage, recipients: Sequence[str]) -> dict[str, tuple[int, bytes]]:
-        alerts = self._alerts
-        ca = self._settings.path(alerts.smtp_ca) if alerts.smtp_ca else None
-        context = create_client_context(ca, with_system=True)
-        timeout = alerts.smtp_timeout_s
-        server: smtplib.SMTP
-        if alerts.smtp_security == "tls":
-            server = smtplib.SMTP_SSL(
-                alerts.smtp_host, alerts.smtp_port, timeout=timeout, context=context
-            )
-        else:
-            server = smtplib.SMTP(alerts.smtp_host, alerts.smtp_port, timeout=timeout)
-        with server:
-            if alerts.smtp_security == "starttls":
-                server.starttls(context=context)
+        alerts, self._has_mail_session = self._alerts, False
+        with self.connect_to_mail_server() as server:
             if alerts.smtp_user:
                 secret = read_key_file(self._settings.path(alerts.smtp_password))
                 server.login(alerts.smtp_user, secret.decode().strip())
+            self._has_mail_session = True
             return server.send_message(mail, to_addrs=recipients)
+
+    @contextmanager
+    def connect_to_mail_server(self) -> Iterator[smtplib.SMTP]:
+        """Open a connection with the configured encryption.
+
+        Raises:
+            AxisError: the settings of the mail server are invalid.
+            OSError: the mail server does not answer, or refuses.
+        """
+        alerts = self._alerts
+        for key, error in iter_setting_problems(alerts):
+            if key.startswith("smtp_"):
+                raise error
+        connect: Callable[..., smtplib.SMTP] = smtplib.SMTP
+        if alerts.smtp_security == "tls":
+            connect = partial(smtplib.SMTP_SSL, context=self._mail_tls)
+        server = connect(alerts.smtp_host, alerts.smtp_port, timeout=alerts.smtp_timeout_s)
+        with closing(server):
+            if alerts.smtp_security == "starttls":
+                server.starttls(context=self._mail_tls)
+            yield server
+            with suppress(OSError):  # an accepted message must not be sent again
+                server.quit()
 
     async def close(self) -> None:
         """Do nothing, because each message closes its own connection."""

@@ -4,6 +4,7 @@
 2. Store new problems as alarms, and end the alarms of problems that are gone.
 3. Store the alerts that are due as messages, in one transaction with the state that they change.
 4. Send the messages that are due, and mark them as sent.
+5. Send the heartbeat.
 
 After a crash between 3 and 4 the messages are still due. A message that was sent in 4 but not
 marked is sent again with the same id, by which receivers can discard it.
@@ -22,16 +23,13 @@ from uuid import uuid4
 import sqlalchemy as sa
 
 from axis.errors import AxisError
-from axis.metrics import increment_counter
-from axis.operations.alerts.compose import MAIL_CHANNEL, build_alert_messages
+from axis.operations.alerts.compose import build_alert_messages, build_due_messages
 from axis.operations.alerts.decide import AlertDecision, AlertKind, decide_alerts
-from axis.operations.alerts.recipients import load_mail_settings
-from axis.operations.alerts.send import (
-    AlertSender,
-    check_alert_settings,
-    list_alert_targets,
-    list_mail_targets,
-)
+from axis.operations.alerts.heartbeat import send_heartbeat
+from axis.operations.alerts.recipients import copy_mail_settings, load_mail_settings
+from axis.operations.alerts.send import AlertSender, wrap_exception
+from axis.operations.alerts.targets import list_alert_targets
+from axis.operations.doctor.errors import CheckIncompleteError
 from axis.operations.doctor.runner import run_watched_checks
 from axis.operations.doctor.values import (
     CheckOutcome,
@@ -42,9 +40,9 @@ from axis.operations.doctor.values import (
 from axis.services.installation.alarms import add_alert_messages
 from axis.settings import Settings
 from axis.store.alarms import (
-    AlarmRecord,
     AlertMessage,
     CheckResult,
+    cancel_other_alert_messages,
     claim_alert_messages,
     delete_alert_states,
     insert_alert_messages,
@@ -54,6 +52,7 @@ from axis.store.alarms import (
     mark_alarms_ended,
     mark_alert_failed,
     mark_alert_sent,
+    release_failed_alert_messages,
     save_alarm,
     save_alert_state,
     save_check_results,
@@ -68,6 +67,8 @@ log = logging.getLogger(__name__)
 CLAIM_DURATION: Final = timedelta(minutes=5)
 ALERT_BATCH_SIZE: Final = 50
 _ALARM_STATUSES: Final = frozenset({CheckStatus.WARNING, CheckStatus.WRONG})
+#: These describe one run of a check, so a later run ends them even if it does not finish.
+_INTERRUPTIONS: Final = frozenset({DatabaseUnavailableError.code, CheckIncompleteError.code})
 
 
 class HealthMonitor:
@@ -83,6 +84,7 @@ class HealthMonitor:
         *,
         clock: Callable[[], datetime],
         look: Callable[[Settings], Sequence[CheckOutcome]] = run_watched_checks,
+        record_round: Callable[[AxisError | None], None] = lambda _: None,
     ) -> None:
         """Initialise the health monitor.
 
@@ -91,30 +93,47 @@ class HealthMonitor:
             settings: the settings of the installation.
             clock: returns the current time.
             look: runs the health checks.
+            record_round: it is called after each round, with the cause if that has failed.
         """
         self._engine = engine
         self._settings = self._configured = settings
         self._clock = clock
         self._run_checks = look
+        self._record_round = record_round
 
     async def run_once(self) -> None:
         """Run the health checks once, update the alarms and send any alerts that are due.
 
         Raises:
             DatabaseUnavailableError: the database is unreachable; the next run finishes the work.
-            AxisError: alerts cannot be sent with these settings.
         """
-        outcomes = await asyncio.to_thread(self._run_checks, self._configured)
-        await asyncio.to_thread(self.record_alarms, outcomes)
-        self._settings = await asyncio.to_thread(load_mail_settings, self._engine, self._configured)
-        check_alert_settings(self._settings.alerts)
-        await asyncio.to_thread(self.queue_alerts)
-        await self.send_due_alerts()
+        outcomes: Sequence[CheckOutcome] = ()
+        try:
+            outcomes = await asyncio.to_thread(self._run_checks, self._configured)
+            await asyncio.to_thread(self.record_alarms, outcomes)
+            await asyncio.to_thread(self._load_recipients)
+            await asyncio.to_thread(self.queue_alerts)
+            await self.send_due_alerts()
+        except Exception as error:
+            full = (p for each in outcomes for p in each.troubles if p.code == "doctor.disk-full")
+            self._record_round(next(full, None) or wrap_exception(error))
+            raise
+        self._record_round(None)
+        await asyncio.to_thread(send_heartbeat, self._engine, self._settings, self._clock())
+
+    def _load_recipients(self) -> None:
+        """Load the console's settings, and drop the messages to recipients that were removed."""
+        copy_mail_settings(self._engine, self._configured)
+        self._settings = load_mail_settings(self._engine, self._configured)
+        targets = list_alert_targets(self._settings.alerts, with_escalation=True)
+        with transaction(self._engine) as connection:
+            cancel_other_alert_messages(connection, [target for _, target in targets])
 
     def record_alarms(self, answers: Iterable[CheckOutcome]) -> None:
         """Raise or clear alarms based on the health check results.
 
-        This is step 2 of :meth:`run_once`. A check that did not finish leaves its alarms active.
+        This is step 2 of :meth:`run_once`. A check that did not finish raises an alarm for that,
+        and leaves its other alarms active.
         """
         now = self._clock()
         with transaction(self._engine) as connection:
@@ -125,6 +144,7 @@ class HealthMonitor:
                     problem
                     for problem in outcome.troubles
                     if get_problem_status(problem) in _ALARM_STATUSES
+                    or isinstance(problem, CheckIncompleteError)
                 ]
                 for problem in alarming:
                     save_alarm(connection, problem.refusal, get_problem_subject(problem), at=now)
@@ -134,8 +154,7 @@ class HealthMonitor:
                 old = before.get(outcome.check.name)
                 known = {(code, subject) for code, subject in (old.troubles if old else ())}
                 if outcome.verdict is CheckStatus.UNKNOWN or not outcome.is_complete:
-                    # An earlier outage of the database is over, because it has just answered.
-                    raised |= {key for key in known if key[0] != DatabaseUnavailableError.code}
+                    raised |= {key for key in known if key[0] not in _INTERRUPTIONS}
                 for code, subject in sorted(known - raised):
                     mark_alarms_ended(connection, code, [subject], at=now)
                 results.append(
@@ -167,18 +186,7 @@ class HealthMonitor:
             decision = decide_alerts(
                 current, known, list_active_silences(connection, at=now), settings, now=now
             )
-            all_targets = list_alert_targets(settings)
-            for kind, reported in decision.told.items():
-                recipients = (
-                    list_mail_targets(settings.escalate_to)
-                    if kind is AlertKind.ESCALATED
-                    else all_targets
-                )
-                name = _build_round_key(kind, reported, decision)
-                insert_alert_messages(
-                    connection,
-                    build_alert_messages(kind, reported, recipients, round_of=name, now=now),
-                )
+            insert_alert_messages(connection, build_due_messages(decision, settings, now))
             for state in decision.cares:
                 save_alert_state(connection, state)
             delete_alert_states(connection, decision.forgotten)
@@ -208,34 +216,26 @@ class HealthMonitor:
 
         The messages must already be claimed. Each result is the error, or None on success.
         """
-        sender = AlertSender(self._settings)
-        return [await self._send_one(sender, message) for message in due]
-
-    async def _send_one(self, sender: AlertSender, message: AlertMessage) -> AxisError | None:
-        try:
-            if message.channel == MAIL_CHANNEL:
-                answer = await asyncio.to_thread(sender.send_mail, message)
+        results = await AlertSender(self._settings).send_all(due)
+        # After a crash before these commits, a message is sent again with the same id.
+        for message in due:
+            if isinstance(result := results[message.id], AxisError):
+                await asyncio.to_thread(self._record_failure, message, result)
             else:
-                answer = await sender.send_webhook(message)
-        except AxisError as error:
-            increment_counter("axis_alert_messages", channel=message.channel, outcome="failed")
-            log.warning("could not send an alert notification", extra={"code": error.code})
-            await asyncio.to_thread(self._record_failure, message, error)
-            return error
-        increment_counter("axis_alert_messages", channel=message.channel, outcome="sent")
-        # After a crash before this line the message is sent again, with the same id.
-        await asyncio.to_thread(self._record_success, message, answer)
-        return None
+                await asyncio.to_thread(self._record_success, message, result)
+        return [None if isinstance(result := results[m.id], str) else result for m in due]
 
     def _record_success(self, message: AlertMessage, answer: str) -> None:
         with transaction(self._engine) as connection:
             mark_alert_sent(connection, message.id, at=self._clock(), answer=answer)
+            release_failed_alert_messages(connection, self._clock(), message.target)
 
     def _record_failure(self, message: AlertMessage, error: AxisError) -> None:
         settings = self._settings.alerts
         pause = min(settings.retry_first_s * 2 ** min(message.tries, 20), settings.retry_most_s)
         due = self._clock() + timedelta(seconds=pause)
-        answer = str(error.facts.get("reason") or error.code)
+        is_invalid = error.code == "webhook.url"  # the check of the settings gives the reason
+        answer = error.code if is_invalid else str(error.facts.get("reason") or error.code)
         with transaction(self._engine) as connection:
             mark_alert_failed(connection, message.id, due=due, answer=answer)
 
@@ -246,11 +246,10 @@ def send_test_alerts(
     """Send a test message to every recipient, and return each message with its error.
 
     Raises:
-        AxisError: the settings are invalid, or name no recipient.
+        AxisError: ``alert.nobody``: the settings name no recipient.
     """
     settings, now = load_mail_settings(engine, settings), datetime.now(UTC)
-    check_alert_settings(alerts := settings.alerts)
-    targets = dict.fromkeys([*list_alert_targets(alerts), *list_mail_targets(alerts.escalate_to)])
+    targets = list_alert_targets(settings.alerts, with_escalation=True)
     if not targets:
         raise AxisError("alert.nobody")
     messages = [
@@ -263,14 +262,3 @@ def send_test_alerts(
     add_alert_messages(engine, messages)
     monitor = HealthMonitor(engine, settings, clock=lambda: datetime.now(UTC))
     return list(zip(messages, asyncio.run(monitor.send_messages(messages)), strict=True))
-
-
-def _build_round_key(
-    kind: AlertKind, reported: Sequence[AlarmRecord], decision: AlertDecision
-) -> str:
-    times = {(state.code, state.subject): state.told for state in decision.cares}
-    return "|".join(
-        f"{alarm.code} {alarm.subject} {alarm.first_at.isoformat()}"
-        f" {times.get((alarm.code, alarm.subject), 0)}"
-        for alarm in reported
-    )

@@ -5,7 +5,16 @@ from __future__ import annotations
 from collections.abc import Mapping
 from typing import Final
 
-from axis.operations.doctor import authority, database, machine, peers, rabbitmq, traffic, trust
+from axis.operations.doctor import (
+    authority,
+    database,
+    machine,
+    peers,
+    rabbitmq,
+    services,
+    traffic,
+    trust,
+)
 from axis.operations.doctor.values import HealthCheck
 
 _NEEDS_DATABASE: Final = ("database",)
@@ -359,6 +368,34 @@ ALL_CHECKS: Final = (
         why_en="only independent witnesses can confirm that the ledger's history has not been "
         "rewritten",
         why_vi="chỉ bên chứng kiến độc lập mới xác nhận được lịch sử sổ cái không bị sửa đổi",
+        needs=_NEEDS_DATABASE,
+    ),
+    HealthCheck(
+        name="timestamps",
+        look=services.check_timestamps,
+        en="the timestamp authority has answered the latest request",
+        vi="tổ chức cấp dấu thời gian đã đáp ứng yêu cầu gần nhất",
+        why_en="only a timestamp proves independently when a ledger entry existed",
+        why_vi="chỉ dấu thời gian mới chứng minh độc lập được thời điểm tồn tại của bản ghi",
+        needs=_NEEDS_DATABASE,
+    ),
+    HealthCheck(
+        name="services",
+        look=services.check_supporting_services,
+        en="the supporting servers answer the scheduler, and its periodic tasks succeed",
+        vi="các máy chủ hỗ trợ có phản hồi và các tác vụ định kỳ chạy thành công",
+        why_en="documents are delivered without them, so their failure is easy to miss",
+        why_vi="văn bản vẫn được chuyển phát khi chúng gặp sự cố nên sự cố dễ bị bỏ sót",
+        needs=_NEEDS_DATABASE,
+        is_watched=False,  # it lists alarms that the scheduler has already raised
+    ),
+    HealthCheck(
+        name="alerts",
+        look=services.check_alert_recipients,
+        en="the recipients of alerts are valid and have received their latest message",
+        vi="các địa chỉ nhận cảnh báo hợp lệ và đã nhận được thông báo gần nhất",
+        why_en="nobody acts on an alert that does not arrive",
+        why_vi="cảnh báo không đến nơi thì sẽ không có người xử lý",
         needs=_NEEDS_DATABASE,
     ),
     HealthCheck(

@@ -12,6 +12,7 @@ from functools import lru_cache, partial
 from typing import Final
 
 import sqlalchemy as sa
+from msgspec.structs import replace
 
 from axis.background import BackgroundCall
 from axis.errors import AxisError
@@ -33,11 +34,15 @@ log = logging.getLogger(__name__)
 
 #: The share of the total time for the checks that others depend on.
 _PREREQUISITE_TIME_SHARE: Final = 0.6
+#: Nobody waits for the scheduler's checks, and a machine that is merely busy needs no alert.
+_WATCHED_TIME_FACTOR: Final = 3
 
 
 def run_watched_checks(settings: Settings) -> list[CheckOutcome]:
     """Run the health checks that raise alerts."""
-    return run_checks(settings, [check.name for check in ALL_CHECKS if check.is_watched])
+    doctor = replace(settings.doctor, answer_s=settings.doctor.answer_s * _WATCHED_TIME_FACTOR)
+    names = [check.name for check in ALL_CHECKS if check.is_watched]
+    return run_checks(replace(settings, doctor=doctor), names)
 
 
 def run_checks(
@@ -108,6 +113,7 @@ class _CheckResources:
     def __init__(self, engine: sa.Engine) -> None:
         self.engine = engine
         self._calls: dict[str, BackgroundCall[CheckOutcome]] = {}
+        self.findings: dict[str, CheckFindings] = {}  #: of the running checks, so far
         self._lock = threading.Lock()
         self._users = 0
 
@@ -146,7 +152,7 @@ class _CheckThread:
         self, check: HealthCheck, context: CheckContext, resources: _CheckResources | None = None
     ) -> None:
         resources = resources or _CheckResources(context.engine)
-        self._check = check
+        self._check, self._findings = check, resources.findings
         self._call = resources.get_call(check.name)
         self._outcome = self._call.start(partial(_run_check, check, context, resources))
 
@@ -160,13 +166,16 @@ class _CheckThread:
         except TimeoutError:
             waited = self._call.elapsed_s
             late = _build_incomplete_error(self._check, f"timed out after {waited:.1f} s")
-            return _build_outcome(self._check, CheckFindings(), waited, stopped_by=late)
+            found = self._findings.get(self._check.name, CheckFindings())
+            copy = CheckFindings(dict(found.facts), list(found.troubles))
+            return _build_outcome(self._check, copy, waited, stopped_by=late)
 
 
 def _run_check(
     check: HealthCheck, context: CheckContext, resources: _CheckResources
 ) -> CheckOutcome:
     findings, began, stopped_by = CheckFindings(), time.monotonic(), None
+    resources.findings[check.name] = findings
     try:
         with resources.hold():
             check.look(context, findings)
@@ -176,6 +185,7 @@ def _run_check(
         # Catch everything: a bug in one check must not hide the results of the others.
         log.exception("health check failed with an exception", extra={"check": check.name})
         stopped_by = _build_incomplete_error(check, f"{type(error).__name__}: {error}")
+    del resources.findings[check.name]
     return _build_outcome(check, findings, time.monotonic() - began, stopped_by=stopped_by)
 
 

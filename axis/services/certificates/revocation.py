@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterable, Iterator, Sequence
+from collections.abc import Callable, Collection, Iterable, Iterator, Sequence
 from contextlib import suppress
 from dataclasses import replace
 from datetime import datetime, timedelta
@@ -48,11 +48,11 @@ _EXPIRED_RETENTION: Final = timedelta(days=7)
 
 
 def fetch_crls(
-    source: TrustSource, settings: Settings, *, now: datetime
+    source: TrustSource, settings: Settings, *, now: datetime, only: Collection[str] = ()
 ) -> Iterator[CrlDownloadResult]:
     """Download and store each configured CRL, keeping the stored CRL if a download fails.
 
-    A failure does not affect the other downloads.
+    A failure does not affect the other downloads. ``only`` selects some of the addresses.
 
     Raises:
         DatabaseUnavailableError: the database cannot be reached.
@@ -60,7 +60,7 @@ def fetch_crls(
     if not settings.trust.crl_urls:
         return
     authorities = AuthorityIndex(source.folder.load().material)
-    for url in settings.trust.crl_urls:
+    for url in only or settings.trust.crl_urls:
         old = None
         with open_read_connection(source.engine) as connection:
             stored = revocation.find_crl(connection, url)

@@ -39,6 +39,27 @@ def clear_other_alarms(
         alarms.mark_alarms_ended(connection, code, active.difference(subjects), at=now)
 
 
+def replace_alarms(
+    engine: sa.Engine,
+    codes: Collection[str],
+    problems: Iterable[tuple[AxisError, str]],
+    *,
+    now: datetime,
+) -> bool:
+    """Raise an alarm for each problem and subject, and end the other alarms with these codes.
+
+    Return whether any alarm has ended.
+    """
+    with transaction(engine) as connection:
+        ended = {(a.code, a.subject) for a in alarms.select_alarms(connection) if a.code in codes}
+        for problem, subject in problems:
+            alarms.save_alarm(connection, problem.refusal, subject, at=now)
+            ended.discard((problem.code, subject))
+        for code, subject in ended:
+            alarms.mark_alarms_ended(connection, code, [subject], at=now)
+    return bool(ended)
+
+
 def list_alarms(
     engine: sa.Engine, *, now: datetime, over: bool = False
 ) -> tuple[list[tuple[AlarmRecord, AlertState | None]], list[SilenceRule]]:
@@ -130,6 +151,12 @@ def add_alert_messages(engine: sa.Engine, messages: Iterable[AlertMessage]) -> N
     """Store alert messages for the scheduler to send when they are due."""
     with transaction(engine) as connection:
         alarms.insert_alert_messages(connection, messages)
+
+
+def retry_alert_messages(engine: sa.Engine, now: datetime) -> None:
+    """End the retry delay of all failed alert messages."""
+    with transaction(engine) as connection:
+        alarms.release_failed_alert_messages(connection, now)
 
 
 def _require_active_alarm(connection: sa.Connection, code: str, subject: str) -> AlarmRecord:

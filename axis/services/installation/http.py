@@ -61,6 +61,7 @@ def send_request(
     timeout_s: float,
     total_s: float | None = None,
     body: bytes | None = None,
+    method: str = "",
     headers: Mapping[str, str] | None = None,
     redirects: int = 0,
     hosts: Collection[str] | None = None,
@@ -76,6 +77,7 @@ def send_request(
         timeout_s: the maximum time for connecting and for each read.
         total_s: the maximum time for the request and its redirects; by default ``timeout_s``.
         body: the content of a POST request, which is repeated after a redirect.
+        method: another method than GET or POST.
         headers: additional request headers.
         redirects: the maximum number of redirects. With 0, a redirect is returned as the response.
         hosts: the host names that a redirect may lead to, on any port; by default all.
@@ -96,7 +98,7 @@ def send_request(
     try:
         for _ in range(redirects + 1):
             request = httpx.Request(
-                "GET" if body is None else "POST",
+                method or ("GET" if body is None else "POST"),
                 url,
                 headers={**_HEADERS, **(headers or {})},
                 content=body,

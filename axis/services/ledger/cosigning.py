@@ -96,7 +96,7 @@ def collect_cosignatures(
         except WitnessUnusableError as error:
             _LOG.warning(
                 "could not obtain a cosignature from a witness",
-                extra={"witness": witness.key.name, "code": error.code},
+                extra={"witness": witness.key.name, "code": error.code, "facts": error.facts},
             )
             continue
         except AxisError as error:

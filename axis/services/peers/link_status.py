@@ -36,6 +36,8 @@ from axis.trust.registry import SignaturePolicy
 
 #: A problem is reported only after this time, because a shorter one may be transient.
 LINK_PATIENCE: Final = timedelta(minutes=5)
+#: An outage is reported sooner, so that its alert arrives within five minutes.
+_OUTAGE_PATIENCE: Final = timedelta(minutes=1)
 #: The end of a link's permission for unsigned packages is announced this early.
 POLICY_NOTICE: Final = timedelta(days=30)
 #: An ended delivery is reported for this long only, because its sender has been notified.
@@ -156,7 +158,7 @@ def iter_link_findings(link: LinkStatus) -> Iterator[LinkFinding]:
         lasted = link.now - link.since
         alerts = _build_alerts(link, "doctor.peer-down", minutes=lasted // _MINUTE, reason=reason)
         yield LinkFinding(
-            f"link-{link.state}", link.since, alerts if lasted > LINK_PATIENCE else ()
+            f"link-{link.state}", link.since, alerts if lasted > _OUTAGE_PATIENCE else ()
         )
     if link.peer.vxp_system_id is None:
         return

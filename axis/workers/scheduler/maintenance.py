@@ -8,7 +8,7 @@ use until it expires.
 from __future__ import annotations
 
 import logging
-from collections.abc import Callable
+from collections.abc import Callable, Collection
 from datetime import datetime, timedelta
 from typing import Final
 
@@ -18,6 +18,7 @@ from axis.errors import Refusal
 from axis.services.attachments.cleanup import AttachmentCleanupResult, clean_up_attachments
 from axis.services.certificates import revocation
 from axis.services.certificates.trust_source import open_trust_source
+from axis.services.installation.alarms import clear_other_alarms
 from axis.services.recovery.items import RECENT_PACKAGES, record_lost_content
 from axis.settings import Settings
 from axis.store.alarms import mark_alarms_ended, save_alarm, select_alarms
@@ -29,6 +30,7 @@ log = logging.getLogger(__name__)
 #: How often OCSP responses that are due are fetched. Real responses last only a few hours, and a
 #: newly registered certificate cannot sign until it has one.
 OCSP_EVERY_S: Final = 60.0
+_CRL_FAILED_CODE: Final = "certificate.list-not-fetched"
 _OCSP_FETCH_FAILED_CODE: Final = "certificate.answer-not-fetched"
 
 
@@ -44,6 +46,7 @@ class MaintenanceJob:
         self._trust = open_trust_source(engine, settings)
         #: For each certificate without a good response: the last delay (s) and the next attempt.
         self._retries: dict[bytes, tuple[float, datetime]] = {}
+        self._failed_lists: list[str] = []
 
     def run_round(self) -> None:
         """Run the hourly maintenance tasks once.
@@ -58,15 +61,21 @@ class MaintenanceJob:
         self.remove_unused_attachments()
         record_lost_content(self.engine, self.settings, intact=RECENT_PACKAGES)
 
-    def fetch_revocation_lists(self) -> int:
-        """Fetch the configured CRLs and return how many were stored."""
-        if not self.settings.trust.crl_urls:
-            return 0
-        results = list(revocation.fetch_crls(self._trust, self.settings, now=self.clock()))
+    def fetch_revocation_lists(self, only: Collection[str] = ()) -> int:
+        """Fetch all configured CRLs or some of them, and return how many were stored."""
+        now = self.clock()
+        clear_other_alarms(self.engine, _CRL_FAILED_CODE, self.settings.trust.crl_urls, now=now)
+        results = list(revocation.fetch_crls(self._trust, self.settings, now=now, only=only))
         failed = {result.url: result.refusal for result in results if result.refusal is not None}
         fetched = [result.url for result in results if result.refusal is None]
-        self._update_alarms("certificate.list-not-fetched", failed, fetched)
+        self._failed_lists = list(failed)
+        self._update_alarms(_CRL_FAILED_CODE, failed, fetched)
         return sum(result.outcome == "taken" for result in results)
+
+    def retry_revocation_lists(self) -> None:
+        """Fetch the CRLs whose latest download has failed."""
+        if self._failed_lists:
+            self.fetch_revocation_lists(self._failed_lists)
 
     def fetch_ocsp_responses(self) -> int:
         """Refresh the OCSP responses that are due, and return how many were requested.
@@ -106,6 +115,10 @@ class MaintenanceJob:
         ended = raised - failed.keys() - set(map(_format_alarm_subject, waiting))
         self._update_alarms(_OCSP_FETCH_FAILED_CODE, failed, sorted(ended))
         return sum(result.outcome != "fresh" for result in results)
+
+    def end_retry_delays(self) -> None:
+        """Let the next run ask again for every missing OCSP response."""
+        self._retries = {}
 
     def remove_unused_attachments(self) -> AttachmentCleanupResult:
         """Remove unreferenced attachments and abandoned uploads."""

@@ -8,10 +8,11 @@ from __future__ import annotations
 
 import asyncio
 import logging
-from collections.abc import AsyncIterator, Awaitable, Callable
+from collections.abc import AsyncIterator, Callable, Coroutine
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import asynccontextmanager
 from datetime import UTC, datetime
+from functools import partial
 from typing import Final
 
 import sqlalchemy as sa
@@ -22,9 +23,10 @@ from axis.broker.outage import sleep_unless_stopped
 from axis.broker.publisher import NoticePublisher
 from axis.broker.topology import declare_system_queues, declare_topology
 from axis.delivery.workdays import WorkdayCalendar
-from axis.errors import AxisError
 from axis.ledger.entry import EntrySealer
 from axis.ledger.errors import NotaryBusyError
+from axis.operations.alerts.direct import MonitorWatchdog
+from axis.operations.alerts.probes import probe_supporting_servers
 from axis.operations.alerts.watch import HealthMonitor
 from axis.services.accounts.access_log_days import record_daily_digests
 from axis.services.attachments.inspection.quarantine import apply_recent_blocks
@@ -34,6 +36,7 @@ from axis.services.certificates.trust_source import open_trust_source
 from axis.services.deliveries.due import DeliveryScheduler
 from axis.services.deliveries.invariants import CHECK_INTERVAL_S, InvariantChecker
 from axis.services.deliveries.notification import DeliveryNotifier, list_systems_to_notify
+from axis.services.installation.alarms import retry_alert_messages
 from axis.services.installation.resources import open_body_store, open_sealer
 from axis.services.packages.pending import PARKED_CHECK_ROUNDS, PackageResubmitter
 from axis.services.packages.signxml_checks import SignxmlChecker
@@ -46,12 +49,13 @@ from axis.store.systems import list_queued_systems
 from axis.workers.process import run_until_signal
 from axis.workers.scheduler.indexing import IndexingJob
 from axis.workers.scheduler.maintenance import OCSP_EVERY_S, MaintenanceJob
+from axis.workers.scheduler.periodic import run_periodically
 from axis.workers.scheduler.reports import ReportScheduler
 
 log = logging.getLogger(__name__)
 
 _STANDBY_RETRY_S: Final = 2.0  #: how often a standby tries to get the lock
-_MAX_THREADS: Final = 16
+_MAX_THREADS: Final = 24
 _FIRST_ALERT_CHECK_DELAY_S: Final = (
     10.0  #: delay before the first checks, while other processes start
 )
@@ -77,6 +81,7 @@ class SchedulerProcess:
             engine=engine, settings=settings.clock, sealer=sealer, clock=clock, days=days
         )
         self._resubmission = PackageResubmitter(engine=engine, amqp=settings.amqp, clock=clock)
+        self._watchdog = MonitorWatchdog(settings)
         self._rounds = 0
         self._declared: frozenset[str] = frozenset()  #: systems whose queues were declared
 
@@ -87,6 +92,10 @@ class SchedulerProcess:
         """
         # Alerts must go out even if every other task is waiting for its commit.
         asyncio.get_running_loop().set_default_executor(ThreadPoolExecutor(_MAX_THREADS))
+        with self._watchdog.run():
+            await self._run_or_stand_by(stop)
+
+    async def _run_or_stand_by(self, stop: asyncio.Event) -> None:
         while not stop.is_set():
             try:
                 with (
@@ -99,8 +108,10 @@ class SchedulerProcess:
                             await sleep_unless_stopped(stop, self._settings.clock.interval_s)
                             await asyncio.to_thread(lock.check)
             except NotaryBusyError:
+                self._watchdog.record_round()
                 await sleep_unless_stopped(stop, _STANDBY_RETRY_S)
             except DatabaseUnavailableError as error:
+                self._watchdog.record_round(error)
                 log.warning("waiting for the database", extra={"facts": dict(error.facts)})
                 await sleep_unless_stopped(stop, _STANDBY_RETRY_S)
 
@@ -145,12 +156,6 @@ class SchedulerProcess:
             )
             await asyncio.to_thread(upkeep.run_round)
 
-        async def fetch_responses() -> None:
-            await asyncio.to_thread(upkeep.fetch_ocsp_responses)
-
-        async def index_and_count() -> None:
-            await asyncio.to_thread(follower.run_round)
-
         async def write_reports() -> None:
             # After an outage there is much to catch up on; the pause leaves time for other tasks.
             while await asyncio.to_thread(reports.run_round):  # noqa: ASYNC110  not a busy wait
@@ -159,35 +164,32 @@ class SchedulerProcess:
         async def renew_records() -> None:
             await asyncio.to_thread(renew_evidence_records, self._engine, settings, self._clock())
 
+        fetch_responses = partial(asyncio.to_thread, upkeep.fetch_ocsp_responses)
+        retry_lists = partial(asyncio.to_thread, upkeep.retry_revocation_lists)
+        index_and_count = partial(asyncio.to_thread, follower.run_round)
         signxml_s = settings.trust.signxml_every_s
+        repeat = partial(run_periodically, self._engine, self._clock)
         works = [
-            _run_periodically("evidence records", renew_records, every_s=3600),
-            _run_periodically("upkeep", maintain, every_s=settings.trust.fetch_every_s),
-            _run_periodically(
+            repeat("CRL", retry_lists, every_s=OCSP_EVERY_S),
+            repeat("evidence records", renew_records, every_s=3600),
+            repeat("upkeep", maintain, every_s=settings.trust.fetch_every_s),
+            repeat(
                 "OCSP", fetch_responses, every_s=min(OCSP_EVERY_S, settings.trust.fetch_every_s)
             ),
-            _run_periodically(
+            repeat(
                 "search index and statistics", index_and_count, every_s=settings.clock.interval_s
             ),
-            _run_periodically(
-                "attachments", check_attachments, every_s=settings.attachments.every_s
-            ),
-            _run_periodically("signxml", check_packages, every_s=signxml_s, first_s=signxml_s),
-            _run_periodically(
+            repeat("attachments", check_attachments, every_s=settings.attachments.every_s),
+            repeat("signxml", check_packages, every_s=signxml_s, first_s=signxml_s),
+            repeat(
                 "invariants", check_documents, every_s=CHECK_INTERVAL_S, first_s=CHECK_INTERVAL_S
             ),
-            _run_periodically("Portal calls", self._resubmission.retry_refused_calls, every_s=300),
-            _run_periodically("reports", write_reports, every_s=settings.reports.every_s),
+            repeat("Portal calls", self._resubmission.retry_refused_calls, every_s=300),
+            repeat("reports", write_reports, every_s=settings.reports.every_s),
         ]
         if settings.alerts.every_s > 0:
-            watch = HealthMonitor(alert_engine, settings, clock=self._clock)
-            first_s = min(settings.alerts.every_s, _FIRST_ALERT_CHECK_DELAY_S)
-            works.append(
-                _run_periodically(
-                    "alerts", watch.run_once, every_s=settings.alerts.every_s, first_s=first_s
-                )
-            )
-        tasks = [asyncio.create_task(work) for work in works]
+            works += self._list_monitoring_tasks(alert_engine, upkeep)
+        tasks = [asyncio.create_task(each) for each in works]
         try:
             yield
         finally:
@@ -196,6 +198,25 @@ class SchedulerProcess:
             await asyncio.gather(*tasks, return_exceptions=True)
             await asyncio.to_thread(checker.close)
             await asyncio.to_thread(signxml.close)
+
+    def _list_monitoring_tasks(
+        self, alert_engine: sa.Engine, upkeep: MaintenanceJob
+    ) -> list[Coroutine[None, None, None]]:
+        settings, record = self._settings, self._watchdog.record_round
+        watch = HealthMonitor(alert_engine, settings, clock=self._clock, record_round=record)
+
+        async def probe_servers() -> None:
+            now = self._clock()
+            if await asyncio.to_thread(probe_supporting_servers, alert_engine, settings, now):
+                upkeep.end_retry_delays()
+                await asyncio.to_thread(retry_alert_messages, alert_engine, now)
+
+        every_s = settings.alerts.every_s
+        times = {"every_s": every_s, "first_s": min(every_s, _FIRST_ALERT_CHECK_DELAY_S)}
+        return [
+            run_periodically(alert_engine, self._clock, name, work, **times)
+            for name, work in (("alerts", watch.run_once), ("supporting servers", probe_servers))
+        ]
 
     async def run_round(self) -> None:
         """Run all scheduled tasks that are currently due.
@@ -270,23 +291,3 @@ def run_scheduler(settings: Settings) -> None:
     """Run the scheduler in this process until SIGTERM or SIGINT."""
     clock = SchedulerProcess(open_engine(settings.database_url), settings, open_sealer(settings))
     run_until_signal(clock.run)
-
-
-async def _run_periodically(
-    name: str, work: Callable[[], Awaitable[object]], *, every_s: float, first_s: float = 0.0
-) -> None:
-    """Run a task at a fixed interval, logging any failures.
-
-    The first run starts after ``first_s`` seconds.
-    """
-    await asyncio.sleep(first_s)
-    while True:
-        try:
-            await work()
-        except AxisError as error:
-            extra = {"task": name, "code": error.code, "facts": dict(error.facts)}
-            log.warning("scheduled task postponed", extra=extra)
-        except Exception:
-            # Catch everything, because a bug in one task must not stop the other scheduled work.
-            log.exception("scheduled task failed", extra={"task": name})
-        await asyncio.sleep(every_s)

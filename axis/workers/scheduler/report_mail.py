@@ -9,7 +9,8 @@ from pathlib import Path
 from typing import Final
 
 from axis.errors import AxisError
-from axis.operations.alerts.send import AlertSender, parse_mail_addresses
+from axis.operations.alerts.send import AlertSender
+from axis.operations.alerts.targets import parse_mail_addresses
 from axis.services.reports.rendering import ReportFormat
 from axis.services.reports.schedule import ReportScheduleEntry
 from axis.settings import Settings

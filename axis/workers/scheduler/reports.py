@@ -20,7 +20,8 @@ from axis.delivery.deadlines import DeliveryDeadlines
 from axis.delivery.workdays import WorkdayCalendar
 from axis.errors import AxisError
 from axis.operations.alerts.recipients import load_mail_settings
-from axis.operations.alerts.send import build_recipient_error, parse_mail_addresses
+from axis.operations.alerts.send import build_recipient_error
+from axis.operations.alerts.targets import parse_mail_addresses
 from axis.services.reports.closing import close_period
 from axis.services.reports.creation import load_report_sheet
 from axis.services.reports.days import close_daily_report

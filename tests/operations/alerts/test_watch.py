@@ -5,10 +5,12 @@ from __future__ import annotations
 import asyncio
 import dataclasses
 import json
+import threading
 from collections.abc import Iterator
 from contextlib import ExitStack
 from dataclasses import dataclass, field
 from datetime import UTC, datetime, timedelta
+from itertools import product
 from pathlib import Path
 from typing import Any
 
@@ -22,14 +24,27 @@ from msgspec.structs import replace
 from axis.broker.errors import BusUnavailableError
 from axis.errors import AxisError
 from axis.ledger.entry import EntrySealer
+from axis.operations.alerts import direct
+from axis.operations.alerts.direct import MonitorWatchdog
+from axis.operations.alerts.probes import probe_supporting_servers
+from axis.operations.alerts.recipients import MAIL_RECORD
 from axis.operations.alerts.send import check_alert_settings
-from axis.operations.alerts.watch import HealthMonitor
+from axis.operations.alerts.watch import HealthMonitor, send_test_alerts
 from axis.operations.doctor import runner
 from axis.operations.doctor.runner import run_checks
-from axis.sections import AlertSettings
+from axis.operations.doctor.values import get_problem_subject
+from axis.sections import AlertSettings, ProxySettings
+from axis.services.installation.records import save_record
 from axis.services.systems.webhooks.keys import read_webhook_key
 from axis.services.systems.webhooks.notice import compute_webhook_key_id
-from axis.settings import AmqpSettings, DatabaseSettings, Settings, WebhookSenderSettings
+from axis.settings import (
+    AmqpSettings,
+    ConsoleSettings,
+    DatabaseSettings,
+    NotarySettings,
+    Settings,
+    WebhookSenderSettings,
+)
 from axis.store.alarms import (
     count_pending_alerts,
     list_check_results,
@@ -38,13 +53,19 @@ from axis.store.alarms import (
 )
 from axis.store.engine import transaction
 from axis.store.errors import DatabaseUnavailableError
+from axis.workers.scheduler.periodic import run_periodically
 from axis.workers.scheduler.process import SchedulerProcess
 from axis.workers.serve.prepare import prepare_installation
 from cli import axis
 from tests.support import webhook_endpoint
+from tests.support.crl_server import site
 from tests.support.mail_server import PASSWORD, USER, Inbox, mail_server
+from tests.support.outgoing_proxy import run_proxy
+from tests.support.portal import wait_until
 from tests.support.ports import REFUSING, free_port
 from tests.support.webhook_endpoint import Endpoint, endpoint_at
+
+__all__ = ["site"]
 
 OPERATOR, CHIEF = "truc@example.vn", "lanhdao@example.vn"
 
@@ -378,3 +399,152 @@ async def test_the_clock_runs_the_checks_periodically(
 def _results(engine: sa.Engine) -> dict[str, str]:
     with transaction(engine) as connection:
         return {result.name: result.verdict for result in list_check_results(connection)}
+
+
+on_sqlite = pytest.mark.parametrize("engine", ["sqlite"], indirect=True)
+
+
+def configure(installation: Installation, **changes: Any) -> None:
+    alerts = replace(installation.settings.alerts, **changes)
+    installation.settings = replace(installation.settings, alerts=alerts, doctor=PATIENT)
+
+
+def diagnose(installation: Installation, check: str) -> set[tuple[str, str]]:
+    (outcome,) = run_checks(replace(installation.settings, doctor=PATIENT), [check])
+    return {(problem.code, get_problem_subject(problem)) for problem in outcome.troubles}
+
+
+@on_sqlite
+async def test_each_invalid_recipient_is_named_and_fails_alone(installation):
+    valid, typos = installation.settings, ("it@", "@vn", "a@b..vn", "a b@c.vn", "", "a@b\nc", '"')
+    webhooks = ("http://127.0.0.1/secret", "https://[", installation.endpoint.url)
+    configure(installation, mail_to=(*typos, OPERATOR), escalate_to=("x",), webhooks=webhooks)
+    configure(installation, mail_from="axis@")
+    installation.serve_mail()
+    await installation.round()
+    await installation.round(minutes=3)
+    assert (installation.inbox.recipients, len(installation.endpoint.notices)) == ([OPERATOR], 1)
+    keys = "mail_to", "escalate_to", "webhooks", "mail_from"
+    assert diagnose(installation, "alerts") == {("doctor.alert-setting", key) for key in keys}
+    installation.settings = valid
+    await installation.round(minutes=1)
+    assert (diagnose(installation, "alerts"), installation.waiting()) == (set(), 0)
+
+
+@on_sqlite
+async def test_an_unknown_encryption_sends_no_mail_but_still_calls_the_webhook(installation):
+    configure(installation, smtp_security="ssl")
+    results = await asyncio.to_thread(send_test_alerts, installation.engine, installation.settings)
+    outcomes = {(message.channel, error and error.code) for message, error in results}
+    assert outcomes == {("mail", "alert.settings"), ("webhook", None)}
+
+
+@on_sqlite
+async def test_a_check_that_stays_unknown_is_an_alert_and_keeps_its_findings(
+    installation, monkeypatch
+):
+    found, released = threading.Event(), threading.Event()
+
+    def hang(_, findings):
+        findings.add(AxisError("doctor.slot-behind", slot="backup"))
+        found.set()
+        released.wait()
+
+    check = dataclasses.replace(runner.CHECKS["disk"], look=hang, needs=())
+    hurried = replace(installation.settings, doctor=replace(PATIENT, answer_s=0.01))
+    with monkeypatch.context() as patch:
+        patch.setattr(runner, "ALL_CHECKS", [check])
+        monitor = HealthMonitor(installation.engine, hurried, clock=lambda: installation.now)
+        for _ in range(3):
+            await monitor.run_once()
+            assert found.wait(60)
+            installation.now += timedelta(minutes=2)
+    released.set()
+    await installation.round(installation.settings)
+    sent = [(n["type"], a["code"]) for n in installation.endpoint.notices for a in n["alarms"]]
+    codes = "doctor.no-answer", "doctor.slot-behind"
+    assert sorted(sent) == list(product(["alert.over", "alert.raised"], codes))
+
+
+@on_sqlite
+async def test_the_heartbeat_stops_while_no_alert_gets_through(installation, site):
+    configure(installation, heartbeat=f"{site.url}/ping", webhooks=())
+    await installation.round()
+    server = site.url.removeprefix("http://")
+    assert diagnose(installation, "services") == {("alert.heartbeat-failed", server)}
+    site.files["/ping"] = b"OK"
+    await installation.round()
+    assert diagnose(installation, "services") == set()
+    await installation.round(minutes=3)  # the mail server is down
+    assert diagnose(installation, "alerts") == {("doctor.alert-undelivered", "127.0.0.1")}
+    assert len(site.requested) == 2
+    installation.serve_mail()
+    await installation.round(minutes=1)
+    assert (len(site.requested), diagnose(installation, "alerts")) == (3, set())
+
+
+@on_sqlite
+@pytest.mark.parametrize("cause", ["store.unavailable", "alert.round-overdue"])
+async def test_recipients_from_the_console_are_alerted_without_the_database(
+    installation, monkeypatch, cause
+):
+    save_record(installation.engine, MAIL_RECORD, {"smtp_host": "127.0.0.1"})
+    configure(installation, smtp_host="", every_s=0.04, settle_s=0)
+    installation.serve_mail()
+    await installation.round(installation.settings)
+    watchdog = MonitorWatchdog(installation.settings)
+    with watchdog.run():
+        with monkeypatch.context() as patch:
+            patch.setattr(direct, "_ROUND_PATIENCE_S", 0)
+            watchdog.record_round(AxisError(cause) if cause == "store.unavailable" else None)
+            await wait_until(lambda: installation.inbox.mails)
+        watchdog.record_round()
+        await wait_until(lambda: len(installation.inbox.mails + installation.endpoint.notices) > 3)
+    assert installation.kinds(OPERATOR) == ["raised", "over"]
+    (alarm,) = installation.endpoint.notices[0]["alarms"]
+    assert (alarm["code"], alarm["facts"]["cause_code"]) == ("alert.monitor-stopped", cause)
+
+
+@on_sqlite
+async def test_a_failing_task_has_an_alarm_until_it_succeeds(installation):
+    divisors = [0]
+
+    async def work():
+        return 1 / divisors[-1]
+
+    def list_causes():
+        with transaction(installation.engine) as connection:
+            return [(alarm.code, alarm.facts["cause_code"]) for alarm in select_alarms(connection)]
+
+    task = asyncio.create_task(
+        run_periodically(installation.engine, lambda: installation.now, "sums", work, every_s=0.05)
+    )
+    await wait_until(lambda: list_causes() == [("doctor.task-failing", "alert.exception")])
+    divisors.append(1)
+    await wait_until(lambda: not list_causes())
+    task.cancel()
+
+
+@on_sqlite
+async def test_an_alarm_from_a_clock_that_was_ahead_is_still_sent(installation):
+    await installation.round(days=365)
+    await installation.round(days=-365)
+    assert len(installation.endpoint.notices) == 1
+
+
+@on_sqlite
+def test_a_proxy_is_blamed_only_for_its_own_failure(installation, site):
+    def probe(proxy: str) -> set[str]:
+        settings = Settings(
+            proxy=ProxySettings(url=proxy),
+            console=ConsoleSettings(openid_issuer=f"https://127.0.0.1:{REFUSING}"),
+            notary=NotarySettings(tsa_url=site.url),
+        )
+        probe_supporting_servers(installation.engine, settings, installation.now)
+        return {code for code, _ in diagnose(installation, "services")}
+
+    assert probe(f"http://127.0.0.1:{REFUSING}") == {"doctor.proxy-unreachable"}
+    with run_proxy() as proxy:
+        assert probe(proxy.url) == probe("none") == {"doctor.openid-unreachable"}
+        proxy.needs_password = True
+        assert probe(proxy.url) == {"doctor.proxy-unreachable"}

@@ -11,7 +11,7 @@ import asyncio
 import ipaddress
 import socket
 import ssl
-from collections.abc import Iterable, Sequence
+from collections.abc import Callable, Iterable, Sequence
 from contextlib import suppress
 from functools import partial
 from pathlib import Path
@@ -94,6 +94,12 @@ def _check_address(host: str, allow: Sequence[IPNetwork], address: str) -> None:
         raise AxisError("webhook.address", host=host, got=address)
 
 
+def build_address_check(url: str, settings: Settings) -> Callable[[str], None]:
+    """Return a function that raises ``webhook.address`` for a forbidden address of a webhook."""
+    allow = parse_networks(settings.courier.allow)
+    return partial(_check_address, urlsplit(url).hostname or "", allow)
+
+
 async def _resolve_allowed_addresses(
     host: str, allow: Sequence[IPNetwork], timeout_s: float | None
 ) -> list[str]:
@@ -126,7 +132,7 @@ async def push_alert(request: SignedWebhookRequest, settings: Settings, tls: ssl
             body=request.body,
             headers=request.headers,
             tls=tls,
-            check_address=partial(_check_address, host, allow),
+            check_address=build_address_check(request.url, settings),
         )
     except RequestFailedError as error:
         raise _build_failure(request, str(error), timeout_s) from error

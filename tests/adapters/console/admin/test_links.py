@@ -3,6 +3,7 @@
 import asyncio
 import json
 import random
+import socket
 from datetime import UTC, datetime, timedelta
 from pathlib import Path
 
@@ -29,6 +30,7 @@ from axis.trust.roles import AdminRole
 from tests.support.commands import call
 from tests.support.documents import G22, H41, document, package
 from tests.support.installation import SYSTEM_OF
+from tests.support.mailbox import wait_for
 from tests.support.national_axis import SECRET, SYSTEM, NationalAxis
 from tests.support.ports import REFUSING
 
@@ -246,12 +248,24 @@ def test_the_scheduler_uses_the_consoles_recipients_and_a_failed_test_ticks_noth
     assert ("raised", MAIL["mail_to"]) in [(m.kind, m.target) for m in list_alert_messages(engine)]
 
 
+def test_pages_share_one_test_alert_and_do_not_wait_for_a_silent_server(console, hoa):
+    with socket.create_server(("127.0.0.1", 0)) as silent:
+        server = {"smtp_host": "127.0.0.1", "smtp_port": str(silent.getsockname()[1])}
+        hoa.carry_out("/admin/alert/set", **MAIL | server)
+        page = hoa.carry_out("/admin/alert/test")
+        assert page.find("//*[@role='status']/@class") == ["notice bad"]
+        assert [message.answer for message in list_alert_messages(console.axis.engine)] == [None]
+    wait_for(lambda: list_alert_messages(console.axis.engine)[0].answer)
+
+
 def test_mail_settings_that_cannot_work_or_would_be_ignored_are_refused(console, hoa):
     login = {"smtp_user": "axis", "smtp_password": "x"}
     for values, code in (
         ({"smtp_user": "axis"}, "alert.login"),
         ({"smtp_host": "mail.invalid", "smtp_security": "none", **login}, "alert.login"),
         ({"mail_to": "truc"}, "alert.settings"),
+        ({"mail_to": "it@ truc@example.vn"}, "alert.settings"),
+        ({"mail_from": "axis@"}, "alert.settings"),
     ):
         assert hoa.preview("/admin/alert/set", **MAIL | values).codes == [code]
     configure(console, alerts={"smtp_host": "mail.invalid"})
