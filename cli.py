@@ -107,6 +107,7 @@ COMMANDS: Final[Mapping[str, CommandTableEntry]] = {
         "init-ca": "axis.commands.cert.authority:init_ca",
         "issue": "axis.commands.cert.authority:issue",
         "crl": "axis.commands.cert.authority:crl",
+        "trust": "axis.commands.cert.anchors:trust",
         "register": "axis.commands.cert.registry:register",
         "list": "axis.commands.cert.registry:list_",
         "show": "axis.commands.cert.registry:show",
@@ -217,6 +218,8 @@ COMMANDS: Final[Mapping[str, CommandTableEntry]] = {
     },
     "agent": {
         "enroll": "adapters.agent.command:enroll",
+        "install": "adapters.agent.command_office:install",
+        "send": "adapters.agent.command_office:send",
         "run": "adapters.agent.command:run",
         "open": "adapters.agent.command:open_",
         "vxp": "adapters.agent.command:vxp",

@@ -161,6 +161,7 @@ nav:
       - vi/bat-dau.md
       - vi/cai-dat.md
       - vi/ket-noi-tinh.md
+      - vi/ket-noi-co-quan.md
       - vi/kiem-tra-ket-noi.md
       - vi/quan-tri.md
       - vi/tra-cuu.md

@@ -24,9 +24,16 @@ from axis.commands.support.session import CommandSession
 from axis.errors import AxisError
 
 _EXISTING_FILE = click.Path(exists=True, dir_okay=False, path_type=Path)
+proxy_option = click.option(
+    "--proxy",
+    default="",
+    metavar="URL",
+    hide_input=True,
+    help="Outgoing proxy to use and to save in agent.toml, or none. Overrides HTTPS_PROXY.",
+)
 
 
-def _add_folder_option(command: Callable[..., None]) -> Callable[..., None]:
+def add_folder_option(command: Callable[..., None]) -> Callable[..., None]:
     """Add the ``--folder`` option to a command.
 
     The wrapped command also reports a full disk with a clear error message.
@@ -54,7 +61,7 @@ def _add_folder_option(command: Callable[..., None]) -> Callable[..., None]:
 
 @click.command
 @click.argument("bundle", type=_EXISTING_FILE)
-@_add_folder_option
+@add_folder_option
 @click.option(
     "--certificate",
     type=_EXISTING_FILE,
@@ -72,13 +79,7 @@ def _add_folder_option(command: Callable[..., None]) -> Callable[..., None]:
     type=_EXISTING_FILE,
     help="File that contains the USB token's PIN. Required with --module.",
 )
-@click.option(
-    "--proxy",
-    default="",
-    metavar="URL",
-    hide_input=True,
-    help="Outgoing proxy to use and to save in agent.toml, or none. Overrides HTTPS_PROXY.",
-)
+@proxy_option
 @click.option("--wait", is_flag=True, help="Wait until the operator approves the enrollment.")
 @json_option
 @click.pass_obj
@@ -152,7 +153,7 @@ def enroll(
 
 
 @click.command
-@_add_folder_option
+@add_folder_option
 @click.option(
     "--vxp",
     metavar="ADDRESS:PORT",
@@ -206,7 +207,7 @@ def run(folder: Path, vxp: str | None, may_enroll: bool) -> None:
 
 
 @click.command("open")
-@_add_folder_option
+@add_folder_option
 @click.option("--no-browser", is_flag=True, help="Print the link instead of opening a browser.")
 @json_option
 def open_(folder: Path, no_browser: bool, as_json: bool) -> None:
@@ -233,7 +234,7 @@ def open_(folder: Path, no_browser: bool, as_json: bool) -> None:
 
 
 @click.command
-@_add_folder_option
+@add_folder_option
 @click.option(
     "--new",
     is_flag=True,
@@ -281,7 +282,7 @@ def vxp(folder: Path, new: bool, as_json: bool) -> None:
 @click.option(
     "--say", "said", help="Comment to send with the status, such as the reason for a refusal."
 )
-@_add_folder_option
+@add_folder_option
 @json_option
 def status(document: str, code: str, said: str | None, folder: Path, as_json: bool) -> None:
     """Report the processing status of an incoming document.
@@ -344,7 +345,7 @@ _password_option = click.option(
 
 @click.command
 @click.argument("file", type=click.Path(dir_okay=False, path_type=Path))
-@_add_folder_option
+@add_folder_option
 @_password_option
 @json_option
 def backup(file: Path, folder: Path, password_file: Path | None, as_json: bool) -> None:
@@ -383,7 +384,7 @@ def backup(file: Path, folder: Path, password_file: Path | None, as_json: bool) 
 
 @click.command
 @click.argument("file", type=_EXISTING_FILE)
-@_add_folder_option
+@add_folder_option
 @_password_option
 @json_option
 def restore(file: Path, folder: Path, password_file: Path | None, as_json: bool) -> None:
@@ -418,7 +419,7 @@ def restore(file: Path, folder: Path, password_file: Path | None, as_json: bool)
 
 
 @click.command("list")
-@_add_folder_option
+@add_folder_option
 @click.option("--all", "everything", is_flag=True, help="Include finished items.")
 @add_output_format_options
 def list_(folder: Path, everything: bool, as_json: bool) -> None:
@@ -503,7 +504,7 @@ def list_(folder: Path, everything: bool, as_json: bool) -> None:
 
 
 @click.command
-@_add_folder_option
+@add_folder_option
 @json_option
 @click.pass_context
 def doctor(context: click.Context, folder: Path, as_json: bool) -> None:

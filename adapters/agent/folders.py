@@ -72,6 +72,11 @@ class AgentFolders:
         return self.home / "suspect"
 
     @property
+    def enrollment_request(self) -> Path:
+        """The file that holds an enrollment request until it is approved."""
+        return self.home / "keys" / "pending-request.json"
+
+    @property
     def state(self) -> Path:
         """The private folder for the spool database and related files."""
         return self.home / ".agent"

@@ -1,4 +1,4 @@
-"""Keep an enrollment that was started in the browser, and poll the axis until it is approved.
+"""Keep an enrollment that has been requested, and poll the axis until it is approved.
 
 The request is saved in ``keys``, so waiting continues after a restart. Enrollment removes all
 ``keys/pending-*`` files when it completes.
@@ -103,7 +103,7 @@ class PendingEnrollment:
         self.places = AgentFolders(home.absolute())
         self._poll_s = poll_s
         self._keys = self.places.home / "keys"
-        self._request_file = self._keys / "pending-request.json"
+        self._request_file = self.places.enrollment_request
         self._certificate_file = self._keys / "pending-upload.pem"
         self._key_file = self._keys / "pending-upload.key"
         #: Held while the request changes or is sent, so a cancelled request cannot complete.
@@ -157,6 +157,25 @@ class PendingEnrollment:
             self._save_request(request)
             self._due = 0.0
             self._set_stage("sending")
+
+    def submit(
+        self, bundle: UploadedFile, key: UploadedKey | None, *, lang: Lang, proxy: str
+    ) -> str:
+        """Replace any request, send it once, and return the fingerprint if approval is pending.
+
+        Raises:
+            AxisError: the request has not been accepted, and is not kept.
+        """
+        if self._request is not None:
+            self.cancel()
+        self.start(bundle, key, lang=lang, proxy=proxy)
+        with self._lock:
+            if self._request is not None:
+                self._poll(self._request)
+        if error := self.state.error:
+            self.cancel()
+            raise error
+        return self.state.fingerprint
 
     def unlock_token(self, pin: str) -> None:
         """Log in to the request's USB token again, after a restart or after it was unplugged.

@@ -326,7 +326,8 @@ def run_agent(
         home: the agent's root folder.
         stop: ends the agent.
         listen: address of the VXP API, which overrides the settings.
-        may_enroll: serve the enrollment page first if the folder has no settings.
+        may_enroll: serve the enrollment page first if the folder has no settings. A saved
+            request is always resumed.
         announce: called with None before enrollment, and with the agent before it starts.
 
     Raises:
@@ -336,6 +337,7 @@ def run_agent(
     restrict_file_permissions(0o027)  # clerks in the agent's group must read received files
     places = AgentFolders(home.absolute())
     is_new = not resolve_saved_path(home / SETTINGS_FILE_NAME).exists()
+    may_enroll = may_enroll or (is_new and places.enrollment_request.exists())
     if is_new and not (may_enroll or places.state.is_dir()):
         load_agent_settings(home)  # refuses a wrong folder before anything is created in it
     with suppress(OSError):  # preparing the folders explains it

@@ -343,6 +343,7 @@ class AgentSpool:
         self,
         kind: type[T],
         field: Literal[
+            "name",
             "target",
             "document_id",
             "report_of",

@@ -62,6 +62,7 @@ REQUIRED_ROLES: Final[Mapping[str, AdminRole]] = {
     "system dossiers grant": AdminRole.REGISTRAR,
     "system dossiers revoke": AdminRole.REGISTRAR,
     "policy signing": AdminRole.REGISTRAR,
+    "cert trust": AdminRole.REGISTRAR,
     "cert register": AdminRole.REGISTRAR,
     "cert revoke": AdminRole.REGISTRAR,
     "system provision": AdminRole.KEEPER,

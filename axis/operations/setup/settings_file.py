@@ -65,6 +65,12 @@ def add_backup_folder(backup: Path) -> None:
     _save(content)
 
 
+def replace_settings(text: str) -> None:
+    """Validate and save an edited settings file."""
+    parse_settings(text.encode(), {}, source=str(CONFIG))
+    _save(text.encode())
+
+
 def _save(content: bytes) -> None:
     with open_durably(CONFIG, mode=0o600) as file:
         file.write(content)

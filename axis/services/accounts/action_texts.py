@@ -66,6 +66,7 @@ system certificate bind | bound a TLS certificate to {system} | gán chứng th�
 system certificate release | unbound a TLS certificate of {system}
     | gỡ chứng thư số TLS của {system}
 policy signing | set the signature policy of {system} | đặt chính sách ký số của {system}
+cert trust | installed CA certificates | cài đặt chứng thư số của tổ chức chứng thực
 cert register | registered certificates | đăng ký chứng thư số
 cert revoke | revoked the certificate {digest} | thu hồi chứng thư số {digest}
 enrollment new | created an enrollment for {office} | tạo gói đăng ký kết nối cho {office}
