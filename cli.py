@@ -55,6 +55,7 @@ COMMANDS: Final[Mapping[str, CommandTableEntry]] = {
     "recovery": {
         "status": "axis.commands.recovery:status",
         "resume": "axis.commands.recovery:resume",
+        "dismiss": "axis.commands.recovery:dismiss",
         "scan": "axis.commands.recovery:scan",
         "close": "axis.commands.recovery:close",
     },

@@ -10,7 +10,7 @@ from typing import Any, TypeVar
 import httpx
 
 from axis.errors import describe_io_error
-from axis.proxy import OutgoingProxy
+from axis.proxy import ISOLATION, ISOLATION_REASON, OutgoingProxy
 from axis.trust.tls import get_system_context
 
 T = TypeVar("T")
@@ -49,6 +49,8 @@ def build_connection_options(
     httpx itself must ignore the environment, from which it would also take CAs and passwords.
     """
     options = {"verify": verify, "trust_env": False, **pool}
+    if ISOLATION.is_set():
+        return options | {"transport": _DrillTransport()}
     return options if proxy is None else options | {"transport": _ProxyTransport(proxy, options)}
 
 
@@ -65,8 +67,8 @@ def guard_pool(owner: T) -> T:
     request is cancelled before it starts. The pool is then full in the end.
     """
     transport = getattr(owner, "_transport", owner)
-    if isinstance(transport, _ProxyTransport):
-        return owner  # its pools are guarded
+    if isinstance(transport, _ProxyTransport | _DrillTransport):
+        return owner  # it has no unguarded pool
     pool: Any = getattr(transport, "_pool", transport)
     assign = pool._assign_requests_to_connections  # noqa: SLF001  it returns those to close
 
@@ -79,6 +81,16 @@ def guard_pool(owner: T) -> T:
 
     pool._assign_requests_to_connections = drop_abandoned_and_assign  # noqa: SLF001
     return owner
+
+
+class _DrillTransport(httpx.BaseTransport, httpx.AsyncBaseTransport):
+    """A transport that refuses every request."""
+
+    def handle_request(self, request: httpx.Request) -> httpx.Response:
+        raise httpx.ConnectError(ISOLATION_REASON, request=request)
+
+    async def handle_async_request(self, request: httpx.Request) -> httpx.Response:
+        return self.handle_request(request)
 
 
 class _ProxyTransport(httpx.BaseTransport, httpx.AsyncBaseTransport):

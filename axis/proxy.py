@@ -5,6 +5,7 @@ from __future__ import annotations
 import ipaddress
 import os
 import re
+import threading
 from collections.abc import Iterable, Mapping
 from contextlib import suppress
 from dataclasses import dataclass, field
@@ -15,6 +16,9 @@ from axis.errors import AxisError
 
 #: The value of a proxy setting that selects a direct connection, whatever the variables say.
 DIRECT: Final = "none"
+#: Set while this process has the settings of a restore drill, which sends no request and no mail.
+ISOLATION: Final = threading.Event()
+ISOLATION_REASON: Final = "a restore drill contacts no other server"
 _DEFAULT_PORTS: Final = {"http": 80, "https": 443}
 _HOST_PATTERN: Final = re.compile(r"[a-z0-9_.:-]+")
 _ENTRY_WITH_PORT_PATTERN: Final = re.compile(r"(\[.*\]|[^:]*):([0-9]{1,5})")

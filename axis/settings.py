@@ -19,6 +19,7 @@ from urllib.parse import quote, urlsplit
 
 import msgspec
 
+from axis.drill import ORIGIN_PREFIX, isolate_if_drill
 from axis.errors import AxisError
 from axis.formats.forms import read_form, read_form_bytes, resolve_saved_path
 from axis.proxy import parse_proxy_setting
@@ -372,6 +373,11 @@ class Settings(SettingsSection, frozen=True):
         return Path(self.home).absolute() / name
 
     @property
+    def is_drill(self) -> bool:
+        """Whether the installation is the isolated copy of ``axis restore --drill``."""
+        return self.notary.origin.startswith(ORIGIN_PREFIX)
+
+    @property
     def database_url(self) -> str:
         """The SQLAlchemy database URL.
 
@@ -396,7 +402,7 @@ class Settings(SettingsSection, frozen=True):
 def parse_settings(
     text: str | bytes, variables: Mapping[str, str], *, source: str, running: str = ""
 ) -> Settings:
-    """Parse settings from a file's content and environment variables.
+    """Parse settings from a file's content and environment variables. A drill overrides both.
 
     Args:
         text: the content of the file, in TOML.
@@ -412,7 +418,7 @@ def parse_settings(
     for name, value in sorted(variables.items()):
         if not _SERVICE_VARIABLE_PATTERN.fullmatch(f"{name}={value}"):
             _apply_env_override(overrides, name, value)
-    return read_form(
+    settings = read_form(
         Settings,
         text,
         code="settings.invalid",
@@ -421,6 +427,7 @@ def parse_settings(
         overrides=overrides,
         prefix="AXIS_",
     )
+    return isolate_if_drill(settings)
 
 
 #: Variables that Kubernetes adds to every pod for a Service named ``axis`` or ``axis-…``. Only its

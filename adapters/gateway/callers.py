@@ -8,8 +8,11 @@ from datetime import datetime
 from typing import TYPE_CHECKING
 
 from axis.directory.values import SystemState
+from axis.drill import DRILL_RECORD
 from axis.errors import AxisError
+from axis.proxy import ISOLATION
 from axis.services.installation.cache import CachedValue
+from axis.services.installation.records import load_record
 from axis.services.systems.credentials import SystemCredentials, load_credentials
 from axis.trust.access.credentials import CredentialSnapshot
 from axis.trust.access.sealing import decrypt_secret
@@ -31,6 +34,9 @@ class CallerAuthenticator:
         self._cache: CachedValue[SystemCredentials] = CachedValue(
             lambda known: load_credentials(engine, known, elapsed=time.monotonic())
         )
+        drill = load_record(engine, DRILL_RECORD) if ISOLATION.is_set() else {}
+        #: production's credentials, whose holders would lose whatever a drill accepts from them
+        self._inherited = frozenset(drill.get("credentials", ()))
         self._opened: dict[str, bytes] = {}
         #: the credentials that the decrypted secrets belong to
         self._opened_of: CredentialSnapshot | None = None
@@ -108,6 +114,8 @@ class CallerAuthenticator:
         return self._cache.last.credentials
 
     def _require_active(self, caller: AuthenticatedCaller) -> AuthenticatedCaller:
+        if caller.credential in self._inherited:
+            raise AxisError("access.drill")
         state = self._cache.last.states.get(caller.system_id) if self._cache.last else None
         if state is None:
             raise AxisError("access.denied")

@@ -18,6 +18,7 @@ from axis.services.recovery.systems import (
     present_checkpoint,
     report_repair,
 )
+from axis.trust.access.values import AccessScope
 
 _DocumentName = Annotated[str, msgspec.Meta(max_length=200, pattern=r"^[^\x00-\x1f\x7f-\x9f]*$")]
 
@@ -79,6 +80,8 @@ async def get_recovery_state(call: RestRequest) -> ApiResponse:
 
 async def post_checkpoint(call: RestRequest) -> ApiResponse:
     """Compare the caller's checkpoint with the ledger."""
+    if AccessScope.RECEIVE not in call.caller.scopes:
+        call.caller.demand(AccessScope.SEND)
     held, installation = await call.read_json(HeldCheckpoint), call.installation
     arguments = installation.settings, call.caller.system_id, held.checkpoint, call.now
     await installation.in_thread(present_checkpoint, installation.engine, *arguments)
@@ -112,7 +115,8 @@ OPERATIONS: Final = (
         group="Recovery",
         summary="Present the newest checkpoint that the caller holds",
         description="A checkpoint that the ledger's current key has signed, and that the ledger "
-        "does not extend, stops the axis until its administrators state the gap.",
+        "does not extend, stops the axis until its administrators state the gap or dismiss the "
+        "stop. The credential needs the scope `send` or `receive`.",
         handler=post_checkpoint,
         body=ApiContent(meaning="The signed note", shape=HeldCheckpoint),
         answers=_ANSWERS,
@@ -124,6 +128,7 @@ OPERATIONS: Final = (
         group="Recovery",
         summary="Report that the caller has resubmitted its packages from a gap",
         handler=post_repair,
+        scope=AccessScope.SEND,
         body=ApiContent(meaning="The gap's log, and what is lost", shape=RepairReport),
         answers=_ANSWERS,
     ),

@@ -3,10 +3,12 @@
 from __future__ import annotations
 
 from datetime import UTC, datetime
+from typing import TYPE_CHECKING
 from uuid import UUID
 
 import click
 
+from axis.commands.support.authorization import bind_approval
 from axis.commands.support.language import translate
 from axis.commands.support.ledger_files import print_gap
 from axis.commands.support.output import (
@@ -19,6 +21,9 @@ from axis.commands.support.output import (
 )
 from axis.commands.support.session import CommandSession
 from axis.errors import AxisError
+
+if TYPE_CHECKING:
+    from axis.ledger.gap import GapStatement
 
 
 def _require_reason(context: click.Context, _option: click.Parameter, why: str) -> str:
@@ -86,7 +91,31 @@ def status(context: click.Context, with_closed: bool, as_json: bool) -> None:
     print_message("nothing is known to be missing")
 
 
+def _plan_gap(session: CommandSession, since: str | None) -> GapStatement:
+    from axis.commands.office.directory import parse_time_option
+    from axis.services.recovery.stop import plan_gap
+
+    start = parse_time_option(since) if since else None
+    if start and start > datetime.now(UTC):
+        raise click.UsageError(translate("--from must not be in the future"))
+    return plan_gap(session.engine, session.settings, since=start, now=datetime.now(UTC))
+
+
+def _describe_gap(context: click.Context) -> dict[str, list[str]]:
+    from axis.services.recovery.stop import identify_stop
+
+    _plan_gap(context.obj, context.params["since"])  # nobody is asked to approve a refused command
+    return {"stop": identify_stop(context.obj.engine)}
+
+
+def _describe_dismissal(context: click.Context) -> dict[str, list[str]]:
+    from axis.services.recovery.dismissal import plan_dismissal
+
+    return {"stop": plan_dismissal(context.obj.engine, context.obj.settings, datetime.now(UTC))}
+
+
 @click.command
+@bind_approval(_describe_gap)
 @click.option(
     "--from",
     "since",
@@ -106,17 +135,13 @@ def resume(session: CommandSession, since: str | None, why: str, yes: bool) -> N
       axis recovery resume --why "khôi phục bản sao lưu đêm qua"
       axis recovery resume --yes --why "khôi phục bản sao lưu đêm qua"
     """
-    from axis.commands.office.directory import parse_time_option
     from axis.services.accounts.os_account import get_os_account
     from axis.services.ledger.signing import load_current_signer
     from axis.services.recovery.items import RECENT_PACKAGES, record_lost_content
-    from axis.services.recovery.stop import plan_gap, resume_service
+    from axis.services.recovery.stop import resume_service
 
     engine, settings = session.engine, session.settings
-    start = parse_time_option(since) if since else None
-    if start and start > datetime.now(UTC):
-        raise click.UsageError(translate("--from must not be in the future"))
-    gap = plan_gap(engine, settings, since=start, now=datetime.now(UTC))
+    gap = _plan_gap(session, since)
     if yes:
         resume_service(engine, settings, gap, who=get_os_account())
         record_lost_content(engine, settings, intact=RECENT_PACKAGES)
@@ -133,6 +158,35 @@ def resume(session: CommandSession, since: str | None, why: str, yes: bool) -> N
         print_message("the axis accepts packages again; see `axis recovery status`")
     else:
         print_message("run the command again with --yes to proceed")
+
+
+@click.command
+@bind_approval(_describe_dismissal)
+@_reason_option
+@click.option("--yes", is_flag=True, help="Resume service. Without this option, nothing changes.")
+@click.pass_context
+def dismiss(context: click.Context, why: str, yes: bool) -> None:
+    """Dismiss a stop that a checkpoint from a copy of the axis has caused.
+
+    A second person must approve. Both state in the ledger that this axis was not restored or put
+    back to a snapshot. The systems that presented the checkpoints are told to resubmit.
+
+    \b
+    Examples:
+      axis recovery dismiss --why "điểm kiểm tra của máy diễn tập"
+      axis recovery dismiss --yes --why "điểm kiểm tra của máy diễn tập"
+    """
+    from axis.services.accounts.os_account import get_os_account
+    from axis.services.recovery.dismissal import dismiss_stop
+
+    if not yes:
+        for line in _describe_dismissal(context)["stop"]:
+            print_line(line)
+        print_message("run the command again with --yes to proceed")
+        return
+    engine, settings = context.obj.engine, context.obj.settings
+    print_gap(dismiss_stop(engine, settings, who=get_os_account(), now=datetime.now(UTC)))
+    print_message("the axis accepts packages again; see `axis recovery status`")
 
 
 @click.command

@@ -8,6 +8,7 @@ from pathlib import Path
 
 import click
 
+from axis import VIETNAM_TIMEZONE
 from axis.commands.backup import prepare_process
 from axis.commands.support.output import print_message
 from axis.commands.support.session import CommandSession
@@ -28,6 +29,11 @@ from axis.errors import AxisError
     type=click.Path(file_okay=False, path_type=Path),
     help="PostgreSQL's data folder. Default: the folder from which the backup was taken.",
 )
+@click.option(
+    "--drill",
+    is_flag=True,
+    help="Make a copy for practice, which contacts nobody and cannot sign as production.",
+)
 @click.option("--yes", is_flag=True, help="Restore. Without this option, nothing changes.")
 @click.pass_obj
 @prepare_process()
@@ -37,6 +43,7 @@ def restore(
     until: datetime | None,
     generation: str | None,
     data_folder: Path | None,
+    drill: bool,
     yes: bool,
 ) -> None:
     """Restore the database, and all files that this machine has lost, from the backup in FOLDER.
@@ -51,7 +58,12 @@ def restore(
     from axis.operations.backup.restore import plan_restore, run_restore
 
     plan = plan_restore(
-        folder, session.find_settings_file(), until=until, name=generation, data=data_folder
+        folder,
+        session.find_settings_file(),
+        until=until,
+        name=generation,
+        data=data_folder,
+        is_drill=drill,
     )
     settings = plan.backup.settings
     print_message(
@@ -74,7 +86,9 @@ def restore(
     except AxisError as error:
         if getattr(error.__cause__ or error.__context__, "errno", None) == errno.EADDRINUSE:
             raise AxisError("backup.in-use", path=str(plan.data)) from error
-    is_stopped = run_restore(plan)
+    end, is_stopped = run_restore(plan)
+    time = end.astimezone(VIETNAM_TIMEZONE).isoformat()
+    print_message("the restored database has all commits up to {time}", time=time)
     print_message("the backup has been restored; continue with these steps:")
     if not plan.backup.sqlite:
         print_message("- start PostgreSQL; on a new machine with the package, run `axis setup`")
@@ -88,6 +102,12 @@ def restore(
             "certificates and roles, because they are lost too"
         )
     print_message("- run `axis requeue --yes --why REASON`")
+    if drill:
+        print_message(
+            "- start the drill with `axis setup` or `axis serve`; it takes no backups, and accepts "
+            "only tokens that you create on it"
+        )
+        return
     print_message(
         "- start the axis and its backups with `axis setup`, or as described in "
         "docs/operate/from-source.md; earlier backups do not cover the new history"

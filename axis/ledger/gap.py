@@ -31,6 +31,8 @@ class GapStatement:
     #: the newest checkpoints of the database and of the lost histories, as ``LOG SIZE ROOT``
     kept: str = ""
     known: Sequence[str] = ()
+    #: nothing is lost, because a copy has signed ``known``; its visitors resubmit the period
+    is_dismissal: bool = False
 
     def covers(self, log: int) -> bool:
         """Return whether this gap explains a disagreement about a log."""
@@ -42,6 +44,16 @@ class GapStatement:
             f"{at.astimezone(VIETNAM_TIMEZONE):%d/%m/%Y %H:%M:%S}"
             for at in (self.since, self.until)
         )
+        if self.is_dismissal:
+            known = ", ".join(self.known)
+            return BilingualText(
+                en=f"On {until} (Vietnam time), two administrators dismissed a stop. They state "
+                f"that no entry is lost, and that a copy of the axis signed these checkpoints: "
+                f"{known}. The ledger continues in log {self.log}.",
+                vi=f"Lúc {until}, hai quản trị viên đã gỡ bỏ việc tạm dừng, xác nhận sổ cái không "
+                f"mất bản ghi và các điểm kiểm tra sau do một bản sao của Trục ký: {known}. Sổ cái "
+                f"được nối tiếp bằng sổ {self.log}.",
+            )
         return BilingualText(
             en=f"The axis was restored from a backup. Ledger entries from {since} to {until} "
             f"(Vietnam time) may be missing. Log {self.common_log} is complete up to "
@@ -61,6 +73,8 @@ def build_gap_entry(gap: GapStatement, origin: str, *, who: str, why: str) -> Se
         "kept": gap.kept,
         "known": ",".join(gap.known),
     }
+    if gap.is_dismissal:
+        facts["dismissed"] = 1
     return seal_first_entry(origin, LedgerEvent.LEDGER_GAP, gap.until, facts, who=who, why=why)
 
 
@@ -76,6 +90,7 @@ def read_gap(leaf: LedgerLeaf, log: int) -> GapStatement | None:
         until=datetime.fromisoformat(leaf.time),
         kept=str(leaf.facts["kept"]),
         known=tuple(filter(None, str(leaf.facts["known"]).split(","))),
+        is_dismissal="dismissed" in leaf.facts,
     )
 
 

@@ -130,14 +130,25 @@ def select_gaps(connection: sa.Connection) -> list[tuple[GapStatement, StoredLed
     return gaps
 
 
+def select_losses(connection: sa.Connection) -> list[GapStatement]:
+    """Return the gaps that restores have left, oldest first. A dismissal has lost nothing."""
+    return [gap for gap, _ in select_gaps(connection) if not gap.is_dismissal]
+
+
+def find_last_replayed_commit(connection: sa.Connection) -> datetime | None:
+    """Return the time of the last transaction that PostgreSQL has replayed since its start."""
+    at: datetime | None = connection.scalar(sa.select(sa.func.pg_last_xact_replay_timestamp()))
+    return at
+
+
 def find_lost_period(connection: sa.Connection, packages: Collection[Package]) -> LostPeriod | None:
     """Return the period of the latest gap, if any, with what is known about some packages.
 
     Earlier gaps add nothing, because the latest one casts doubt on every package before it.
     """
-    if not (gaps := select_gaps(connection)):
+    if not (gaps := select_losses(connection)):
         return None
-    gap = gaps[-1][0]
+    gap = gaps[-1]
     later, limit = [p for p in packages if p.received_at > gap.until], gap.until + REPAIR_PERIOD
     times = _select_repair_times(connection, gap.log, {package.system_id for package in packages})
     entries = list_entries_about(connection, [(p.id, None) for p in later]) if later else ()

@@ -96,6 +96,7 @@ REQUIRED_ROLES: Final[Mapping[str, AdminRole]] = {
     "console account reset": AdminRole.ADMINISTRATOR,
     "notary rotate": AdminRole.ADMINISTRATOR,
     "recovery resume": AdminRole.ADMINISTRATOR,
+    "recovery dismiss": AdminRole.ADMINISTRATOR,
     "recovery close": AdminRole.OPERATOR,
     "admin add": AdminRole.ADMINISTRATOR,
     "admin role": AdminRole.ADMINISTRATOR,
@@ -140,7 +141,7 @@ REQUIRED_READ_ROLES: Final[Mapping[str, AdminRole]] = {
 #: Marks the roles that only a console account has. No operating system account has such a name.
 CONSOLE_PREFIX: Final = "console:"
 _CREDENTIAL_COMMANDS: Final = frozenset({"console account add", "console account reset"})
-_ALWAYS_APPROVED: Final = ("notary rotate", "recovery resume")
+_ALWAYS_APPROVED: Final = ("notary rotate", "recovery resume", "recovery dismiss")
 #: Commands that also do the work of others.
 _INCLUDED: Final = {"retry": ("release",), "system provision": ("system secret new",)}
 

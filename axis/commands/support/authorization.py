@@ -42,6 +42,18 @@ _SELF_LOGGING_COMMANDS = frozenset({"status", "trace"})
 _WHY_OPTION_HELP = "Reason for the action, which is recorded in the ledger."
 
 
+def bind_approval(
+    describe: Callable[[click.Context], Mapping[str, Any]],
+) -> Callable[[Callable[..., None]], Callable[..., None]]:
+    """Add the state that a command acts on to its arguments, so that an approval covers it."""
+
+    def decorate(callback: Callable[..., None]) -> Callable[..., None]:
+        vars(callback)["describe_state"] = describe
+        return callback
+
+    return decorate
+
+
 def with_authorization(command: click.Command, words: str, role: AdminRole) -> click.Command:
     """Wrap a command so that it first checks the caller's role and records the action.
 
@@ -52,6 +64,9 @@ def with_authorization(command: click.Command, words: str, role: AdminRole) -> c
     def answer(context: click.Context, why: str | None) -> AbstractContextManager[None]:
         order = _build_admin_action(context, words, role, why)
         order = replace(order, preview={lang: _explain(command, lang) for lang in ("vi", "en")})
+        if describe := getattr(command.callback, "describe_state", None):
+            _authorize_action(context.obj, order, only_shows=True)
+            order = replace(order, arguments={**order.arguments, **describe(context)})
         return _authorize_action(context.obj, order, only_shows=_is_dry_run(context.params))
 
     return _wrap_with_why_option(command, answer)

@@ -94,6 +94,7 @@ console account reset | reset the password and second factor of {name}
     | cấp lại mật khẩu và mã xác thực cho {name}
 notary rotate | replaced the ledger's signing key | thay khóa ký sổ cái
 recovery resume | resumed service after a restore | cho trục hoạt động lại sau khôi phục
+recovery dismiss | dismissed a stop that a copy caused | gỡ bỏ việc tạm dừng do bản sao gây ra
 recovery close | closed recovery entries | đóng mục cần xử lý sau khôi phục
 admin add | granted the role {roles} to {account} | cấp quyền {roles} cho {account}
 admin add+all_roles | granted all roles to {account} | cấp mọi quyền cho {account}

@@ -19,7 +19,7 @@ from axis.services.ledger.tilesource import TileSource
 from axis.store.engine import open_read_connection
 from axis.store.ledger import list_logs
 from axis.store.packages import find_package
-from axis.store.recovery import select_gaps
+from axis.store.recovery import select_gaps, select_losses
 
 
 def list_gaps(engine: sa.Engine) -> list[GapStatement]:
@@ -52,7 +52,7 @@ def list_other_logs(engine: sa.Engine, log: int) -> list[int]:
 def find_end_of_doubt(connection: sa.Connection) -> datetime | None:
     """Return the time until which the axis may have forgotten its own work, if it has."""
     times = [found.found_at for found in list_open_contradictions(connection)]
-    return max(times + [gap.until for gap, _ in select_gaps(connection)], default=None)
+    return max(times + [gap.until for gap in select_losses(connection)], default=None)
 
 
 def may_have_lost_package(engine: sa.Engine, package_id: UUID) -> bool:

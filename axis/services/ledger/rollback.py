@@ -5,11 +5,11 @@ A stored contradiction stops the notary and the intake until a later segment has
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 from contextlib import suppress
 from datetime import datetime
 from pathlib import Path
-from typing import Final
+from typing import Any, Final, NamedTuple
 
 import sqlalchemy as sa
 
@@ -37,6 +37,32 @@ from axis.store.recovery import Contradiction, insert_contradiction, select_cont
 
 #: The source of the contradiction that a restore assumes.
 RESTORE_SOURCE: Final = "axis restore"
+#: The source of a system's checkpoint is this prefix and its ID.
+SYSTEM_PREFIX: Final = "system "
+
+
+class CheckpointName(NamedTuple):
+    """The identity of a checkpoint, whatever signatures its note has."""
+
+    log: int
+    size: int
+    root: bytes
+
+    def __str__(self) -> str:
+        return f"{self.log} {self.size} {self.root.hex()}"
+
+
+def list_contradicting_checkpoints(found: Sequence[Contradiction]) -> list[CheckpointName]:
+    """Return the checkpoints in some contradictions, the newest first."""
+    signed = filter(None, (_parse_unverified(c.note) for c in found if c.note))
+    names = {CheckpointName(parse_log_number(c.origin), c.size, c.root) for c in signed}
+    return sorted(names, reverse=True)
+
+
+def find_own_evidence(found: Sequence[Contradiction]) -> Contradiction | None:
+    """Return a contradiction whose source is not a system or witness with a checkpoint."""
+    outside = {c.source for c in found if c.note and not Path(c.source).is_absolute()}
+    return next((c for c in found if c.source not in outside), None)
 
 
 def find_first_open_log(connection: sa.Connection) -> int:
@@ -52,11 +78,14 @@ def list_open_contradictions(connection: sa.Connection) -> list[Contradiction]:
 
 def find_stop(connection: sa.Connection) -> AxisError | None:
     """Return the error for a stored contradiction that stops the axis, or None."""
-    for found in list_open_contradictions(connection):
-        if found.source == RESTORE_SOURCE:
-            return AxisError("notary.restored", time=found.found_at.isoformat())
-        return _build_error(connection, found.log, found.size, found.source)
-    return None
+    if not (stored := list_open_contradictions(connection)):
+        return None
+    own = find_own_evidence(stored)
+    if (found := own or stored[0]).source == RESTORE_SOURCE:
+        return AxisError("notary.restored", time=found.found_at.isoformat())
+    error = _build_error(connection, found.log, found.size, found.source)
+    facts: dict[str, Any] = {**error.facts, "where": found.source}
+    return error if own else AxisError(error.code, problem="notary.other-history", **facts)
 
 
 def find_rollback(

@@ -15,8 +15,10 @@ import sqlalchemy as sa
 from cryptography.hazmat.primitives.asymmetric.ed25519 import Ed25519PublicKey
 from msgspec import structs
 
+from axis.drill import DRILL_SEGMENT, ORIGIN_PREFIX
 from axis.errors import AxisError
 from axis.ledger.handover import iter_handovers
+from axis.ledger.logs import get_segment
 from axis.ledger.note import ED25519, ExternalSigningKey, NoteSigner, VerifierKey
 from axis.ledger.tokenuri import is_token_uri, parse_token_uri
 from axis.services.installation.key_files import create_notary_key, create_salt_key, read_signer
@@ -136,9 +138,11 @@ def load_ledger_key(engine: sa.Engine, settings: Settings, log: int) -> Verifier
         AxisError: the key has never been changed, and its file or token cannot be used.
     """
     with open_read_connection(engine) as connection:
-        lines = select_handover_lines(connection)
-    if handovers := list(iter_handovers(lines.splitlines())):
-        origin = get_log_origin(settings, log)
+        lines, origin = select_handover_lines(connection), get_log_origin(settings, log)
+        if is_inherited_log(settings, log):  # the last key is the drill's own
+            public = select_key_records(connection)[-2:][0].public
+            return VerifierKey(name=origin, kind=ED25519, public=public).follow(lines)
+    if not settings.is_drill and (handovers := list(iter_handovers(lines.splitlines()))):
         return VerifierKey(name=origin, kind=ED25519, public=handovers[-1].successor).follow(lines)
     return load_log_signer(settings, log).verifier
 
@@ -158,7 +162,13 @@ def get_log_origin(settings: Settings, log: int) -> str:
 
     The origin is also the name of the log's key.
     """
-    return f"{settings.notary.origin}/{log}"
+    origin = f"{settings.notary.origin}/{log}"
+    return origin.removeprefix(ORIGIN_PREFIX) if is_inherited_log(settings, log) else origin
+
+
+def is_inherited_log(settings: Settings, log: int) -> bool:
+    """Return whether a log of a drill is production's, so that the drill never signs it."""
+    return settings.is_drill and get_segment(log) < DRILL_SEGMENT
 
 
 def get_tile_folder(settings: Settings, log: int) -> TileFolder:

@@ -11,6 +11,7 @@ from typing import Final
 import sqlalchemy as sa
 
 from axis.directory.values import SystemState
+from axis.drill import DRILL_SEGMENT
 from axis.errors import AxisError
 from axis.ledger.gap import GapStatement, build_gap_entry
 from axis.ledger.logs import get_log_year, get_segment, make_log_number
@@ -21,6 +22,7 @@ from axis.services.ledger.rollback import (
     find_rollback,
     find_signed_position,
     iter_checkpoint_files,
+    list_contradicting_checkpoints,
     list_open_contradictions,
     record_contradicting_files,
     record_objection,
@@ -28,7 +30,7 @@ from axis.services.ledger.rollback import (
 from axis.services.ledger.signing import get_log_origin, load_named_signer
 from axis.services.recovery.items import RECENT_PACKAGES, make_item, record_lost_content
 from axis.settings import Settings
-from axis.store.administrators import select_admin_actions
+from axis.store.administrators import AdminAction, select_admin_actions
 from axis.store.checkpoints import (
     KeyRecord,
     find_last_checkpoint,
@@ -40,7 +42,6 @@ from axis.store.engine import open_read_connection, transaction
 from axis.store.ledger import (
     claim_notary_role,
     find_latest_log,
-    find_log_size,
     insert_log,
     list_logs,
 )
@@ -55,7 +56,7 @@ from axis.store.recovery import (
 )
 
 #: The maximum number of contradicting checkpoints that a statement names. All stay in the database.
-_MAX_NAMED_CHECKPOINTS: Final = 20
+MAX_NAMED_CHECKPOINTS: Final = 20
 
 
 def record_restore(
@@ -94,6 +95,7 @@ def plan_gap(
 
     Raises:
         AxisError: ``recovery.not-stopped``: nothing shows a loss, and ``since`` is not given.
+        AxisError: ``recovery.from-disproved``: the histories had parted before ``since``.
     """
     found = collect_contradictions(engine, settings, now)
     if not found and since is None:
@@ -101,27 +103,57 @@ def plan_gap(
     with open_read_connection(engine) as connection:
         logs = list_logs(connection) or [now.year]
         # Each source gives a lower bound, but no shared checkpoint can lie beyond a proven fork.
-        forks = [
-            (c.log, c.size)
-            for c in found
-            if c.root and c.size <= (find_log_size(connection, c.log) or 0)
-        ]
+        known = list_contradicting_checkpoints(found)
+        forks = [name[:2] for name in known]
         stated = [find_position_before(connection, since)] if since else []
+        if since and forks and stated[0] >= min(forks):
+            log, size = min(forks)
+            raise AxisError(
+                "recovery.from-disproved", time=since.isoformat(), log=str(log), size=size
+            )
         bounds = sorted(((c.common_log, c.common_size) for c in found), reverse=True)
         log, size = next(b for b in (*stated, *bounds, (0, 0)) if all(b < fork for fork in forks))
         common = find_last_checkpoint(connection, log, below=size)
         kept = find_last_checkpoint(connection, find_signed_position(connection)[0])
-    known = [f"{c.log} {c.size} {c.root.hex()}" for c in found if c.root]
-    segment = get_segment(max([*logs, *(c.log for c in found)])) + 1
     return GapStatement(
-        log=make_log_number(now.year, segment),
+        log=choose_next_log(settings, logs, found, now),
         common_log=common.log if common else logs[0],
         common_size=common.size if common else 0,
         since=common.signed_at if common else datetime(get_log_year(logs[0]), 1, 1, tzinfo=UTC),
         until=now,
         kept=f"{kept.log} {kept.size} {kept.root.hex()}" if kept else "",
-        known=tuple(dict.fromkeys(known))[:_MAX_NAMED_CHECKPOINTS],
+        known=tuple(map(str, known[:MAX_NAMED_CHECKPOINTS])),
     )
+
+
+def identify_stop(engine: sa.Engine) -> list[str]:
+    """Return the first evidence of the present stop, if any. Later checkpoints do not change it."""
+    with open_read_connection(engine) as connection:
+        found = sorted((c.found_at, c.source) for c in list_open_contradictions(connection))
+    return [f"{source}: {at.isoformat()}" for at, source in found[:1]]
+
+
+def choose_next_log(
+    settings: Settings, logs: Sequence[int], found: Sequence[Contradiction], now: datetime
+) -> int:
+    """Return the first log of a segment that no known history has used."""
+    segment = get_segment(max([*logs, *(c.log for c in found)])) + 1
+    return make_log_number(now.year, max(segment, DRILL_SEGMENT if settings.is_drill else 0))
+
+
+def start_segment(
+    connection: sa.Connection, settings: Settings, gap: GapStatement, *, who: str, command: str
+) -> AdminAction:
+    """Open the log that begins with a statement, and return the approved command behind it."""
+    found = list_open_contradictions(connection)
+    newest = max([find_latest_log(connection) or 0, *(c.log for c in found)])
+    actions = select_admin_actions(connection, who=who, command=command, limit=1)
+    if get_segment(newest) >= get_segment(gap.log) or not (actions and actions[0].approved_by):
+        raise AxisError("admin.request-lapsed")
+    origin = get_log_origin(settings, gap.log)
+    names, why = f"{who}, {actions[0].approved_by}", actions[0].why or ""
+    insert_log(connection, gap.log, build_gap_entry(gap, origin, who=names, why=why))
+    return actions[0]
 
 
 def resume_service(engine: sa.Engine, settings: Settings, gap: GapStatement, *, who: str) -> None:
@@ -133,17 +165,11 @@ def resume_service(engine: sa.Engine, settings: Settings, gap: GapStatement, *, 
         AxisError: ``ledger.key-retired``: this machine has a key that the ledger never had.
         AxisError: ``admin.request-lapsed``: the gap is no longer the one that was planned.
     """
-    origin = get_log_origin(settings, gap.log)
     with transaction(engine) as connection:
         claim_notary_role(connection, "recovery", gap.until)
         found = list_open_contradictions(connection)
-        newest = max([find_latest_log(connection) or 0, *(c.log for c in found)])
-        actions = select_admin_actions(connection, who=who, command="recovery resume", limit=1)
-        if get_segment(newest) >= get_segment(gap.log) or not (actions and actions[0].approved_by):
-            raise AxisError("admin.request-lapsed")
+        start_segment(connection, settings, gap, who=who, command="recovery resume")
         _record_lost_key_changes(connection, settings, found, gap.until)
-        names, why = f"{who}, {actions[0].approved_by}", actions[0].why or ""
-        insert_log(connection, gap.log, build_gap_entry(gap, origin, who=names, why=why))
         links = {peer.system_id for peer in select_peers(connection)}
         insert_items(
             connection,

@@ -13,19 +13,31 @@ from axis.errors import AxisError
 from axis.ledger.gap import GapStatement
 from axis.ledger.logs import parse_log_number
 from axis.services.ledger.receipts import ReceiptSource
-from axis.services.ledger.rollback import find_stop, record_contradiction, record_objection
+from axis.services.ledger.rollback import (
+    SYSTEM_PREFIX,
+    CheckpointName,
+    authenticate_checkpoint,
+    find_first_open_log,
+    find_stop,
+    record_contradiction,
+)
+from axis.services.recovery.dismissal import DISMISSED_RECORD
 from axis.services.recovery.items import find_missing_digests, make_item
 from axis.settings import Settings
 from axis.store.engine import open_read_connection, transaction
+from axis.store.ledger import find_latest_log
+from axis.store.records import select_record
 from axis.store.recovery import (
+    Contradiction,
     ItemKind,
     find_held_checkpoint,
+    insert_contradiction,
     insert_items,
     save_held_checkpoint,
     save_item,
-    select_contradictions,
     select_gaps,
     select_items,
+    select_losses,
 )
 
 #: The maximum number of lost documents that are listed for one system and gap.
@@ -57,6 +69,9 @@ def load_system_recovery(
         items = select_items(connection, system_id=system_id, with_closed=True)
     # An operator's closing does not count, because an agent that returns later still resubmits.
     repaired = {item.log for item in items if item.closed_by == _name_system(system_id)}
+    # A dismissal concerns only the systems that have visited the copy.
+    listed = {item.log for item in items}
+    gaps = [(gap, entry) for gap, entry in gaps if not gap.is_dismissal or gap.log in listed]
     receipts = source.iter_receipts(entry for _, entry in gaps)
     signed = [
         SignedGap(gap, str(receipt.proof), gap.log in repaired)
@@ -77,21 +92,22 @@ def present_checkpoint(
         )
         if signed and (position := (parse_log_number(signed.origin), signed.size)) > held:
             save_held_checkpoint(connection, system_id, *position)
-        if signed is None:
-            _stop_unless_stated(connection, note, source, held, now)
+        if signed is None and (other := authenticate_checkpoint(connection, settings, note)):
+            name = CheckpointName(parse_log_number(other.origin), other.size, other.root)
+            if log := select_record(connection, DISMISSED_RECORD).get(str(name)):
+                insert_items(connection, [make_item(ItemKind.SYSTEM, system_id, log)])
+            elif _is_unexplained(connection, name):  # only a row of the open log stops the axis
+                log, common = find_latest_log(connection) or 0, held if held < name[:2] else (0, 0)
+                found = Contradiction(log, name.size, source, None, note, now, *common)
+                insert_contradiction(connection, found)
 
 
-def _stop_unless_stated(
-    connection: sa.Connection, note: str, source: str, held: tuple[int, int], now: datetime
-) -> None:
-    """Stop the axis again if a checkpoint of a closed log proves a fork before every stated gap."""
-    gaps = [gap for gap, _ in select_gaps(connection)]
-    for found in select_contradictions(connection) if gaps else ():
-        at = found.log, found.size
-        is_stated = any(g.covers(found.log) and (g.common_log, g.common_size) < at for g in gaps)
-        if found.note == note and found.log < gaps[-1].log and not is_stated:
-            common = held if held < at else (0, 0)
-            record_objection(connection, gaps[-1].log, found.size, source, now, common)
+def _is_unexplained(connection: sa.Connection, name: CheckpointName) -> bool:
+    """Return whether a contradicting checkpoint is of a closed log, and in no stated gap."""
+    return name.log < find_first_open_log(connection) and not any(
+        gap.covers(name.log) and (gap.common_log, gap.common_size) < name[:2]
+        for gap in select_losses(connection)
+    )
 
 
 def report_repair(
@@ -115,4 +131,4 @@ def report_repair(
 
 
 def _name_system(system_id: str) -> str:
-    return f"system {system_id}"
+    return SYSTEM_PREFIX + system_id

@@ -370,7 +370,8 @@ def test_no_statement_calls_a_forked_range_complete(machine, claim):
     assert machine.is_stopped
     if claim == "restore":
         record_restore(machine.engine, machine.settings, is_proven=False, now=machine.now)
-    gap = machine.resume(since=machine.now if claim == "late time" else None)
+    assert get_code(machine.resume, since=machine.now) == "recovery.from-disproved"
+    gap = machine.resume()
     assert (gap.common_log, gap.common_size) == (2026, 2)
     machine.present(lost)
     assert not machine.is_stopped

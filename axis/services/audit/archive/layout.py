@@ -170,9 +170,16 @@ class AuditManifest(msgspec.Struct, frozen=True, kw_only=True):
 
     def list_omissions(self) -> list[BilingualText]:
         """Return a sentence for everything that the file is known to lack."""
-        gaps = [[format_local_time(str(t)) for t in (g.since, g.until)] for g in self.list_gaps()]
         return [
-            *(say("gap", since=since, until=until) for since, until in gaps),
+            *(
+                say(
+                    "dismissal" if gap.is_dismissal else "gap",
+                    since=format_local_time(str(gap.since)),
+                    until=format_local_time(str(gap.until)),
+                    known=",".join(gap.known),
+                )
+                for gap in self.list_gaps()
+            ),
             *([say("unsigned", count=self.unsigned)] if self.unsigned else []),
             *([say("no-records")] if self.filters else []),
             *(say("no-sheet", table=table) for table in self.omitted_sheets),

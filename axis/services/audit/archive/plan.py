@@ -97,7 +97,7 @@ def _continue_series(
         raise AxisError("audit.other-filters")
     position = earlier.manifest.build_series_position()
     for gap in list_gaps(engine):
-        if gap.log > position.head[0]:
+        if gap.log > position.head[0] and not gap.is_dismissal:
             common = gap.common_log, gap.common_size
             start, head = min(position.start, common), min(position.head, common)
             position = structs.replace(position, start=start, head=head)

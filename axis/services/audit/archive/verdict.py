@@ -177,7 +177,7 @@ class _Comparison:
         if reference.manifest == self._manifest:
             raise AxisError("audit.not-a-reference", source=reference.name)
         mark = archive.marks.get((log, size), _EMPTY_LOG)
-        gaps = self._manifest.list_gaps()
+        gaps = [gap for gap in self._manifest.list_gaps() if not gap.is_dismissal]
         may_be_lost = any(
             g.covers(log) and (log, size) > (g.common_log, g.common_size) for g in gaps
         )

@@ -293,7 +293,8 @@ class _EvidenceBuilder:
             gaps=tuple(
                 gap.describe()
                 for gap in list_gaps(self.engine)
-                if any(p.decided_at < gap.until + REPAIR_PERIOD for p in self.history.packages)
+                if not gap.is_dismissal
+                and any(p.decided_at < gap.until + REPAIR_PERIOD for p in self.history.packages)
             ),
         )
         return render_page(statement, self.embedded.finish(self.container.digests))

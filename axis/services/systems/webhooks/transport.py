@@ -21,6 +21,7 @@ from urllib.parse import urlsplit
 import httpcore
 
 from axis.errors import AxisError
+from axis.proxy import ISOLATION, ISOLATION_REASON
 from axis.services.installation.http import RequestFailedError, send_request
 from axis.services.systems.webhooks.notice import SignedWebhookRequest
 from axis.settings import Settings
@@ -166,6 +167,8 @@ class _RestrictedNetworkBackend(httpcore.AsyncNetworkBackend):
             AxisError: ``webhook.address``: the host name resolves to an address that is not
                 allowed.
         """
+        if ISOLATION.is_set():
+            raise httpcore.ConnectError(ISOLATION_REASON)
         try:
             addresses = await _resolve_allowed_addresses(host, self._allow, timeout)
         except OSError as error:

@@ -84,7 +84,7 @@ async function judgeArchive(files, references, pace) {
     check(JSON.stringify(other) !== JSON.stringify(manifest), "audit.not-a-reference", { source });
     const mark = marks.get(`${log}/${size}`) ?? EMPTY_LOG, signed = checkpoints.get(log)?.size ?? 0;
     const mayBeLost = listGaps(manifest).some(({ log: next, facts }) =>
-      getSegment(log) < getSegment(next) && compare([log, size], [facts.common_log, facts.common_size]) > 0);
+      !facts.dismissed && getSegment(log) < getSegment(next) && compare([log, size], [facts.common_log, facts.common_size]) > 0);
     const { root, missing, later, seals = [] } = copy ? await scanCopy(archive, reference, mark.size, pace) : { root: mark.size === size && reference.root };
     const isOver = (other && other.created_at < manifest.created_at) || log < Math.max(...checkpoints.keys());
     const differs = (root && root !== mark.root) || (size > signed && isOver);

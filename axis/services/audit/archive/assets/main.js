@@ -57,7 +57,8 @@ function describeSelection(manifest) {
 }
 
 const listOmissions = (manifest) => [
-  ...listGaps(manifest).map(({ time, facts }) => ["gap", { since: toLocalTime(facts.since), until: toLocalTime(time) }]),
+  ...listGaps(manifest).map(({ time, facts }) => [facts.dismissed ? "dismissal" : "gap",
+    { known: facts.known, since: toLocalTime(facts.since), until: toLocalTime(time) }]),
   manifest.unsigned && ["unsigned", { count: manifest.unsigned }],
   isFiltered(manifest) && ["no-records"],
   ...manifest.omitted_sheets.map((table) => ["no-sheet", { table }]),

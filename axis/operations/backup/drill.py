@@ -1,0 +1,106 @@
+"""Prepare a restore drill, which only reads production's backup and gets no signing key."""
+
+from __future__ import annotations
+
+import os
+import secrets
+import shutil
+from collections.abc import Iterator
+from contextlib import contextmanager, suppress
+from datetime import datetime
+from pathlib import Path
+
+import msgspec
+import sqlalchemy as sa
+
+from axis.drill import DRILL_RECORD, MARKER_FILE, DrillMarker, isolate_if_drill
+from axis.durable import write_durably
+from axis.errors import AxisError
+from axis.operations.backup import files
+from axis.operations.backup.folder import BackupFolder, act_as, create_private_folder
+from axis.services.installation.key_files import create_notary_key
+from axis.services.ledger.signing import load_named_signer
+from axis.settings import Settings
+from axis.store.access import select_client_certificates, select_secrets, select_tokens
+from axis.store.checkpoints import KeyRecord, insert_key_record
+from axis.store.engine import transaction
+from axis.store.records import upsert_record
+
+
+def refuse_production(settings: Settings) -> None:
+    """Raise ``backup.drill-on-production`` if a home has an installation that is no drill."""
+    notary = settings.notary
+    names = notary.key, notary.salt_key, settings.access.key
+    if not settings.is_drill and any(os.path.lexists(settings.path(name)) for name in names):
+        raise AxisError("backup.drill-on-production", path=str(settings.path("")))
+
+
+@contextmanager
+def open_drill_copy(backup: BackupFolder, generation: Path, data: Path) -> Iterator[BackupFolder]:
+    """Mark the home as a drill, and yield a local copy of a generation, its WAL and the files.
+
+    A restore locks its backup, adjusts its owners and closes its WAL, so it gets this copy.
+    """
+    home = backup.settings.path("")
+    create_private_folder(home, backup.service)
+    with act_as(backup.service):  # the marker comes first, so a crash leaves no ordinary copy
+        if not backup.settings.is_drill:
+            marker = DrillMarker(backup.settings.amqp.url, secrets.token_hex(24))
+            write_durably(home / MARKER_FILE, msgspec.json.encode(marker), mode=0o600)
+    settings = isolate_if_drill(backup.settings)
+    # The database's account cannot enter the home.
+    folders = home / ".drill-backup", Path(f"{data}.drill-backup")
+    try:
+        for folder in folders:
+            shutil.rmtree(folder, ignore_errors=True)
+            folder.mkdir(parents=True)
+        copy = BackupFolder(folders[0], settings, backup.service.pw_name)
+        copy.base, copy.wal = folders[1] / "base", folders[1] / "wal"
+        _copy_live_folder(generation, copy.base / generation.name)
+        if not backup.sqlite:
+            _copy_live_folder(backup.find_wal(generation), copy.wal, skipped="*Z")
+        _copy_live_folder(backup.files, copy.files)
+        with copy.open_files():
+            _remove_private_keys(copy)
+            with suppress(OSError):  # this saves a second copy, unless the folder has content
+                copy.content.rename(settings.path(settings.bodies.path))
+        yield copy
+    finally:
+        for folder in folders:
+            shutil.rmtree(folder, ignore_errors=True)
+
+
+def record_drill(engine: sa.Engine, settings: Settings, now: datetime) -> None:
+    """Give a restored database the drill's key, and list the credentials that it must refuse."""
+    if not (key := settings.path(settings.notary.key)).exists():
+        create_notary_key(key)
+    public = load_named_signer(settings, settings.notary.origin).verifier.public
+    with transaction(engine) as connection:
+        insert_key_record(connection, KeyRecord(public, now))
+        inherited = [token.id for token in select_tokens(connection)]
+        inherited += [secret.id for secret in select_secrets(connection)]
+        inherited += [each.sha256.hex()[:12] for each in select_client_certificates(connection)]
+        upsert_record(connection, DRILL_RECORD, {"credentials": inherited})
+
+
+def _copy_live_folder(source: Path, target: Path, *, skipped: str = ".*") -> None:
+    """Copy a tree in which production may be completing segments and deleting old files."""
+    target.parent.mkdir(mode=0o700, exist_ok=True)
+    target.mkdir(mode=0o700)
+    for path in sorted(source.iterdir()):
+        if path.name.startswith(".") or path.match(skipped) or path.is_symlink():
+            continue
+        try:
+            (_copy_live_folder if path.is_dir() else shutil.copyfile)(path, target / path.name)
+        except FileNotFoundError:
+            if path.suffix == ".partial":
+                shutil.copyfile(path.with_suffix(""), target / path.stem)
+
+
+def _remove_private_keys(copy: BackupFolder) -> None:
+    kept = files.get_backup_name(copy, copy.settings.path(copy.settings.gateway.tls_key))
+    for name in set(files.read_manifest(copy.path).names) - {kept}:
+        for version in files.list_versions(copy.path, name):
+            with version.open("rb") as file:
+                if b"PRIVATE KEY-----" in file.read(1 << 20):
+                    version.unlink()
